@@ -19,9 +19,7 @@ export const notesVariable = "LATTICEWORK_TEST_NOTES";
  */
 export function runTestFiles(files: TestFiles, noteName: string): void {
   const noteFile = path.join(process.env[notesVariable] ?? "", noteName);
-  let noted = "";
   const note = (text: string): void => {
-    noted = text;
     writeFileSync(noteFile, text);
   };
   const imports: Promise<void>[] = [];
@@ -37,14 +35,15 @@ export function runTestFiles(files: TestFiles, noteName: string): void {
       before(() => {
         note(file);
       });
+      // Here, because a suite inherits only the hooks that were there before it.
+      afterEach(() => {
+        note(file);
+      });
       const imported = importFile();
       imports.push(imported);
       return imported;
     });
   }
-  afterEach(() => {
-    note(noted);
-  });
   after(() => {
     note(`${Object.keys(files).join(" or ")}, which left something open`);
   });

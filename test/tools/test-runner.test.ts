@@ -10,6 +10,7 @@ import path from "node:path";
 import { after, test } from "node:test";
 import { repositoryRoot } from "../../scripts/checks/source-files.ts";
 import { bundle } from "../../scripts/programs/bundle.ts";
+import { notesVariable } from "../../scripts/testing/run-test-files.ts";
 
 const copy = mkdtempSync(path.join(tmpdir(), "latticework-runner-"));
 after(() => rmSync(copy, { recursive: true, force: true }));
@@ -40,6 +41,12 @@ const tests: Readonly<Record<string, string>> = {
   "ring/hanging": 'test("waits", () => new Promise((resolve) => setTimeout(resolve, 1e9)));',
   "ring/hanging-before": good,
   "ring/hanging-not": good,
+  steady: `import fs from "node:fs";
+    const folder = process.env.${notesVariable};
+    const notes = () => fs.readdirSync(folder).map((name) => folder + "/" + name).filter(
+      (file) => fs.statSync(file).isFile() && fs.readFileSync(file, "utf8") === "test/steady.test.ts");
+    test("ages its note", () => fs.utimesSync(notes()[0], 0, 0));
+    test("finds it renewed", () => assert.notEqual(fs.statSync(notes()[0]).mtimeMs, 0));`,
 };
 for (const [name, text] of Object.entries(tests)) {
   const imports =
@@ -89,6 +96,11 @@ test("ends a run in which a process makes no progress, and names the file", () =
   assert.equal(status, 1, output);
   assert.match(output, /no test has ended for very long.*: test\/ring\/hanging\.test\.ts\n/);
   assert.doesNotMatch(output, /no end came of/);
+});
+
+test("takes the end of each test for progress, however long its file runs", () => {
+  const { status, output } = runTests(["steady"]);
+  assert.equal(status, 0, output);
 });
 
 test("fails when a filter matches nothing", () => {
