@@ -6,24 +6,21 @@ import { nextHybridTime } from "../model/time.ts";
 import type { PartitionId } from "../model/ids.ts";
 import type { Random } from "../model/random.ts";
 import type { Clock } from "../platform/platform.ts";
+import type { CallEngine } from "../routing/call-engine.ts";
 import type { RoutingTable } from "../routing/routing-table.ts";
 import type { SessionMarks } from "../routing/session-marks.ts";
-import type { CallAttempts } from "./call-attempts.ts";
 import { CallLine } from "./call-line.ts";
-import type { CallSlots } from "./call-slots.ts";
 import type { ClusterTime } from "./cluster-time.ts";
 import type { NodeLink } from "./node-link.ts";
 import type { NodeLinks } from "./node-links.ts";
 import { OutgoingCall } from "./outgoing-call.ts";
 import type { PendingCall } from "./pending-call.ts";
-import type { UnsettledCalls } from "./unsettled-calls.ts";
 
 export interface CallDispatchOptions {
   readonly clock: Clock;
   readonly table: RoutingTable;
   readonly links: NodeLinks;
-  readonly unsettled: UnsettledCalls<PendingCall>;
-  readonly slots: CallSlots;
+  readonly engine: CallEngine<PendingCall, number>;
   readonly clusterTime: ClusterTime;
   /** The caller id of this client. */
   readonly caller: string;
@@ -35,8 +32,7 @@ export class CallDispatch {
   readonly #clock: Clock;
   readonly #table: RoutingTable;
   readonly #links: NodeLinks;
-  readonly #unsettled: UnsettledCalls<PendingCall>;
-  readonly #slots: CallSlots;
+  readonly #engine: CallEngine<PendingCall, number>;
   readonly #clusterTime: ClusterTime;
   readonly #caller: string;
   readonly #session: SessionMarks | undefined;
@@ -48,12 +44,11 @@ export class CallDispatch {
   readonly #parked = new CallLine(undefined);
 
   constructor(options: CallDispatchOptions) {
-    const { clock, table, links, unsettled, slots, clusterTime, caller, session, random } = options;
+    const { clock, table, links, engine, clusterTime, caller, session, random } = options;
     this.#clock = clock;
     this.#table = table;
     this.#links = links;
-    this.#unsettled = unsettled;
-    this.#slots = slots;
+    this.#engine = engine;
     this.#clusterTime = clusterTime;
     this.#caller = caller;
     this.#session = session;
@@ -154,15 +149,17 @@ export class CallDispatch {
   }
 
   #write(call: PendingCall, link: NodeLink, now: number): void {
-    const { attempts } = call;
-    if (attempts?.keepsAge === true && attempts.ageTime === 0) this.#giveAge(call, attempts, now);
+    if (call.attempts?.keepsAge === true && call.ageTime === 0) {
+      // Wait–die needs the same age for all attempts of a call: that of its start.
+      call.ageTime = nextHybridTime(0, this.#clock.wallNow() - (now - call.startedAt));
+    }
     this.#outgoing ??= new OutgoingCall(this.#caller, call, this.#session);
     const outgoing = this.#outgoing;
     outgoing.call = call;
     outgoing.tableId = this.#table.tableId >>> 0;
     outgoing.timeoutMs = Math.max(1, Math.ceil(call.deadlineAt - now));
-    outgoing.received = call.number === 0 ? 0 : this.#unsettled.received(call);
-    outgoing.settled = call.number === 0 ? 0 : this.#slots.settledBefore(call.number);
+    outgoing.received = call.number === 0 ? 0 : this.#engine.received(call);
+    outgoing.settled = call.number === 0 ? 0 : this.#engine.settled;
     if (call.endsAt === 0 && call.isProtected) {
       call.endsAt = this.#clusterTime.at(call.deadlineAt);
     }
@@ -170,12 +167,6 @@ export class CallDispatch {
     call.wasSent = true;
     link.send(outgoing);
     link.noteSent(call.input.length);
-  }
-
-  /** Wait–die needs the same age for all attempts of a call: that of its start. */
-  #giveAge(call: PendingCall, attempts: CallAttempts, now: number): void {
-    attempts.ageTime = nextHybridTime(0, this.#clock.wallNow() - (now - call.startedAt));
-    attempts.ageId = `${this.#caller}.${String(call.sequence)}`;
   }
 }
 

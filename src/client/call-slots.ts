@@ -11,16 +11,12 @@ export const maxPendingCalls = 2 ** 18;
 const slotMask = maxPendingCalls - 1;
 /** An id has 31 bits. */
 const generationCount = 2 ** 31 / maxPendingCalls;
-/** Fewest calls between two searches for the oldest one. */
-const looksMin = 16;
 
 export class CallSlots {
   readonly #calls: (PendingCall | undefined)[] = [];
   readonly #generations: number[] = [];
   readonly #free: number[] = [];
   #count = 0;
-  #settled = 0;
-  #lookAt = 0;
 
   get count(): number {
     return this.#count;
@@ -60,29 +56,6 @@ export class CallSlots {
     this.#calls[slot] = undefined;
     this.#free.push(slot);
     this.#count -= 1;
-  }
-
-  /**
-   * All calls with a lower number have settled. Recomputed only after as many new calls as there
-   * are to search, so it may be lower than necessary.
-   * @param next the number of the next call
-   */
-  settledBefore(next: number): number {
-    if (next < this.#lookAt) return this.#settled;
-    let settled = next;
-    for (const call of this.#calls) {
-      if (call !== undefined && call.number > 0 && call.number < settled) settled = call.number;
-    }
-    this.#settled = settled;
-    this.#lookAt = next + Math.max(looksMin, this.#calls.length);
-    return settled;
-  }
-
-  /** The calls that `wanted` picks, in the order in which they were made. */
-  select(wanted: (call: PendingCall) => boolean): PendingCall[] {
-    const calls: PendingCall[] = [];
-    for (const call of this.#calls) if (call !== undefined && wanted(call)) calls.push(call);
-    return calls.sort((a, b) => a.sequence - b.sequence);
   }
 
   #giveUp(slot: number): void {

@@ -1,14 +1,6 @@
 /**
- * The calls of a client, from the user's promise to the answer. `routing` decides where a call goes
- * and what follows a failed attempt. This class does the work: it encodes and sends calls, matches
- * answers, and handles timeouts, cancellation and retries.
- *
- * ```
- * call ─▶ check, encode ─▶ dispatch ─▶ link (sent, or waiting for room or for its handshake)
- *                             ▲            │ reply ─────────────────────────────▶ settled
- *                             │            ▼ failure, link lost
- *                             └──────── policy: elsewhere, agree, wait ─ settle ─▶ settled
- * ```
+ * Drives the call engine for a client, from the user's promise to the answer: encodes and sends
+ * calls, matches answers, and keeps the time of deadlines and back-offs.
  */
 import { decodeValue } from "../codec/value-bytes.ts";
 import { checkStatelessCall } from "../definition/call-options.ts";
@@ -20,11 +12,9 @@ import { limits } from "../model/limits.ts";
 import type { AbortListeners } from "../platform/abort-listeners.ts";
 import { DeadlineWheel, notInWheel, type WheelEntry } from "../platform/deadline-wheel.ts";
 import type { Platform, Timer } from "../platform/platform.ts";
-import { RetryBudget } from "../routing/retry-budget.ts";
-import { RetryPolicy, type AttemptEnd } from "../routing/retry-policy.ts";
+import { CallEngine, type AttemptFailure } from "../routing/call-engine.ts";
 import type { RoutingTable } from "../routing/routing-table.ts";
 import { tokenOf, type SessionMarks } from "../routing/session-marks.ts";
-import { noneTried } from "../routing/target.ts";
 import {
   replyFlags,
   type FailureMessage,
@@ -38,9 +28,7 @@ import { CallSlots, maxPendingCalls } from "./call-slots.ts";
 import type { ClusterTime } from "./cluster-time.ts";
 import type { NodeLink } from "./node-link.ts";
 import type { NodeLinks } from "./node-links.ts";
-import { OrderedCalls } from "./ordered-calls.ts";
 import { PendingCall, type CallOwner } from "./pending-call.ts";
-import { UnsettledCalls } from "./unsettled-calls.ts";
 
 /** Resolution of back-offs between attempts, in milliseconds. */
 const retrySlotMs = 2;
@@ -72,18 +60,14 @@ export class Caller implements CallOwner {
   readonly #clusterTime: ClusterTime;
   readonly #partitionOf: CallerOptions["partitionOf"];
   readonly #aborts: AbortListeners;
-  readonly #unsettled = new UnsettledCalls<PendingCall>();
-  readonly #ordered = new OrderedCalls();
+  readonly #engine: CallEngine<PendingCall, number>;
   readonly #slots = new CallSlots();
   readonly #deadlines: DeadlineWheel;
   readonly #retries: DeadlineWheel;
-  readonly #budget = new RetryBudget();
-  readonly #policy: RetryPolicy;
   readonly #dispatch: CallDispatch;
   /** The request for the next promise; see `#begin`. */
   #request: HandleCall | undefined;
   #staleTimer: Timer | undefined;
-  #sequence = 0;
   #isClosed = false;
 
   constructor(options: CallerOptions) {
@@ -98,13 +82,14 @@ export class Caller implements CallOwner {
     this.#aborts = options.aborts;
     const { clock, random } = platform;
     this.id = platform.ids.unique();
-    const unsettled = this.#unsettled;
+    this.#engine = new CallEngine(random, ({ isStateless, partition, tried }) =>
+      isStateless ? links.anyReady(tried) !== undefined : links.hasOther(partition, tried),
+    );
     this.#dispatch = new CallDispatch({
       clock,
       table,
       links,
-      unsettled,
-      slots: this.#slots,
+      engine: this.#engine,
       clusterTime,
       caller: this.id,
       session,
@@ -112,7 +97,6 @@ export class Caller implements CallOwner {
     });
     this.#deadlines = new DeadlineWheel(clock, platform.timers);
     this.#retries = new DeadlineWheel(clock, platform.timers, retrySlotMs);
-    this.#policy = new RetryPolicy(random, this.#budget);
   }
 
   /** Calls that are not settled. */
@@ -147,12 +131,9 @@ export class Caller implements CallOwner {
           `in flight; await some of them first`,
       );
     }
-    this.#budget.earn();
     this.#deadlines.add(call, call.totalMs, call.startedAt);
-    if (call.number > 0) this.#unsettled.begin(call);
     if (signal !== undefined) this.#listen(call, signal);
-    if (call.isOrdered && !this.#ordered.queue(call)) return;
-    this.#dispatch.send(call, call.startedAt);
+    if (this.#engine.begin(call)) this.#dispatch.send(call, call.startedAt);
   };
 
   #prepare(
@@ -167,7 +148,8 @@ export class Caller implements CallOwner {
     const entry = catalogueEntry(this.#table, functionName);
     const query = isQuery(entry, operation);
     if (entry.stateless) checkStatelessCall(functionName, options);
-    const sequence = ++this.#sequence;
+    const input = encodeInput(entry, operation, request.input);
+    const sequence = this.#engine.nextNumber();
     const isKeyed = options.idempotencyKey !== undefined;
     const isNumbered = this.#protection && !query && !isKeyed && !entry.stateless;
     return new PendingCall({
@@ -175,7 +157,7 @@ export class Caller implements CallOwner {
       request,
       entry,
       partition: this.#partitionOf(functionName, key),
-      input: encodeInput(entry, operation, request.input),
+      input,
       isQuery: query,
       number: isNumbered ? sequence : 0,
       sequence,
@@ -210,8 +192,7 @@ export class Caller implements CallOwner {
       call.resolve(value);
       return;
     }
-    const degraded =
-      call.attempts?.degradedAllowed === true || (reply.flags & replyFlags.degraded) !== 0;
+    const degraded = call.degradedAllowed || (reply.flags & replyFlags.degraded) !== 0;
     const { copies, node, hops } = reply;
     const synced = (reply.flags & replyFlags.synced) !== 0;
     const full: Reply<unknown> = { value, degraded, copies, synced, node, hops };
@@ -228,9 +209,8 @@ export class Caller implements CallOwner {
     if (failure.primary !== "" && failure.primary !== link.node) {
       this.#table.learnPrimary(call.partition, failure.primary);
     }
-    const { code, indeterminate, retryAfterMs } = failure;
-    if (code === "late") this.#learnTime(call, failure);
-    if (this.#retry(call, { code, indeterminate, retryAfterMs }, true)) return;
+    if (failure.code === "late") this.#learnTime(call, failure);
+    if (this.#retry(call, failure, true)) return;
     call.reject(failureError(call, failure));
   }
 
@@ -245,32 +225,20 @@ export class Caller implements CallOwner {
   /** Calls that were sent may have run; the others go elsewhere. */
   linkEnded(link: NodeLink): void {
     this.#dispatch.forget(link);
-    for (const call of this.#slots.select((candidate) => candidate.link === link)) {
+    for (const call of this.#engine.open().filter((candidate) => candidate.link === link)) {
       const code = call.isSent ? "link_lost" : "not_sent";
       if (this.#retry(call, { code, indeterminate: false, retryAfterMs: 0 }, false)) continue;
       call.reject(linkError(call, code, `${link.address}: ${link.problem}`));
     }
   }
 
-  /** Takes the call off its link and does what the retry policy says; false if the call is over. */
-  #retry(
-    call: PendingCall,
-    end: Pick<AttemptEnd, "code" | "indeterminate" | "retryAfterMs">,
-    answered: boolean,
-  ): boolean {
+  /** Takes the call off its link and does what the engine says; false if the call is over. */
+  #retry(call: PendingCall, failure: AttemptFailure, answered: boolean): boolean {
     const now = this.#platform.clock.now();
     const link = call.link;
     this.#leave(call, answered);
-    const attempts = call.attemptsSoFar();
     const slot = link === undefined ? -1 : this.#links.slotOf(link);
-    if (slot >= 0) attempts.tried = [...attempts.tried, slot];
-    const decision = this.#policy.decide(attempts, {
-      ...end,
-      othersLeft: call.isStateless
-        ? this.#links.anyReady(attempts.tried) !== undefined
-        : this.#links.hasOther(call.partition, attempts.tried),
-      remainingMs: call.deadlineAt - now,
-    });
+    const decision = this.#engine.failed(call, slot < 0 ? undefined : slot, failure, now);
     switch (decision.type) {
       case "settle":
         this.#settle(call, true);
@@ -283,7 +251,6 @@ export class Caller implements CallOwner {
         this.#dispatch.send(call, now);
         return true;
       case "wait":
-        attempts.tried = noneTried;
         this.#retries.add(new Retry(this.#again, call), decision.delayMs);
         return true;
     }
@@ -316,14 +283,11 @@ export class Caller implements CallOwner {
   }
 
   #settle(call: PendingCall, answered: boolean): void {
-    call.isOver = true;
+    const next = this.#engine.end(call);
     this.#deadlines.cancel(call);
     this.#leave(call, true);
     this.#slots.remove(call, answered);
     call.stopListening?.();
-    if (call.number > 0) this.#unsettled.settle(call);
-    if (!call.isOrdered) return;
-    const next = this.#ordered.unqueue(call);
     if (next !== undefined) this.#dispatch.send(next, this.#platform.clock.now());
   }
 
@@ -348,15 +312,17 @@ export class Caller implements CallOwner {
 
   #resendStale(): void {
     const newestAt = this.#platform.clock.now() - staleCallGraceMs;
-    const stale = this.#slots.select(
-      (call) =>
-        call.isSent &&
-        call.toPrimary &&
-        (call.isQuery || call.isProtected) &&
-        call.startedAt <= newestAt &&
-        call.link !== undefined &&
-        !this.#links.isPrimary(call.partition, call.link),
-    );
+    const stale = this.#engine
+      .open()
+      .filter(
+        (call) =>
+          call.isSent &&
+          call.toPrimary &&
+          (call.isQuery || call.isProtected) &&
+          call.startedAt <= newestAt &&
+          call.link !== undefined &&
+          !this.#links.isPrimary(call.partition, call.link),
+      );
     const now = this.#platform.clock.now();
     for (const call of stale) {
       call.link?.send({ type: "cancel", id: call.id });
@@ -368,7 +334,9 @@ export class Caller implements CallOwner {
 
   /** No node takes the client: calls that wait for one fail. */
   denied(error: LatticeError): void {
-    for (const call of this.#slots.select(({ isSent }) => !isSent)) {
+    // Newest first, or the end of an ordered call would send the next.
+    for (const call of this.#engine.open().reverse()) {
+      if (call.isSent) continue;
       this.#settle(call, false);
       call.reject(withDetails(error, { indeterminate: call.attempts?.mayHaveRun === true }));
     }
@@ -378,8 +346,8 @@ export class Caller implements CallOwner {
   close(): void {
     this.#isClosed = true;
     this.#staleTimer?.cancel();
-    for (const call of this.#slots.select(() => true)) {
-      call.isOver = true;
+    for (const call of this.#engine.open()) {
+      this.#engine.end(call);
       call.stopListening?.();
       call.reject(cancelledError(call, "the client was closed before the answer came", undefined));
       this.#slots.remove(call, false);

@@ -90,11 +90,11 @@ export class OutgoingCall implements CallMessage, CallTerms {
   }
 
   get ageTime(): number {
-    return this.#call.attempts?.ageTime ?? 0;
+    return this.#call.ageTime;
   }
 
   get ageId(): string {
-    return this.#call.attempts?.ageId ?? "";
+    return this.ageTime === 0 ? "" : `${this.#clientId}.${String(this.#call.sequence)}`;
   }
 
   get trace(): string {
@@ -106,7 +106,7 @@ export class OutgoingCall implements CallMessage, CallTerms {
   }
 
   get degradedAllowed(): boolean {
-    return this.#call.attempts?.degradedAllowed === true;
+    return this.#call.degradedAllowed;
   }
 
   get piped(): boolean {

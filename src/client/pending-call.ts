@@ -1,18 +1,15 @@
 /**
  * One call from its start to its answer. It is also its own entry in the deadline wheel, so that a
  * call allocates only this object and the user's promise. It is kept small to save garbage
- * collections and cache misses: whatever follows from the user's request is read from there, and
- * what only failed attempts need is in `CallAttempts`.
+ * collections and cache misses: whatever follows from the user's request is read from there.
  */
 import type { HandleCall } from "../definition/handle.ts";
 import type { ReadFrom, WhenSplit } from "../model/acks.ts";
 import { callId, entityName } from "../model/ids.ts";
 import { notInWheel, type WheelEntry } from "../platform/deadline-wheel.ts";
-import { noneTried } from "../routing/target.ts";
+import { Call } from "../routing/call.ts";
 import type { CatalogueEntry } from "../wire/messages.ts";
-import { CallAttempts } from "./call-attempts.ts";
 import type { NodeLink } from "./node-link.ts";
-import type { UnsettledCall } from "./unsettled-calls.ts";
 
 /** The owner of calls, told when the deadline of one has passed. */
 export interface CallOwner {
@@ -40,7 +37,8 @@ export interface CallStart {
   readonly reject: (error: unknown) => void;
 }
 
-export class PendingCall implements WheelEntry, UnsettledCall<PendingCall> {
+/** Nodes are named by their slot in the routing table. */
+export class PendingCall extends Call<number> implements WheelEntry {
   readonly #owner: CallOwner;
   readonly request: HandleCall;
   readonly #entry: CatalogueEntry;
@@ -64,13 +62,10 @@ export class PendingCall implements WheelEntry, UnsettledCall<PendingCall> {
   isSent = false;
   /** See `CallMessage`; fixed when it is first sent. */
   endsAt = 0;
-  isOver = false;
   /** It went to the first owner of the table, not to a node that would forward it. */
   toPrimary = false;
-  /** An attempt was sent, so a cancelled call may still take effect. */
-  wasSent = false;
-  /** Set after a failed attempt; see `attemptsSoFar`. */
-  attempts: CallAttempts | undefined = undefined;
+  /** For wait–die, from its first refusal on; 0 before. */
+  ageTime = 0;
   /** Stops listening to the user's signal. */
   stopListening: (() => void) | undefined = undefined;
 
@@ -78,13 +73,8 @@ export class PendingCall implements WheelEntry, UnsettledCall<PendingCall> {
   wheelNext: WheelEntry | undefined = undefined;
   wheelPrevious: WheelEntry | undefined = undefined;
 
-  older: PendingCall | undefined = undefined;
-  newer: PendingCall | undefined = undefined;
-  newest: PendingCall | undefined = undefined;
-  neighbour: PendingCall | undefined = undefined;
-  keyHash = 0;
-
   constructor(start: CallStart) {
+    super();
     this.#owner = start.owner;
     this.request = start.request;
     this.#entry = start.entry;
@@ -163,17 +153,6 @@ export class PendingCall implements WheelEntry, UnsettledCall<PendingCall> {
 
   get deadlineAt(): number {
     return this.startedAt + this.totalMs;
-  }
-
-  /** Slots asked since the last back-off. */
-  get tried(): readonly number[] {
-    return this.attempts === undefined ? noneTried : this.attempts.tried;
-  }
-
-  /** The record of the attempts so far, created if necessary. */
-  attemptsSoFar(): CallAttempts {
-    this.attempts ??= new CallAttempts(this);
-    return this.attempts;
   }
 
   /** Called by the deadline wheel. */

@@ -45,14 +45,14 @@ export interface CallProgress {
   /** An attempt ended with an unknown outcome, so every later failure is indeterminate. */
   mayHaveRun: boolean;
   /** Its handler may have started somewhere, without effect. */
-  mayHaveBegun?: boolean;
+  mayHaveBegun: boolean;
   /**
    * The caller has agreed to degraded service: every later answer is reported as degraded (rule
    * 16).
    */
   degradedAllowed: boolean;
   /** Degraded service was offered before: the next offer is taken. */
-  wasOffered?: boolean;
+  wasOffered: boolean;
   /** Refused by wait–die once: keeps its age from now on. */
   keepsAge: boolean;
   attemptsAtOnce: number;
@@ -138,7 +138,7 @@ export class RetryPolicy {
    * started: the calls made by that are only remembered until the original end.
    */
   #late(call: CallProgress, end: AttemptEnd): Decision {
-    if (call.mayHaveBegun === true) call.mayHaveRun = true;
+    if (call.mayHaveBegun) call.mayHaveRun = true;
     if (call.isSole || call.mayHaveRun) return settle;
     // The clocks of the nodes do not agree yet.
     if (call.attemptsAtOnce >= maxAttemptsAtOnce) return this.#wait(call, end);

@@ -17,8 +17,8 @@ export const standings = {
   down: 3,
 } as const;
 
-/** Slots asked since the last back-off of a call; shared by all calls that were never retried. */
-export const noneTried: readonly number[] = Object.freeze([]);
+/** Shared by all calls that have asked no node since their last back-off. */
+export const noneTried: readonly never[] = Object.freeze([]);
 
 /** The slot of a random healthy owner; -1 if there is none. */
 export function chooseReader(

@@ -11,8 +11,7 @@ import { plainTerms } from "../../src/model/call-terms.ts";
 import { LatticeError } from "../../src/model/error.ts";
 import { limits } from "../../src/model/limits.ts";
 import { VirtualTime } from "../../src/platform/virtual/virtual-time.ts";
-import { RetryBudget } from "../../src/routing/retry-budget.ts";
-import { RetryPolicy } from "../../src/routing/retry-policy.ts";
+import { CallEngine } from "../../src/routing/call-engine.ts";
 import type { CallMessage } from "../../src/wire/messages.ts";
 
 const deadlineMs = 10_000;
@@ -151,7 +150,7 @@ function ownerOf(time: VirtualTime, sent: CallMessage[]): NodeCallOwner {
   return {
     self: "n",
     tableId: 0,
-    policy: new RetryPolicy(time.random, new RetryBudget()),
+    engine: new CallEngine(time.random, () => true),
     timers: time.timers,
     now: () => time.clock.now(),
     giveAge: (call) => {

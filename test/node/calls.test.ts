@@ -4,7 +4,6 @@ import { encodeValue } from "../../src/codec/value-bytes.ts";
 import { EntityAddress } from "../../src/functions/entity-address.ts";
 import type { LatticeError } from "../../src/model/error.ts";
 import { Attempts } from "../../src/node/calls/attempts.ts";
-import { CallOrder } from "../../src/node/calls/call-order.ts";
 import { patienceMs, WaitingCalls, waitingCallsMax } from "../../src/node/calls/waiting-calls.ts";
 import type { CallUnderWay, Origin } from "../../src/node/calls/served-call.ts";
 import { VirtualTime } from "../../src/platform/virtual/virtual-time.ts";
@@ -97,19 +96,28 @@ void test("the time that a call waited is taken off its deadline", async () => {
   assert.equal(waiting?.remaining(time.clock.now()).timeoutMs, 300);
 });
 
-void test("ordered calls to one key wait for each other, and those to others do not", async () => {
-  const order = new CallOrder();
-  const log: string[] = [];
-  let release!: () => void;
-  const gate = new Promise<void>((resolve) => (release = resolve));
-  const first = order.after("k", () => gate.then(() => log.push("first")));
-  const second = order.after("k", () => Promise.resolve(log.push("second")));
-  await order.after("other", () => Promise.resolve(log.push("other")));
-  release();
-  await Promise.all([first, second]);
-  assert.deepEqual(log, ["other", "first", "second"]);
-  await Promise.resolve();
-  assert.equal(order.size, 0);
+void test("ordered calls of a node each get their whole time, and can be cancelled while they wait", async () => {
+  const cluster = new VirtualCluster(2);
+  await cluster.form(["a"]);
+  type Ledger = {
+    with(options: object): Ledger;
+    slowly(ms: number): Promise<void>;
+    add(amount: number): Promise<number>;
+  };
+  const ledger = cluster.node("a").get("ledger", "k") as unknown as Ledger;
+  const ordered = ledger.with({ ordered: true, timeoutMs: 1_000 });
+  const slow = Array.from({ length: 60 }, () => ordered.slowly(900));
+  const controller = new AbortController();
+  const cancelled = ordered.with({ signal: controller.signal }).add(1_000_000);
+  // More than a stack has room for.
+  const sums = Array.from({ length: 20_000 }, () => ordered.add(1));
+  controller.abort();
+  await assert.rejects(cancelled, { code: "cancelled", indeterminate: false });
+  await cluster.settled(Promise.all(slow));
+  const seen = await cluster.settled(Promise.all(sums));
+  assert.ok(seen[0]! < 1_000_000);
+  assert.ok(seen.every((sum, index) => sum === seen[0]! + index));
+  await cluster.end();
 });
 
 void test("a call that arrives while its primary is dead waits for the next one", async () => {

@@ -20,6 +20,7 @@ function call(overrides: Partial<CallProgress> = {}): CallProgress {
     whenSplit: "serve",
     isSole: false,
     mayHaveRun: false,
+    mayHaveBegun: false,
     degradedAllowed: false,
     wasOffered: false,
     keepsAge: false,

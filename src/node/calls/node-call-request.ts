@@ -4,7 +4,11 @@ import type { CallTerms } from "../../model/call-terms.ts";
 import type { NodeId, PartitionId } from "../../model/ids.ts";
 import type { Mark } from "../../model/mark.ts";
 import type { SeenPartition } from "../../wire/messages.ts";
-import type { Numbers } from "./call-numbers.ts";
+
+/** Knows the number below which a caller has the answers to all its calls. */
+export interface Numbers {
+  readonly settled: number;
+}
 
 /** The name under which a stage of a chain is called, and who knows which calls are over. */
 export type StageName = Pick<CallTerms, "caller" | "number" | "path" | "endsAt"> & {
@@ -18,10 +22,12 @@ export interface NodeCallRequest {
   readonly isQuery: boolean;
   /** The first call of a chain: its input holds the remaining stages. */
   readonly isPiped?: boolean | undefined;
+  readonly isOrdered?: boolean | undefined;
   /** Encoded. */
   readonly input: Uint8Array;
   readonly terms: CallTerms;
   readonly timeoutMs: number;
+  /** Of whoever gave it its number: the engine of this node, an asking call, or an outbox. */
   readonly numbers: Numbers;
   /** An earlier call under the same name may have run. */
   readonly isRetry: boolean;

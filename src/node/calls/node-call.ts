@@ -1,7 +1,7 @@
 /**
  * One call that this node makes: for a handle of its own, for a handler that asks, for an outbox.
  * It goes to the primary of the key, over a link or directly into the turns of this node, and is
- * retried by the retry policy until it is settled or times out.
+ * retried as the call engine says.
  */
 import type { WhenSplit } from "../../model/acks.ts";
 import type { CallTerms } from "../../model/call-terms.ts";
@@ -13,13 +13,9 @@ import type { TurnOutcome } from "../../functions/ports.ts";
 import type { SubmittedTurn, TurnRequest } from "../../functions/turn-request.ts";
 import { notInWheel, type WheelEntry } from "../../platform/deadline-wheel.ts";
 import type { Timer, Timers } from "../../platform/platform.ts";
-import {
-  errorCodeOf,
-  isIndeterminate,
-  type AttemptEnd,
-  type CallProgress,
-  type RetryPolicy,
-} from "../../routing/retry-policy.ts";
+import type { AttemptFailure, CallEngine } from "../../routing/call-engine.ts";
+import { Call, type FailedAttempts } from "../../routing/call.ts";
+import { errorCodeOf, isIndeterminate } from "../../routing/retry-policy.ts";
 import {
   replyFlags,
   type CallMessage,
@@ -35,7 +31,7 @@ import { timeToldBy, type CallUnderWay } from "./served-call.ts";
 export interface NodeCallOwner {
   readonly self: NodeId;
   readonly tableId: number;
-  readonly policy: RetryPolicy;
+  readonly engine: CallEngine<NodeCall, NodeId>;
   readonly timers: Timers;
   now(): number;
   /** Wait–die needs one age for all attempts of a root call: that of its start. */
@@ -46,7 +42,7 @@ export interface NodeCallOwner {
    */
   endAfter(remainingMs: number, time?: number): number;
   /** The best node that was not tried, or `undefined`. */
-  chooseTarget(call: NodeCall, tried: readonly NodeId[]): NodeId | undefined;
+  chooseTarget(call: NodeCall): NodeId | undefined;
   /** Into the turns of this node. */
   submit(call: TurnRequest): SubmittedTurn;
   /**
@@ -60,19 +56,8 @@ export interface NodeCallOwner {
   settled(call: NodeCall): void;
 }
 
-export class NodeCall implements Attempt, CallProgress, WheelEntry, TurnRequest {
-  // CallProgress
-  readonly isQuery: boolean;
-  readonly isProtected: boolean;
-  readonly isSole: boolean;
-  mayHaveRun = false;
-  mayHaveBegun: boolean;
-  degradedAllowed = false;
-  keepsAge = false;
-  attemptsAtOnce = 0;
-  backOffs = 0;
-  /** Its place among the open calls of its node. */
-  openId = 0;
+export class NodeCall extends Call<NodeId> implements Attempt, WheelEntry, TurnRequest {
+  readonly number: number;
   // WheelEntry
   wheelTick = notInWheel;
   wheelNext: WheelEntry | undefined = undefined;
@@ -89,20 +74,18 @@ export class NodeCall implements Attempt, CallProgress, WheelEntry, TurnRequest 
   readonly timer = undefined;
   arrivedAt = 0;
   seen: Mark | undefined = undefined;
-  readonly startedAt: number;
-  readonly deadlineAt: number;
+  startedAt: number;
 
   readonly #request: NodeCallRequest;
   readonly #owner: NodeCallOwner;
   readonly #done: (end: NodeCallEnd) => void;
-  /** Nodes asked since the last back-off. */
-  #tried: NodeId[] = [];
+  /** Of the last attempt. */
+  #target: NodeId | undefined;
   #remoteId: number | undefined;
   /** An attempt is with the turns of this node. */
   #isLocal = false;
   #localTurn: CallUnderWay | undefined;
   #wait: Timer | undefined;
-  #isSettled = false;
   /** Why its caller waits no longer, while its attempt is being stopped. */
   #givenUp: LatticeError | undefined;
   #lateAt: number | undefined;
@@ -114,27 +97,41 @@ export class NodeCall implements Attempt, CallProgress, WheelEntry, TurnRequest 
     address: EntityAddress,
     done: (end: NodeCallEnd) => void,
   ) {
+    super();
     this.#owner = owner;
     this.#request = request;
     this.#done = done;
-    this.isQuery = request.isQuery;
-    const { terms } = request;
-    this.terms = terms;
-    this.isProtected = terms.caller !== "";
-    this.isSole = terms.chain.length > 0 || terms.outbox;
+    this.terms = request.terms;
+    this.number = request.numbers === owner.engine ? request.terms.number : 0;
     this.address = address;
     this.operation = request.operation;
     this.input = request.input;
     this.retry = request.isRetry;
     this.startedAt = owner.now();
-    this.deadlineAt = this.startedAt + request.timeoutMs;
-    // Whoever made the call that this one belongs to may have been here before, and what that did is
-    // only remembered until the end of both.
-    this.mayHaveBegun = this.isProtected && terms.path !== "";
   }
 
-  get isSettled(): boolean {
-    return this.#isSettled;
+  protected override noAttempts(): FailedAttempts<NodeId> {
+    const { chain, outbox, path } = this.terms;
+    // Whoever made the call that this one belongs to may have been here before, and what that did is
+    // only remembered until the end of both.
+    const mayHaveBegun = this.isProtected && path !== "";
+    return { ...super.noAttempts(), isSole: chain.length > 0 || outbox, mayHaveBegun };
+  }
+
+  get isQuery(): boolean {
+    return this.#request.isQuery;
+  }
+
+  get isProtected(): boolean {
+    return this.terms.caller !== "";
+  }
+
+  get isOrdered(): boolean {
+    return this.#request.isOrdered === true;
+  }
+
+  get deadlineAt(): number {
+    return this.startedAt + this.#request.timeoutMs;
   }
 
   get whenSplit(): WhenSplit {
@@ -153,18 +150,29 @@ export class NodeCall implements Attempt, CallProgress, WheelEntry, TurnRequest 
     return this.address.partition;
   }
 
+  /** It has waited for the ordered calls before it, which does not count against its time. */
+  restart(): void {
+    this.startedAt = this.#owner.now();
+    if (this.isProtected) this.#renewEnd();
+  }
+
+  #renewEnd(): void {
+    const endsAt = this.#owner.endAfter(this.deadlineAt - this.#owner.now(), this.#lateAt);
+    this.terms = { ...this.terms, endsAt };
+  }
+
   /** Sends it to the best node that was not tried yet. */
   attempt(): void {
-    if (this.#isSettled) return;
-    const target = this.#owner.chooseTarget(this, this.#tried);
+    if (this.isOver) return;
+    const target = this.#owner.chooseTarget(this);
+    this.#target = target;
     if (target === undefined) {
       this.#ended({ code: "not_sent", indeterminate: false, retryAfterMs: 0 });
       return;
     }
-    this.#tried.push(target);
+    this.wasSent = true;
     this.settled = this.#request.numbers.settled;
-    // Outboxes deliver in order, so all earlier calls to this target are over.
-    this.received = this.terms.outbox ? this.terms.number : this.settled;
+    this.received = this.#received();
     this.seen = this.#request.session?.seenOf(this.partition);
     if (target === this.#owner.self) {
       this.#submit();
@@ -173,6 +181,12 @@ export class NodeCall implements Attempt, CallProgress, WheelEntry, TurnRequest 
       if (id !== undefined) this.#remoteId = id;
     }
     this.retry = true;
+  }
+
+  #received(): number {
+    if (this.number > 0) return this.#owner.engine.received(this);
+    // Outboxes deliver in order, so all earlier calls to this target are over.
+    return this.terms.outbox ? this.terms.number : this.settled;
   }
 
   #submit(): void {
@@ -193,7 +207,7 @@ export class NodeCall implements Attempt, CallProgress, WheelEntry, TurnRequest 
 
   /** Ends it because the caller no longer waits; what was sent may still take effect. */
   cancel(error: LatticeError): void {
-    if (this.#isSettled) return;
+    if (this.isOver) return;
     this.#givenUp = error;
     this.#stopAttempt();
     this.#settle({ type: "failed", error });
@@ -207,7 +221,11 @@ export class NodeCall implements Attempt, CallProgress, WheelEntry, TurnRequest 
       new LatticeError(
         "deadline_exceeded",
         `${this.#name}: no answer in ${String(this.#request.timeoutMs)} ms${last}`,
-        { indeterminate: isIndeterminate(this, sent), function: this.functionName, key: this.key },
+        {
+          indeterminate: isIndeterminate(this.attemptsSoFar(), sent),
+          function: this.functionName,
+          key: this.key,
+        },
       ),
     );
   }
@@ -305,24 +323,15 @@ export class NodeCall implements Attempt, CallProgress, WheelEntry, TurnRequest 
     this.#ended({ code, indeterminate, retryAfterMs: error.retryAfterMs ?? 0 }, error);
   }
 
-  #ended(
-    end: Pick<AttemptEnd, "code" | "indeterminate" | "retryAfterMs">,
-    error?: LatticeError,
-  ): void {
-    if (this.#isSettled) return;
+  #ended(end: AttemptFailure, error?: LatticeError): void {
+    if (this.isOver) return;
     if (this.#givenUp !== undefined) {
       // A turn of this node that is stopped reports whether it took effect.
-      const indeterminate = isIndeterminate(this, end.indeterminate);
+      const indeterminate = isIndeterminate(this.attemptsSoFar(), end.indeterminate);
       this.#settle({ type: "failed", error: withDetails(this.#givenUp, { indeterminate }) });
       return;
     }
-    const decision = this.#owner.policy.decide(this, {
-      code: end.code,
-      indeterminate: end.indeterminate,
-      retryAfterMs: end.retryAfterMs,
-      othersLeft: this.#owner.chooseTarget(this, this.#tried) !== undefined,
-      remainingMs: this.deadlineAt - this.#owner.now(),
-    });
+    const decision = this.#owner.engine.failed(this, this.#target, end, this.#owner.now());
     switch (decision.type) {
       case "settle":
         this.#settle({
@@ -335,33 +344,25 @@ export class NodeCall implements Attempt, CallProgress, WheelEntry, TurnRequest 
         this.attempt();
         return;
       case "agree":
-        if (end.code === "late") {
-          const remainingMs = this.deadlineAt - this.#owner.now();
-          const endsAt = this.#owner.endAfter(remainingMs, this.#lateAt);
-          this.terms = { ...this.terms, endsAt };
-        }
-        this.#tried.pop();
+        if (end.code === "late") this.#renewEnd();
         this.attempt();
         return;
       case "wait":
-        if (this.keepsAge && this.terms.ageTime === 0) this.#owner.giveAge(this);
+        if (this.attemptsSoFar().keepsAge && this.terms.ageTime === 0) this.#owner.giveAge(this);
         this.#wait = this.#owner.timers.after(decision.delayMs, () => {
-          this.#tried = [];
           this.attempt();
         });
     }
   }
 
-  #finalError(
-    end: Pick<AttemptEnd, "code" | "indeterminate">,
-    error: LatticeError | undefined,
-  ): LatticeError {
-    const indeterminate = isIndeterminate(this, end.indeterminate);
+  #finalError(end: AttemptFailure, error: LatticeError | undefined): LatticeError {
+    const indeterminate = isIndeterminate(this.attemptsSoFar(), end.indeterminate);
     if (error?.indeterminate === indeterminate) return error;
+    if (error !== undefined) return withDetails(error, { indeterminate });
     return new LatticeError(
       errorCodeOf(end.code),
-      error?.message ?? `${this.#name}: no owner can serve it (${this.#lastFailure})`,
-      { indeterminate, function: this.functionName, key: this.key, call: error?.call },
+      `${this.#name}: no owner can serve it (${this.#lastFailure})`,
+      { indeterminate, function: this.functionName, key: this.key },
     );
   }
 
@@ -394,8 +395,7 @@ export class NodeCall implements Attempt, CallProgress, WheelEntry, TurnRequest 
   }
 
   #settle(end: NodeCallEnd): void {
-    if (this.#isSettled) return;
-    this.#isSettled = true;
+    if (this.isOver) return;
     this.#owner.settled(this);
     this.#done(end.type === "failed" && this.isProtected ? this.#named(end) : end);
   }

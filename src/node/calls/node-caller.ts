@@ -1,6 +1,6 @@
 /**
- * Makes the calls of this node itself. Chooses where each attempt goes: into this node's own turns
- * if it leads the key, otherwise over the link to the primary.
+ * Drives the call engine for the calls of this node itself. Each attempt goes into this node's own
+ * turns if it leads the key, otherwise over the link to the primary.
  */
 import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
 import { checkStatelessCall } from "../../definition/call-options.ts";
@@ -16,24 +16,21 @@ import type { Turns } from "../../functions/turns.ts";
 import type { ClusterClock } from "../../membership/cluster-clock.ts";
 import { plainTerms, type CallTerms } from "../../model/call-terms.ts";
 import { LatticeError } from "../../model/error.ts";
-import { entityName, splitEntityName, type EntityName, type NodeId } from "../../model/ids.ts";
+import { splitEntityName, type EntityName, type NodeId } from "../../model/ids.ts";
 import { checkFunctionName, checkKey } from "../../model/names.ts";
 import { checkOptionalValue } from "../../model/value-check.ts";
 import type { Value } from "../../model/value.ts";
 import { AbortListeners } from "../../platform/abort-listeners.ts";
 import { DeadlineWheel } from "../../platform/deadline-wheel.ts";
 import type { Platform, Timers } from "../../platform/platform.ts";
-import { TransientMap } from "../../platform/transient-map.ts";
 import { traced } from "../../platform/traced-call.ts";
 import { tokenOf } from "../../routing/session-marks.ts";
-import { RetryBudget } from "../../routing/retry-budget.ts";
-import { RetryPolicy } from "../../routing/retry-policy.ts";
+import { CallEngine } from "../../routing/call-engine.ts";
 import type { CallMessage, FailureMessage, ReplyMessage } from "../../wire/messages.ts";
 import type { Routes } from "../cluster/routes.ts";
 import type { Links } from "../links/links.ts";
 import type { Addresses } from "./addresses.ts";
 import type { Attempt, Attempts } from "./attempts.ts";
-import { CallNumbers, noNumbers } from "./call-numbers.ts";
 import type { CallServer, Serving } from "./call-server.ts";
 import { NodeCall, type NodeCallOwner } from "./node-call.ts";
 import type {
@@ -41,13 +38,14 @@ import type {
   NodeCallEnd,
   NodeCallRequest,
   NodeCallSuccess,
+  Numbers,
   StageName,
 } from "./node-call-request.ts";
-import { CallOrder } from "./call-order.ts";
 import { noBytes, type CallUnderWay } from "./served-call.ts";
 
 /** Timeout of internal changes, for which no function states one. */
 const changeTimeoutMs = 10_000;
+const noNumbers: Numbers = { settled: 0 };
 
 export interface NodeCallerOptions {
   readonly self: NodeId;
@@ -66,18 +64,13 @@ export interface NodeCallerOptions {
 }
 
 export class NodeCaller implements Calls, NodeCallOwner {
-  readonly policy: RetryPolicy;
+  readonly engine: CallEngine<NodeCall, NodeId>;
   readonly self: NodeId;
   readonly timers: Timers;
   readonly #options: NodeCallerOptions;
   readonly #wheel: DeadlineWheel;
   readonly #callerId: string;
-  readonly #numbers = new CallNumbers();
-  readonly #open = new TransientMap<number, NodeCall>();
-  readonly #budget = new RetryBudget();
-  readonly #inOrder = new CallOrder();
   readonly #aborts = new AbortListeners();
-  #openedCount = 0;
   #closed = false;
 
   constructor(options: NodeCallerOptions) {
@@ -85,7 +78,7 @@ export class NodeCaller implements Calls, NodeCallOwner {
     this.#options = options;
     this.self = options.self;
     this.timers = platform.timers;
-    this.policy = new RetryPolicy(platform.random, this.#budget);
+    this.engine = new CallEngine(platform.random, (call) => this.chooseTarget(call) !== undefined);
     this.#wheel = new DeadlineWheel(platform.clock, platform.timers);
     this.#callerId = platform.ids.unique();
   }
@@ -135,7 +128,7 @@ export class NodeCaller implements Calls, NodeCallOwner {
   /** Makes a call; `done` is called once. */
   call(request: NodeCallRequest, done: (end: NodeCallEnd) => void): NodeCall {
     const call = this.#prepare(request, done);
-    this.#begin(call);
+    if (this.#begin(call)) this.#start(call);
     return call;
   }
 
@@ -144,14 +137,15 @@ export class NodeCaller implements Calls, NodeCallOwner {
     return new NodeCall(this, request, address, done);
   }
 
-  #begin(call: NodeCall): void {
-    if (this.#closed) {
-      call.cancel(new LatticeError("unavailable", `${this.self} is leaving`));
-      return;
-    }
-    this.#budget.earn();
-    call.openId = ++this.#openedCount;
-    this.#open.set(call.openId, call);
+  /** Whether it may start now. */
+  #begin(call: NodeCall): boolean {
+    const mayLeave = this.engine.begin(call);
+    if (this.#closed) call.cancel(new LatticeError("unavailable", `${this.self} is leaving`));
+    return mayLeave;
+  }
+
+  #start(call: NodeCall): void {
+    if (call.isOver) return;
     this.#wheel.add(call, call.deadlineAt - call.startedAt, call.startedAt);
     call.attempt();
   }
@@ -170,7 +164,7 @@ export class NodeCaller implements Calls, NodeCallOwner {
       input,
       terms: isNamed ? terms : { ...terms, ...this.#nextName(timeoutMs) },
       timeoutMs,
-      numbers: isNamed ? request : this.#numbers,
+      numbers: isNamed ? request : this.engine,
       isRetry: false,
       session: noteSeen === undefined ? undefined : { seenOf: unseen, note: noteSeen },
     });
@@ -200,9 +194,9 @@ export class NodeCaller implements Calls, NodeCallOwner {
     });
   }
 
-  chooseTarget(call: NodeCall, tried: readonly NodeId[]): NodeId | undefined {
+  chooseTarget(call: NodeCall): NodeId | undefined {
     const { serving, routes, links, registry } = this.#options;
-    const { partition } = call;
+    const { partition, tried } = call;
     if (registry.runsAnywhere(call.functionName, call.operation)) {
       return tried.includes(this.self) ? undefined : this.self;
     }
@@ -248,24 +242,28 @@ export class NodeCaller implements Calls, NodeCallOwner {
 
   settled(call: NodeCall): void {
     this.#wheel.cancel(call);
-    this.#open.delete(call.openId);
-    const { caller, number, path } = call.terms;
-    if (path === "" && caller === this.#callerId) this.#numbers.answered(number);
+    const next = this.engine.end(call);
+    if (next === undefined) return;
+    // Not from within the turn that ends, and without a stack as deep as the queue is long.
+    this.timers.defer(() => {
+      next.restart();
+      this.#start(next);
+    });
   }
 
   /** The name of the stage after this one. */
   nextStage({ terms, settled }: CallMessage, timeoutMs: number): StageName {
     const { caller, number, path, endsAt } = terms;
-    if (caller === "") return { ...this.#nextName(timeoutMs), path: "", numbers: this.#numbers };
+    if (caller === "") return { ...this.#nextName(timeoutMs), path: "", numbers: this.engine };
     return { caller, number, endsAt, path: `${path}>`, numbers: { settled } };
   }
 
   /** Ends what is open; later calls fail at once. */
   close(): void {
     this.#closed = true;
-    for (const call of this.#open.values()) {
+    for (const call of this.engine.open()) {
       call.cancel(
-        new LatticeError("unavailable", `${this.self} is leaving`, { indeterminate: true }),
+        new LatticeError("unavailable", `${this.self} is leaving`, { indeterminate: call.wasSent }),
       );
     }
     this.#wheel.clear();
@@ -273,21 +271,17 @@ export class NodeCaller implements Calls, NodeCallOwner {
 
   #callFromHandle(call: HandleCall, behalf: Behalf): Promise<unknown> {
     return new Promise((resolve, reject) => {
-      const { functionName, key, options } = call;
+      const { functionName, options } = call;
       const operation = this.#options.registry.operation(functionName, call.operation);
       const { isStateless } = operation.function;
       const input = checkOptionalValue(call.input, "input");
       if (isStateless) checkStatelessCall(functionName, options);
       const isProtected = !operation.isQuery && !isStateless;
-      const begin = (over: () => void): void => {
-        this.#make(call, operation, { ...behalf, input, isProtected }, (end) => {
-          if (end.type === "failed") reject(end.error);
-          else resolve(options.reply === "full" ? this.#replyOf(end) : valueOf(end.value));
-          over();
-        });
-      };
-      if (options.ordered !== true) begin(nothing);
-      else void this.#inOrder.after(entityName(functionName, key), () => new Promise<void>(begin));
+      const { session, principal } = behalf;
+      this.#make(call, operation, { input, isProtected, session, principal }, (end) => {
+        if (end.type === "failed") reject(end.error);
+        else resolve(options.reply === "full" ? this.#replyOf(end) : valueOf(end.value));
+      });
     });
   }
 
@@ -307,13 +301,14 @@ export class NodeCaller implements Calls, NodeCallOwner {
     const timeoutMs = options.timeoutMs ?? settings.deadlineMs;
     const idempotencyKey = isProtected ? options.idempotencyKey : "";
     const isNumbered = idempotencyKey === undefined;
+    const bytes = input === undefined ? noBytes : encodeValue(input);
     const name = isNumbered ? this.#nextName(timeoutMs) : this.#keyed(idempotencyKey, timeoutMs);
     this.#callUntil(options.signal, done, {
       functionName,
       key,
       operation,
       isQuery,
-      input: input === undefined ? noBytes : encodeValue(input),
+      input: bytes,
       terms: {
         caller: name.caller,
         number: name.number,
@@ -331,8 +326,9 @@ export class NodeCaller implements Calls, NodeCallOwner {
         trace: traceparent ?? "",
       },
       timeoutMs,
-      numbers: isNumbered ? this.#numbers : noNumbers,
+      numbers: isNumbered ? this.engine : noNumbers,
       isPiped,
+      isOrdered: options.ordered,
       isRetry: false,
       session,
     });
@@ -350,23 +346,19 @@ export class NodeCaller implements Calls, NodeCallOwner {
       stopListening?.();
       done(end);
     });
-    if (signal.aborted) {
-      call.cancel(aborted(request, signal, false));
-      return call;
-    }
-    this.#begin(call);
     const stop = (): void => {
-      call.cancel(aborted(request, signal, !request.isQuery));
+      call.cancel(aborted(request, signal, call.wasSent && !call.isQuery));
     };
+    if (this.#begin(call) && !signal.aborted) this.#start(call);
     // It may have aborted its own signal.
-    if (isAborted(signal)) stop();
-    else if (!call.isSettled) stopListening = this.#aborts.add(signal, stop);
+    if (signal.aborted) stop();
+    else if (!call.isOver) stopListening = this.#aborts.add(signal, stop);
     return call;
   }
 
   /** Names the next call of this node itself. */
   #nextName(timeoutMs: number): CallName {
-    const number = this.#numbers.next();
+    const number = this.engine.nextNumber();
     return { caller: this.#callerId, number, endsAt: this.endAfter(timeoutMs) };
   }
 
@@ -385,9 +377,9 @@ type CallName = Pick<CallTerms, "caller" | "number" | "endsAt">;
 
 /** Whose calls they are. */
 export interface Behalf {
-  readonly session?: CallSession;
+  readonly session?: CallSession | undefined;
   /** The id of a principal. @default nobody's */
-  readonly principal?: string;
+  readonly principal?: string | undefined;
 }
 
 interface CallParts extends Behalf {
@@ -395,11 +387,6 @@ interface CallParts extends Behalf {
   readonly input: Value | undefined;
   /** Must not take effect twice. */
   readonly isProtected: boolean;
-}
-
-/** Asked anew, because the compiler takes it for a constant. */
-function isAborted(signal: AbortSignal): boolean {
-  return signal.aborted;
 }
 
 function aborted(

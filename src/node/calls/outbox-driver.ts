@@ -25,8 +25,8 @@ import type { Defects } from "../defects.ts";
 import type { Announcer } from "../events/announcer.ts";
 import type { Partitions } from "../partitions/partitions.ts";
 import type { Addresses } from "./addresses.ts";
-import type { Numbers } from "./call-numbers.ts";
 import { LedEntities } from "./led-entities.ts";
+import type { Numbers } from "./node-call-request.ts";
 import type { NodeCaller } from "./node-caller.ts";
 import { SettledSends } from "./settled-sends.ts";
 

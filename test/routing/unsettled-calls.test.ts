@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { UnsettledCalls, type UnsettledCall } from "../../src/client/unsettled-calls.ts";
+import { UnsettledCalls, type UnsettledCall } from "../../src/routing/unsettled-calls.ts";
 
 interface TestCall extends UnsettledCall<TestCall> {
   readonly number: number;

@@ -1,5 +1,5 @@
 /**
- * The numbered, unsettled calls of a client, by entity. The oldest number allows the entity to
+ * The numbered, unsettled calls of a caller, by entity. The oldest number allows the entity to
  * forget older results (`received`, RIFL). It is tracked per entity, so that one slow call does not
  * make the dedupe tables of other entities grow. Entities without pending calls take no memory, so
  * the table is as small as the number of pending calls, however many keys are called.
@@ -16,7 +16,7 @@ import { hashText } from "../model/hash-text.ts";
 export interface UnsettledCall<Call> {
   readonly functionName: string;
   readonly key: string;
-  /** Rises with every call of the client. */
+  /** Rises with every call of the caller. */
   readonly number: number;
   /** Neighbours among the unsettled calls of the entity, in order of their numbers; owned by the table. */
   older: Call | undefined;
@@ -53,7 +53,7 @@ export class UnsettledCalls<Call extends UnsettledCall<Call>> {
     oldest.newest = call;
   }
 
-  /** Below it, the client has the answers of all its calls to the entity of this one. */
+  /** Below it, the caller has the answers of all its calls to the entity of this one. */
   received(call: Call): number {
     return call.older === undefined ? call.number : (this.#oldest(call) ?? call).number;
   }

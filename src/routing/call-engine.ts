@@ -1,0 +1,136 @@
+/**
+ * The calls of one caller, a client or a node: their numbers, when each may leave, what follows a
+ * failed attempt, and which results the cluster may forget. Promises, timers and links are with the
+ * drivers, `client/caller.ts` and `node/calls/node-caller.ts`.
+ *
+ *     begin ─▶ (waits its turn) ─▶ attempt ─▶ answer, deadline, cancellation ─▶ end
+ *                                     ▲  └─▶ failed ─ settle ───────────────────┘
+ *                                     └── elsewhere, agree, wait
+ *
+ * A call keeps its number over all attempts, which makes a retry harmless, and each attempt says
+ * which earlier numbers are over (RIFL: Lee et al., SOSP 2015).
+ */
+import { assert } from "../model/assert.ts";
+import { entityName, type EntityName } from "../model/ids.ts";
+import type { Random } from "../model/random.ts";
+import type { Call } from "./call.ts";
+import { RetryBudget } from "./retry-budget.ts";
+import { RetryPolicy, type AttemptEnd, type Decision } from "./retry-policy.ts";
+import { noneTried } from "./target.ts";
+import { UnsettledCalls } from "./unsettled-calls.ts";
+
+export type AttemptFailure = Pick<AttemptEnd, "code" | "indeterminate" | "retryAfterMs">;
+
+export class CallEngine<C extends Call<Target>, Target> {
+  readonly #hasUntried: (call: C) => boolean;
+  readonly #budget = new RetryBudget();
+  readonly #policy: RetryPolicy;
+  readonly #unsettled = new UnsettledCalls<C>();
+  /** The first has left, and the others wait for it. */
+  readonly #ordered = new Map<EntityName, { first: C; last: C }>();
+  #newest: C | undefined;
+  #oldestNumbered: C | undefined;
+  #lastNumber = 0;
+
+  /** @param hasUntried whether a node that is not in `call.tried` could take the call now */
+  constructor(random: Random, hasUntried: (call: C) => boolean) {
+    this.#hasUntried = hasUntried;
+    this.#policy = new RetryPolicy(random, this.#budget);
+  }
+
+  /** For the call that begins next. One that never begins holds nothing up. */
+  nextNumber(): number {
+    return ++this.#lastNumber;
+  }
+
+  /** All calls with a lower number are over. */
+  get settled(): number {
+    return this.#oldestNumbered?.number ?? this.#lastNumber + 1;
+  }
+
+  /** All calls with a lower number to the entity of this numbered call are over. */
+  received(call: C): number {
+    return this.#unsettled.received(call);
+  }
+
+  /** The calls that are not over, oldest first. */
+  open(): C[] {
+    const calls: C[] = [];
+    for (let call = this.#newest; call !== undefined; call = call.previous) calls.push(call);
+    return calls.reverse();
+  }
+
+  /** Whether it may leave now. If not, the `end` of another call returns it. */
+  begin(call: C): boolean {
+    if (call.number > 0) {
+      assert(call.number === this.#lastNumber, "calls begin in the order of their numbers");
+      this.#oldestNumbered ??= call;
+      this.#unsettled.begin(call);
+    }
+    this.#budget.earn();
+    call.previous = this.#newest;
+    if (this.#newest !== undefined) this.#newest.next = call;
+    this.#newest = call;
+    return !call.isOrdered || this.#enqueue(call);
+  }
+
+  /** What to do after an attempt at `target`, or one that found no node. */
+  failed(call: C, target: Target | undefined, failure: AttemptFailure, now: number): Decision {
+    const attempts = call.attemptsSoFar();
+    const triedBefore = attempts.tried;
+    if (target !== undefined) attempts.tried = [...triedBefore, target];
+    const decision = this.#policy.decide(attempts, {
+      code: failure.code,
+      indeterminate: failure.indeterminate,
+      retryAfterMs: failure.retryAfterMs,
+      othersLeft: this.#hasUntried(call),
+      remainingMs: call.deadlineAt - now,
+    });
+    if (decision.type === "agree") attempts.tried = triedBefore;
+    if (decision.type === "wait") attempts.tried = noneTried;
+    return decision;
+  }
+
+  /** Once for each call that began. Returns the call that has waited for it, which may leave now. */
+  end(call: C): C | undefined {
+    const { previous, next } = call;
+    call.isOver = true;
+    call.previous = undefined;
+    call.next = undefined;
+    if (previous !== undefined) previous.next = next;
+    if (next === undefined) this.#newest = previous;
+    else next.previous = previous;
+    if (call.number > 0) this.#unsettled.settle(call);
+    if (call === this.#oldestNumbered) {
+      let oldest = next;
+      while (oldest?.number === 0) oldest = oldest.next;
+      this.#oldestNumbered = oldest;
+    }
+    return call.isOrdered ? this.#dequeue(call) : undefined;
+  }
+
+  #enqueue(call: C): boolean {
+    const name = entityName(call.functionName, call.key);
+    const queue = this.#ordered.get(name);
+    if (queue === undefined) {
+      this.#ordered.set(name, { first: call, last: call });
+      return true;
+    }
+    queue.last.nextInOrder = call;
+    queue.last = call;
+    return false;
+  }
+
+  /** Calls that end while they wait are passed over when their turn comes. */
+  #dequeue(call: C): C | undefined {
+    const name = entityName(call.functionName, call.key);
+    const queue = this.#ordered.get(name);
+    if (queue?.first !== call) return undefined;
+    let next = call.nextInOrder;
+    call.nextInOrder = undefined;
+    while (next?.isOver === true) next = next.nextInOrder;
+    if (next === undefined) this.#ordered.delete(name);
+    else queue.first = next;
+    return next;
+  }
+}
