@@ -16,7 +16,8 @@ import type { Timer, Timers } from "../../platform/platform.ts";
 export const roundMs = 15_000;
 /** Length of a quick round, after a reconnection or a takeover. */
 const quickRoundMs = 1_500;
-const sliceCount = 15;
+const slicesMin = 15;
+const partitionsPerSlice = 8;
 
 export interface CopyRoundsOptions {
   readonly timers: Timers;
@@ -31,6 +32,7 @@ export interface CopyRoundsOptions {
 
 export class CopyRounds {
   readonly #options: CopyRoundsOptions;
+  readonly #sliceCount: number;
   #timer: Timer | undefined;
   #slice = 0;
   #round = 0;
@@ -43,6 +45,7 @@ export class CopyRounds {
       throw new LatticeError("invalid_argument", "there is at least one partition");
     }
     this.#options = options;
+    this.#sliceCount = Math.max(slicesMin, Math.ceil(options.partitionCount / partitionsPerSlice));
   }
 
   start(): void {
@@ -52,7 +55,7 @@ export class CopyRounds {
   /** Copies may have missed something: compares all within about `quickRoundMs`. */
   hurry(): void {
     const wasQuick = this.#quickSlices > 0;
-    this.#quickSlices = sliceCount;
+    this.#quickSlices = this.#sliceCount;
     if (!wasQuick) this.#arm();
   }
 
@@ -65,7 +68,7 @@ export class CopyRounds {
     if (this.#isClosed) return;
     const { timers, random } = this.#options;
     this.#timer?.cancel();
-    const sliceMs = (this.#quickSlices > 0 ? quickRoundMs : roundMs) / sliceCount;
+    const sliceMs = (this.#quickSlices > 0 ? quickRoundMs : roundMs) / this.#sliceCount;
     this.#timer = timers.after(sliceMs * (0.75 + random() / 2), () => {
       this.#compareSlice();
       this.#arm();
@@ -75,11 +78,11 @@ export class CopyRounds {
   #compareSlice(): void {
     const { partitionCount } = this.#options;
     const slice = this.#slice;
-    this.#slice = (slice + 1) % sliceCount;
+    this.#slice = (slice + 1) % this.#sliceCount;
     if (this.#slice === 0) this.#round += 1;
     const round = this.#quickSlices > 0 ? undefined : this.#round;
     if (this.#quickSlices > 0) this.#quickSlices -= 1;
-    for (let partition = slice; partition < partitionCount; partition += sliceCount) {
+    for (let partition = slice; partition < partitionCount; partition += this.#sliceCount) {
       this.#options.compare(partition, round);
     }
   }
