@@ -42,7 +42,7 @@ function runWorker(
   run: { isStopped: boolean },
 ): Promise<void> {
   const { hangMs = hangMsDefault } = options;
-  const worker = fork(script, { execArgv: ["--enable-source-maps"] });
+  const worker = fork(script, { execArgv: ["--enable-source-maps", "--max-semi-space-size=64"] });
   return new Promise((resolve, reject) => {
     let seed: number | undefined;
     let hang: NodeJS.Timeout | undefined;

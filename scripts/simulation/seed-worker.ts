@@ -15,6 +15,8 @@ process.on("message", (request: SeedRequest) => {
 });
 
 async function runSeed({ seed, isReadable }: SeedRequest): Promise<SeedOutcome> {
+  // Calls fail by the thousand, and their stacks are costly. A seed that is replayed has them.
+  Error.stackTraceLimit = isReadable ? 20 : 0;
   const before = process.cpuUsage();
   const { report, violations, problem, events, transcript } = await simulate(seed, { isReadable });
   const { user, system } = process.cpuUsage(before);

@@ -2,6 +2,7 @@
  * The record of a run, in order: every frame that arrived, every fault, every call. Its hash shows
  * whether two runs were the same; its last lines, decoded, show why a run failed.
  */
+import { crc32 } from "node:zlib";
 import { LinkDecoder } from "../../src/wire/link-codec.ts";
 import { nodeFrameLimits } from "../../src/wire/node-codecs.ts";
 import type { Message } from "../../src/wire/messages.ts";
@@ -45,7 +46,7 @@ export class Transcript {
     this.#mixNumber(this.#now());
     this.#mix(connection);
     this.#mix(frame.length);
-    for (const byte of frame) this.#mix(byte);
+    this.#mix(crc32(frame));
     if (this.#isReadable) this.#decode(`${from} → ${to}`, frame, connection);
   }
 
