@@ -11,7 +11,6 @@
 import { assert } from "../model/assert.ts";
 import { textEncoder, utf8Length } from "./utf8.ts";
 
-const chunkBytesMin = 1024;
 const chunkBytesMax = 128 * 1024;
 /** A new chunk has room for this many pieces like the largest taken from the last one. */
 const piecesPerChunk = 16;
@@ -21,14 +20,17 @@ const fewBytes = 8;
 const shortLength = 64;
 
 export class ByteWriter {
+  readonly #chunkBytesMin: number;
   #chunk: Uint8Array;
   #view: DataView;
   #start = 0;
   #end = 0;
   #largestTake = 0;
 
-  constructor(firstChunkBytes = chunkBytesMin) {
-    this.#chunk = new Uint8Array(firstChunkBytes);
+  /** @param chunkBytesMin larger chunks are fewer to allocate, and a piece in use keeps all of one */
+  constructor(chunkBytesMin = 1024) {
+    this.#chunkBytesMin = chunkBytesMin;
+    this.#chunk = new Uint8Array(chunkBytesMin);
     this.#view = new DataView(this.#chunk.buffer);
   }
 
@@ -93,10 +95,10 @@ export class ByteWriter {
     const chunk = this.#chunk;
     let at = this.#end;
     let rest = value;
-    while (rest > 0x7fffffff) {
-      chunk[at] = (rest % 128) | 0x80;
-      at += 1;
-      rest = Math.floor(rest / 128);
+    if (value > 0x7fffffff) {
+      // Shifts see the low 32 bits, and dividing is slow: four bytes for one division.
+      for (let shift = 0; shift < 28; shift += 7) chunk[at++] = (value >>> shift) | 0x80;
+      rest = Math.floor(value / 2 ** 28);
     }
     while (rest > 0x7f) {
       chunk[at] = (rest & 0x7f) | 0x80;
@@ -217,7 +219,7 @@ export class ByteWriter {
   /** Moves what is not yet taken to a chunk with room for `more` bytes. */
   #grow(more: number): void {
     const pending = this.#end - this.#start;
-    const usual = Math.max(chunkBytesMin, this.#largestTake * piecesPerChunk);
+    const usual = Math.max(this.#chunkBytesMin, this.#largestTake * piecesPerChunk);
     const needed = (pending + more) * 2;
     const grown = new Uint8Array(Math.max(needed, Math.min(usual, chunkBytesMax)));
     grown.set(this.#chunk.subarray(this.#start, this.#end));

@@ -30,5 +30,5 @@ export function nextEra(number: number): number {
 }
 
 export function sameTerm(a: Term | undefined, b: Term | undefined): boolean {
-  return compareTerms(a, b) === 0;
+  return a?.number === b?.number && a?.process === b?.process;
 }

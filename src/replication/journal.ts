@@ -51,10 +51,13 @@ export interface Journal {
   mark(): number;
 }
 
+/** Open questions, of which a failed disk answers none. Beyond them the newest stands for the last. */
+const askedMax = 256;
+
 /** How much of the present stream is on this process's disk, as far as somebody has asked. */
 export class OwnDisk {
   readonly #journal: Journal | undefined;
-  #asked: { readonly mark: number; readonly at: StreamPosition }[] = [];
+  readonly #asked: { readonly mark: number; readonly at: StreamPosition }[] = [];
   /** What is known to be on disk. */
   holds: StreamPosition | undefined;
   /** The latest position that somebody wants to know about. */
@@ -68,15 +71,14 @@ export class OwnDisk {
   ask(at: StreamPosition): void {
     if (this.#journal === undefined) return;
     this.awaited = at;
+    if (this.#asked.length === askedMax) this.#asked.pop();
     this.#asked.push({ mark: this.#journal.mark(), at });
   }
 
   /** All up to this mark is on disk; true if that answers a question. */
   advance(mark: number): boolean {
-    const done = this.#asked.findLastIndex((asked) => asked.mark <= mark);
-    if (done < 0) return false;
-    this.holds = this.#asked[done]!.at;
-    this.#asked = this.#asked.slice(done + 1);
-    return true;
+    const before = this.holds;
+    while ((this.#asked[0]?.mark ?? Infinity) <= mark) this.holds = this.#asked.shift()!.at;
+    return this.holds !== before;
   }
 }

@@ -70,6 +70,8 @@ export class Leadership<E extends ReplicatedEntity<E>> implements Progress, Serv
   isCalm = false;
   /** Before it no call runs; kept likewise. */
   horizon = 0;
+  /** Disks decide, so that no degraded service is due; kept likewise. */
+  awaitsDisks = false;
   /** The highest number of `writer` that was used on entities which have been reaped since. */
   usedUp = 0;
   readonly waiters = new Waiters();
@@ -81,7 +83,8 @@ export class Leadership<E extends ReplicatedEntity<E>> implements Progress, Serv
   readonly #outlet: Outlet;
   readonly #flow: Flow | undefined;
   readonly #disk: OwnDisk;
-  readonly #links = new Map<ProcessId, FollowerLink>();
+  /** So few that a search is faster than a map. */
+  #links: readonly FollowerLink[] = [];
   /** The links of the owners other than this process, for the count of acknowledgements. */
   #ownerLinks: readonly FollowerLink[] = [];
   #merges: Merge[] = [];
@@ -93,6 +96,8 @@ export class Leadership<E extends ReplicatedEntity<E>> implements Progress, Serv
   /** When to tell followers what is committed, if they cannot conclude it themselves. */
   tellAt = Infinity;
   #told = 0;
+  /** Every follower can conclude by itself what is committed. */
+  #followersKnow = true;
   /** The last barrier: a position that was taken for reads alone. */
   #barrier = -1;
   /** Positions below it are on enough disks (rule 23), as far as somebody has asked. */
@@ -133,7 +138,7 @@ export class Leadership<E extends ReplicatedEntity<E>> implements Progress, Serv
   /** No other owner, and nobody follows. */
   get isAlone(): boolean {
     const { processes, previous } = this.#copy.owners;
-    return this.#links.size === 0 && processes.length === 1 && previous.length === 0;
+    return this.#links.length === 0 && processes.length === 1 && previous.length === 0;
   }
   /** There are other owners, and no change of their set is open. */
   get isShared(): boolean {
@@ -144,16 +149,16 @@ export class Leadership<E extends ReplicatedEntity<E>> implements Progress, Serv
   get isFull(): boolean {
     return this.#copy.logLength >= limits.logEntries;
   }
-  links(): IterableIterator<FollowerLink> {
-    return this.#links.values();
+  links(): readonly FollowerLink[] {
+    return this.#links;
   }
   link(process: ProcessId): FollowerLink | undefined {
-    return this.#links.get(process);
+    return this.#links.find((link) => link.process === process);
   }
   /** Highest position it acknowledged in this term; this process has them all. */
   ackedBy(process: ProcessId): number {
     if (process === this.term.process) return this.#copy.position;
-    return this.#links.get(process)?.acked ?? -1;
+    return this.link(process)?.acked ?? -1;
   }
 
   copiesAt(position: number): number {
@@ -184,10 +189,10 @@ export class Leadership<E extends ReplicatedEntity<E>> implements Progress, Serv
    * known.
    */
   follow(process: ProcessId, before = this.stands.get(process)): FollowerLink {
-    let link = this.#links.get(process);
+    let link = this.link(process);
     if (link === undefined) {
       link = new FollowerLink(process, before);
-      this.#links.set(process, link);
+      this.#links = this.#links.concat(link);
     }
     return link;
   }
@@ -196,14 +201,14 @@ export class Leadership<E extends ReplicatedEntity<E>> implements Progress, Serv
    * Keeps a link to every owner of the present sets, and drops those to processes that are neither
    * owners nor `wanted`.
    */
-  alignLinks(wanted: readonly ProcessId[]): void {
+  alignLinks(wanted: readonly ProcessId[] = this.#links.map(({ process }) => process)): void {
     const self = this.term.process;
     const owners = this.#copy.owners;
     const everyone = everyOwner(owners);
     for (const process of everyone) if (process !== self) this.follow(process);
-    for (const process of this.#links.keys()) {
-      if (!everyone.includes(process) && !wanted.includes(process)) this.#links.delete(process);
-    }
+    this.#links = this.#links.filter(
+      ({ process }) => everyone.includes(process) || wanted.includes(process),
+    );
     const { processes, previous } = owners;
     const dead = processes.filter((process) => this.#peers.provenDead(process)).length;
     this.livingCount = processes.length - dead;
@@ -214,12 +219,13 @@ export class Leadership<E extends ReplicatedEntity<E>> implements Progress, Serv
     this.#needsDisks = needed;
     const others = processes.filter((process) => process !== self);
     this.#ownerLinks = others.map((process) => this.follow(process));
+    this.#followersKnow = others.every((process) => twoAreEnough(owners, process, self));
   }
 
   /** Sends full snapshots to those who do not follow yet. */
   invite(wanted: readonly ProcessId[], now: number): void {
     for (const process of wanted) {
-      if (process === this.term.process || this.#links.has(process)) continue;
+      if (process === this.term.process || this.link(process) !== undefined) continue;
       if (this.#flow?.mayInvite(process) === false) continue;
       this.sendSnapshotByAck(this.follow(process), now);
     }
@@ -269,7 +275,7 @@ export class Leadership<E extends ReplicatedEntity<E>> implements Progress, Serv
     const replaced = { processes: owners.processes, position: position + 1, hasDisks: isKept };
     const previous = [...owners.previous, replaced];
     this.#copy.appendOwners({ processes, position: position + 1, previous });
-    this.alignLinks([...this.#links.keys()]);
+    this.alignLinks();
     this.#stream({ owners: this.#copy.owners, sync: isKept }, 0, now);
     return this.#copy.owners;
   }
@@ -368,10 +374,10 @@ export class Leadership<E extends ReplicatedEntity<E>> implements Progress, Serv
       this.committedAt = now;
       const touched: EntityName[] = [];
       const owners = this.#copy.owners;
-      const told = this.#followersKnow();
+      const told = this.#followersKnow;
       this.#copy.advance(count, touched);
       this.tips.settle();
-      if (owners !== this.#copy.owners) this.alignLinks([...this.#links.keys()]);
+      if (owners !== this.#copy.owners) this.alignLinks();
       if (touched.length > 0) this.#outlet.emit({ type: "committed", entities: touched });
       if (!told) this.tellAt = Math.min(this.tellAt, now + timing.tellCommittedMs);
       this.stuckSince = this.isCommitted ? Infinity : now;
@@ -387,7 +393,7 @@ export class Leadership<E extends ReplicatedEntity<E>> implements Progress, Serv
     if (now >= this.tellAt) this.#tell();
     if (now < this.resyncAt) return;
     this.resyncAt = Infinity;
-    for (const link of this.#links.values()) {
+    for (const link of this.#links) {
       if (link.acked >= this.#copy.position || !this.#peers.reachable(link.process)) continue;
       if (now >= link.resyncAt) {
         if (this.#flow?.isSending(link.process) === true) link.progressAt = now;
@@ -403,16 +409,19 @@ export class Leadership<E extends ReplicatedEntity<E>> implements Progress, Serv
 
   /** Its disk holds so much of this term. */
   synced(process: ProcessId, position: number): void {
-    const link = this.#links.get(process);
+    const link = this.link(process);
     if (link !== undefined && position > link.synced) link.synced = position;
   }
 
   /** Up to where the disk of an owner holds this term, whoever goes on with it now. */
   #onDisk(owner: ProcessId): number {
     const voice = voiceOf(owner, this.#peers);
-    if (voice === undefined) return -1;
-    if (voice === this.term.process) return this.#ownPosition;
-    return this.#links.get(voice)?.synced ?? -1;
+    return voice === undefined ? -1 : this.#syncedBy(voice);
+  }
+
+  #syncedBy(process: ProcessId): number {
+    if (process === this.term.process) return this.#ownPosition;
+    return this.link(process)?.synced ?? -1;
   }
 
   /** For what is not written down anywhere, its memory has to do. */
@@ -436,9 +445,9 @@ export class Leadership<E extends ReplicatedEntity<E>> implements Progress, Serv
     const last = (open < 0 ? previous : previous.slice(0, open)).at(-1)?.position;
     if (last === undefined || previous[open]?.position === last) return;
     this.#copy.settle(last);
-    this.alignLinks([...this.#links.keys()]);
+    this.alignLinks();
     this.#settledUpTo = last;
-    for (const { process } of this.#links.values()) this.tellSettled(process);
+    for (const { process } of this.#links) this.tellSettled(process);
   }
 
   /** Rule 27: owner sets that were replaced up to there do not count any more. */
@@ -465,7 +474,7 @@ export class Leadership<E extends ReplicatedEntity<E>> implements Progress, Serv
       sync,
     } as const;
     if (sync) this.#disk.ask(this.#copy.at);
-    for (const link of this.#links.values()) {
+    for (const link of this.#links) {
       if (!link.takes(position)) continue;
       this.#outlet.send(link.process, message satisfies PartitionMessage);
       link.sentDelta(position, bytes, now);
@@ -478,15 +487,7 @@ export class Leadership<E extends ReplicatedEntity<E>> implements Progress, Serv
 
   /** Looks at acknowledgements again after a while. */
   watchAcks(now: number): void {
-    if (this.resyncAt === Infinity && this.#links.size > 0) this.resyncAt = now + timing.resyncMs;
-  }
-
-  /** Every follower can conclude by itself what is committed. */
-  #followersKnow(): boolean {
-    const { owners } = this.#copy;
-    return this.#ownerLinks.every(({ process }) =>
-      twoAreEnough(owners, process, this.term.process),
-    );
+    if (this.resyncAt === Infinity && this.#links.length > 0) this.resyncAt = now + timing.resyncMs;
   }
 
   #tell(): void {
@@ -494,7 +495,7 @@ export class Leadership<E extends ReplicatedEntity<E>> implements Progress, Serv
     const { committed } = this.#copy;
     if (committed <= this.#told) return;
     this.#told = committed;
-    for (const { process } of this.#links.values()) {
+    for (const { process } of this.#links) {
       this.#outlet.send(process, { type: "committed", term: this.term, committed });
     }
   }
@@ -527,16 +528,25 @@ export class Leadership<E extends ReplicatedEntity<E>> implements Progress, Serv
     return -1;
   }
 
-  /** Rule 23: how many positions are on the disks of a majority, and of enough of each old set. */
-  noteDurable(now: number): void {
+  /**
+   * Rule 23: how many positions are on the disks of a majority, and of enough of each old set. True if
+   * they are more than before.
+   */
+  noteDurable(now: number): boolean {
+    const before = this.durable;
+    if (before > this.#copy.position) return false;
     const { processes, previous } = this.#copy.owners;
-    const steps = processes.map((owner) => this.#onDisk(owner)).sort((a, b) => b - a);
-    const isDurable = (step: number): boolean =>
-      hasMajority(processes, (owner) => this.#onDisk(owner) >= step) &&
-      previous.every((set) => !set.hasDisks || this.#disksHold(set.processes, step));
-    const best = steps.find((step) => step >= 0 && isDurable(step)) ?? -1;
-    if (best < this.durable) return;
-    this.durable = best + 1;
-    this.durableAt = now;
+    const isPlain = previous.length === 0 && !this.#hasDeadSeats;
+    const steps = processes.map((owner) => (isPlain ? this.#syncedBy(owner) : this.#onDisk(owner)));
+    for (const step of steps) {
+      if (step < this.durable) continue;
+      let disks = 0;
+      for (const other of steps) if (other >= step) disks++;
+      if (disks < majority(processes.length)) continue;
+      if (previous.some((set) => set.hasDisks && !this.#disksHold(set.processes, step))) continue;
+      this.durable = step + 1;
+      this.durableAt = now;
+    }
+    return this.durable > before;
   }
 }

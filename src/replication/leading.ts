@@ -84,6 +84,7 @@ export function noteService<E extends ReplicatedEntity<E>>(s: PartitionState<E>)
   const { leadership, copy } = s;
   if (leadership === undefined || copy === undefined) return;
   leadership.isServing = s.serving === "primary";
+  leadership.awaitsDisks = isAwaitingDisks(s);
   leadership.horizon = copy.calls.mark.time;
   const isOwing = s.isMoving || s.departed.size > 0 || s.fork !== undefined || s.forkAt < Infinity;
   const isSteady = leadership.isServing && !isOwing && !leadership.hasMerges;
@@ -223,7 +224,7 @@ export function primaryTickAt<E extends ReplicatedEntity<E>>(s: PartitionState<E
   const { leadership, handover } = s;
   if (leadership === undefined || handover === undefined) return Infinity;
   if (s.degraded === undefined) {
-    const degradedAt = isAwaitingDisks(s)
+    const degradedAt = leadership.awaitsDisks
       ? Infinity
       : leadership.stuckSince + timing.takeoverWaitMs;
     return Math.min(leadership.nextTickAt, handover.nextTickAt, degradedAt);
@@ -260,9 +261,16 @@ export function onSynced<E extends ReplicatedEntity<E>>(
   const { leadership } = s;
   if (leadership === undefined || !sameTerm(leadership.term, term)) return;
   leadership.synced(from, position);
-  leadership.noteDurable(now);
-  if (s.isSteady) leadership.advance(now);
-  else lead(s, now);
+  onDurable(s, now);
+}
+
+/** The disk of an owner holds more. */
+export function onDurable<E extends ReplicatedEntity<E>>(s: PartitionState<E>, now: number): void {
+  const { leadership } = s;
+  if (leadership === undefined) return;
+  const isMore = leadership.noteDurable(now);
+  if (!s.isSteady) lead(s, now);
+  else if (isMore || leadership.awaitsDisks) leadership.advance(now);
 }
 
 export function onNeed<E extends ReplicatedEntity<E>>(
@@ -285,7 +293,7 @@ export function sendDigests<E extends ReplicatedEntity<E>>(
 ): void {
   const { leadership, copy } = s;
   if (leadership === undefined || copy === undefined || !leadership.isCommitted) return;
-  const links = [...leadership.links()].filter(({ acked }) => acked === copy.position);
+  const links = leadership.links().filter(({ acked }) => acked === copy.position);
   if (links.length === 0) return;
   const message = {
     type: "digest",

@@ -327,11 +327,8 @@ export class Replica<E extends ReplicatedEntity<E>> {
     const hasNews = s.disk.advance(mark);
     takeover.tellPromises(s, mark, now);
     if (hasNews && s.leadership === undefined) following.tellSynced(s);
-    if (hasNews && s.leadership !== undefined) {
-      s.leadership.noteDurable(now);
-      leading.lead(s, now);
-    }
-    return this.#effects();
+    else if (hasNews) leading.onDurable(s, now);
+    return s.isSteady ? s.outlet.take() : this.#effects();
   }
 
   /** Writes the whole copy into the journal, so that what was written before is not needed. */

@@ -9,6 +9,7 @@
  */
 import { ByteReader } from "../codec/byte-reader.ts";
 import { ByteWriter } from "../codec/byte-writer.ts";
+import { KeyCache } from "../codec/key-cache.ts";
 import { unreachable } from "../model/assert.ts";
 import { isTermWriter } from "../model/writer.ts";
 import type { EndedCall } from "./call-record.ts";
@@ -42,7 +43,9 @@ const codes = {
 } as const;
 
 /** It never overwrites bytes that it has returned, so one shared writer is safe. */
-const shared = new ByteWriter();
+const shared = new ByteWriter(8 * 1024);
+/** Callers and fields repeat from commit to commit, and entities keep their names. */
+const names = new KeyCache();
 
 export function writeDelta(commit: CommitBody & { readonly sequence: number }): Uint8Array {
   const writer = shared;
@@ -222,7 +225,7 @@ export function writeCall(writer: ByteWriter, call: EndedCall): void {
 
 export function readCall(reader: ByteReader): EndedCall {
   return {
-    caller: scalars.readString(reader),
+    caller: reader.cachedText(reader.varint(), names),
     number: reader.varint(),
     path: scalars.readString(reader),
     received: reader.varint(),
@@ -260,7 +263,7 @@ function writePath(writer: ByteWriter, path: Path): void {
 /** @param leaf the type that it must end at; `undefined`: the path may end anywhere. */
 function readPath(reader: ByteReader, leaf: LeafType | undefined): Path {
   const length = reader.varint();
-  const field = scalars.readString(reader);
+  const field = reader.cachedText(reader.varint(), names);
   const full = pathLengthOf(field);
   const fits = leaf === undefined ? length <= full : length === full && leafOf(field) === leaf;
   if (!fits || length === 0) malformed(`has a path that does not fit its field`);

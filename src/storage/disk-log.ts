@@ -35,6 +35,8 @@ export interface DiskLogOptions {
    * folder, the cause and the way out.
    */
   readonly onFailed: (error: LatticeError) => void;
+  /** Changes may wait so long for others to share their sync, unless `hurry` is called. @default 0 */
+  readonly lingerMs?: number;
   /** @default logSizes */
   readonly sizes?: LogSizes;
 }
@@ -95,6 +97,10 @@ export class DiskLog {
   /** Else it may be of a later version, which nobody here may replace. */
   #isRead = false;
   #mark = 0;
+  /** Up to here records do not linger, and up to here they have left the backlog. */
+  #urgentMark = 0;
+  #takenMark = 0;
+  #endLinger: (() => void) | undefined;
   /** Ends when nothing waits. */
   #writing: Promise<void> | undefined;
   #writingBytes = 0;
@@ -161,12 +167,19 @@ export class DiskLog {
     }
     const length = this.#backlog.add(partition, bytes, kind, this.#mark);
     this.#cleaning.note(partition, length, kind, this.#backlog.openGroup);
+    if (kind !== "plain" || this.#backlog.bytes >= this.#sizes.groupBytes) this.hurry();
     this.#writing ??= this.#write(this.#writer);
     if (this.#backlog.bytes > this.#sizes.waitingBytesMax) this.#fail({ code: "ETIMEDOUT" });
     return this.#mark;
   }
 
-  /** The disk does not follow: refuse new work with `overloaded`, and write no images. */
+  /** Somebody waits for what has been appended. */
+  hurry(): void {
+    this.#urgentMark = this.#mark;
+    this.#endLinger?.();
+  }
+
+  /** The disk does not follow: write no images. */
   get isBehind(): boolean {
     return this.#backlog.bytes > this.#sizes.behindBytes;
   }
@@ -233,6 +246,7 @@ export class DiskLog {
 
   /** Brings what waits to the disk, and lets go of the folder. Append nothing after that. */
   async close(): Promise<void> {
+    this.hurry();
     await this.#writing;
     this.#stop();
     await this.#writing;
@@ -253,22 +267,38 @@ export class DiskLog {
 
   /** Writes until nothing waits, or nothing more can be written. */
   async #write(writer: SegmentWriter): Promise<void> {
-    // So that what arrives at the same time is one group.
-    await new Promise<void>((resolve) => {
-      this.#options.platform.timers.afterPoll(resolve);
-    });
     try {
-      while (this.#writer === writer) {
+      do {
+        await this.#gather();
         const group = this.#backlog.take();
         if (group === undefined) break;
+        this.#takenMark = group.mark;
         await this.#writeGroup(writer, group);
-      }
+      } while (this.#writer === writer && this.#backlog.bytes > 0);
     } catch (error) {
       if (this.#writer === writer) this.#fail(error);
     }
     this.#writingBytes = 0;
     if (this.#writer === writer) this.#writing = undefined;
     else await this.#abandon(writer);
+  }
+
+  /** Lets the next group grow: by what arrives at the same time, and longer if nobody waits. */
+  #gather(): Promise<void> {
+    const { platform, lingerMs = 0 } = this.#options;
+    const { timers } = platform;
+    return new Promise((resolve) => {
+      if (lingerMs === 0 || this.#urgentMark > this.#takenMark) {
+        timers.afterPoll(resolve);
+        return;
+      }
+      this.#endLinger = () => {
+        this.#endLinger = undefined;
+        timer.cancel();
+        timers.afterPoll(resolve);
+      };
+      const timer = timers.after(lingerMs, this.#endLinger);
+    });
   }
 
   async #writeGroup(writer: SegmentWriter, group: Group): Promise<void> {
@@ -315,6 +345,7 @@ export class DiskLog {
     const writer = this.#writer;
     this.#writer = undefined;
     this.#backlog.clear();
+    this.#endLinger?.();
     // Else it is closed when the present write has ended.
     if (this.#writing === undefined) this.#writing = this.#abandon(writer);
   }

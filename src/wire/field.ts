@@ -1,7 +1,7 @@
 /**
  * Codecs built from small pieces. One description serves both directions, so that writing and
- * reading cannot diverge, and the types require a description for every field. The messages of
- * calls are on the hot path and written by hand instead (`call-codec.ts`).
+ * reading cannot diverge, and the types require a description for every field. What every call
+ * causes is written by hand instead (`call-codec.ts`, and commits in `replication-fields.ts`).
  */
 import type { ByteReader } from "../codec/byte-reader.ts";
 import type { ByteWriter } from "../codec/byte-writer.ts";
@@ -246,19 +246,29 @@ export interface Variant<M extends { readonly type: string }> {
   readonly fields: FieldsOf<Omit<M, "type">>;
 }
 
+/** One member of a union, with a codec that is written by hand. */
+interface CodedVariant<M> {
+  readonly code: number;
+  readonly field: Field<M>;
+}
+
 type Variants<M extends { readonly type: string }> = {
-  readonly [K in M["type"]]: Variant<Extract<M, { readonly type: K }>>;
+  readonly [K in M["type"]]:
+    Variant<Extract<M, { readonly type: K }>> | CodedVariant<Extract<M, { readonly type: K }>>;
 };
 
 /** A union discriminated by `type`, as a byte and the fields of that member. */
 export function union<M extends { readonly type: string }>(variants: Variants<M>): Field<M> {
   const byCode: (Field<M> | undefined)[] = [];
-  const byType = new Map<string, { readonly code: number; readonly field: Field<M> }>();
+  const byType = new Map<string, CodedVariant<M>>();
   // The mapped type is lost when its entries are listed.
-  const entries = Object.entries(variants as unknown as Readonly<Record<string, Variant<M>>>);
-  for (const [type, { code, fields }] of entries) {
+  const entries = Object.entries(
+    variants as unknown as Record<string, Variant<M> | CodedVariant<M>>,
+  );
+  for (const [type, variant] of entries) {
+    const { code } = variant;
     assert(byCode[code] === undefined, `two members of a union have the number ${String(code)}`);
-    const field = compile<M>(fields, type);
+    const field = "field" in variant ? variant.field : compile<M>(variant.fields, type);
     byCode[code] = field;
     byType.set(type, { code, field });
   }

@@ -32,7 +32,7 @@ const entity = text(entityBytesMax);
 const genesis = text(genesisBytesMax);
 const processes = list(name, processesMax);
 
-/** Written by hand, like `commit`, because they are in every delta. */
+/** Written by hand, like all that crosses the network with every commit. */
 export const term: Field<Term> = {
   bytesMin: 2,
   write(to, value) {
@@ -47,7 +47,7 @@ export const term: Field<Term> = {
 /** By index: the first is by far the most common. */
 const kinds: readonly (CommitKind | undefined)[] = [undefined, "begin", "whole", "reap"];
 
-export const commit: Field<Commit> = {
+const commit: Field<Commit> = {
   bytesMin: 5,
   write(to, value) {
     entity.write(to, value.entity);
@@ -113,13 +113,52 @@ export const copy: Field<CopyImage> = struct<CopyImage>({
   from: optional(struct<ImageBasis>({ synced: term, position: varint, committed: varint })),
 });
 
-export const horizon = struct<Horizon>({ time: varint, reach: varint });
+const horizon = struct<Horizon>({ time: varint, reach: varint });
 
 type MergedCommit = Extract<PartitionMessage, { readonly type: "merged" }>["commits"][number];
 const mergedCommit = struct<MergedCommit>({ entity, writer: varint, sequence: varint });
 
 type Content = NonNullable<Extract<PartitionMessage, { readonly type: "digest" }>["content"]>;
 const content = struct<Content>({ share: varint, sum: float });
+
+export const commitIfAny = optional(commit);
+export const ownersIfAny = optional(owners);
+export const horizonIfAny = optional(horizon);
+
+const delta: Field<Extract<PartitionMessage, { readonly type: "delta" }>> = {
+  bytesMin: 8,
+  write(to, value) {
+    term.write(to, value.term);
+    to.bytes.varint(value.position);
+    to.bytes.varint(value.committed);
+    commitIfAny.write(to, value.commit);
+    ownersIfAny.write(to, value.owners);
+    horizonIfAny.write(to, value.horizon);
+    bool.write(to, value.sync);
+  },
+  read: (from) => ({
+    type: "delta",
+    term: term.read(from),
+    position: from.bytes.varint(),
+    committed: from.bytes.varint(),
+    commit: commitIfAny.read(from),
+    owners: ownersIfAny.read(from),
+    horizon: horizonIfAny.read(from),
+    sync: bool.read(from),
+  }),
+};
+
+/** How far a follower has come. */
+function progress<T extends string>(type: T): Field<{ type: T; term: Term; position: number }> {
+  return {
+    bytesMin: 3,
+    write(to, value) {
+      term.write(to, value.term);
+      to.bytes.varint(value.position);
+    },
+    read: (from) => ({ type, term: term.read(from), position: from.bytes.varint() }),
+  };
+}
 
 const imageCodes = {
   copy: { code: 6, fields: { term, copy } },
@@ -136,20 +175,9 @@ const partitionMessage = union<PartitionMessage | ImagePiece>({
   stale: { code: 4, fields: { standing } },
   fetch: { code: 5, fields: { term, have: optional(streamPosition) } },
   ...imageCodes,
-  delta: {
-    code: 8,
-    fields: {
-      term,
-      position: varint,
-      committed: varint,
-      commit: optional(commit),
-      owners: optional(owners),
-      horizon: optional(horizon),
-      sync: bool,
-    },
-  },
+  delta: { code: 8, field: delta },
   committed: { code: 9, fields: { term, committed: varint } },
-  ack: { code: 10, fields: { term, position: varint } },
+  ack: { code: 10, field: progress("ack") },
   need: { code: 11, fields: { term, have: optional(streamPosition) } },
   digest: {
     code: 12,
@@ -160,7 +188,7 @@ const partitionMessage = union<PartitionMessage | ImagePiece>({
   forked: { code: 15, fields: { commits } },
   merged: { code: 16, fields: { commits: list(mergedCommit, itemsMax) } },
   hello: { code: 17, fields: { standing } },
-  synced: { code: 19, fields: { term, position: varint } },
+  synced: { code: 19, field: progress("synced") },
   settled: { code: 20, fields: { term, position: varint } },
   piece: {
     code: 18,
@@ -174,8 +202,15 @@ const partitionMessage = union<PartitionMessage | ImagePiece>({
   },
 });
 
-type Entry = ReplicationMessage["entries"][number];
+const entry: Field<ReplicationMessage["entries"][number]> = {
+  bytesMin: 2,
+  write(to, value) {
+    to.bytes.varint(value.partition);
+    partitionMessage.write(to, value.message);
+  },
+  read: (from) => ({ partition: from.bytes.varint(), message: partitionMessage.read(from) }),
+};
 
 export const replicationField: Field<ReplicationMessage> = struct<ReplicationMessage>({
-  entries: list(struct<Entry>({ partition: varint, message: partitionMessage }), itemsMax),
+  entries: list(entry, itemsMax),
 });

@@ -42,6 +42,37 @@ class Stage {
   }
 }
 
+test("changes that nobody waits for share a sync, and whoever waits does not linger", async () => {
+  const { time, disk } = new Stage();
+  const platform = time.node("a");
+  const folder = new VirtualFolder(disk, platform);
+  const marks: number[] = [];
+  const onSynced = (mark: number): void => void marks.push(mark);
+  const log = new DiskLog({
+    folder,
+    platform,
+    lingerMs: 10_000,
+    onSynced,
+    onFailed: assert.ifError,
+  });
+  await time.settled(log.read(() => assert.fail("there is nothing")));
+  const change = (): Promise<void> => {
+    log.append(0, Uint8Array.of(1));
+    return time.sleep(1_000);
+  };
+  await change();
+  await change();
+  await time.sleep(9_000);
+  assert.deepEqual(marks, [2]);
+  await change();
+  log.hurry();
+  await time.sleep(1_000);
+  assert.deepEqual(marks, [2, 3]);
+  await change();
+  await time.settled(log.close(), 1_000);
+  assert.deepEqual(marks, [2, 3, 4]);
+});
+
 test("records come back in order, as they were, whatever their size", async () => {
   const { time, disk } = new Stage();
   const sizes = [0, 1, 200, 65_535, 65_536, 3_000_000, 7];

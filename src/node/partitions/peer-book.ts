@@ -150,14 +150,16 @@ export class PeerBook implements Peers {
   }
 
   provenDead(process: ProcessId): boolean {
+    if (process === this.#self) return false;
     const node = nodeOf(process);
     if (node === this.#selfNode) return bootOf(process) < bootOf(this.#self);
     const record = this.#records.get(node);
-    if (record !== undefined && bootOf(process) <= record.goneBoot) return true;
-    const present = record?.process;
+    if (record === undefined) return false;
+    if (record.goneBoot > 0 && bootOf(process) <= record.goneBoot) return true;
+    const present = record.process;
     // Not before it has said whose disk it has.
-    if (present === undefined || record?.lives === undefined) return false;
-    return bootOf(present) > bootOf(process);
+    if (present === undefined || record.lives === undefined) return false;
+    return present !== process && bootOf(present) > bootOf(process);
   }
 
   presentOf(node: NodeId): ProcessId | undefined {

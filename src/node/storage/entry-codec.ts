@@ -8,23 +8,40 @@ import { ByteWriter } from "../../codec/byte-writer.ts";
 import { MalformedBytes } from "../../codec/malformed.ts";
 import type { JournalEntry } from "../../replication/journal.ts";
 import { protocolMax } from "../../wire/agreement.ts";
-import { optional, union, varint } from "../../wire/field.ts";
+import { optional, union, varint, type Field } from "../../wire/field.ts";
 import { ReceiverNames, SenderNames } from "../../wire/link-names.ts";
-import { commit, copy, horizon, owners, term } from "../../wire/replication-fields.ts";
+import {
+  commitIfAny,
+  copy,
+  horizonIfAny,
+  owners,
+  ownersIfAny,
+  term,
+} from "../../wire/replication-fields.ts";
 
 /** Written with every entry. */
 const format = 1;
 
-const entry = union<JournalEntry>({
-  position: {
-    code: 1,
-    fields: {
-      committed: varint,
-      commit: optional(commit),
-      owners: optional(owners),
-      horizon: optional(horizon),
-    },
+/** Written by hand, because every commit makes one. */
+const position: Field<Extract<JournalEntry, { readonly type: "position" }>> = {
+  bytesMin: 4,
+  write(to, value) {
+    to.bytes.varint(value.committed);
+    commitIfAny.write(to, value.commit);
+    ownersIfAny.write(to, value.owners);
+    horizonIfAny.write(to, value.horizon);
   },
+  read: (from) => ({
+    type: "position",
+    committed: from.bytes.varint(),
+    commit: commitIfAny.read(from),
+    owners: ownersIfAny.read(from),
+    horizon: horizonIfAny.read(from),
+  }),
+};
+
+const entry = union<JournalEntry>({
+  position: { code: 1, field: position },
   image: { code: 2, fields: { image: copy, promised: optional(term) } },
   begin: { code: 3, fields: { committed: varint, term, owners } },
   settled: { code: 4, fields: { position: varint } },
@@ -35,7 +52,7 @@ const entry = union<JournalEntry>({
 /** No name gets a slot: each entry can be read by itself. */
 const noSlots = { namesMax: 0, nameBytesMax: 0 };
 const agreed = { protocol: protocolMax };
-const bytes = new ByteWriter();
+const bytes = new ByteWriter(64 * 1024);
 const to = { agreed, bytes, names: new SenderNames(noSlots) };
 const names = new ReceiverNames(noSlots);
 

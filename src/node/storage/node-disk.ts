@@ -16,6 +16,8 @@ import { ofNode, type ReadOutcome } from "../../storage/records.ts";
 import type { MemberIdentity } from "../../wire/membership-messages.ts";
 import { decodeEntry, encodeEntry } from "./entry-codec.ts";
 
+/** A sync costs as much as many calls: changes that nobody waits for are gathered so long. */
+const lingerMs = 20;
 /** After a failure a new log is tried so often. */
 const restartMs = 5_000;
 /** Images are written a few at a time, with a pause between. */
@@ -50,12 +52,43 @@ export interface NodeDiskOptions {
   readonly platform: Platform;
 }
 
+/** One partition's part of the log. */
+class PartitionJournal implements Journal {
+  readonly partition: PartitionId;
+  readonly #log: DiskLog;
+  readonly #ask: (journal: PartitionJournal, mark: number) => void;
+  #written = 0;
+  /** The first and the last mark that it has asked about, until that one is on disk. */
+  firstAsked: number | undefined = undefined;
+  lastAsked = 0;
+
+  constructor(
+    partition: PartitionId,
+    log: DiskLog,
+    ask: (journal: PartitionJournal, mark: number) => void,
+  ) {
+    this.partition = partition;
+    this.#log = log;
+    this.#ask = ask;
+  }
+
+  write(entry: JournalEntry): void {
+    const kind = isWhole(entry) ? "image" : "plain";
+    this.#written = this.#log.append(this.partition, encodeEntry(entry), kind);
+  }
+
+  mark(): number {
+    this.#ask(this, this.#written);
+    return this.#written;
+  }
+}
+
 export class NodeDisk {
   readonly #options: NodeDiskOptions;
   readonly #log: DiskLog;
   readonly #replays = new Map<PartitionId, Replay<Entity>>();
-  /** Partitions that want to know, and up to which mark. */
-  readonly #awaited = new Map<PartitionId, number>();
+  /** Partitions that want to know. */
+  #asking: PartitionJournal[] = [];
   #owner: DiskOwner | undefined;
   #events: DiskEvents | undefined;
   #syncedMark = 0;
@@ -70,6 +103,7 @@ export class NodeDisk {
     this.#log = new DiskLog({
       folder,
       platform,
+      lingerMs,
       onSynced: (mark) => {
         this.#synced(mark);
       },
@@ -117,11 +151,6 @@ export class NodeDisk {
     return this.#options.folder.path;
   }
 
-  /** It cannot follow: new work has to wait. */
-  get isBehind(): boolean {
-    return this.#log.isBehind;
-  }
-
   get figures(): LogFigures {
     return this.#log.figures;
   }
@@ -163,18 +192,16 @@ export class NodeDisk {
   }
 
   journalOf(partition: PartitionId): Journal {
-    let last = 0;
-    return {
-      write: (entry) => {
-        last = this.#log.append(partition, encodeEntry(entry), isWhole(entry) ? "image" : "plain");
-      },
-      mark: () => {
-        this.#awaited.set(partition, last);
-        if (last <= this.#syncedMark) this.#tellSoon();
-        return last;
-      },
-    };
+    return new PartitionJournal(partition, this.#log, this.#ask);
   }
+
+  readonly #ask = (journal: PartitionJournal, mark: number): void => {
+    if (journal.firstAsked === undefined) this.#asking.push(journal);
+    journal.firstAsked ??= mark;
+    journal.lastAsked = mark;
+    if (mark <= this.#syncedMark) this.#tellSoon();
+    else this.#log.hurry();
+  };
 
   async close(): Promise<void> {
     this.#isClosed = true;
@@ -186,7 +213,8 @@ export class NodeDisk {
   async #read(): Promise<void> {
     const { folder, platform } = this.#options;
     const { logger, clock } = platform;
-    let saidAt = clock.now();
+    const startedAt = clock.now();
+    let saidAt = startedAt;
     const outcome = await this.#log.read(
       (partition, bytes) => {
         if (partition === ofNode) this.#owner = decodeValue(bytes) as unknown as DiskOwner;
@@ -196,7 +224,11 @@ export class NodeDisk {
         if (clock.now() - saidAt < 2_000) return;
         saidAt = clock.now();
         const percent = Math.floor((100 * readBytes) / allBytes);
-        logger.info(`reading the data folder: ${String(percent)} %`, { folder: folder.path });
+        const leftMs = ((saidAt - startedAt) * (allBytes - readBytes)) / Math.max(1, readBytes);
+        const left = `about ${String(Math.ceil(leftMs / 1_000))} s left`;
+        logger.info(`reading the data folder: ${String(percent)} %, ${left}`, {
+          folder: folder.path,
+        });
       },
     );
     this.#judge(outcome);
@@ -279,9 +311,13 @@ export class NodeDisk {
 
   #tell(): void {
     const mark = this.#syncedMark;
-    for (const [partition, awaited] of this.#awaited) {
-      if (awaited <= mark) this.#awaited.delete(partition);
-      this.#events?.synced(partition, mark);
+    const asking = this.#asking;
+    this.#asking = [];
+    for (const journal of asking) {
+      const hasNews = journal.firstAsked! <= mark;
+      if (journal.lastAsked <= mark) journal.firstAsked = undefined;
+      else this.#asking.push(journal);
+      if (hasNews) this.#events?.synced(journal.partition, mark);
     }
   }
 
