@@ -25,7 +25,7 @@ import { Lineage } from "./lineage.ts";
 import type { Journal, JournalEntry } from "./journal.ts";
 import { settledOwners, settledUpTo } from "./owner-sets.ts";
 import { CallMemory } from "./call-memory.ts";
-import type { EntityFactory, ReplicatedEntity } from "./replicated-entity.ts";
+import type { AnyEntity, EntityFactory, ReplicatedEntity } from "./replicated-entity.ts";
 import { RestingEntities, RestingEntity } from "./resting.ts";
 import { Slot } from "./slot.ts";
 import { limits } from "./timing.ts";
@@ -35,7 +35,7 @@ export interface Logged<E> extends LogEntry {
   readonly slot: Slot<E>;
 }
 
-export class Copy<E extends ReplicatedEntity<E>> {
+export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   readonly #factory: EntityFactory<E>;
   readonly #lineage: Lineage;
   readonly calls = new CallMemory<E>();

@@ -12,7 +12,6 @@ import { sameGenesis } from "./meeting.ts";
 import { presentProcesses } from "./owner-changes.ts";
 import { twoAreEnough } from "./owner-sets.ts";
 import type { PartitionState } from "./partition-state.ts";
-import type { ReplicatedEntity } from "./replicated-entity.ts";
 import { timing } from "./timing.ts";
 
 type Message<T extends PartitionMessage["type"]> = Extract<PartitionMessage, { type: T }>;
@@ -22,19 +21,15 @@ type Message<T extends PartitionMessage["type"]> = Extract<PartitionMessage, { t
  * primary of an idle partition sends only digests and offers of a handover, so these must be
  * answered too: it may have missed everything else.
  */
-export function answersStale<E extends ReplicatedEntity<E>>(
-  s: PartitionState<E>,
-  from: ProcessId,
-  term: Term,
-): boolean {
+export function answersStale(s: PartitionState, from: ProcessId, term: Term): boolean {
   if (compareTerms(term, s.promised) >= 0) return false;
   s.outlet.send(from, { type: "stale", standing: s.standing() });
   return true;
 }
 
 /** Rule 2: a snapshot replaces the copy. */
-export function onSnapshot<E extends ReplicatedEntity<E>>(
-  s: PartitionState<E>,
+export function onSnapshot(
+  s: PartitionState,
   from: ProcessId,
   { term, copy: image }: Message<"snapshot">,
   now: number,
@@ -63,14 +58,11 @@ export function onSnapshot<E extends ReplicatedEntity<E>>(
   if (s.fork !== undefined && !goesOn) flushFork(s, now);
 }
 
-function canInstall<E extends ReplicatedEntity<E>>(
-  copy: Copy<E> | undefined,
-  image: CopyImage,
-): boolean {
+function canInstall(copy: Copy | undefined, image: CopyImage): boolean {
   return copy === undefined ? image.from === undefined : copy.canInstall(image);
 }
 
-function install<E extends ReplicatedEntity<E>>(s: PartitionState<E>, image: CopyImage): void {
+function install(s: PartitionState, image: CopyImage): void {
   const touched: string[] = [];
   let replaced = true;
   let { copy } = s;
@@ -89,8 +81,8 @@ function install<E extends ReplicatedEntity<E>>(s: PartitionState<E>, image: Cop
 }
 
 /** Rule 3: a delta extends the copy by one position. */
-export function onDelta<E extends ReplicatedEntity<E>>(
-  s: PartitionState<E>,
+export function onDelta(
+  s: PartitionState,
   from: ProcessId,
   message: Message<"delta">,
   now: number,
@@ -113,7 +105,7 @@ export function onDelta<E extends ReplicatedEntity<E>>(
 }
 
 /** Notes whether this process follows, and holds nothing whose fate is open (`isSteady`). */
-export function noteFollowing<E extends ReplicatedEntity<E>>(s: PartitionState<E>): void {
+export function noteFollowing(s: PartitionState): void {
   const { copy, primary } = s;
   s.isSteady =
     copy !== undefined &&
@@ -128,8 +120,8 @@ export function noteFollowing<E extends ReplicatedEntity<E>>(s: PartitionState<E
 }
 
 /** Rule 3 while `isSteady`: false, and nothing done, if this is not the next commit of the stream. */
-export function followSteadily<E extends ReplicatedEntity<E>>(
-  s: PartitionState<E>,
+export function followSteadily(
+  s: PartitionState,
   from: ProcessId,
   { term, position, commit, sync }: Message<"delta">,
 ): boolean {
@@ -144,9 +136,9 @@ export function followSteadily<E extends ReplicatedEntity<E>>(
   return true;
 }
 
-function extend<E extends ReplicatedEntity<E>>(
-  s: PartitionState<E>,
-  copy: Copy<E>,
+function extend(
+  s: PartitionState,
+  copy: Copy,
   { term, position, committed, commit, owners, horizon }: Message<"delta">,
   now: number,
 ): void {
@@ -162,8 +154,8 @@ function extend<E extends ReplicatedEntity<E>>(
   learnCommitted(s, s.infers ? position + 1 : committed, now);
 }
 
-export function onCommitted<E extends ReplicatedEntity<E>>(
-  s: PartitionState<E>,
+export function onCommitted(
+  s: PartitionState,
   { term, committed }: Message<"committed">,
   now: number,
 ): void {
@@ -172,8 +164,8 @@ export function onCommitted<E extends ReplicatedEntity<E>>(
 }
 
 /** Rule 27: replaced owner sets do not count any more. */
-export function onSettled<E extends ReplicatedEntity<E>>(
-  s: PartitionState<E>,
+export function onSettled(
+  s: PartitionState,
   { term, position }: Message<"settled">,
   now: number,
 ): void {
@@ -185,7 +177,7 @@ export function onSettled<E extends ReplicatedEntity<E>>(
 }
 
 /** Tells the primary how much of its stream is on disk here, where it has asked. */
-export function tellSynced<E extends ReplicatedEntity<E>>(s: PartitionState<E>): void {
+export function tellSynced(s: PartitionState): void {
   const { holds } = s.disk;
   if (holds === undefined || s.leadership !== undefined || !sameTerm(holds.synced, s.promised))
     return;
@@ -194,8 +186,8 @@ export function tellSynced<E extends ReplicatedEntity<E>>(s: PartitionState<E>):
 }
 
 /** Anti-entropy within a term: equal positions must hold equal state, and know it to be committed. */
-export function onDigest<E extends ReplicatedEntity<E>>(
-  s: PartitionState<E>,
+export function onDigest(
+  s: PartitionState,
   from: ProcessId,
   { term, position, digest, content }: Message<"digest">,
   now: number,
@@ -213,8 +205,8 @@ export function onDigest<E extends ReplicatedEntity<E>>(
 }
 
 /** Rule 14: all owners have what this removed process holds. */
-export function onRemoved<E extends ReplicatedEntity<E>>(
-  s: PartitionState<E>,
+export function onRemoved(
+  s: PartitionState,
   from: ProcessId,
   { term, owners }: Message<"removed">,
   now: number,
@@ -234,10 +226,7 @@ export function onRemoved<E extends ReplicatedEntity<E>>(
  * The removed one's side of rule 14: the primary that should dismiss it may have handed over, or
  * died, before all owners had acknowledged. Nobody else knows that it waits, so it asks who leads.
  */
-export function awaitDismissal<E extends ReplicatedEntity<E>>(
-  s: PartitionState<E>,
-  now: number,
-): void {
+export function awaitDismissal(s: PartitionState, now: number): void {
   if (!s.isNeeded) {
     s.askAt = Infinity;
     s.asked = 0;
@@ -251,7 +240,7 @@ export function awaitDismissal<E extends ReplicatedEntity<E>>(
 }
 
 /** A copy that receives no stream asks who leads: it may have missed its removal (rule 14). */
-export function askWhetherFollowing<E extends ReplicatedEntity<E>>(s: PartitionState<E>): void {
+export function askWhetherFollowing(s: PartitionState): void {
   const silent = !s.isFollowing;
   s.isFollowing = false;
   if (!silent || s.leadership !== undefined || s.copy === undefined || s.dropAt < Infinity) return;
@@ -263,11 +252,7 @@ export function askWhetherFollowing<E extends ReplicatedEntity<E>>(s: PartitionS
  * to notice. It asks whoever leads the term of the mark. Marks come from callers and are not
  * trusted: they cause one question per `timing.resyncMs` at most, to reachable processes only.
  */
-export function catchUp<E extends ReplicatedEntity<E>>(
-  s: PartitionState<E>,
-  { term, position }: Mark,
-  now: number,
-): void {
+export function catchUp(s: PartitionState, { term, position }: Mark, now: number): void {
   const { copy, role } = s;
   if (role !== "follower" || copy === undefined || now < s.catchUpAt) return;
   const order = compareTerms(copy.synced, term);
@@ -277,14 +262,14 @@ export function catchUp<E extends ReplicatedEntity<E>>(
   else askWhoLeads(s);
 }
 
-function askWhoLeads<E extends ReplicatedEntity<E>>(s: PartitionState<E>): void {
+function askWhoLeads(s: PartitionState): void {
   const { peers } = s.options;
   if (s.primary !== "" && peers.reachable(s.primary)) s.hello(s.primary);
   else for (const process of presentProcesses(s.table, s.self, peers)) s.hello(process);
 }
 
 /** The retention of rule 14 is over: only the term and the owners are remembered. */
-export function dropCopy<E extends ReplicatedEntity<E>>(s: PartitionState<E>): void {
+export function dropCopy(s: PartitionState): void {
   s.dropAt = Infinity;
   if (s.isOwner) return;
   s.drop();
@@ -292,11 +277,7 @@ export function dropCopy<E extends ReplicatedEntity<E>>(s: PartitionState<E>): v
   s.outlet.emit({ type: "replaced" });
 }
 
-function learnCommitted<E extends ReplicatedEntity<E>>(
-  s: PartitionState<E>,
-  count: number,
-  now: number,
-): void {
+function learnCommitted(s: PartitionState, count: number, now: number): void {
   const { copy } = s;
   if (copy === undefined || count <= copy.committed) return;
   const touched: string[] = [];
@@ -321,23 +302,14 @@ function learnCommitted<E extends ReplicatedEntity<E>>(
 }
 
 /** Something is wrong with the copy: asks for a whole one. */
-function replaceCopy<E extends ReplicatedEntity<E>>(
-  s: PartitionState<E>,
-  from: ProcessId,
-  why: Divergence,
-  now: number,
-): void {
+function replaceCopy(s: PartitionState, from: ProcessId, why: Divergence, now: number): void {
   if (s.copy === undefined || now < s.needAt) return;
   s.outlet.emit(why);
   need(s, from, { term: s.copy.synced, have: undefined }, now);
 }
 
 /** Somebody leads: no election, no degraded service. */
-function follow<E extends ReplicatedEntity<E>>(
-  s: PartitionState<E>,
-  primary: ProcessId,
-  now: number,
-): void {
+function follow(s: PartitionState, primary: ProcessId, now: number): void {
   s.primary = primary;
   s.isFollowing = true;
   s.election = undefined;
@@ -348,8 +320,8 @@ function follow<E extends ReplicatedEntity<E>>(
 }
 
 /** Asks for a snapshot, but not again for every delta that is already in flight. */
-function need<E extends ReplicatedEntity<E>>(
-  s: PartitionState<E>,
+function need(
+  s: PartitionState,
   from: ProcessId,
   wish: { readonly term: Term; readonly have: StreamPosition | undefined },
   now: number,

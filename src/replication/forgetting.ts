@@ -5,7 +5,7 @@
 import type { EntityName } from "../model/ids.ts";
 import type { HybridTime } from "../model/time.ts";
 import type { PartitionState } from "./partition-state.ts";
-import type { ReplicatedEntity } from "./replicated-entity.ts";
+import type { AnyEntity } from "./replicated-entity.ts";
 import type { Slot } from "./slot.ts";
 import { limits } from "./timing.ts";
 
@@ -22,8 +22,8 @@ export interface Forgetting {
 }
 
 /** Forgets deleted entities, `limits.reaped` at most: one commit each. Costs one pass. */
-export function reap<E extends ReplicatedEntity<E>>(
-  { leadership, copy, outlet }: PartitionState<E>,
+export function reap(
+  { leadership, copy, outlet }: PartitionState,
   { deletedBefore, isBusy }: Omit<Forgetting, "endedBefore">,
   now: number,
 ): void {
@@ -47,10 +47,7 @@ export function reap<E extends ReplicatedEntity<E>>(
   if (old.length > 0) outlet.emit({ type: "reaped", count: old.length });
 }
 
-function deletedIn<E extends ReplicatedEntity<E>>(
-  slot: Slot<E>,
-  before: HybridTime,
-): E | undefined {
+function deletedIn(slot: Slot<AnyEntity>, before: HybridTime): AnyEntity | undefined {
   // What rests was not deleted.
   if (slot.pending > 0 || slot.resting !== undefined) return undefined;
   const { newest } = slot;
@@ -58,19 +55,15 @@ function deletedIn<E extends ReplicatedEntity<E>>(
 }
 
 /** Moves the horizon if something waits for it. @param time to which */
-export function forgetCalls<E extends ReplicatedEntity<E>>(
-  { leadership, copy }: PartitionState<E>,
-  time: number,
-  now: number,
-): void {
+export function forgetCalls({ leadership, copy }: PartitionState, time: number, now: number): void {
   if (leadership === undefined || copy === undefined) return;
   const { isDue, mark } = copy.calls;
   if (isDue && time > mark.time) leadership.moveHorizon({ ...mark, time }, now);
 }
 
 /** See `Replica.extendReach`. */
-export function extendReach<E extends ReplicatedEntity<E>>(
-  { leadership, copy }: PartitionState<E>,
+export function extendReach(
+  { leadership, copy }: PartitionState,
   reach: number,
   now: number,
 ): void {

@@ -5,11 +5,10 @@ import { commitId } from "./fork.ts";
 import type { CommitId } from "./fork.ts";
 import { presentProcesses } from "./owner-changes.ts";
 import type { PartitionState } from "./partition-state.ts";
-import type { ReplicatedEntity } from "./replicated-entity.ts";
 import { limits, timing } from "./timing.ts";
 
 /** Sends the next part of the fork to whoever leads, or asks who does. */
-export function flushFork<E extends ReplicatedEntity<E>>(s: PartitionState<E>, now: number): void {
+export function flushFork(s: PartitionState, now: number): void {
   s.forkAt = Infinity;
   if (s.degraded !== undefined && s.leadership === undefined) askPrimary(s, now);
   if (s.fork === undefined || s.degraded !== undefined) return;
@@ -28,7 +27,7 @@ export function flushFork<E extends ReplicatedEntity<E>>(s: PartitionState<E>, n
 }
 
 /** Degraded although its primary is reachable: the primary sends a snapshot, or says who leads. */
-export function askPrimary<E extends ReplicatedEntity<E>>(s: PartitionState<E>, now: number): void {
+export function askPrimary(s: PartitionState, now: number): void {
   const { peers } = s.options;
   s.forkAt = now + timing.forkRetryMs;
   if (s.primary !== "" && peers.reachable(s.primary)) s.hello(s.primary);
@@ -36,8 +35,8 @@ export function askPrimary<E extends ReplicatedEntity<E>>(s: PartitionState<E>, 
 }
 
 /** A primary takes a fork's commits into its stream; a full one waits for the retry. */
-export function onForked<E extends ReplicatedEntity<E>>(
-  s: PartitionState<E>,
+export function onForked(
+  s: PartitionState,
   from: ProcessId,
   { commits }: Extract<PartitionMessage, { type: "forked" }>,
   now: number,
@@ -52,11 +51,7 @@ export function onForked<E extends ReplicatedEntity<E>>(
 }
 
 /** They are committed: only now may the fork forget them. */
-export function onMerged<E extends ReplicatedEntity<E>>(
-  s: PartitionState<E>,
-  commits: readonly CommitId[],
-  now: number,
-): void {
+export function onMerged(s: PartitionState, commits: readonly CommitId[], now: number): void {
   if (s.fork === undefined) return;
   const count = s.fork.merged(commits);
   if (count > 0) s.outlet.emit({ type: "fork-merged", commits: count });

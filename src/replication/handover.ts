@@ -13,7 +13,6 @@ import { presentProcesses } from "./owner-changes.ts";
 import type { Outlet } from "./outlet.ts";
 import type { Peers } from "./peers.ts";
 import type { Leadership } from "./leadership.ts";
-import type { ReplicatedEntity } from "./replicated-entity.ts";
 import { timing } from "./timing.ts";
 
 export interface HandoverSurroundings {
@@ -30,9 +29,9 @@ interface Beginning {
   readonly gaveAwayAt: number;
 }
 
-export class Handover<E extends ReplicatedEntity<E>> {
-  readonly #leadership: Leadership<E>;
-  readonly #copy: Copy<E>;
+export class Handover {
+  readonly #leadership: Leadership;
+  readonly #copy: Copy;
   readonly #startedAt: number;
   readonly #giver: ProcessId | undefined;
   readonly #joinedAt = new Map<ProcessId, number>();
@@ -43,7 +42,7 @@ export class Handover<E extends ReplicatedEntity<E>> {
   /** This node leaves: any other owner will do, at once. */
   #leaving = false;
 
-  constructor(leadership: Leadership<E>, copy: Copy<E>, { now, giver, gaveAwayAt }: Beginning) {
+  constructor(leadership: Leadership, copy: Copy, { now, giver, gaveAwayAt }: Beginning) {
     this.#leadership = leadership;
     this.#copy = copy;
     this.#startedAt = now;

@@ -34,7 +34,7 @@ import {
   voiceOf,
 } from "./owner-sets.ts";
 import type { Peers } from "./peers.ts";
-import type { EntityFactory, ReplicatedEntity } from "./replicated-entity.ts";
+import type { AnyEntity, EntityFactory, ReplicatedEntity } from "./replicated-entity.ts";
 import type { Service, Slot } from "./slot.ts";
 import { limits, timing } from "./timing.ts";
 import { Tips } from "./tips.ts";
@@ -58,7 +58,7 @@ export interface LeadershipOptions<E extends ReplicatedEntity<E>> {
   readonly disk: OwnDisk;
 }
 
-export class Leadership<E extends ReplicatedEntity<E>> implements Progress, Service<E> {
+export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Progress, Service<E> {
   readonly term: Term;
   readonly writer: WriterId;
   /** Calls may run on its state now; kept by the replica, after every event. */

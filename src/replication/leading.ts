@@ -8,7 +8,6 @@ import { planOwners } from "./owner-changes.ts";
 import { everyOwner, voiceOf } from "./owner-sets.ts";
 import type { PartitionState } from "./partition-state.ts";
 import type { Peers } from "./peers.ts";
-import type { ReplicatedEntity } from "./replicated-entity.ts";
 import { Leadership } from "./leadership.ts";
 import { timing } from "./timing.ts";
 import { termWriter } from "../model/writer.ts";
@@ -18,12 +17,12 @@ import type { Copy } from "./copy.ts";
  * Starts to lead, from a copy that has become the snapshot of its own term.
  * @param giver the primary that handed over
  */
-export function beginLeadership<E extends ReplicatedEntity<E>>(
-  s: PartitionState<E>,
-  copy: Copy<E>,
+export function beginLeadership(
+  s: PartitionState,
+  copy: Copy,
   now: number,
   giver?: ProcessId,
-): Leadership<E> {
+): Leadership {
   const leadership = new Leadership({
     term: copy.synced,
     writer: termWriter(s.options.random),
@@ -61,10 +60,7 @@ export function beginLeadership<E extends ReplicatedEntity<E>>(
 }
 
 /** Rule 10: a higher term exists. Calls that ran but were not answered have an unknown outcome. */
-export function endLeadership<E extends ReplicatedEntity<E>>(
-  s: PartitionState<E>,
-  now: number,
-): void {
+export function endLeadership(s: PartitionState, now: number): void {
   if (s.leadership === undefined || s.copy === undefined) return;
   s.leadership.waiters.abandon(s.outlet);
   s.leadership.tips.close();
@@ -80,7 +76,7 @@ export function endLeadership<E extends ReplicatedEntity<E>>(
 }
 
 /** Notes what a primary's calls can rely on until the next event (`Slot`, `isSteady`). */
-export function noteService<E extends ReplicatedEntity<E>>(s: PartitionState<E>): void {
+export function noteService(s: PartitionState): void {
   const { leadership, copy } = s;
   if (leadership === undefined || copy === undefined) return;
   leadership.isServing = s.serving === "primary";
@@ -94,17 +90,13 @@ export function noteService<E extends ReplicatedEntity<E>>(s: PartitionState<E>)
 }
 
 /** Gives whoever is about to become primary time to do so. */
-export function waitForPrimary<E extends ReplicatedEntity<E>>(
-  s: PartitionState<E>,
-  now: number,
-  patience = 1,
-): void {
+export function waitForPrimary(s: PartitionState, now: number, patience = 1): void {
   s.awaitsDisks = false;
   s.attemptAt = now + patience * timing.attemptMs * (1 + s.options.random());
 }
 
 /** Commits what can be committed, and does what had to wait for it. */
-export function lead<E extends ReplicatedEntity<E>>(s: PartitionState<E>, now: number): void {
+export function lead(s: PartitionState, now: number): void {
   const { leadership, copy } = s;
   if (leadership === undefined || copy === undefined) return;
   const { owners } = copy;
@@ -118,11 +110,7 @@ export function lead<E extends ReplicatedEntity<E>>(s: PartitionState<E>, now: n
 }
 
 /** Rule 17: tells whose forks are merged, and goes on with this process's own. */
-function mergeForks<E extends ReplicatedEntity<E>>(
-  s: PartitionState<E>,
-  leadership: Leadership<E>,
-  now: number,
-): void {
+function mergeForks(s: PartitionState, leadership: Leadership, now: number): void {
   if (leadership.hasMerges) {
     for (const { to, commits } of leadership.takeMerged()) {
       if (to === s.self) onMerged(s, commits, now);
@@ -139,7 +127,7 @@ function mergeForks<E extends ReplicatedEntity<E>>(
 }
 
 /** Rule 13: makes the next change of the owner set if there is one to make. */
-export function moveOwners<E extends ReplicatedEntity<E>>(s: PartitionState<E>, now: number): void {
+export function moveOwners(s: PartitionState, now: number): void {
   const { leadership, copy, table } = s;
   const { peers, replicas = 0 } = s.options;
   if (leadership === undefined || copy === undefined) return;
@@ -176,7 +164,7 @@ function voices({ processes, previous }: Owners, peers: Peers): readonly Process
 }
 
 /** Rule 14: tells removed processes once all owners have what they had. */
-function dismiss<E extends ReplicatedEntity<E>>(s: PartitionState<E>): void {
+function dismiss(s: PartitionState): void {
   const { leadership, copy } = s;
   if (leadership === undefined || copy === undefined || copy.owners.previous.length > 0) return;
   const { owners } = copy;
@@ -194,16 +182,13 @@ function dismiss<E extends ReplicatedEntity<E>>(s: PartitionState<E>): void {
   }
 }
 
-function stepHandover<E extends ReplicatedEntity<E>>(s: PartitionState<E>, now: number): void {
+function stepHandover(s: PartitionState, now: number): void {
   if (s.degraded !== undefined && s.handover?.isUnderWay !== true) return;
   s.handover?.step({ peers: s.options.peers, table: s.table }, s.outlet, now);
 }
 
 /** Time passes for a primary. */
-export function tickPrimary<E extends ReplicatedEntity<E>>(
-  s: PartitionState<E>,
-  now: number,
-): void {
+export function tickPrimary(s: PartitionState, now: number): void {
   const { leadership } = s;
   if (leadership === undefined) return;
   leadership.tick(now);
@@ -215,12 +200,12 @@ export function tickPrimary<E extends ReplicatedEntity<E>>(
 }
 
 /** While disks decide, nobody serves without authority. */
-function isAwaitingDisks<E extends ReplicatedEntity<E>>(s: PartitionState<E>): boolean {
+function isAwaitingDisks(s: PartitionState): boolean {
   return s.copy !== undefined && s.disksDecide(s.copy.owners);
 }
 
 /** When `tickPrimary` has something to do. */
-export function primaryTickAt<E extends ReplicatedEntity<E>>(s: PartitionState<E>): number {
+export function primaryTickAt(s: PartitionState): number {
   const { leadership, handover } = s;
   if (leadership === undefined || handover === undefined) return Infinity;
   if (s.degraded === undefined) {
@@ -236,8 +221,8 @@ export function primaryTickAt<E extends ReplicatedEntity<E>>(s: PartitionState<E
 }
 
 /** A process holds everything up to this position. While `isSteady` nothing else follows from it. */
-export function onAck<E extends ReplicatedEntity<E>>(
-  s: PartitionState<E>,
+export function onAck(
+  s: PartitionState,
   from: ProcessId,
   { term, position }: Extract<PartitionMessage, { type: "ack" }>,
   now: number,
@@ -252,8 +237,8 @@ export function onAck<E extends ReplicatedEntity<E>>(
 }
 
 /** Its disk holds everything up to this position. */
-export function onSynced<E extends ReplicatedEntity<E>>(
-  s: PartitionState<E>,
+export function onSynced(
+  s: PartitionState,
   from: ProcessId,
   { term, position }: Extract<PartitionMessage, { type: "synced" }>,
   now: number,
@@ -265,7 +250,7 @@ export function onSynced<E extends ReplicatedEntity<E>>(
 }
 
 /** The disk of an owner holds more. */
-export function onDurable<E extends ReplicatedEntity<E>>(s: PartitionState<E>, now: number): void {
+export function onDurable(s: PartitionState, now: number): void {
   const { leadership } = s;
   if (leadership === undefined) return;
   const isMore = leadership.noteDurable(now);
@@ -273,8 +258,8 @@ export function onDurable<E extends ReplicatedEntity<E>>(s: PartitionState<E>, n
   else if (isMore || leadership.awaitsDisks) leadership.advance(now);
 }
 
-export function onNeed<E extends ReplicatedEntity<E>>(
-  s: PartitionState<E>,
+export function onNeed(
+  s: PartitionState,
   from: ProcessId,
   { have }: Extract<PartitionMessage, { type: "need" }>,
   now: number,
@@ -287,10 +272,7 @@ export function onNeed<E extends ReplicatedEntity<E>>(
  * Anti-entropy: tells followers that should be equal what it holds, and once more which owners count. Costs one
  * pass over the entities.
  */
-export function sendDigests<E extends ReplicatedEntity<E>>(
-  s: PartitionState<E>,
-  share: number | undefined,
-): void {
+export function sendDigests(s: PartitionState, share: number | undefined): void {
   const { leadership, copy } = s;
   if (leadership === undefined || copy === undefined || !leadership.isCommitted) return;
   const links = leadership.links().filter(({ acked }) => acked === copy.position);
@@ -309,8 +291,8 @@ export function sendDigests<E extends ReplicatedEntity<E>>(
 }
 
 /** A process that holds a copy has turned up: it is brought up to date, dismissed, or told who leads. */
-export function welcome<E extends ReplicatedEntity<E>>(
-  s: PartitionState<E>,
+export function welcome(
+  s: PartitionState,
   from: ProcessId,
   { synced, position }: Standing,
   now: number,

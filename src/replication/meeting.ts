@@ -6,15 +6,9 @@ import type { Standing } from "../wire/replication-messages.ts";
 import { endLeadership, welcome } from "./leading.ts";
 import { everyOwner } from "./owner-sets.ts";
 import type { PartitionState } from "./partition-state.ts";
-import type { ReplicatedEntity } from "./replicated-entity.ts";
 
 /** Two processes have met, or one asks who leads. */
-export function onHello<E extends ReplicatedEntity<E>>(
-  s: PartitionState<E>,
-  from: ProcessId,
-  standing: Standing,
-  now: number,
-): void {
+export function onHello(s: PartitionState, from: ProcessId, standing: Standing, now: number): void {
   if (!sameGenesis(s, from, standing, now)) return;
   learnOwners(s, standing, now);
   if (s.leadership !== undefined && compareTerms(standing.promised, s.promised) > 0) {
@@ -31,11 +25,7 @@ export function onHello<E extends ReplicatedEntity<E>>(
 }
 
 /** Rule 10: somebody promised a higher term than this primary's. */
-export function stepDown<E extends ReplicatedEntity<E>>(
-  s: PartitionState<E>,
-  standing: Standing,
-  now: number,
-): void {
+export function stepDown(s: PartitionState, standing: Standing, now: number): void {
   const owners = s.copy === undefined ? [] : everyOwner(s.copy.owners);
   endLeadership(s, now);
   s.promised = standing.promised;
@@ -43,11 +33,7 @@ export function stepDown<E extends ReplicatedEntity<E>>(
 }
 
 /** Rule 12: learns of a later owner set, and whether this process is in it. */
-export function learnOwners<E extends ReplicatedEntity<E>>(
-  s: PartitionState<E>,
-  standing: Standing,
-  now: number,
-): void {
+export function learnOwners(s: PartitionState, standing: Standing, now: number): void {
   s.see(standing.promised);
   if (s.leadership !== undefined || s.copy === undefined) return;
   if (compareTerms(standing.synced, s.copy.synced) <= 0) return;
@@ -60,11 +46,7 @@ export function learnOwners<E extends ReplicatedEntity<E>>(
 }
 
 /** Learns who leads from another process, unless its knowledge is older. */
-export function learnPrimary<E extends ReplicatedEntity<E>>(
-  s: PartitionState<E>,
-  from: ProcessId,
-  standing: Standing,
-): void {
+export function learnPrimary(s: PartitionState, from: ProcessId, standing: Standing): void {
   const { primary } = standing;
   if (s.leadership !== undefined) return;
   // A process knows best whether it leads. If each takes the other for the primary, both are wrong.
@@ -75,8 +57,8 @@ export function learnPrimary<E extends ReplicatedEntity<E>>(
 }
 
 /** What it heard of the primary may be as old as its copy, whatever it has promised since. */
-function isOlder<E extends ReplicatedEntity<E>>(
-  s: PartitionState<E>,
+function isOlder(
+  s: PartitionState,
   from: ProcessId,
   { primary, promised, synced }: Standing,
 ): boolean {
@@ -88,8 +70,8 @@ function isOlder<E extends ReplicatedEntity<E>>(
  * Rule 20: where two clusters were bootstrapped apart, the smaller genesis id wins. False when the
  * other process has to give way.
  */
-export function sameGenesis<E extends ReplicatedEntity<E>>(
-  s: PartitionState<E>,
+export function sameGenesis(
+  s: PartitionState,
   from: ProcessId,
   { genesis }: { readonly genesis: string },
   now: number,
@@ -104,11 +86,7 @@ export function sameGenesis<E extends ReplicatedEntity<E>>(
 }
 
 /** Rule 20: this process joins the other history, and what it held becomes a fork. */
-function switchGenesis<E extends ReplicatedEntity<E>>(
-  s: PartitionState<E>,
-  genesis: string,
-  now: number,
-): void {
+function switchGenesis(s: PartitionState, genesis: string, now: number): void {
   endLeadership(s, now);
   s.endDegraded(now);
   if (s.copy !== undefined) {

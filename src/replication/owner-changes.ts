@@ -5,7 +5,6 @@ import type { Copy } from "./copy.ts";
 import { agrees, hasDisks, hasMajority } from "./owner-sets.ts";
 import type { Peers } from "./peers.ts";
 import type { Leadership } from "./leadership.ts";
-import type { ReplicatedEntity } from "./replicated-entity.ts";
 import { limits } from "./timing.ts";
 
 export interface OwnersPlan {
@@ -26,11 +25,7 @@ export interface Surroundings {
   readonly degraded: boolean;
 }
 
-export function planOwners<E extends ReplicatedEntity<E>>(
-  leadership: Leadership<E>,
-  copy: Copy<E>,
-  around: Surroundings,
-): OwnersPlan {
+export function planOwners(leadership: Leadership, copy: Copy, around: Surroundings): OwnersPlan {
   const { peers, table, replicas } = around;
   const present = copy.owners.processes;
   const mayStay = (process: ProcessId): boolean => keepsSeat(process, present, replicas, peers);
@@ -45,9 +40,9 @@ export function planOwners<E extends ReplicatedEntity<E>>(
   return { wanted, next: nextOwners(leadership, copy, around, wanted), isMoving };
 }
 
-function nextOwners<E extends ReplicatedEntity<E>>(
-  leadership: Leadership<E>,
-  copy: Copy<E>,
+function nextOwners(
+  leadership: Leadership,
+  copy: Copy,
   around: Surroundings,
   wanted: readonly ProcessId[],
 ): readonly ProcessId[] | undefined {
@@ -79,7 +74,7 @@ function nextOwners<E extends ReplicatedEntity<E>>(
 }
 
 /** The last change is committed, and no earlier set counts. */
-function isSettled<E extends ReplicatedEntity<E>>({ owners, committed }: Copy<E>): boolean {
+function isSettled({ owners, committed }: Copy): boolean {
   return committed > owners.position && owners.previous.length === 0;
 }
 

@@ -17,9 +17,9 @@ import { Outlet } from "./outlet.ts";
 import { OwnDisk } from "./journal.ts";
 import { disksDecide, everyOwner, voiceOf } from "./owner-sets.ts";
 import type { Leadership } from "./leadership.ts";
-import type { ReplicatedEntity } from "./replicated-entity.ts";
+import type { AnyEntity, ReplicatedEntity } from "./replicated-entity.ts";
 
-export class PartitionState<E extends ReplicatedEntity<E>> {
+export class PartitionState<E extends ReplicatedEntity<E> = AnyEntity> {
   readonly options: ReplicaOptions<E>;
   readonly self: ProcessId;
   readonly outlet = new Outlet();
@@ -57,7 +57,7 @@ export class PartitionState<E extends ReplicatedEntity<E>> {
   isSteady = false;
 
   leadership: Leadership<E> | undefined;
-  handover: Handover<E> | undefined;
+  handover: Handover | undefined;
   /** The owner set is on its way to the table's. */
   isMoving = false;
   /** Removed processes that are to be told that their copy is not needed, and since which position. */

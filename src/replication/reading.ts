@@ -15,10 +15,7 @@ import type { Waiter } from "./waiters.ts";
  * Whether what is served here (by a follower: the known-committed part) is as new as `mark`. A
  * later term holds everything that was committed in earlier ones.
  */
-function hasSeen<E extends ReplicatedEntity<E>>(
-  { copy, leadership }: PartitionState<E>,
-  { term, position }: Mark,
-): boolean {
+function hasSeen({ copy, leadership }: PartitionState, { term, position }: Mark): boolean {
   if (copy === undefined) return false;
   const order = compareTerms(copy.synced, term);
   if (leadership !== undefined) return order > 0 || (order === 0 && copy.position >= position);
@@ -26,10 +23,7 @@ function hasSeen<E extends ReplicatedEntity<E>>(
 }
 
 /** What whoever is shown the newest state of the entity here has seen of the partition. */
-function markOf<E extends ReplicatedEntity<E>>(
-  { copy }: PartitionState<E>,
-  name: EntityName,
-): Mark | undefined {
+function markOf({ copy }: PartitionState, name: EntityName): Mark | undefined {
   const slot = copy?.slot(name);
   if (slot !== undefined) return { term: slot.touchedIn, position: slot.touchedAt };
   return copy && { term: copy.synced, position: Math.max(0, copy.committed - 1) };
@@ -48,17 +42,17 @@ export function servedSlot<E extends ReplicatedEntity<E>>(
 }
 
 /** Owners that hold the known-committed part of a follower, itself among them; else 0. */
-function readableCopies<E extends ReplicatedEntity<E>>(s: PartitionState<E>): number {
+function readableCopies(s: PartitionState): number {
   const { copy, role } = s;
   if (copy === undefined || role !== "follower" || copy.committed === 0) return 0;
   return majority(copy.owners.processes.length);
 }
 
 /** What of a follower's copy may be read, and how new that is. */
-export class Reads<E extends ReplicatedEntity<E>> {
-  readonly #state: PartitionState<E>;
+export class Reads {
+  readonly #state: PartitionState;
 
-  constructor(state: PartitionState<E>) {
+  constructor(state: PartitionState) {
     this.#state = state;
   }
 
@@ -107,11 +101,7 @@ export class Reads<E extends ReplicatedEntity<E>> {
 }
 
 /** Releases `waiter` when a majority has confirmed since this call that no higher term exists. */
-export function confirmTerm<E extends ReplicatedEntity<E>>(
-  s: PartitionState<E>,
-  waiter: Waiter,
-  now: number,
-): void {
+export function confirmTerm(s: PartitionState, waiter: Waiter, now: number): void {
   const { leadership, outlet, handover } = s;
   if (leadership !== undefined && s.degraded === undefined && handover?.isUnderWay !== true) {
     leadership.waitForTerm(waiter, outlet, now);

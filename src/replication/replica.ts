@@ -38,7 +38,7 @@ type Effects = readonly ReplicationEffect[];
 
 export class Replica<E extends ReplicatedEntity<E>> {
   /** What of it may be read while somebody else leads. */
-  readonly reads: reading.Reads<E>;
+  readonly reads: reading.Reads;
   readonly #state: PartitionState<E>;
   #toldRole: Role = "absent";
   #toldServing: Serving;

@@ -45,6 +45,11 @@ export interface ReplicatedEntity<Self> {
   encode(): Uint8Array;
 }
 
+/** For the rules, which hand no entity out and so need not know its type. */
+export interface AnyEntity extends ReplicatedEntity<AnyEntity> {
+  clone(): AnyEntity;
+}
+
 /** Makes entities. */
 export interface EntityFactory<E> {
   /** @param mark of its first commit; without it that is told by the commit */

@@ -17,14 +17,13 @@ import { stepDown, learnOwners, learnPrimary, sameGenesis } from "./meeting.ts";
 import { presentProcesses } from "./owner-changes.ts";
 import { everyOwner, hasDisks, voiceOf } from "./owner-sets.ts";
 import type { PartitionState } from "./partition-state.ts";
-import type { ReplicatedEntity } from "./replicated-entity.ts";
 import { limits, timing } from "./timing.ts";
 
 type Message<T extends PartitionMessage["type"]> = Extract<PartitionMessage, { type: T }>;
 
 /** Rule 9: promise or refuse. A promise reports the copy in the same step. */
-export function onPrepare<E extends ReplicatedEntity<E>>(
-  s: PartitionState<E>,
+export function onPrepare(
+  s: PartitionState,
   from: ProcessId,
   message: Message<"prepare">,
   now: number,
@@ -40,26 +39,19 @@ export function onPrepare<E extends ReplicatedEntity<E>>(
   else if (!leap || !standsAbove(s, term)) promise(s, from, message, now);
 }
 
-function refuse<E extends ReplicatedEntity<E>>(
-  s: PartitionState<E>,
-  from: ProcessId,
-  term: Term,
-): void {
+function refuse(s: PartitionState, from: ProcessId, term: Term): void {
   s.outlet.send(from, { type: "refuse", term, standing: s.standing() });
   // It may only have heard of that primary, so it asks whether it still leads.
   if (s.leadership === undefined && s.promised?.process !== s.primary) s.hello(s.primary);
 }
 
 /** Two leaps would give way to each other: the one for the higher term goes on. */
-function standsAbove<E extends ReplicatedEntity<E>>(
-  { election }: PartitionState<E>,
-  term: Term,
-): boolean {
+function standsAbove({ election }: PartitionState, term: Term): boolean {
   return election?.leap === true && compareTerms(term, election.term) < 0;
 }
 
-function promise<E extends ReplicatedEntity<E>>(
-  s: PartitionState<E>,
+function promise(
+  s: PartitionState,
   from: ProcessId,
   { term, handover, leap }: Message<"prepare">,
   now: number,
@@ -81,10 +73,7 @@ function promise<E extends ReplicatedEntity<E>>(
  * Each leap that came to nothing makes the next one likelier to succeed. Where nodes or disks are slow,
  * candidates would else take the promises from each other for ever.
  */
-function patienceWith<E extends ReplicatedEntity<E>>(
-  { copy }: PartitionState<E>,
-  leap: Term,
-): number {
+function patienceWith({ copy }: PartitionState, leap: Term): number {
   const failed = Math.max(0, eraOf(leap) - eraOf(copy?.synced) - 1);
   return timing.leapPatience * Math.min(timing.attemptGrowthMax, 1.5 ** failed);
 }
@@ -96,20 +85,13 @@ const nothing = {
 } as const;
 
 /** Rule 28: a process that restarts must not promise twice. @returns the mark to wait for */
-function writePromise<E extends ReplicatedEntity<E>>(
-  { options: { journal } }: PartitionState<E>,
-  term: Term,
-): number | undefined {
+function writePromise({ options: { journal } }: PartitionState, term: Term): number | undefined {
   journal?.write({ type: "promised", term });
   return journal?.mark();
 }
 
 /** All that was written up to this mark is on disk: what had to wait for it goes on. */
-export function tellPromises<E extends ReplicatedEntity<E>>(
-  s: PartitionState<E>,
-  mark: number,
-  now: number,
-): void {
+export function tellPromises(s: PartitionState, mark: number, now: number): void {
   const { election } = s;
   if (s.unsaid.length > 0) {
     for (const said of s.unsaid) if (said.mark <= mark) s.outlet.send(said.to, said.message);
@@ -123,16 +105,13 @@ export function tellPromises<E extends ReplicatedEntity<E>>(
 }
 
 /** Whether this process is a primary that can commit, or follows one that it reaches. */
-function hasPrimary<E extends ReplicatedEntity<E>>(
-  s: PartitionState<E>,
-  asking: ProcessId,
-): boolean {
+function hasPrimary(s: PartitionState, asking: ProcessId): boolean {
   if (s.leadership !== undefined) return s.degraded === undefined;
   return s.primary !== "" && s.primary !== asking && s.options.peers.reachable(s.primary);
 }
 
-export function onPromise<E extends ReplicatedEntity<E>>(
-  s: PartitionState<E>,
+export function onPromise(
+  s: PartitionState,
   from: ProcessId,
   message: Message<"promise">,
   now: number,
@@ -142,8 +121,8 @@ export function onPromise<E extends ReplicatedEntity<E>>(
   countPromises(s, now);
 }
 
-export function onRefuse<E extends ReplicatedEntity<E>>(
-  s: PartitionState<E>,
+export function onRefuse(
+  s: PartitionState,
   from: ProcessId,
   { term, standing }: Message<"refuse">,
   now: number,
@@ -166,11 +145,7 @@ export function onRefuse<E extends ReplicatedEntity<E>>(
  * Rule 6, "retry with jittered delay": soon, because whoever refused may not have noticed the crash
  * yet.
  */
-function refused<E extends ReplicatedEntity<E>>(
-  s: PartitionState<E>,
-  election: Election,
-  now: number,
-): void {
+function refused(s: PartitionState, election: Election, now: number): void {
   election.refused = true;
   s.attempts--;
   s.refusals++;
@@ -181,8 +156,8 @@ function refused<E extends ReplicatedEntity<E>>(
 }
 
 /** Rule 1's answer: the other one has promised a higher term. */
-export function onStale<E extends ReplicatedEntity<E>>(
-  s: PartitionState<E>,
+export function onStale(
+  s: PartitionState,
   from: ProcessId,
   { standing }: Message<"stale">,
   now: number,
@@ -203,8 +178,8 @@ export function onStale<E extends ReplicatedEntity<E>>(
 }
 
 /** A candidate wants this copy, which has not changed since it was promised. */
-export function onFetch<E extends ReplicatedEntity<E>>(
-  s: PartitionState<E>,
+export function onFetch(
+  s: PartitionState,
   from: ProcessId,
   { term, have }: Message<"fetch">,
 ): void {
@@ -220,8 +195,8 @@ export function onFetch<E extends ReplicatedEntity<E>>(
  * Rule 7: the best copy has come. It is installed only if it is still the best and enough owners
  * have promised.
  */
-export function onCopy<E extends ReplicatedEntity<E>>(
-  s: PartitionState<E>,
+export function onCopy(
+  s: PartitionState,
   from: ProcessId,
   { term, copy: image }: Message<"copy">,
   now: number,
@@ -247,8 +222,8 @@ export function onCopy<E extends ReplicatedEntity<E>>(
 }
 
 /** Rule 11: the primary wants this process to take over. */
-export function onHandover<E extends ReplicatedEntity<E>>(
-  s: PartitionState<E>,
+export function onHandover(
+  s: PartitionState,
   from: ProcessId,
   { term }: Message<"handover">,
   now: number,
@@ -261,10 +236,7 @@ export function onHandover<E extends ReplicatedEntity<E>>(
 }
 
 /** Rule 6: looks whether there is a primary, and becomes a candidate when it is this one's turn. */
-export function watchPrimary<E extends ReplicatedEntity<E>>(
-  s: PartitionState<E>,
-  now: number,
-): void {
+export function watchPrimary(s: PartitionState, now: number): void {
   if (s.leadership !== undefined) return;
   const isVoice = s.copy !== undefined && !s.excluded && mayStand(s, s.copy);
   if (!isVoice) {
@@ -285,22 +257,20 @@ export function watchPrimary<E extends ReplicatedEntity<E>>(
 }
 
 /** An owner, or whoever speaks for a dead one where disks have to decide. */
-function mayStand<E extends ReplicatedEntity<E>>(s: PartitionState<E>, copy: Copy<E>): boolean {
+function mayStand(s: PartitionState, copy: Copy): boolean {
   if (s.isOwner) return true;
   return s.disksDecide(copy.owners) && s.speaksForOne(copy.owners.processes);
 }
 
 /** Nobody leads, and this process goes on with the disk of an owner: it may be the next to lead. */
-export function isHeir<E extends ReplicatedEntity<E>>(s: PartitionState<E>): boolean {
+export function isHeir(s: PartitionState): boolean {
   const { copy } = s;
   if (copy === undefined || s.isOwner || s.excluded || !isLeaderless(s)) return false;
   return s.speaksForOne(copy.owners.processes);
 }
 
 /** Nobody can serve before one of these nodes is back, or given up: their disks may know more. */
-export function awaitedNodes<E extends ReplicatedEntity<E>>(
-  s: PartitionState<E>,
-): readonly NodeId[] {
+export function awaitedNodes(s: PartitionState): readonly NodeId[] {
   const { peers } = s.options;
   const isMissing = (owner: ProcessId): boolean => {
     const voice = voiceOf(owner, peers);
@@ -310,7 +280,7 @@ export function awaitedNodes<E extends ReplicatedEntity<E>>(
   return owners.filter(isMissing).map(nodeOf);
 }
 
-function tryToLead<E extends ReplicatedEntity<E>>(s: PartitionState<E>, now: number): void {
+function tryToLead(s: PartitionState, now: number): void {
   const { election } = s;
   if (election === undefined) {
     waitForTurn(s, now);
@@ -322,7 +292,7 @@ function tryToLead<E extends ReplicatedEntity<E>>(s: PartitionState<E>, now: num
   if (now >= election.endsAt) startElection(s, false, now);
 }
 
-function waitForTurn<E extends ReplicatedEntity<E>>(s: PartitionState<E>, now: number): void {
+function waitForTurn(s: PartitionState, now: number): void {
   // Another disk may have turned up.
   if (s.attemptAt < Infinity && !s.awaitsDisks) return;
   s.attemptAt = Math.min(s.attemptAt, now + turnDelay(s));
@@ -330,7 +300,7 @@ function waitForTurn<E extends ReplicatedEntity<E>>(s: PartitionState<E>, now: n
 }
 
 /** When `watchPrimary` has something to do. */
-export function watchAt<E extends ReplicatedEntity<E>>(s: PartitionState<E>): number {
+export function watchAt(s: PartitionState): number {
   const { election } = s;
   if (election === undefined) return s.attemptAt;
   const { refused: isRefused, handover, leap } = election;
@@ -340,11 +310,11 @@ export function watchAt<E extends ReplicatedEntity<E>>(s: PartitionState<E>): nu
 }
 
 /** A member may have been proven dead since the promises came. */
-export function reconsider<E extends ReplicatedEntity<E>>(s: PartitionState<E>, now: number): void {
+export function reconsider(s: PartitionState, now: number): void {
   if (s.election !== undefined) countPromises(s, now);
 }
 
-function isLeaderless<E extends ReplicatedEntity<E>>(s: PartitionState<E>): boolean {
+function isLeaderless(s: PartitionState): boolean {
   const { peers } = s.options;
   return s.primary === "" || peers.lost(s.primary) || peers.provenDead(s.primary);
 }
@@ -353,7 +323,7 @@ function isLeaderless<E extends ReplicatedEntity<E>>(s: PartitionState<E>): bool
  * "First reachable in table order": each reachable owner that comes earlier gets some time to go
  * first.
  */
-function turnDelay<E extends ReplicatedEntity<E>>(s: PartitionState<E>): number {
+function turnDelay(s: PartitionState): number {
   const { peers, random } = s.options;
   const rank = (process: ProcessId): number => {
     const at = s.table.indexOf(nodeOf(process));
@@ -375,11 +345,7 @@ function turnDelay<E extends ReplicatedEntity<E>>(s: PartitionState<E>): number 
 }
 
 /** Starts an election with a number above the highest seen, without raising `promised`. */
-function startElection<E extends ReplicatedEntity<E>>(
-  s: PartitionState<E>,
-  handover: boolean,
-  now: number,
-): void {
+function startElection(s: PartitionState, handover: boolean, now: number): void {
   const { copy } = s;
   if (copy === undefined) return;
   // Above the term of a leap that failed only another leap is heard.
@@ -399,7 +365,7 @@ function startElection<E extends ReplicatedEntity<E>>(
 /**
  * Asks owners that were not asked yet, and takes over once enough have promised (rules 7 and 8).
  */
-function countPromises<E extends ReplicatedEntity<E>>(s: PartitionState<E>, now: number): void {
+function countPromises(s: PartitionState, now: number): void {
   const { election, copy } = s;
   if (election === undefined || copy === undefined) return;
   const best = election.best(ownOffer(s, copy));
@@ -430,11 +396,7 @@ function countPromises<E extends ReplicatedEntity<E>>(s: PartitionState<E>, now:
 }
 
 /** Those that were not asked yet. */
-function askOwners<E extends ReplicatedEntity<E>>(
-  s: PartitionState<E>,
-  election: Election,
-  sets: readonly Owners[],
-): void {
+function askOwners(s: PartitionState, election: Election, sets: readonly Owners[]): void {
   for (const owners of sets) {
     for (const owner of everyOwner(owners)) {
       const process = election.leap ? voiceOf(owner, s.options.peers) : owner;
@@ -443,11 +405,7 @@ function askOwners<E extends ReplicatedEntity<E>>(
   }
 }
 
-function mayLead<E extends ReplicatedEntity<E>>(
-  s: PartitionState<E>,
-  election: Election,
-  best: Offer,
-): boolean {
+function mayLead(s: PartitionState, election: Election, best: Offer): boolean {
   const { term, leap, ownMark } = election;
   const hasPromised = ownMark !== undefined;
   if (compareTerms(term, s.promised) <= 0 && !hasPromised) return false;
@@ -463,11 +421,7 @@ function mayLead<E extends ReplicatedEntity<E>>(
   return false;
 }
 
-function ask<E extends ReplicatedEntity<E>>(
-  s: PartitionState<E>,
-  election: Election,
-  process: ProcessId,
-): void {
+function ask(s: PartitionState, election: Election, process: ProcessId): void {
   if (!election.ask(process)) return;
   const { term, handover, leap } = election;
   s.outlet.send(process, { type: "prepare", term, handover, leap, genesis: s.genesis });
@@ -479,11 +433,7 @@ function ask<E extends ReplicatedEntity<E>>(
  * know is asked too: the nodes of the dead members, and the table's owners.
  * @returns whether all reachable ones have answered
  */
-function askWitnesses<E extends ReplicatedEntity<E>>(
-  s: PartitionState<E>,
-  election: Election,
-  owners: Owners,
-): boolean {
+function askWitnesses(s: PartitionState, election: Election, owners: Owners): boolean {
   const nodes = new Set([...everyOwner(owners).map(nodeOf), ...s.table]);
   let isAnswered = true;
   for (const process of presentProcesses([...nodes], s.self, s.options.peers)) {
@@ -493,17 +443,12 @@ function askWitnesses<E extends ReplicatedEntity<E>>(
   return isAnswered;
 }
 
-function ownOffer<E extends ReplicatedEntity<E>>(s: PartitionState<E>, copy: Copy<E>): Offer {
+function ownOffer(s: PartitionState, copy: Copy): Offer {
   return { process: s.self, synced: copy.synced, position: copy.position, owners: copy.owners };
 }
 
 /** Rule 7: the copy becomes the snapshot that the new term starts from. */
-function takeOver<E extends ReplicatedEntity<E>>(
-  s: PartitionState<E>,
-  copy: Copy<E>,
-  election: Election,
-  now: number,
-): void {
+function takeOver(s: PartitionState, copy: Copy, election: Election, now: number): void {
   const { owners, at: before } = copy;
   const giver = election.handover ? before.synced.process : undefined;
   const previous = owners.previous.map((set) => ({ ...set, position: 0 }));
@@ -530,8 +475,8 @@ function takeOver<E extends ReplicatedEntity<E>>(
  * The owners of the new term. Proven dead ones leave the set. Where disks are kept they keep their
  * seat instead (rule 26), for the sake of those disks, unless whoever speaks for them has promised.
  */
-function heirs<E extends ReplicatedEntity<E>>(
-  { options: { peers } }: PartitionState<E>,
+function heirs(
+  { options: { peers } }: PartitionState,
   election: Election,
   owners: readonly ProcessId[],
 ): readonly ProcessId[] {
