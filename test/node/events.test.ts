@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { LatticeNode } from "../../src/node/lattice-node.ts";
 import type { NodeEvent } from "../../src/node/events/node-event.ts";
-import { partitionEvents } from "../../src/node/node-events.ts";
+import { partitionEvents } from "../../src/node/node-parts.ts";
 import { createTestCluster } from "../../src/testing/test-cluster.ts";
 import { functions } from "./support/functions.ts";
 import { VirtualCluster } from "./support/virtual-cluster.ts";
