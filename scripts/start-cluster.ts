@@ -4,8 +4,9 @@
  * count of the file. On a terminal the cluster then keeps running; with `CI` set it ends.
  */
 import { execFile } from "node:child_process";
-import { createWriteStream } from "node:fs";
+import { createWriteStream, existsSync, readdirSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
+import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs, promisify } from "node:util";
 import { connect } from "latticework/client";
@@ -26,6 +27,7 @@ import { bundle } from "./programs/bundle.ts";
 const usage = `Usage: npm start [-- options]
 
   --control      the same without protection: answers before replication, blind retries; exits 1
+  --data-dir DIR nodes keep their data in this new folder, and all are killed before the count
   --flights N    only the first N of 20,000
   --partitions N of the key space, a power of two (default 1024)
   --record FILE  write every answered call, one line of JSON each
@@ -36,6 +38,7 @@ Exit codes: 0 exact, 1 lost or double, 2 wrong options, 3 the killed node had no
 `;
 
 const exits = { exact: 0, inexact: 1, usage: 2, provedNothing: 3 } as const;
+const inCi = process.env["CI"] !== undefined && process.env["CI"] !== "";
 const nodeCount = 3;
 const firstPort = 7400;
 /** Calls in flight at once. */
@@ -59,6 +62,8 @@ interface Kill {
 /** What happened, as the table shows it. */
 interface Story {
   readonly killed: Kill;
+  /** The nodes that run in the end. */
+  readonly alive: readonly NodeProcess[];
   readonly result: ReplayResult;
   readonly last: readonly NodeStatus[];
   readonly comparison: Comparison;
@@ -70,6 +75,7 @@ interface Options {
   readonly control: boolean;
   readonly flights: number;
   readonly partitions: number;
+  readonly dataDir: string | undefined;
   readonly record?: string | undefined;
   readonly json?: string | undefined;
 }
@@ -81,6 +87,7 @@ function readOptions(): Options | "help" {
       control: { type: "boolean", default: false },
       flights: { type: "string", default: "20000" },
       partitions: { type: "string", default: String(defaultPartitionCount) },
+      "data-dir": { type: "string" },
       record: { type: "string" },
       json: { type: "string" },
       help: { type: "boolean", default: false },
@@ -96,7 +103,11 @@ function readOptions(): Options | "help" {
   if (!isPartitionCount(partitions) || partitions < 16) {
     throw new Error(`--partitions takes a power of two from 16, not ${values.partitions}`);
   }
-  return { ...values, flights, partitions };
+  const dataDir = values["data-dir"];
+  if (dataDir !== undefined && existsSync(dataDir) && readdirSync(dataDir).length > 0) {
+    throw new Error(`${dataDir} is not empty: the count starts from nothing, so name a new folder`);
+  }
+  return { ...values, flights, partitions, dataDir };
 }
 
 async function main(): Promise<number> {
@@ -115,12 +126,11 @@ async function main(): Promise<number> {
 }
 
 async function demonstrate(options: Options): Promise<number> {
-  const inCi = process.env["CI"] !== undefined && process.env["CI"] !== "";
-  const nodes = await startNodes(inCi, options.partitions);
+  const nodes = await startNodes(options);
   await balanced(nodes, options.partitions);
   const story = await tell(nodes, options);
   printTable(story);
-  const { killed, comparison, unequalCopies } = story;
+  const { alive, comparison, unequalCopies } = story;
   const exit = exitOf(story);
   console.log(`\nlost ${String(comparison.lost)}, double ${String(comparison.double)}`);
   if (exit === exits.provedNothing) {
@@ -130,7 +140,6 @@ async function demonstrate(options: Options): Promise<number> {
     const counts = { ...countsOf(story), unequalCopies, exit };
     await writeFile(options.json, `${JSON.stringify(counts, null, 2)}\n`);
   }
-  const alive = nodes.filter((node) => node.pid !== killed.pid);
   if (!inCi && exit === exits.exact && process.stdout.isTTY) await keepRunning(alive);
   await Promise.all(alive.map((node) => node.leave()));
   return exit;
@@ -172,11 +181,16 @@ async function tell(nodes: readonly NodeProcess[], options: Options): Promise<St
   progress.end();
   const [killed] = kills;
   if (killed === undefined) throw new Error("no node was killed");
-  const alive = nodes.filter((node) => node.pid !== killed.pid);
+  let alive = nodes.filter((node) => node.pid !== killed.pid);
   const last = await outboxesEmpty(alive);
   board.close();
   await client.close();
   if (record !== undefined) await new Promise<void>((resolve) => record.end(resolve));
+  if (options.dataDir !== undefined) {
+    console.log("Killing the other nodes too: only their data folders are left");
+    await Promise.all(alive.map((node) => node.kill()));
+    alive = await startNodes(options);
+  }
 
   console.log("Comparing every airport and route in a fresh client process");
   const comparison = await verifyInOtherProcess([
@@ -184,19 +198,21 @@ async function tell(nodes: readonly NodeProcess[], options: Options): Promise<St
     ...(options.record === undefined ? [] : ["--record", options.record]),
     ...alive.map((node) => node.address),
   ]);
-  return { killed, result, last, comparison, unequalCopies: await copiesAtRest(alive) };
+  return { killed, alive, result, last, comparison, unequalCopies: await copiesAtRest(alive) };
 }
 
-async function startNodes(anyPort: boolean, partitions: number): Promise<NodeProcess[]> {
+async function startNodes({ partitions, dataDir }: Options): Promise<NodeProcess[]> {
   console.log(`Starting ${String(nodeCount)} nodes`);
-  const ports = await freePorts(nodeCount, anyPort ? 0 : firstPort);
+  const ports = await freePorts(nodeCount, inCi ? 0 : firstPort);
   const nodes: NodeProcess[] = [];
   for (const port of ports) {
     const first = nodes[0];
     const join = first === undefined ? [] : ["--join", first.address];
+    const folder = dataDir && path.resolve(dataDir, `node-${String(nodes.length + 1)}`);
     const node = await NodeProcess.start([
       ...["--port", String(port), "--functions", functionsFile, "--cluster", "flights"],
       ...["--partitions", String(partitions), ...join],
+      ...(folder === undefined ? [] : ["--data-dir", folder, "--durable"]),
     ]);
     console.log(`  ● ${node.address}  pid ${String(node.pid)}`);
     nodes.push(node);

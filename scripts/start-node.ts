@@ -40,6 +40,7 @@ const usage = `Usage: npm run node -- [options]
   --dial FROM=TO    connect to TO where FROM is dialled, as through a proxy; may be given again
   --replicas N      copies of every partition, the same on all nodes (default 3)
   --data-dir FOLDER where it writes down what it holds (default nowhere)
+  --durable         with --data-dir: answer when a majority has a change on disk
   --partitions N    of the key space: a power of two, the same on all nodes (default 1024)
   --cuttable FOLDER write down there what of the data folder a power cut would leave: for proofs
   --late-sync MS    say that it is there so much before it is: for their controls
@@ -63,6 +64,7 @@ const flags = {
   weight: { type: "string" },
   replicas: { type: "string" },
   "data-dir": { type: "string" },
+  durable: { type: "boolean", default: false },
   cuttable: { type: "string" },
   "late-sync": { type: "string" },
   partitions: { type: "string" },
@@ -100,12 +102,16 @@ async function main(): Promise<void> {
       exposeErrors: values["expose-errors"],
     },
   );
-  const node = await launchInspectable(options, {
-    ways: waysOf(values.dial),
-    damping: !values["no-rest"],
-    powerRecord: powerRecordOf(values.cuttable, values["late-sync"]),
-    ...(values.partitions === undefined ? {} : { partitionCount: Number(values.partitions) }),
-  });
+  const acks = values.durable ? "durable" : undefined;
+  const node = await launchInspectable(
+    { ...options, acks },
+    {
+      ways: waysOf(values.dial),
+      damping: !values["no-rest"],
+      powerRecord: powerRecordOf(values.cuttable, values["late-sync"]),
+      ...(values.partitions === undefined ? {} : { partitionCount: Number(values.partitions) }),
+    },
+  );
   announce(node);
   leaveOnSignals(node);
   answerParent(node, functions);

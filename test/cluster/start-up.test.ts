@@ -1,8 +1,11 @@
 /** Nodes that cannot start as they are told: one line that says what to do, and exit code 1. */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
+import { mkdtemp, rm } from "node:fs/promises";
 import { createServer } from "node:net";
 import type { AddressInfo } from "node:net";
+import { tmpdir } from "node:os";
+import path from "node:path";
 import { after, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { NodeProcess } from "../../scripts/cluster/node-process.ts";
@@ -10,6 +13,7 @@ import { patienceMs } from "../../scripts/cluster/patience.ts";
 import { until } from "../../scripts/cluster/until.ts";
 import { bundle } from "../../scripts/programs/bundle.ts";
 import { pickPorts } from "../support/pick-ports.ts";
+import { runProgram } from "../support/run-program.ts";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 const running: NodeProcess[] = [];
@@ -176,4 +180,17 @@ test("its own address among the join addresses, in two ways: it is left out", as
   const { ready, members } = await node.status();
   assert.deepEqual([ready, members.length], [true, 1]);
   assert.doesNotMatch(node.output, /answered in/, "it waited for others");
+});
+
+test("the demonstration outlasts the death of all nodes in a new data folder, and refuses a used one", async (t) => {
+  const folder = await mkdtemp(path.join(tmpdir(), "latticework-start-"));
+  t.after(() => rm(folder, { recursive: true }));
+  const words = [clusterScript, "--flights", "600", "--partitions", "64", "--data-dir", folder];
+  const options = { cwd: root, env: { ...process.env, CI: "true" } };
+  const first = await runProgram(process.execPath, words, options);
+  assert.equal(first.code, 0, first.output);
+  assert.match(first.output, /Killing the other nodes too[^]*lost 0, double 0/);
+  const second = await runProgram(process.execPath, words, options);
+  assert.equal(second.code, 2);
+  assert.match(second.output, /is not empty/);
 });
