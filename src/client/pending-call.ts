@@ -7,7 +7,9 @@ import type { HandleCall } from "../definition/handle.ts";
 import type { ReadFrom, WhenSplit } from "../model/acks.ts";
 import { callId, entityName } from "../model/ids.ts";
 import { notInWheel, type WheelEntry } from "../platform/deadline-wheel.ts";
-import { Call } from "../routing/call.ts";
+import type { Call } from "../routing/call-engine.ts";
+import { noProgress, type CallProgress } from "../routing/retry-policy.ts";
+import { noneTried } from "../routing/target.ts";
 import type { CatalogueEntry } from "../wire/messages.ts";
 import type { NodeLink } from "./node-link.ts";
 
@@ -38,7 +40,7 @@ export interface CallStart {
 }
 
 /** Nodes are named by their slot in the routing table. */
-export class PendingCall extends Call<number> implements WheelEntry {
+export class PendingCall implements Call<PendingCall, number>, WheelEntry {
   readonly #owner: CallOwner;
   readonly request: HandleCall;
   readonly #entry: CatalogueEntry;
@@ -64,6 +66,9 @@ export class PendingCall extends Call<number> implements WheelEntry {
   endsAt = 0;
   /** It went to the first owner of the table, not to a node that would forward it. */
   toPrimary = false;
+  /** An attempt was sent, so a cancelled call may still take effect. */
+  wasSent = false;
+  attempts: CallProgress | undefined = undefined;
   /** For wait–die, from its first refusal on; 0 before. */
   ageTime = 0;
   /** Stops listening to the user's signal. */
@@ -73,8 +78,18 @@ export class PendingCall extends Call<number> implements WheelEntry {
   wheelNext: WheelEntry | undefined = undefined;
   wheelPrevious: WheelEntry | undefined = undefined;
 
+  isOver = false;
+  tried: readonly number[] = noneTried;
+  previous: PendingCall | undefined = undefined;
+  next: PendingCall | undefined = undefined;
+  nextInOrder: PendingCall | undefined = undefined;
+  older: PendingCall | undefined = undefined;
+  newer: PendingCall | undefined = undefined;
+  newest: PendingCall | undefined = undefined;
+  neighbour: PendingCall | undefined = undefined;
+  keyHash = 0;
+
   constructor(start: CallStart) {
-    super();
     this.#owner = start.owner;
     this.request = start.request;
     this.#entry = start.entry;
@@ -153,6 +168,14 @@ export class PendingCall extends Call<number> implements WheelEntry {
 
   get deadlineAt(): number {
     return this.startedAt + this.totalMs;
+  }
+
+  get degradedAllowed(): boolean {
+    return this.attempts?.degradedAllowed === true;
+  }
+
+  attemptsSoFar(): CallProgress {
+    return (this.attempts ??= noProgress(this));
   }
 
   /** Called by the deadline wheel. */

@@ -13,15 +13,36 @@
 import { assert } from "../model/assert.ts";
 import { entityName, type EntityName } from "../model/ids.ts";
 import type { Random } from "../model/random.ts";
-import type { Call } from "./call.ts";
 import { RetryBudget } from "./retry-budget.ts";
-import { RetryPolicy, type AttemptEnd, type Decision } from "./retry-policy.ts";
+import { RetryPolicy, type AttemptEnd, type CallProgress, type Decision } from "./retry-policy.ts";
 import { noneTried } from "./target.ts";
-import { UnsettledCalls } from "./unsettled-calls.ts";
+import { UnsettledCalls, type UnsettledCall } from "./unsettled-calls.ts";
+
+/**
+ * The engine's lists run through the driver's own objects, so that a call is one allocation.
+ * @typeParam Target how the driver names a node
+ */
+export interface Call<Self, Target> extends UnsettledCall<Self> {
+  /** From `nextNumber`; 0 if it is unprotected, or bears a name that somebody else gave. */
+  readonly number: number;
+  /** It leaves when the earlier ordered calls to its entity are over. */
+  readonly isOrdered: boolean;
+  readonly deadlineAt: number;
+  /** Made when it is first asked for: almost every call is answered at its first attempt. */
+  attemptsSoFar(): CallProgress;
+
+  // Written by the engine.
+  isOver: boolean;
+  /** Nodes asked since the last back-off. */
+  tried: readonly Target[];
+  previous: Self | undefined;
+  next: Self | undefined;
+  nextInOrder: Self | undefined;
+}
 
 export type AttemptFailure = Pick<AttemptEnd, "code" | "indeterminate" | "retryAfterMs">;
 
-export class CallEngine<C extends Call<Target>, Target> {
+export class CallEngine<C extends Call<C, Target>, Target> {
   readonly #hasUntried: (call: C) => boolean;
   readonly #budget = new RetryBudget();
   readonly #policy: RetryPolicy;
@@ -76,18 +97,17 @@ export class CallEngine<C extends Call<Target>, Target> {
 
   /** What to do after an attempt at `target`, or one that found no node. */
   failed(call: C, target: Target | undefined, failure: AttemptFailure, now: number): Decision {
-    const attempts = call.attemptsSoFar();
-    const triedBefore = attempts.tried;
-    if (target !== undefined) attempts.tried = [...triedBefore, target];
-    const decision = this.#policy.decide(attempts, {
+    const triedBefore = call.tried;
+    if (target !== undefined) call.tried = [...triedBefore, target];
+    const decision = this.#policy.decide(call.attemptsSoFar(), {
       code: failure.code,
       indeterminate: failure.indeterminate,
       retryAfterMs: failure.retryAfterMs,
       othersLeft: this.#hasUntried(call),
       remainingMs: call.deadlineAt - now,
     });
-    if (decision.type === "agree") attempts.tried = triedBefore;
-    if (decision.type === "wait") attempts.tried = noneTried;
+    if (decision.type === "agree") call.tried = triedBefore;
+    if (decision.type === "wait") call.tried = noneTried;
     return decision;
   }
 

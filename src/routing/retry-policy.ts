@@ -59,6 +59,25 @@ export interface CallProgress {
   backOffs: number;
 }
 
+/** Of a call whose first attempt has not ended yet. */
+export function noProgress(
+  call: Pick<CallProgress, "isQuery" | "isProtected" | "whenSplit">,
+): CallProgress {
+  return {
+    isQuery: call.isQuery,
+    isProtected: call.isProtected,
+    whenSplit: call.whenSplit,
+    isSole: false,
+    mayHaveRun: false,
+    mayHaveBegun: false,
+    degradedAllowed: false,
+    wasOffered: false,
+    keepsAge: false,
+    attemptsAtOnce: 0,
+    backOffs: 0,
+  };
+}
+
 /** How one attempt ended. */
 export interface AttemptEnd {
   readonly code: FailureCode | "not_sent" | "link_lost";

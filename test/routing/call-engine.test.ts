@@ -2,18 +2,28 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { CallEngine, type AttemptFailure } from "../../src/routing/call-engine.ts";
-import { Call } from "../../src/routing/call.ts";
+import { CallEngine, type AttemptFailure, type Call } from "../../src/routing/call-engine.ts";
+import { noProgress } from "../../src/routing/retry-policy.ts";
 
-class TestCall extends Call<string> {
+class TestCall implements Call<TestCall, string> {
   functionName = "cart";
   key = "alice";
   number = 0;
-  isQuery = false;
-  isProtected = true;
-  whenSplit = "serve" as const;
   isOrdered = false;
   deadlineAt = 10_000;
+  wasSent = false;
+  isOver = false;
+  tried: readonly string[] = [];
+  previous: TestCall | undefined = undefined;
+  next: TestCall | undefined = undefined;
+  nextInOrder: TestCall | undefined = undefined;
+  older: TestCall | undefined = undefined;
+  newer: TestCall | undefined = undefined;
+  newest: TestCall | undefined = undefined;
+  neighbour: TestCall | undefined = undefined;
+  keyHash = 0;
+  attempts = noProgress({ isQuery: false, isProtected: true, whenSplit: "serve" });
+  attemptsSoFar = () => this.attempts;
 }
 
 /** Of a cluster with two owners. */

@@ -13,9 +13,14 @@ import type { TurnOutcome } from "../../functions/ports.ts";
 import type { SubmittedTurn, TurnRequest } from "../../functions/turn-request.ts";
 import { notInWheel, type WheelEntry } from "../../platform/deadline-wheel.ts";
 import type { Timer, Timers } from "../../platform/platform.ts";
-import type { AttemptFailure, CallEngine } from "../../routing/call-engine.ts";
-import { Call, type FailedAttempts } from "../../routing/call.ts";
-import { errorCodeOf, isIndeterminate } from "../../routing/retry-policy.ts";
+import type { AttemptFailure, Call, CallEngine } from "../../routing/call-engine.ts";
+import {
+  errorCodeOf,
+  isIndeterminate,
+  noProgress,
+  type CallProgress,
+} from "../../routing/retry-policy.ts";
+import { noneTried } from "../../routing/target.ts";
 import {
   replyFlags,
   type CallMessage,
@@ -56,8 +61,22 @@ export interface NodeCallOwner {
   settled(call: NodeCall): void;
 }
 
-export class NodeCall extends Call<NodeId> implements Attempt, WheelEntry, TurnRequest {
+export class NodeCall implements Call<NodeCall, NodeId>, Attempt, WheelEntry, TurnRequest {
+  /** An attempt was sent, so a cancelled call may still take effect. */
+  wasSent = false;
+  attempts: CallProgress | undefined = undefined;
+  // Call
   readonly number: number;
+  isOver = false;
+  tried: readonly NodeId[] = noneTried;
+  previous: NodeCall | undefined = undefined;
+  next: NodeCall | undefined = undefined;
+  nextInOrder: NodeCall | undefined = undefined;
+  older: NodeCall | undefined = undefined;
+  newer: NodeCall | undefined = undefined;
+  newest: NodeCall | undefined = undefined;
+  neighbour: NodeCall | undefined = undefined;
+  keyHash = 0;
   // WheelEntry
   wheelTick = notInWheel;
   wheelNext: WheelEntry | undefined = undefined;
@@ -97,7 +116,6 @@ export class NodeCall extends Call<NodeId> implements Attempt, WheelEntry, TurnR
     address: EntityAddress,
     done: (end: NodeCallEnd) => void,
   ) {
-    super();
     this.#owner = owner;
     this.#request = request;
     this.#done = done;
@@ -110,12 +128,17 @@ export class NodeCall extends Call<NodeId> implements Attempt, WheelEntry, TurnR
     this.startedAt = owner.now();
   }
 
-  protected override noAttempts(): FailedAttempts<NodeId> {
+  attemptsSoFar(): CallProgress {
     const { chain, outbox, path } = this.terms;
     // Whoever made the call that this one belongs to may have been here before, and what that did is
     // only remembered until the end of both.
     const mayHaveBegun = this.isProtected && path !== "";
-    return { ...super.noAttempts(), isSole: chain.length > 0 || outbox, mayHaveBegun };
+    const isSole = chain.length > 0 || outbox;
+    return (this.attempts ??= { ...noProgress(this), isSole, mayHaveBegun });
+  }
+
+  get degradedAllowed(): boolean {
+    return this.attempts?.degradedAllowed === true;
   }
 
   get isQuery(): boolean {
