@@ -196,6 +196,8 @@ export function onDigest(
   const { copy } = s;
   if (s.leadership !== undefined || copy === undefined || !sameTerm(copy.synced, term)) return;
   s.isFollowing = true;
+  // Nobody asks twice, and the first answer may have been lost.
+  tellSynced(s);
   // Digests are of committed positions: a follower that missed the commit learns of it here.
   learnCommitted(s, Math.min(position, copy.position) + 1, now);
   if (copy.position !== position || copy.logLength > 0) return;

@@ -89,32 +89,37 @@ test("an owner that misses what is committed learns it from the next digest", as
   assert.notEqual(sums[0], undefined);
 });
 
-test("an owner that misses that earlier owners have no say learns it from the next digest", async () => {
-  const loss = { isOn: false };
-  const cluster = await SimulatedCluster.create({
-    functions: { tally },
-    seed: 1,
-    hasDisks: true,
-    partitionCount: 4,
-    buggify: {
-      losesBatch: ({ entries }) =>
-        loss.isOn && entries.some(({ message }) => message.type === "settled"),
-    },
+for (const [lost, who] of [
+  ["settled", "an owner that misses that earlier owners have no say"],
+  ["synced", "a primary that misses what disks hold"],
+]) {
+  test(`${who} learns it from the next digest`, async () => {
+    const loss = { isOn: false };
+    const cluster = await SimulatedCluster.create({
+      functions: { tally },
+      seed: 1,
+      hasDisks: true,
+      partitionCount: 4,
+      buggify: {
+        losesBatch: ({ entries }) =>
+          loss.isOn && entries.some(({ message }) => message.type === lost),
+      },
+    });
+    const ids = ["n1", "n2", "n3"];
+    for (const id of ids) cluster.start(id, { join: id === "n1" ? [] : ["n1"] });
+    const isAtRest = (): boolean => unrest(cluster.running()) === undefined;
+    assert.equal(await cluster.time.run({ untilAt: 30_000, condition: isAtRest }), "condition");
+    await cluster.time.sleep(1_000);
+    for (const id of ids) cluster.powerOff(id);
+    loss.isOn = true;
+    for (const id of ids) cluster.start(id, { join: ids });
+    await cluster.time.sleep(10_000);
+    assert.ok(!isAtRest());
+    loss.isOn = false;
+    const untilAt = cluster.time.now + 30_000;
+    assert.equal(await cluster.time.run({ untilAt, condition: isAtRest }), "condition");
   });
-  const ids = ["n1", "n2", "n3"];
-  for (const id of ids) cluster.start(id, { join: id === "n1" ? [] : ["n1"] });
-  const isAtRest = (): boolean => unrest(cluster.running()) === undefined;
-  assert.equal(await cluster.time.run({ untilAt: 30_000, condition: isAtRest }), "condition");
-  await cluster.time.sleep(1_000);
-  for (const id of ids) cluster.powerOff(id);
-  loss.isOn = true;
-  for (const id of ids) cluster.start(id, { join: ids });
-  await cluster.time.sleep(10_000);
-  assert.ok(!isAtRest());
-  loss.isOn = false;
-  const untilAt = cluster.time.now + 30_000;
-  assert.equal(await cluster.time.run({ untilAt, condition: isAtRest }), "condition");
-});
+}
 
 test("nobody leaves before the owners who stay know that they are enough", async () => {
   const lagging = { id: "" };
