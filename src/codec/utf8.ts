@@ -1,6 +1,6 @@
 /**
  * UTF-8 with the functions that browsers and Node share. Short ASCII strings, such as keys and
- * names, are decoded in a loop: below about 16 characters that is faster than `TextDecoder` (48
+ * names, are decoded in a loop: that is faster than `TextDecoder` (48
  * against 103 ns for 8 characters on Node 20).
  */
 export const textEncoder = new TextEncoder();
@@ -39,7 +39,8 @@ function shortLength(text: string): number {
   return bytes;
 }
 
-const shortBytes = 16;
+/** From this length on V8 keeps a sum of strings in its parts, which is slower to read and to keep. */
+const shortBytes = 13;
 
 /** The string in `bytes[start, end)`, which must lie inside `bytes`. */
 export function decodeUtf8(bytes: Uint8Array, start: number, end: number): string {

@@ -462,6 +462,7 @@ export class NodeParts {
       retryBytesMax: platform.heapBytesMax * limits.retryHeapShare,
       isBusy: (entity) => this.turns.queuedCount(entity) > 0,
       isTight: (partition) => this.memory.isTight(partition),
+      isComingBack: () => this.#comeback?.isOver === false,
       events: partitionEvents(this),
       disk: foundation.disk,
     });

@@ -192,10 +192,21 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
       if (slot.pending > 0 || touchedAfter(slot, since)) continue;
       if (slot.awake?.mayRest !== true || isBusy(name)) continue;
       unite(name);
-      slot.resting = new RestingEntity(this.#resting, name, slot.awake);
-      slot.awake = undefined;
+      this.#layToRest(name, slot);
       if (++count === limits.rested) return;
     }
+  }
+
+  /** Lays all entities to rest that can, in a copy that nobody uses yet. */
+  restAll(): void {
+    for (const [name, slot] of this.#slots) {
+      if (slot.pending === 0 && slot.awake?.mayRest === true) this.#layToRest(name, slot);
+    }
+  }
+
+  #layToRest(name: EntityName, slot: Slot<E>): void {
+    slot.resting = new RestingEntity(this.#resting, name, slot.awake!);
+    slot.awake = undefined;
   }
 
   /**
@@ -387,8 +398,9 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   /**
    * Replaces this copy by an image (rule 2): an entity that differs becomes the sender's, one that the
    * sender lacks is dropped. Adds what changed to `touched`, or returns true when anything may have.
+   * @param promised if it is above the image's term: on disk a whole image replaces earlier promises
    */
-  install(image: CopyImage, touched: EntityName[] = []): boolean {
+  install(image: CopyImage, touched: EntityName[] = [], promised?: Term): boolean {
     const { from } = image;
     // First what may throw: bytes that this version cannot read must not leave half a copy.
     const decoded = image.entities.map(({ name, image: bytes }) => ({
@@ -432,7 +444,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     });
     this.#logHead = 0;
     if (mayHaveEmpty) this.#dropEmptySlots();
-    this.#journal?.write({ type: "image", image, promised: undefined });
+    this.#journal?.write({ type: "image", image, promised });
     this.calls.advance(image.committed);
     this.advance(known, touched);
     return from === undefined;

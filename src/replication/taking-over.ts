@@ -213,7 +213,7 @@ export function onCopy(
   if (!copy.canInstall(image)) election.needsAll = true;
   else if (isWanted && mayLead(s, election, best)) {
     const touched: string[] = [];
-    if (copy.install(image, touched)) s.outlet.emit({ type: "replaced" });
+    if (copy.install(image, touched, s.promised)) s.outlet.emit({ type: "replaced" });
     else if (touched.length > 0) s.outlet.emit({ type: "committed", entities: touched });
     takeOver(s, copy, election, now);
     return;

@@ -9,7 +9,6 @@
  */
 import { ByteReader } from "../codec/byte-reader.ts";
 import { ByteWriter } from "../codec/byte-writer.ts";
-import { KeyCache } from "../codec/key-cache.ts";
 import { unreachable } from "../model/assert.ts";
 import { isTermWriter } from "../model/writer.ts";
 import type { EndedCall } from "./call-record.ts";
@@ -44,8 +43,6 @@ const codes = {
 
 /** It never overwrites bytes that it has returned, so one shared writer is safe. */
 const shared = new ByteWriter(8 * 1024);
-/** Callers and fields repeat from commit to commit, and entities keep their names. */
-const names = new KeyCache();
 
 export function writeDelta(commit: CommitBody & { readonly sequence: number }): Uint8Array {
   const writer = shared;
@@ -225,7 +222,7 @@ export function writeCall(writer: ByteWriter, call: EndedCall): void {
 
 export function readCall(reader: ByteReader): EndedCall {
   return {
-    caller: reader.cachedText(reader.varint(), names),
+    caller: scalars.readName(reader),
     number: reader.varint(),
     path: scalars.readString(reader),
     received: reader.varint(),
@@ -263,7 +260,7 @@ function writePath(writer: ByteWriter, path: Path): void {
 /** @param leaf the type that it must end at; `undefined`: the path may end anywhere. */
 function readPath(reader: ByteReader, leaf: LeafType | undefined): Path {
   const length = reader.varint();
-  const field = reader.cachedText(reader.varint(), names);
+  const field = scalars.readName(reader);
   const full = pathLengthOf(field);
   const fits = leaf === undefined ? length <= full : length === full && leafOf(field) === leaf;
   if (!fits || length === 0) malformed(`has a path that does not fit its field`);

@@ -32,7 +32,7 @@ import * as scalars from "./scalar-bytes.ts";
 import { valueBytes } from "./stored-value.ts";
 
 const imageVersion = 5;
-const output = new ByteWriter();
+const output = new ByteWriter(8 * 1024);
 /** Bits that state which parts of the past are present. */
 const pastBits = { stays: 1, left: 2 } as const;
 
@@ -54,7 +54,7 @@ export function writeImage(parts: StoredParts, hashAt?: number): Uint8Array {
     writeNode(writing, node);
   }
   writeEnvelope(writer, parts, hashAt);
-  return writer.take().slice();
+  return writer.take();
 }
 
 /** @throws LatticeError `incompatible` */
@@ -116,7 +116,7 @@ function readContents(reading: Reading): Contents {
   const contents = new Contents();
   const count = reader.count(scalars.lengthMax, 3);
   for (let index = 0; index < count; index += 1) {
-    const field = scalars.readString(reader);
+    const field = scalars.readName(reader);
     const steps = pathLengthOf(field);
     if (steps === 0 || contents.get(field) !== undefined) malformed("has a field of no kind");
     contents.put(field, readNode(reading, steps - 1, leafOf(field)));

@@ -93,8 +93,8 @@ export class Entity implements EntityParts {
   }
 
   /**
-   * The whole entity as a new byte array. Equal entities may have different encodings; see
-   * `contentHash`.
+   * The whole entity as bytes, which may be a view into a larger buffer. Equal entities may have
+   * different encodings; see `contentHash`.
    */
   encode(): Uint8Array {
     return writeImage(this);

@@ -3,6 +3,7 @@
  */
 import type { ByteReader } from "../codec/byte-reader.ts";
 import type { ByteWriter } from "../codec/byte-writer.ts";
+import { recordOf } from "./call-record.ts";
 import { StateCommit } from "./commit.ts";
 import { malformed } from "./damage.ts";
 import { DedupeTable } from "./dedupe.ts";
@@ -77,10 +78,9 @@ export function readEnvelope(reader: ByteReader, name: string): EnvelopeParts {
 }
 
 function readDedupe(reader: ByteReader): DedupeTable | undefined {
-  const records = readList(reader, scalars.lengthMax, () => ({
-    ...readCall(reader),
-    hybridTime: reader.varint(),
-  }));
+  const records = readList(reader, scalars.lengthMax, () =>
+    recordOf(readCall(reader), reader.varint()),
+  );
   return records.length === 0 ? undefined : DedupeTable.of(records);
 }
 
@@ -137,7 +137,7 @@ function writeList<T>(
   write: (writer: ByteWriter, item: T) => void,
 ): void {
   writer.varint(items?.length ?? 0);
-  for (const item of items ?? []) write(writer, item);
+  if (items !== undefined) for (const item of items) write(writer, item);
 }
 
 /** Items take at least one byte each, so a wrong count fails at the end of the bytes. */

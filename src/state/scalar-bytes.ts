@@ -1,6 +1,7 @@
 /** The encoding of the basic parts of deltas and images. Integers are varints. */
 import type { ByteReader } from "../codec/byte-reader.ts";
 import type { ByteWriter } from "../codec/byte-writer.ts";
+import { KeyCache } from "../codec/key-cache.ts";
 import { decodeValue, encodeValue } from "../codec/value-bytes.ts";
 import { errorCodes } from "../model/error.ts";
 import type { ErrorCode } from "../model/error.ts";
@@ -51,6 +52,13 @@ export function readPositive(reader: ByteReader): number {
 
 export function readString(reader: ByteReader): string {
   return reader.string(lengthMax);
+}
+
+const names = new KeyCache();
+
+/** Of a caller or a field: many entities keep the same few, and so share one string. */
+export function readName(reader: ByteReader): string {
+  return reader.cachedText(reader.varint(), names);
 }
 
 /** A copy, so that stored bytes do not keep a whole frame alive. */

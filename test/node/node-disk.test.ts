@@ -1,10 +1,14 @@
 /** What a node finds on its disk when it starts. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { encodeEntry } from "../../src/node/storage/entry-codec.ts";
 import { NodeDisk } from "../../src/node/storage/node-disk.ts";
+import { PartitionRecords } from "../../src/node/storage/partition-records.ts";
 import { StoredFile, VirtualDisk } from "../../src/platform/virtual/virtual-disk.ts";
 import { VirtualFolder } from "../../src/platform/virtual/virtual-folder.ts";
 import { VirtualTime } from "../../src/platform/virtual/virtual-time.ts";
+import { Copy } from "../../src/replication/copy.ts";
+import { Entity } from "../../src/state/entity.ts";
 
 test("a damaged disk speaks for nobody, and is still that of its node", async () => {
   const time = new VirtualTime({ seed: 3 });
@@ -31,4 +35,16 @@ test("a damaged disk speaks for nobody, and is still that of its node", async ()
   const second = await open();
   assert.deepEqual(second.owner, { ...owner, lives: [] });
   await time.settled(second.close());
+});
+
+test("a whole image replaces all records before it, but not what was promised", () => {
+  const records = new PartitionRecords();
+  records.add(new Uint8Array(2_000_000), "plain");
+  records.add(Uint8Array.of(0), "plain");
+  const copy = new Copy(Entity, "genesis", { number: 1, process: "a#1" }, "a#1");
+  copy.keepIn({ write: (entry) => records.add(encodeEntry(entry), "image"), mark: () => 0 });
+  const promised = { number: 9, process: "b#2" };
+  copy.install(copy.image(undefined), [], promised);
+  const restored = records.replay();
+  assert.deepEqual([restored.copy?.genesis, restored.promised], ["genesis", promised]);
 });

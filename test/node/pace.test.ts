@@ -13,13 +13,14 @@ import { Entity } from "../../src/state/entity.ts";
 
 const newcomer = "b#1";
 
-function makeFlow() {
+function makeFlow(isHeld = () => false) {
   const time = new VirtualTime({ seed: 1 });
   const looked: number[] = [];
   const { clock, timers } = time;
   const flow: SnapshotFlow = new SnapshotFlow({
     clock,
     timers,
+    isHeld,
     look: (partition) => {
       looked.push(partition);
       if (flow.mayInvite(newcomer, partition)) flow.sent(newcomer, partition);
@@ -32,6 +33,17 @@ function makeFlow() {
   };
   return { time, flow, looked, invite };
 }
+
+test("no copy goes to a newcomer while elections are waited for, and none is forgotten", async () => {
+  let isHeld = true;
+  const { time, looked, invite } = makeFlow(() => isHeld);
+  invite(3);
+  await time.sleep(5_000);
+  assert.deepEqual(looked, []);
+  isHeld = false;
+  await time.sleep(2_000);
+  assert.deepEqual(looked, [0, 1, 2]);
+});
 
 test("so many copies go to a newcomer, and the next one when one of them is answered", () => {
   const { flow, looked, invite } = makeFlow();

@@ -1,7 +1,8 @@
 /**
  * After a crash of everybody, nodes first have to settle who leads what. Clients that came in meanwhile, with
  * all the calls that have waited, would take the processor from that, and be served later. So they are let in
- * when every partition is led, or when no more come to be: others may wait for a missing disk.
+ * when every partition is led, or when no more come to be: others may wait for a missing disk. Copies
+ * for new owners wait as long.
  */
 import type { Clock } from "../../platform/platform.ts";
 import type { Routes } from "./routes.ts";

@@ -53,6 +53,8 @@ export interface PartitionsOptions {
   readonly isBusy: (entity: EntityName) => boolean;
   /** Whether an owner of the partition wants room: then deleted entities are forgotten at once. */
   readonly isTight: (partition: PartitionId) => boolean;
+  /** Whether nodes are still settling who leads, after a crash of all. */
+  readonly isComingBack?: () => boolean;
   readonly buggify?: Buggify | undefined;
   /** Where to write down what the copies hold, and what earlier processes wrote. */
   readonly disk?: Pick<NodeDisk, "journalOf" | "restored"> | undefined;
@@ -117,6 +119,7 @@ export class Partitions implements Serving {
     this.#snapshots = new SnapshotFlow({
       clock: platform.clock,
       timers: platform.timers,
+      isHeld: options.isComingBack,
       underWayMax: buggify?.snapshotsUnderWayMax,
       look: (partition) => this.#look(partition),
     });

@@ -26,6 +26,8 @@ export interface SnapshotFlowOptions {
   readonly timers: Timers;
   /** @default `snapshotsUnderWayMax` */
   readonly underWayMax?: number | undefined;
+  /** While it says so, nobody is invited: elections would wait behind the snapshots. */
+  readonly isHeld?: (() => boolean) | undefined;
   /** A snapshot of this partition, which had to wait, may be sent now. */
   look(partition: PartitionId): void;
 }
@@ -50,21 +52,26 @@ export class SnapshotFlow {
   /** Whether a snapshot may be sent to a future owner; if not, `look` is called when it may. */
   mayInvite(to: ProcessId, partition: PartitionId): boolean {
     const { underWayMax = snapshotsUnderWayMax } = this.#options;
-    const flow = this.#flows.get(to);
-    if (flow === undefined || flow.underWay.size < underWayMax) return true;
-    flow.waiting.add(partition);
+    const hasRoom = (this.#flows.get(to)?.underWay.size ?? 0) < underWayMax;
+    if (hasRoom && this.#options.isHeld?.() !== true) return true;
+    this.#flowTo(to).waiting.add(partition);
     this.#reviewLater();
     return false;
   }
 
   sent(to: ProcessId, partition: PartitionId): void {
+    const flow = this.#flowTo(to);
+    flow.waiting.delete(partition);
+    flow.underWay.set(partition, this.#options.clock.now());
+  }
+
+  #flowTo(to: ProcessId): Flow {
     let flow = this.#flows.get(to);
     if (flow === undefined) {
       flow = { underWay: new Map(), waiting: new Set(), answeredAt: -Infinity };
       this.#flows.set(to, flow);
     }
-    flow.waiting.delete(partition);
-    flow.underWay.set(partition, this.#options.clock.now());
+    return flow;
   }
 
   /** The process has answered about this partition. */
@@ -97,6 +104,7 @@ export class SnapshotFlow {
 
   /** Lets as many waiting partitions go as there is room for. */
   #lookOn(process: ProcessId, flow: Flow): void {
+    if (this.#options.isHeld?.() === true) return;
     const { underWayMax = snapshotsUnderWayMax } = this.#options;
     let room = underWayMax - flow.underWay.size;
     for (const partition of flow.waiting) {

@@ -9,12 +9,13 @@ import type { Value } from "../../model/value.ts";
 import type { Folder } from "../../platform/folder.ts";
 import type { Platform, Timer } from "../../platform/platform.ts";
 import type { Journal, JournalEntry } from "../../replication/journal.ts";
-import { Replay } from "../../replication/replay.ts";
-import { Entity } from "../../state/entity.ts";
+import type { Replay } from "../../replication/replay.ts";
+import type { Entity } from "../../state/entity.ts";
 import { DiskLog, type LogFigures } from "../../storage/disk-log.ts";
 import { ofNode, type ReadOutcome } from "../../storage/records.ts";
 import type { MemberIdentity } from "../../wire/membership-messages.ts";
-import { decodeEntry, encodeEntry } from "./entry-codec.ts";
+import { encodeEntry } from "./entry-codec.ts";
+import { PartitionRecords } from "./partition-records.ts";
 
 /** A sync costs as much as many calls: changes that nobody waits for are gathered so long. */
 const lingerMs = 20;
@@ -23,6 +24,8 @@ const restartMs = 5_000;
 /** Images are written a few at a time, with a pause between. */
 const imagesAtOnce = 8;
 const imagePauseMs = 10;
+/** Whoever waits for a start hears so often how far it is. */
+const progressMs = 2_000;
 /** Lives that are remembered although no copy names them. */
 const livesMin = 16;
 
@@ -119,7 +122,12 @@ export class NodeDisk {
    */
   static async open(options: NodeDiskOptions): Promise<NodeDisk> {
     const disk = new NodeDisk(options);
-    await disk.#read();
+    try {
+      await disk.#read();
+    } catch (error) {
+      await disk.close();
+      throw error;
+    }
     return disk;
   }
 
@@ -211,38 +219,47 @@ export class NodeDisk {
   }
 
   async #read(): Promise<void> {
+    const found = new Map<PartitionId, PartitionRecords>();
+    const outcome = await this.#log.read((partition, bytes, kind) => {
+      if (partition === ofNode) {
+        this.#owner = decodeValue(bytes) as unknown as DiskOwner;
+        return;
+      }
+      let records = found.get(partition);
+      if (records === undefined) found.set(partition, (records = new PartitionRecords()));
+      records.add(bytes, kind);
+    }, this.#progress("reading the data folder"));
+    this.#judge(outcome);
+    if (outcome.type === "damaged") return;
+    const { size } = found;
+    const progress = this.#progress("restoring its keys");
+    for (const [partition, records] of found) {
+      found.delete(partition);
+      this.#replay(partition, records);
+      progress(this.#replays.size, size);
+      await new Promise<void>((resolve) => {
+        this.#options.platform.timers.afterPoll(resolve);
+      });
+    }
+  }
+
+  #progress(what: string): (done: number, all: number) => void {
     const { folder, platform } = this.#options;
     const { logger, clock } = platform;
     const startedAt = clock.now();
     let saidAt = startedAt;
-    const outcome = await this.#log.read(
-      (partition, bytes) => {
-        if (partition === ofNode) this.#owner = decodeValue(bytes) as unknown as DiskOwner;
-        else this.#replay(partition, bytes);
-      },
-      (readBytes, allBytes) => {
-        if (clock.now() - saidAt < 2_000) return;
-        saidAt = clock.now();
-        const percent = Math.floor((100 * readBytes) / allBytes);
-        const leftMs = ((saidAt - startedAt) * (allBytes - readBytes)) / Math.max(1, readBytes);
-        const left = `about ${String(Math.ceil(leftMs / 1_000))} s left`;
-        logger.info(`reading the data folder: ${String(percent)} %, ${left}`, {
-          folder: folder.path,
-        });
-      },
-    );
-    this.#judge(outcome);
+    return (done, all) => {
+      if (clock.now() - saidAt < progressMs) return;
+      saidAt = clock.now();
+      const percent = String(Math.floor((100 * done) / all));
+      const leftS = String(Math.ceil(((saidAt - startedAt) * (all - done)) / done / 1_000));
+      logger.info(`${what}: ${percent} %, about ${leftS} s left`, { folder: folder.path });
+    };
   }
 
-  #replay(partition: PartitionId, bytes: Uint8Array): void {
-    let replay = this.#replays.get(partition);
-    if (replay === undefined) {
-      replay = new Replay(Entity);
-      this.#replays.set(partition, replay);
-    }
+  #replay(partition: PartitionId, records: PartitionRecords): void {
     try {
-      // What is read keeps parts of the bytes.
-      replay.take(decodeEntry(bytes.slice()));
+      this.#replays.set(partition, records.replay());
     } catch (cause) {
       const { path } = this.#options.folder;
       throw new LatticeError(
@@ -273,7 +290,6 @@ export class NodeDisk {
     // What was read may lack something that once counted, so it speaks for nobody. It is the same node all
     // the same: others would go on waiting for that one.
     if (this.#owner !== undefined) this.#owner = { ...this.#owner, lives: [] };
-    this.#replays.clear();
   }
 
   #writeOwner(): number {

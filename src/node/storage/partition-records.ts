@@ -1,0 +1,40 @@
+/**
+ * Makes copies of the records of a log. They are sorted by partition first, and replayed one partition
+ * after the other: what a later image replaces is never decoded, the entities at hand fit into the
+ * processor's cache, and most of them are laid to rest before the garbage collector has seen them.
+ */
+import { ByteReader } from "../../codec/byte-reader.ts";
+import { ByteWriter } from "../../codec/byte-writer.ts";
+import { Replay } from "../../replication/replay.ts";
+import { Entity } from "../../state/entity.ts";
+import type { RecordKind } from "../../storage/records.ts";
+import { decodeEntry } from "./entry-codec.ts";
+
+/** Longer runs of records are kept in several pieces. */
+const pieceBytes = 1024 * 1024;
+
+/** Those of one partition, from its last whole image on. */
+export class PartitionRecords {
+  readonly #writer = new ByteWriter();
+  #pieces: Uint8Array[] = [];
+
+  add(bytes: Uint8Array, kind: RecordKind): void {
+    if (kind === "image") {
+      this.#pieces = [];
+      this.#writer.truncate(0);
+    }
+    this.#writer.bytes(bytes);
+    if (this.#writer.length > pieceBytes) this.#pieces.push(this.#writer.take());
+  }
+
+  /** @throws if a record cannot be read */
+  replay(): Replay<Entity> {
+    const replay = new Replay(Entity);
+    for (const piece of [...this.#pieces, this.#writer.take()]) {
+      const reader = new ByteReader(piece);
+      while (reader.remaining > 0) replay.take(decodeEntry(reader.bytes()));
+    }
+    replay.copy?.restAll();
+    return replay;
+  }
+}
