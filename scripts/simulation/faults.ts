@@ -21,6 +21,9 @@ const slowFactorMax = 100;
 const supervisionMs = 1_000;
 /** How long the last owner is cut off while the others restart. */
 const stormCutMs = 6_000;
+/** Calls right before a power cut, and for how long they go on. */
+const lastCalls = { count: 12, withinMs: 150 };
+const slowDiskMs = 200;
 
 export interface FaultsOptions {
   readonly cluster: SimulatedCluster;
@@ -43,7 +46,7 @@ export class Faults {
   endCount = 0;
   /** After a wipe: so many nodes create the cluster anew. */
   #createWith: number | undefined;
-  /** The worst of a storm is still to come. */
+  /** The worst of a storm, or a power cut, is still to come. */
   #isStormy = false;
   readonly #resumed: FaultsOptions["resumed"];
   readonly #cluster: SimulatedCluster;
@@ -190,6 +193,12 @@ export class Faults {
         return this.#storm();
       case "wipe":
         return this.#wipe();
+      case "power-cut":
+        return this.#cutPower(false);
+      case "lost-disk":
+        return this.#mayLoseDisk() && this.#cutPower(true);
+      case "failed-sync":
+        return this.#failSync();
     }
   }
 
@@ -210,14 +219,14 @@ export class Faults {
     return true;
   }
 
-  #kill(life: Life): void {
+  #kill(life: Life, losesPower = this.#ledger.random() >= 0.8): void {
     this.#health.crashes(life);
     this.crashCount += 1;
     this.endCount += 1;
     this.#leaving.delete(life.id);
     this.#ledger.note(`crash ${life.id}`);
-    if (this.#ledger.random() < 0.8) this.#cluster.crash(life.id);
-    else this.#cluster.powerOff(life.id);
+    if (losesPower) this.#cluster.powerOff(life.id);
+    else this.#cluster.crash(life.id);
     this.#ledger.trouble(life.id, Infinity);
   }
 
@@ -389,6 +398,52 @@ export class Faults {
     // Not those that are down already: with them they could not all see each other.
     this.#ledger.after(this.#ledger.lasting(30, 2_000), () => {
       for (const { id } of living) this.#restart(id);
+    });
+    return true;
+  }
+
+  /**
+   * All machines lose their power amid calls, while some disks lag behind the others. They come back
+   * one by one, some of them late.
+   */
+  #cutPower(losesDisk: boolean): boolean {
+    const ledger = this.#ledger;
+    const { disks } = this.#cluster;
+    if (this.#isStormy || this.#leaving.size > 0) return false;
+    this.#isStormy = true;
+    const lost = losesDisk ? ledger.pick(ledger.members()).id : undefined;
+    const lagging = [...disks.values()].filter(() => ledger.random() < 0.5);
+    for (const disk of lagging) disk.callMsMax += slowDiskMs;
+    this.#ambush.call(ledger.pick(this.#ambush.entities), lastCalls.count, lastCalls.withinMs);
+    ledger.after(lastCalls.withinMs, () => {
+      this.#isStormy = false;
+      for (const disk of lagging) disk.callMsMax -= slowDiskMs;
+      if (ledger.isOver) return;
+      ledger.note(lost === undefined ? "power cut" : `power cut, and ${lost} loses its disk`);
+      this.#loses();
+      for (const life of ledger.living()) {
+        this.#kill(life, true);
+        this.#restartLater(life.id, 30 + ledger.random() ** 3 * 10_000);
+      }
+      if (lost !== undefined) disks.delete(lost);
+    });
+    return true;
+  }
+
+  /** What is durable outlasts the loss of a minority of its disks: one of three or more. */
+  #mayLoseDisk(): boolean {
+    const copies = Math.min(this.#scenario.replicas, this.#ledger.members().length);
+    return copies >= 3 && !this.counts.has("lost-disk") && this.#health.isPerfect();
+  }
+
+  /** The node has to begin a new log. */
+  #failSync(): boolean {
+    const { id } = this.#ledger.pick(this.#ledger.living());
+    const disk = this.#cluster.disks.get(id)!;
+    this.#ledger.note(`the next sync of ${id} fails`);
+    disk.failsNextSync = true;
+    this.#ledger.after(1_000, () => {
+      disk.failsNextSync = false;
     });
     return true;
   }

@@ -24,6 +24,8 @@ export function recordingLogger(
     },
     error: (message, fields) => {
       if (message.startsWith("refused a second node")) return;
+      // A fault of the run, which the node is right to report.
+      if (message.includes("input/output error")) return;
       defects.push(`${node}: ${message} ${JSON.stringify(fields ?? {})}`.slice(0, 300));
     },
     child: () => logger,

@@ -10,7 +10,9 @@ import { randomBelow } from "../../src/model/random.ts";
 import type { Buggify } from "../../src/node/buggify.ts";
 import { seededRandom } from "../../src/platform/seeded-random.ts";
 
-export const faultKinds = [
+/** Of nodes that write down what they hold. */
+const diskFaults = ["power-cut", "lost-disk", "failed-sync"] as const;
+const commonFaults = [
   "delay",
   "reset",
   "cut",
@@ -30,6 +32,7 @@ export const faultKinds = [
   "storm",
   "wipe",
 ] as const;
+export const faultKinds = [...commonFaults, ...diskFaults];
 export type FaultKind = (typeof faultKinds)[number];
 
 export const operations = ["put", "tag", "send", "ask", "linger", "decline", "seen"] as const;
@@ -137,7 +140,7 @@ export function scenarioOf(seed: number): Scenario {
   const hasDisks = seededRandom(seed, "disks")() < diskShare;
   const scenario = drawScenario(seed);
   if (!hasDisks) return scenario;
-  const faults: FaultKind[] = [...scenario.faults, "wipe", "storm"];
+  const faults: FaultKind[] = [...scenario.faults, "wipe", "storm", ...diskFaults];
   return { ...scenario, hasDisks, faults, acksOneShare: 0, acksAllShare: 0 };
 }
 
@@ -223,7 +226,7 @@ function drawHarm(random: Random): Harm {
 /** Any of the other faults may come between. */
 function drawAimedHarm(random: Random): Harm {
   const draw = random();
-  const others = faultKinds.filter((kind) => !lossyFaults.has(kind) && random() < 0.12);
+  const others = commonFaults.filter((kind) => !lossyFaults.has(kind) && random() < 0.12);
   return {
     nodeCount: draw < 0.45 ? 3 : draw < 0.8 ? 4 : 5,
     partitionCount: 4,
@@ -337,11 +340,11 @@ function drawNodeCount(random: Random): number {
 function drawFaults(random: Random, nodeCount: number): FaultKind[] {
   const isLossy = random() < lossyShare;
   const isCalm = random() < calmShare;
-  const possible = faultKinds.filter(
+  const possible = commonFaults.filter(
     (kind) =>
       !lossyFaults.has(kind) && isPossible(kind, nodeCount) && (!isCalm || hostFaults.has(kind)),
   );
-  const chosen = possible.filter(() => random() < 0.35);
+  const chosen: FaultKind[] = possible.filter(() => random() < 0.35);
   while (chosen.length < 2) {
     const more = possible[randomBelow(random, possible.length)]!;
     if (!chosen.includes(more)) chosen.push(more);
@@ -352,7 +355,7 @@ function drawFaults(random: Random, nodeCount: number): FaultKind[] {
   return chosen;
 }
 
-function isPossible(kind: FaultKind, nodeCount: number): boolean {
+function isPossible(kind: (typeof commonFaults)[number], nodeCount: number): boolean {
   switch (kind) {
     case "crash":
     case "leave":

@@ -168,16 +168,24 @@ export class SimulatedCluster {
       connectToWatch: (address: string, auth: string) =>
         connectToWatch(address, auth, { platform, transport }),
     };
-    void beginNode(this.#settings(id, options), world).then((begun) => {
-      const { node, failed } = begun;
-      life.node = node;
-      void failed.then((error) => {
-        if (life.state !== "up") return;
+    void beginNode(this.#settings(id, options), world).then(
+      (begun) => {
+        const { node, failed } = begun;
+        life.node = node;
+        void failed.then((error) => {
+          if (life.state !== "up") return;
+          life.state = "fatal";
+          life.problem = error;
+          return node.stop();
+        });
+      },
+      (error: unknown) => {
+        // Its disk failed while it started.
+        if (!(error instanceof LatticeError) || disk === undefined) throw error;
         life.state = "fatal";
         life.problem = error;
-        return node.stop();
-      });
-    });
+      },
+    );
     return life;
   }
 
