@@ -6,11 +6,10 @@ import { runSeeds } from "../../scripts/simulation/run-seeds.ts";
 import { Totals } from "../../scripts/simulation/totals.ts";
 import { runProgram } from "../support/run-program.ts";
 
-/** Of one test, so that a long run is seen to go on. */
-const batchSize = 20;
-/** A person waits for one batch; `npm run simulate` runs as many seeds as you like. */
-const batchCount = process.env["CI"] === "true" ? 16 : 1;
-const seedCount = batchCount * batchSize;
+/** A person waits for these; `npm run simulate` runs as many as you like. */
+const seedCount = process.env["CI"] === "true" ? 320 : 20;
+/** Of one test, so that a long run is seen to go on. Each starts a process, which is slow at first. */
+const batchSize = Math.min(seedCount, 80);
 /** Of the runs in which enough happens for them to count. */
 const countingShareMin = 0.95;
 const totals = new Totals();
