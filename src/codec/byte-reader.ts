@@ -86,21 +86,22 @@ export class ByteReader {
   }
 
   #longVarint(first: number): number {
-    let value = first;
-    let shift = 7;
-    let byte = 0x80;
-    while (byte >= 0x80 && shift < 28) {
-      byte = this.u8();
-      value |= (byte & 0x7f) << shift;
-      shift += 7;
+    const bytes = this.#bytes;
+    const end = this.#end;
+    let at = this.#at;
+    // In two halves of 28 bits, which stay small integers.
+    let low = first;
+    let high = 0;
+    for (let shift = 7, byte = 0x80; byte >= 0x80; shift += 7) {
+      if (shift === 56) fail("a varint is longer than 8 bytes");
+      if (at >= end) fail("ends too early");
+      byte = bytes[at++]!;
+      if (shift < 28) low |= (byte & 0x7f) << shift;
+      else high |= (byte & 0x7f) << (shift - 28);
     }
-    let scale = 2 ** 28;
-    while (byte >= 0x80) {
-      if (scale > 2 ** 49) fail("a varint is longer than 8 bytes");
-      byte = this.u8();
-      value += (byte & 0x7f) * scale;
-      scale *= 128;
-    }
+    this.#at = at;
+    if (high === 0) return low;
+    const value = high * 2 ** 28 + low;
     if (value > Number.MAX_SAFE_INTEGER) fail("a varint is above 2^53 - 1");
     return value;
   }

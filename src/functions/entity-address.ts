@@ -54,4 +54,6 @@ export interface ServedEntity extends OpenEntity {
   readonly isFull: boolean;
   /** Commits at once if there is nothing to wait for; otherwise does nothing and returns false. */
   commitAlone(commit: StateCommit): boolean;
+  /** See `Entity.fetch`: what a commit needs of its partition. */
+  fetch(): number;
 }

@@ -162,7 +162,7 @@ export class Registry {
    * @throws LatticeError `not_found`, with the operations that clients can call
    */
   checkForClients(functionName: string, operation: string): void {
-    if (!this.#hidden.has(operation)) return;
+    if (this.#hidden.size === 0 || !this.#hidden.has(operation)) return;
     const here = this.#functions.get(functionName);
     const found = here?.operations.get(operation);
     const isHidden =

@@ -268,6 +268,12 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
     this.#copy.appendCommittedTo(slot, commit);
   }
 
+  /** See `Slot.fetch`. */
+  fetch(): number {
+    const { position, calls } = this.#copy;
+    return this.writer + this.horizon + position + calls.retryBytes;
+  }
+
   /** Rule 4: gives a change of the owner set the next position. */
   changeOwners(processes: readonly ProcessId[], now: number): Owners {
     const { owners, position } = this.#copy;

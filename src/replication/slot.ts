@@ -18,6 +18,7 @@ export interface Service<E> {
   readonly livingCount: number;
   readonly horizon: number;
   commitAlone(slot: Slot<E>, commit: Commit): void;
+  fetch(): number;
 }
 
 /** An entity that is kept as bytes (`resting.ts`). */
@@ -112,6 +113,11 @@ export class Slot<E> {
   /** Takes no more commits for now. */
   get isFull(): boolean {
     return !this.leadership.isCalm && this.leadership.isFull;
+  }
+
+  /** Brings what a commit needs into the cache; the number has no meaning. */
+  fetch(): number {
+    return this.retryBytes + this.leadership.fetch();
   }
 
   /**

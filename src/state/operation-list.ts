@@ -24,8 +24,12 @@ export class OperationList {
 
   /** Returns the operations in a new array of exactly their number. */
   take(): Operation[] {
-    const taken = this.#items.slice(0, this.#count) as Operation[];
-    this.#items.fill(undefined, 0, this.#count);
+    // By hand: for so few, `slice` and `fill` cost more as calls into the engine.
+    const taken = new Array<Operation>(this.#count);
+    for (let index = 0; index < taken.length; index++) {
+      taken[index] = this.#items[index]!;
+      this.#items[index] = undefined;
+    }
     this.#count = 0;
     return taken;
   }

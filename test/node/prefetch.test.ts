@@ -36,6 +36,7 @@ void test("entities that are no longer served are let alone", () => {
       horizon: 0,
       copiesMax: 1,
       leadership: {},
+      fetch: () => 0,
       commitAlone: () => false,
     };
     addresses.of("cart", key).opened = opened;

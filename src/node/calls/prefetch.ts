@@ -5,8 +5,7 @@
  * A call to one of many entities waits for memory about ten times, each time for an address that
  * the last fetch returned. Here each step is done for all calls of the frame before the next step.
  * These fetches are independent, so their waits overlap ("group prefetching": Chen, Ailamaki,
- * Gibbons, Mowry, Improving Hash Join Performance through Prefetching, ICDE 2004). With 10,000 keys
- * this saves 6 % of the cost of a call.
+ * Gibbons, Mowry, Improving Hash Join Performance through Prefetching, ICDE 2004).
  */
 import type { EntityAddress, ServedEntity } from "../../functions/entity-address.ts";
 import type { Metering } from "../../functions/metering.ts";
@@ -47,6 +46,7 @@ export class Prefetch {
     }
     let sum = 0;
     for (const { entity } of served) sum += entity.mark;
+    for (const opened of served) sum += opened.fetch();
     for (const { entity } of served) sum += entity.fetch();
     return sum;
   }

@@ -125,7 +125,8 @@ export class CallDoor implements Origin {
   ): CallUnderWay | undefined {
     try {
       checkClientCall(call, this.#trustedCaller);
-      if (this.principal.grants !== undefined) this.#server.checkGrants(call, this.principal);
+      const mayCallAll = this.principal === anybody || this.principal.grants === undefined;
+      if (!mayCallAll) this.#server.checkGrants(call, this.principal);
     } catch (error) {
       if (!(error instanceof LatticeError)) throw error;
       this.answer(failureOf(call.id, error, this.#self));
