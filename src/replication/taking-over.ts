@@ -35,14 +35,15 @@ export function onPrepare(
     s.outlet.send(from, { type: "stale", standing: s.standing() });
     return;
   }
-  if (!handover && hasPrimary(s, from)) refuse(s, from, term);
+  if (!handover && hasPrimary(s, from)) refuse(s, from, message);
   else if (!leap || !standsAbove(s, term)) promise(s, from, message, now);
 }
 
-function refuse(s: PartitionState, from: ProcessId, term: Term): void {
+function refuse(s: PartitionState, from: ProcessId, { term, leap }: Message<"prepare">): void {
   s.outlet.send(from, { type: "refuse", term, standing: s.standing() });
-  // It may only have heard of that primary, so it asks whether it still leads.
-  if (s.leadership === undefined && s.promised?.process !== s.primary) s.hello(s.primary);
+  // It may only have heard of that primary, so it asks whether it still leads. A leap waits for
+  // everybody, so this refusal would hold it up even if the primary itself has promised.
+  if (s.leadership === undefined && (leap || s.promised?.process !== s.primary)) s.hello(s.primary);
 }
 
 /** Two leaps would give way to each other: the one for the higher term goes on. */

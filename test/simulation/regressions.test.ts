@@ -4,7 +4,12 @@ import { test } from "node:test";
 import { crdt, defineFunction } from "../../src/entry/main.ts";
 import { createTestCluster } from "../../src/entry/testing.ts";
 import { nodeOf } from "../../src/model/ids.ts";
+import { nextEra } from "../../src/model/term.ts";
+import { PeerBook } from "../../src/node/partitions/peer-book.ts";
+import { Copy } from "../../src/replication/copy.ts";
+import { Replica } from "../../src/replication/replica.ts";
 import { partitionOf } from "../../src/ring/partition.ts";
+import { Entity } from "../../src/state/entity.ts";
 import { SimulatedCluster } from "../../src/testing/simulated-cluster.ts";
 import { unrest } from "../../src/testing/unrest.ts";
 import { jitteryLink } from "../../src/testing/simulated-network.ts";
@@ -152,4 +157,29 @@ test("nobody leaves before the owners who stay know that they are enough", async
   cluster.start(primary, { join: [other] });
   const untilAt = cluster.time.now + 60_000;
   assert.equal(await cluster.time.run({ untilAt, condition: isAtRest }), "condition");
+});
+
+test("a follower that refuses a leap asks its primary, which may have promised it already", () => {
+  const [primary, self, candidate] = ["a#1", "b#1", "c#1"];
+  const now = (): number => 0;
+  const peers = new PeerBook(self, now, now);
+  for (const process of [primary, candidate]) peers.linkUp(process);
+  const follower = Replica.absent<Entity>({
+    partition: 0,
+    self,
+    peers,
+    random: () => 0.5,
+    entities: Entity,
+    table: [],
+  });
+  const term = { number: 1, process: primary };
+  const copy = new Copy(Entity, "genesis", term, primary);
+  copy.appendOwners({ processes: [primary, self, candidate], position: 1, previous: [] });
+  follower.receive(primary, { type: "snapshot", term, copy: copy.image(undefined) }, 0);
+  const leap = { term: { number: nextEra(1), process: candidate }, leap: true, handover: false };
+  const effects = follower.receive(candidate, { type: "prepare", ...leap, genesis: "genesis" }, 0);
+  assert.deepEqual(
+    effects.map((effect) => effect.type === "send" && `${effect.message.type} ${effect.to}`),
+    [`refuse ${candidate}`, `hello ${primary}`],
+  );
 });
