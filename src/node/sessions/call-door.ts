@@ -125,8 +125,7 @@ export class CallDoor implements Origin {
   ): CallUnderWay | undefined {
     try {
       checkClientCall(call, this.#trustedCaller);
-      const mayCallAll = this.principal === anybody || this.principal.grants === undefined;
-      if (!mayCallAll) this.#server.checkGrants(call, this.principal);
+      if (!mayCallAll(this.principal)) this.#server.checkGrants(call, this.principal);
     } catch (error) {
       if (!(error instanceof LatticeError)) throw error;
       this.answer(failureOf(call.id, error, this.#self));
@@ -226,4 +225,8 @@ function unsendable(
   }
   const why = `it took effect, but its result cannot be sent: ${error.message}`;
   return failureOf(message.id, new LatticeError(error.code, why, { indeterminate: true }), self);
+}
+
+function mayCallAll(principal: Principal): boolean {
+  return principal === anybody || principal.grants === undefined;
 }
