@@ -212,7 +212,7 @@ async function obey({ type }: SessionOrder): Promise<void> {
       return;
     }
     case "count":
-      report({ type: "counted", reads: totals.reads });
+      report({ type: "counted", reads: totals.reads, handOns: totals.handOns });
       return;
     case "stop": {
       isOver = true;

@@ -45,7 +45,7 @@ export type SessionReport =
   | { readonly type: "ready"; /** The file of its record. */ readonly record: string }
   | { readonly type: "started" }
   /** Reads that were answered so far. */
-  | { readonly type: "counted"; readonly reads: number }
+  | { readonly type: "counted"; readonly reads: number; readonly handOns: number }
   | {
       readonly type: "stopped";
       readonly handOns: number;

@@ -66,6 +66,8 @@ const smoke: Scale = {
 
 /** At least so many while a node lags, is cut off or stopped. */
 const readsOfDisturbance = 300;
+/** The same for each chain while a node lags: only the reads right after one need the token. */
+const handOnsOfLag = 3;
 const functionsFile = "test/proof/functions/pages.ts";
 const loadProgram = "test/proof/session-load.ts";
 
@@ -103,19 +105,24 @@ async function disturbAndJudge(
 ): Promise<Verdict> {
   const { record } = await load.reported("ready");
   await load.order({ type: "start" }, "started");
-  const readCount = async () => (await load.order({ type: "count" }, "counted")).reads;
+  const counts = () => load.order({ type: "count" }, "counted");
   /** On a slow machine it takes longer until there is something to judge. */
-  const lasts = async (): Promise<void> => {
-    const wanted = (await readCount()) + readsOfDisturbance;
+  const lasting = (type: LagType) => async (): Promise<void> => {
+    const before = await counts();
+    const handOnsMin = before.handOns + (type === "lag" ? handOnsOfLag * scale.chains : 0);
     await wait(scale.lengthMs);
-    await until("a disturbance is read in", patienceMs, async () => (await readCount()) >= wanted);
+    await until("a disturbance is read in", patienceMs, async () => {
+      const { reads, handOns } = await counts();
+      return reads >= before.reads + readsOfDisturbance && handOns >= handOnsMin;
+    });
   };
   const disturbances: SessionDisturbance[] = [];
   do {
     for (const type of scale.round) {
+      const lasts = lasting(type);
       disturbances.push(await disturb(type, { cluster, lasts, delayMs: scale.delayMs, say }));
     }
-  } while ((await readCount()) < scale.reads);
+  } while ((await counts()).reads < scale.reads);
   const ended = await load.order({ type: "stop" }, "stopped");
   say("all chains have ended; judging in another process");
   const storyFile = path.join(path.dirname(record), "story.json");
