@@ -32,6 +32,7 @@ export function judge(history: History, final: FinalState, violations: Violation
     final,
     isStrict: (name: SimulatedFunctionName) => judgement.isStrict(name),
     isLossy: history.lossy.length > 0,
+    hasDisks: history.hasDisks,
     violations,
   };
   judgeRelays(history.relays, court);

@@ -8,6 +8,7 @@ export interface RelayCourt {
   /** Whether all that callers of this function meet is decided by a majority. */
   readonly isStrict: (name: SimulatedFunctionName) => boolean;
   readonly isLossy: boolean;
+  readonly hasDisks: boolean;
   readonly violations: Violations;
 }
 
