@@ -5,6 +5,7 @@ import {
   errorCodeOf,
   isIndeterminate,
   maxAttemptsAtOnce,
+  noProgress,
   RetryPolicy,
   type AttemptEnd,
   type CallProgress,
@@ -14,20 +15,7 @@ const half = (): number => 0.5;
 const policy = (): RetryPolicy => new RetryPolicy(half, new RetryBudget());
 
 function call(overrides: Partial<CallProgress> = {}): CallProgress {
-  return {
-    isQuery: false,
-    isProtected: true,
-    whenSplit: "serve",
-    isSole: false,
-    mayHaveRun: false,
-    mayHaveBegun: false,
-    degradedAllowed: false,
-    wasOffered: false,
-    keepsAge: false,
-    attemptsAtOnce: 0,
-    backOffs: 0,
-    ...overrides,
-  };
+  return { ...noProgress({ isQuery: false, isProtected: true, whenSplit: "serve" }), ...overrides };
 }
 
 function end(code: AttemptEnd["code"], overrides: Partial<AttemptEnd> = {}): AttemptEnd {
