@@ -32,6 +32,7 @@ const allBelowNode = [
   "replication",
   "routing",
   "live",
+  "search",
   "functions",
   "storage",
 ];
@@ -81,6 +82,7 @@ exports.rooms = {
   replication: { imports: ["model", "wire", "ring", "state"], ...pure },
   routing: { imports: ["model", "wire", "ring/partition"], ...pure },
   live: { imports: ["model", "wire", "state"], ...pure },
+  search: { imports: ["model", "definition"], ...pure },
   functions: { imports: ["model", "platform", "definition", "state"] },
   storage: {
     imports: ["model", "platform", "codec"],

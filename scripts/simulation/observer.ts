@@ -116,12 +116,12 @@ export class Observer {
    */
   judgeCommitted(
     entityOf: (name: EntityName) => Entity | undefined,
-    deleted: ReadonlySet<EntityName>,
+    mayBeGone: (name: EntityName) => boolean,
   ): void {
     if (this.#faults.lossy.length > 0) return;
     for (const [name, { mark, vector }] of this.#known) {
       const entity = entityOf(name);
-      if (deleted.has(name) && (entity === undefined || entity.mark > mark)) continue;
+      if (mayBeGone(name) && (entity === undefined || entity.mark > mark)) continue;
       for (const [writer, sequence] of vector) {
         this.#violations.check(
           "P7",

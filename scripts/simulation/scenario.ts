@@ -67,6 +67,8 @@ export interface Scenario {
   readonly relayCallCount: number;
   /** Calls of entities that expire. */
   readonly leaseCallCount: number;
+  /** Calls of functions with events, an index or presence. */
+  readonly motionCallCount: number;
   /** How often a client falls asleep with calls under way. */
   readonly napCount: number;
   /** Calls that ask each other, once everybody is well again. */
@@ -97,6 +99,7 @@ export interface Scenario {
     | "snapshotsUnderWayMax"
     | "tombstoneMs"
     | "lapsedKeptMs"
+    | "eventWindow"
     | "retireAt"
     | "historyBytes"
     | "settledMin"
@@ -165,6 +168,7 @@ function drawScenario(seed: number): Scenario {
     timerCallCount: drawTimerCalls(seededRandom(seed, "timer calls")),
     relayCallCount: drawRelayCalls(seededRandom(seed, "relay calls")),
     leaseCallCount: drawLeaseCalls(seededRandom(seed, "lease calls")),
+    motionCallCount: drawMotionCalls(seededRandom(seed, "motion calls")),
     napCount: drawNaps(seededRandom(seed, "naps")),
     crossingAskCount: drawCrossingAsks(seededRandom(seed, "crossing ask calls")),
     durationMs: 48_000 + randomBelow(random, 12_000),
@@ -189,6 +193,7 @@ function drawScenario(seed: number): Scenario {
       snapshotsUnderWayMax: random() < 0.5 ? undefined : 1 + randomBelow(random, 4),
       tombstoneMs: drawTombstoneMs(seededRandom(seed, "tombstones")),
       lapsedKeptMs: drawTombstoneMs(seededRandom(seed, "lapsed")),
+      eventWindow: drawEventWindow(seededRandom(seed, "event windows")),
       retireAt: drawRetireAt(seededRandom(seed, "retirement")),
       historyBytes: drawHistoryBytes(seededRandom(seed, "histories")),
       settledMin: drawSettledMin(seededRandom(seed, "settled sends")),
@@ -277,6 +282,14 @@ function drawRelayCalls(random: Random): number {
 
 function drawLeaseCalls(random: Random): number {
   return random() < 0.5 ? 0 : 20 + randomBelow(random, 40);
+}
+
+function drawMotionCalls(random: Random): number {
+  return random() < 0.5 ? 0 : 15 + randomBelow(random, 30);
+}
+
+function drawEventWindow(random: Random): number | undefined {
+  return random() < 0.3 ? undefined : 1 + randomBelow(random, 4);
 }
 
 function drawCrossingAsks(random: Random): number {

@@ -14,6 +14,9 @@ import { askAcross } from "./crossing-asks.ts";
 import { Faults } from "./faults.ts";
 import { recordingLogger, type LoggedRecords } from "./logged-records.ts";
 import { LostBatches } from "./lost-batches.ts";
+import { MotionCalls } from "./motion-calls.ts";
+import { motionFunctions } from "./motion-functions.ts";
+import { judgeMotion } from "./motion-judge.ts";
 import { SessionCalls } from "./session-calls.ts";
 import type { History } from "./history.ts";
 import { Violations, type Violation } from "./invariants.ts";
@@ -77,6 +80,7 @@ class Simulation {
   readonly #lost: LostBatches;
   #relays: RelayCalls | undefined;
   #leases: LeaseCalls | undefined;
+  #motion: MotionCalls | undefined;
 
   private constructor({ scenario, cluster, records, lost }: Setting, isReadable: boolean) {
     this.#scenario = scenario;
@@ -96,7 +100,7 @@ class Simulation {
     const lost = new LostBatches(seed, scenario.lostShare);
     const records: LoggedRecords = { defects: [], verdicts: [] };
     const cluster = await SimulatedCluster.create({
-      functions: simulatedFunctions(),
+      functions: { ...simulatedFunctions(), ...(scenario.motionCallCount > 0 && motionFunctions) },
       seed,
       replicas,
       partitionCount,
@@ -138,6 +142,10 @@ class Simulation {
         isLossy: this.#scenario.lostShare > 0,
       });
       parts = { faults, workload, observer };
+      if (this.#scenario.motionCallCount > 0) {
+        this.#motion = new MotionCalls(this.#cluster, this.#scenario, workload);
+        await this.#motion.start();
+      }
       workload.start();
       sessions.start();
       this.#relays.start(clients);
@@ -214,6 +222,7 @@ class Simulation {
     await time.sleep(Math.max(echoMs, virtualMsMin - time.now));
     // The last calls may have been answered, or run late, after everything had settled.
     await this.#judgeRest(healedAt);
+    const motion = await this.#motion?.finish(() => this.#judgeRest(healedAt));
     const final = await this.#readAll(workload);
     // Meanwhile a partition may be handed over to its preferred primary.
     await this.#judgeRest(healedAt);
@@ -224,8 +233,13 @@ class Simulation {
       ...wipes.map(({ functionName, key }) => entityName(functionName, key)),
       ...(this.#leases?.names ?? []),
     ]);
-    observer.judgeCommitted((name) => this.#committed(name), deleted);
-    judge(this.#history(workload, faults), final, this.#violations);
+    observer.judgeCommitted(
+      (name) => this.#committed(name),
+      (name) => deleted.has(name) || MotionCalls.mayGo(name),
+    );
+    const history = this.#history(workload, faults);
+    judge(history, final, this.#violations);
+    if (motion !== undefined) judgeMotion(motion, history, this.#violations);
     await this.#judgeWatchers(workload, final);
     const found = this.#records.defects;
     this.#violations.check("B2", found.length === 0, () => found.join("; "));

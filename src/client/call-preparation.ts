@@ -7,6 +7,7 @@ import { operationNotFound } from "../definition/handle.ts";
 import { didYouMean, quote } from "../definition/known-names.ts";
 import { LatticeError } from "../model/error.ts";
 import { limits } from "../model/limits.ts";
+import { isReading, searchOperation } from "../model/readings.ts";
 import { checkValue } from "../model/value-check.ts";
 import type { RoutingTable } from "../routing/routing-table.ts";
 import type { CatalogueEntry } from "../wire/messages.ts";
@@ -26,10 +27,16 @@ export function catalogueEntry(table: RoutingTable, functionName: string): Catal
   );
 }
 
+/** How an operation of this function is called: a search runs on any node, and no code of the function. */
+export function entryFor(entry: CatalogueEntry, operation: string): CatalogueEntry {
+  if (operation !== searchOperation) return entry;
+  return { ...entry, stateless: true, deadlineMs: limits.deadlineMsMax };
+}
+
 /** Whether an operation is a query. @throws LatticeError `not_found` with the existing ones. */
 export function isQuery(entry: CatalogueEntry, operation: string): boolean {
   if (entry.handlers.includes(operation)) return false;
-  if (entry.queries.includes(operation)) return true;
+  if (entry.queries.includes(operation) || isReading(operation)) return true;
   throw operationNotFound(entry.name, operation, entry, " for clients");
 }
 

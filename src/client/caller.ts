@@ -22,7 +22,7 @@ import {
   type SeenPartition,
 } from "../wire/messages.ts";
 import { cancelledError, deadlineError, failureError, linkError } from "./call-errors.ts";
-import { catalogueEntry, encodeInput, isQuery } from "./call-preparation.ts";
+import { catalogueEntry, encodeInput, entryFor, isQuery } from "./call-preparation.ts";
 import { CallDispatch } from "./call-dispatch.ts";
 import { CallSlots, maxPendingCalls } from "./call-slots.ts";
 import type { ClusterTime } from "./cluster-time.ts";
@@ -81,7 +81,7 @@ export class Caller implements CallOwner {
     this.#partitionOf = options.partitionOf;
     this.#aborts = options.aborts;
     const { clock, random } = platform;
-    this.id = platform.ids.unique();
+    this.id = links.caller;
     this.#engine = new CallEngine(random, ({ isStateless, partition, tried }) =>
       isStateless ? links.anyReady(tried) !== undefined : links.hasOther(partition, tried),
     );
@@ -145,7 +145,7 @@ export class Caller implements CallOwner {
       throw new LatticeError("cancelled", "this client is closed: connect a new one");
     }
     const { functionName, key, operation, options } = request;
-    const entry = catalogueEntry(this.#table, functionName);
+    const entry = entryFor(catalogueEntry(this.#table, functionName), operation);
     const query = isQuery(entry, operation);
     if (entry.stateless) checkStatelessCall(functionName, options);
     const input = encodeInput(entry, operation, request.input);

@@ -6,7 +6,8 @@
  * `connectWith` takes the world as arguments; the entry files give it the real one.
  */
 /// <reference lib="esnext.disposable" preserve="true" />
-import { handleOf, type HandleCallee, type HandleOf } from "../definition/handle.ts";
+import { eventStream, handleOf, type HandleCallee, type HandleOf } from "../definition/handle.ts";
+import type { Searcher } from "../definition/search.ts";
 import { checkKey } from "../model/names.ts";
 import { LatticeError } from "../model/error.ts";
 import { asyncDisposable } from "../platform/async-disposable.ts";
@@ -19,6 +20,7 @@ import type { Transport } from "../transport/transport.ts";
 import type { Message, TableMessage, WelcomeMessage } from "../wire/messages.ts";
 import { Caller } from "./caller.ts";
 import { ClusterTime } from "./cluster-time.ts";
+import { EventReader } from "./event-reader.ts";
 import { Presence, type ClientEvent, type ClientStatus } from "./presence.ts";
 import {
   checkConnectOptions,
@@ -27,13 +29,14 @@ import {
 } from "./connect-options.ts";
 import type { LinkEnd, NodeLink } from "./node-link.ts";
 import { NodeLinks, type NodeLinksEvents } from "./node-links.ts";
+import { searcherOf } from "./searcher.ts";
 import { Watches } from "./watches.ts";
 
 /** How long `close` waits for nodes to answer the closing handshake. */
 const closeTimeoutMs = 1_000;
 
 /** A connected client of a cluster with the functions `F`. */
-export interface Client<F> extends AsyncDisposable {
+export interface Client<F> extends Searcher<F>, AsyncDisposable {
   /**
    * A handle for a function and key. Sends nothing until one of its methods is called.
    * @throws LatticeError `invalid_argument` for an invalid key
@@ -88,8 +91,10 @@ export async function connectWith<F>(
   const connection = new Connection(checkConnectOptions(options), world);
   await connection.opened();
   const close = (): Promise<void> => connection.close();
-  const source: HandleCallee = { call: connection.call, watch: connection.watch };
+  const { call, watch, lacks } = connection;
+  const source: HandleCallee = { call, watch, lacks };
   const client = {
+    ...searcherOf<F>(source),
     get: <N extends keyof F & string>(functionName: N, key: string) => {
       checkKey(key);
       return handleOf(source, functionName, key) as HandleOf<F, N>;
@@ -125,6 +130,7 @@ export class Connection implements NodeLinksEvents {
     const table = this.#table;
     const { nodes, cluster, direct, protection, session, auth } = settings;
     const links = new NodeLinks({
+      caller: platform.ids.unique(),
       platform,
       transport,
       table,
@@ -163,9 +169,15 @@ export class Connection implements NodeLinksEvents {
     return this.#call;
   }
 
-  get watch(): Watches["watch"] {
-    return this.#watches.watch;
-  }
+  readonly watch: HandleCallee["watch"] = (request) =>
+    request.query === eventStream
+      ? { [Symbol.asyncIterator]: () => new EventReader(this, request) }
+      : this.#watches.watch(request);
+
+  readonly lacks = (functionName: string, operation: string): boolean => {
+    const { handlers = [], queries = [] } = this.#table.functions.get(functionName) ?? {};
+    return !handlers.includes(operation) && !queries.includes(operation);
+  };
 
   token(): string {
     const { session } = this.#settings;
@@ -207,6 +219,9 @@ export class Connection implements NodeLinksEvents {
         break;
       case "time":
         this.#time.learn(message.time);
+        break;
+      case "echo":
+        if (!message.reply) link.send({ type: "echo", reply: true });
         break;
       case "snapshot":
       case "change":

@@ -18,6 +18,7 @@ import { protocolMax, protocolMin } from "../wire/agreement.ts";
 import { closeCodes } from "../wire/close-codes.ts";
 import { clientFrameLimits } from "../wire/client-codecs.ts";
 import {
+  callerFeature,
   credentialsFeature,
   stayingFeature,
   type HelloMessage,
@@ -42,6 +43,8 @@ const bytesBetweenChecks = 64 * 1024;
 const smallestSplit = 32;
 
 export interface LinkOwner {
+  /** The id under which the client calls. */
+  readonly caller: string;
   readonly platform: Platform;
   readonly transport: Transport;
   readonly cluster: string;
@@ -283,8 +286,8 @@ export class NodeLink {
   };
 
   #hello(): void {
-    const { auth, cluster, direct } = this.#owner;
-    const features = direct ? [] : [stayingFeature];
+    const { auth, cluster, direct, caller } = this.#owner;
+    const features = [callerFeature + caller, ...(direct ? [] : [stayingFeature])];
     const hello = { type: "hello", protocolMin, protocolMax, channel: "data", cluster } as const;
     if (auth === undefined) this.#channel?.send({ ...hello, features });
     else this.#identify(auth, { ...hello, features: [credentialsFeature, ...features] });

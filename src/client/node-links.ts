@@ -19,6 +19,7 @@ const maxLinks = 128;
 const maxProblemsTold = 4;
 
 export interface NodeLinksOptions {
+  readonly caller: string;
   readonly platform: Platform;
   readonly transport: Transport;
   readonly table: RoutingTable;
@@ -40,6 +41,7 @@ export interface NodeLinksEvents {
 }
 
 export class NodeLinks implements LinkOwner {
+  readonly caller: string;
   readonly platform: Platform;
   readonly transport: Transport;
   readonly cluster: string;
@@ -57,6 +59,7 @@ export class NodeLinks implements LinkOwner {
 
   constructor(options: NodeLinksOptions) {
     this.#options = options;
+    this.caller = options.caller;
     this.platform = options.platform;
     this.transport = options.transport;
     this.cluster = options.cluster;

@@ -1,4 +1,4 @@
-/** A client that only watches: nodes use one for the watches of their own handles. */
+/** A client that only reads: nodes use one for their own watches and searches. */
 import type { HandleCallee } from "../definition/handle.ts";
 import { Connection, type ClientWorld } from "./client.ts";
 import { checkConnectOptions } from "./connect-options.ts";
@@ -8,8 +8,8 @@ export async function connectToWatch(
   address: string,
   auth: string,
   world: ClientWorld,
-): Promise<{ readonly watch: HandleCallee["watch"]; close(): Promise<void> }> {
+): Promise<Pick<HandleCallee, "call" | "watch"> & { close(): Promise<void> }> {
   const connection = new Connection(checkConnectOptions({ nodes: [address], auth }), world);
   await connection.opened();
-  return { watch: connection.watch, close: () => connection.close() };
+  return { call: connection.call, watch: connection.watch, close: () => connection.close() };
 }

@@ -1,8 +1,8 @@
 /**
- * …` works. => The `ctx` of handlers and queries. A query's context shows state but cannot change
+ * The `ctx` of handlers and queries. A query's context shows state but cannot change
  * it; `now`, `random` and `sleep` exist so that functions can be replayed in the simulator. Once
  * the run is over or was aborted, every use of the context throws `cancelled`. Members can be
- * destructured: `({ state, send }, input) => …`. => …` works.
+ * destructured: `({ state, send }, input) => …`.
  */
 import type { Value } from "../model/value.ts";
 import type { AskHandle } from "./ask-handle.ts";
@@ -10,7 +10,7 @@ import type { ComputeOptions } from "./compute-options.ts";
 import type { AnyFunction } from "./function-definition.ts";
 import type { Live, Shape, View } from "./kinds.ts";
 import type { Sender } from "./sender.ts";
-import type { ScheduleOptions, TimerView } from "./timers.ts";
+import type { PresenceOptions, ScheduleOptions, TimerView } from "./timers.ts";
 
 export interface QueryContext<S> {
   /** The key of this instance of the function. */
@@ -75,6 +75,26 @@ export interface HandlerContext<S> extends Omit<QueryContext<S>, "state"> {
    * @throws LatticeError `not_found` for a name that is no handler, `overloaded` beyond 256 timers
    */
   readonly schedule: (handler: string, when: ScheduleOptions, input?: Value) => string;
+  /**
+   * Runs a handler of this entity once, when the client that made this call has gone: a timer that
+   * waits while the client is connected to any node. The same handler and input for the same client
+   * replace the earlier ones.
+   *
+   * @returns the timer's id
+   * @throws LatticeError `failed_precondition` if the call does not say which client made it,
+   *   `overloaded` beyond 4,096 of them
+   */
+  readonly whileConnected: (handler: string, input?: Value, options?: PresenceOptions) => string;
+  /**
+   * Subscribes this entity to the events of another, until it unfollows, is deleted or expires. They go
+   * to the handlers that `follows` names by `on(event, "handler")`. Resolves when the source knows: no
+   * later event is missed.
+   *
+   * @throws LatticeError `unavailable` without a majority
+   */
+  readonly follow: (source: AnyFunction, key: string) => Promise<void>;
+  /** Ends that: no handler runs for it after this one. Returns whether it followed. */
+  readonly unfollow: (source: AnyFunction, key: string) => boolean;
   /** Cancels a timer. Returns whether there was one with this id. */
   readonly cancelTimer: (id: string) => boolean;
   /**

@@ -5,25 +5,47 @@
  */
 import { isPlainObject } from "../model/any-realm.ts";
 import { LatticeError } from "../model/error.ts";
+import { limits } from "../model/limits.ts";
 import type {
   HandlerContext,
   QueryContext,
   StatelessContext,
   StatelessQueryContext,
 } from "./contexts.ts";
-import type { FunctionDefinition, Stateless } from "./function-definition.ts";
+import { gapEvent } from "./events.ts";
+import type {
+  Emitter,
+  EventSchemas,
+  EventType,
+  EventTypes,
+  Subscription,
+  SubscriptionOf,
+} from "./events.ts";
+import type {
+  AnyFunction,
+  FunctionDefinition,
+  Published,
+  Stateless,
+} from "./function-definition.ts";
 import type { FunctionOptions, StatefulOption } from "./function-options.ts";
 import { checkFunctionOptions, checkStatelessOptions } from "./function-options.ts";
+import { isStandardSchema } from "./handler.ts";
 import type { Shape } from "./kinds.ts";
 import { quote } from "./known-names.ts";
 import { checkMigrate, type Migrate } from "./migration.ts";
 import type { reservedNames } from "./names.ts";
-import { checkMemberName } from "./names.ts";
+import { checkFieldName, checkMemberName } from "./names.ts";
+import type { AnyIndex, Index } from "./search.ts";
 import { checkShape } from "./shape.ts";
 
+/** The `ctx` of handlers with the state `S` and the events `E`. */
+export type ContextOf<S, E> = [keyof E] extends [never]
+  ? HandlerContext<S>
+  : HandlerContext<S> & Emitter<E>;
+
 /** `never` and not `any`: an input without a type then accepts nothing instead of anything. */
-export type Handlers<S> = Readonly<
-  Record<string, (ctx: HandlerContext<S>, input: never) => unknown>
+export type Handlers<S, E = Nothing> = Readonly<
+  Record<string, (ctx: ContextOf<S, E>, input: never) => unknown>
 >;
 export type Queries<S> = Readonly<Record<string, (ctx: QueryContext<S>, input: never) => unknown>>;
 export type StatelessHandlers = Readonly<
@@ -51,7 +73,17 @@ export type Definition<S, H, Q> = string extends keyof Q
         readonly error: `a handle cannot have two members named '${Clash<H, Q> & string}'`;
       };
 
-export type FunctionParts<S, H, Q> = FunctionOptions & {
+/** What the events `E` and the index `I` add to a definition. */
+export type PublishedBy<S, E, I> = [keyof E | keyof I] extends [never]
+  ? unknown
+  : Published<EventTypes<S, E>, I>;
+
+/** The same of any definition; one of an earlier version has none of it. */
+export type Connections = Partial<Published<Readonly<Record<string, EventType>>, AnyIndex>> & {
+  readonly follows?: readonly Subscription[];
+};
+
+export type FunctionParts<S, H, Q, I = Nothing, E = Nothing> = FunctionOptions & {
   /** The fields of the state, by name; there may be none. */
   readonly state: S;
   /** Operations that can change the state. They run one at a time per key. */
@@ -62,13 +94,17 @@ export type FunctionParts<S, H, Q> = FunctionOptions & {
    * Runs once when an entity expires, before anybody can begin it anew. It sees the state, may send
    * calls, and keeps the entity if it calls `ctx.expireIn`; other changes of the state are lost.
    */
-  readonly onExpire?: ((ctx: HandlerContext<S>) => unknown) | undefined;
+  readonly onExpire?: ((ctx: ContextOf<S, NoInfer<E>>) => unknown) | undefined;
   /**
    * Fills in what state that an older `version` has written lacks. Runs in front of the next call of
    * each key, and again whenever older code has written since: so it must only add, and come to the
    * same when it runs twice.
    */
   readonly migrate?: Migrate<NoInfer<S>> | undefined;
+  /** Values by which keys are found and added up (`client.find`, `client.total`), 32 at most. */
+  readonly index?: (I & Index<NoInfer<S>>) | undefined;
+  /** Events of other functions that its handlers get: a list of `on(…)`. */
+  readonly follows?: readonly NoInfer<SubscriptionOf<H>>[] | undefined;
 };
 
 /** The parts of a function without state. */
@@ -93,6 +129,23 @@ export function defineFunction<
   Q extends StatelessQueries = Nothing,
 >(parts: StatelessParts<H, Q>): Definition<Stateless, NoInfer<H>, NoInfer<Q>>;
 /**
+ * Defines a function with events. A signature of its own, because `H` depends on `E`, and those who
+ * name the types of the one below do so in its order.
+ * @throws LatticeError `invalid_argument` that names what cannot be used and why.
+ */
+export function defineFunction<
+  const S extends Shape,
+  E extends EventSchemas,
+  H extends Handlers<S, E> = Handlers<S, E>,
+  Q extends Queries<S> = Nothing,
+  I extends Index<S> = Nothing,
+>(
+  parts: FunctionParts<S, H, Q, I, E> & {
+    /** What handlers may `ctx.emit`: by name a synchronous Standard Schema, or `event<Data>()`. */
+    readonly events: E;
+  },
+): Definition<NoInfer<S>, NoInfer<H>, NoInfer<Q>> & PublishedBy<NoInfer<S>, NoInfer<E>, NoInfer<I>>;
+/**
  * Defines a function: its state, the handlers that change it and the queries that read it.
  * @throws LatticeError `invalid_argument` that names what cannot be used and why.
  */
@@ -100,7 +153,10 @@ export function defineFunction<
   const S extends Shape,
   H extends Handlers<S> = Handlers<S>,
   Q extends Queries<S> = Nothing,
->(parts: FunctionParts<S, H, Q>): Definition<NoInfer<S>, NoInfer<H>, NoInfer<Q>>;
+  I extends Index<S> = Nothing,
+>(
+  parts: FunctionParts<S, H, Q, I>,
+): Definition<NoInfer<S>, NoInfer<H>, NoInfer<Q>> & PublishedBy<NoInfer<S>, Nothing, NoInfer<I>>;
 export function defineFunction(
   parts: FunctionOptions & {
     readonly state?: unknown;
@@ -108,6 +164,9 @@ export function defineFunction(
     queries?: object;
     readonly onExpire?: unknown;
     readonly migrate?: unknown;
+    readonly index?: unknown;
+    readonly events?: unknown;
+    readonly follows?: unknown;
   },
 ): unknown {
   if (!isPlainObject(parts)) {
@@ -130,7 +189,7 @@ export function defineFunction(
     throw invalid(`${quote(name)} is both a handler and a query: give one of them another name`);
   }
   const migrate = checkMigrate(parts.migrate, { version: settings.version, isStateless });
-  const definition = {
+  const definition: object = {
     "~latticework": "function" as const,
     isStateless,
     state: Object.freeze({ ...state }),
@@ -138,6 +197,9 @@ export function defineFunction(
     queries: Object.freeze({ ...queries }),
     onExpire,
     migrate,
+    index: checkIndex(parts.index),
+    events: checkEvents(parts, (): AnyFunction => definition as AnyFunction),
+    follows: checkFollows(parts.handlers, parts.follows),
     settings: Object.freeze(settings),
   };
   return Object.freeze(definition);
@@ -156,6 +218,50 @@ function checkOperations(what: "handler" | "query", operations: unknown): void {
     checkMemberName(what, name);
     if (typeof operations[name] !== "function") throw invalid(`${what} ${name} is not a function`);
   }
+}
+
+function checkIndex(index: unknown = {}): AnyIndex {
+  if (!isPlainObject(index) || Object.keys(index).length > limits.indexValuesMax) {
+    const most = String(limits.indexValuesMax);
+    throw invalid(`index must be a plain object of up to ${most} functions of the state, by name`);
+  }
+  for (const [name, compute] of Object.entries(index)) {
+    checkFieldName(name, "value of the index");
+    if (typeof compute !== "function") throw invalid(`index.${name} is not a function`);
+  }
+  return Object.freeze({ ...index }) as AnyIndex;
+}
+
+function checkEvents(
+  { events = {}, handlers, queries }: { events?: unknown; handlers: object; queries?: object },
+  source: EventType["source"],
+): Connections["events"] {
+  if (!isPlainObject(events)) throw invalid("events must be a plain object of schemas by name");
+  const types = Object.entries(events).map(([name, schema]): EventType => {
+    checkFieldName(name, "kind of event");
+    if (name === gapEvent) throw invalid("the event gap stands for missed ones: use another name");
+    if (isStandardSchema(schema)) return { name, source, schema };
+    throw invalid(`events.${name} must be a Standard Schema, or event<Data>()`);
+  });
+  if (types.length === 0) return Object.freeze({});
+  if ("events" in { ...handlers, ...queries }) {
+    throw invalid("handle.events() reads its events: give the handler or query another name");
+  }
+  types.push({ name: gapEvent, source });
+  return Object.freeze(Object.fromEntries(types.map((type) => [type.name, Object.freeze(type)])));
+}
+
+function checkFollows(handlers: object, follows: unknown = []): readonly Subscription[] {
+  if (!Array.isArray(follows) || !follows.every((one) => isPlainObject(one) && "event" in one)) {
+    throw invalid("follows must be a list of what on(…) returns");
+  }
+  const subscriptions = follows as unknown as readonly Subscription[];
+  for (const { handler } of subscriptions) {
+    if (!Object.hasOwn(handlers, handler)) {
+      throw invalid(`follows names ${quote(handler)}, which is none of its handlers`);
+    }
+  }
+  return Object.freeze([...subscriptions]);
 }
 
 function invalid(what: string): LatticeError {

@@ -34,6 +34,13 @@ export interface FunctionDefinition<S, H, Q> {
   readonly migrate?: AnyMigrate | undefined;
 }
 
+/** What a definition has besides: `T` are the types of its events, and `I` is its index. */
+export interface Published<T, I> {
+  /** For `on`, by name. */
+  readonly events: T;
+  readonly index: I;
+}
+
 /** A handler or a query, whatever its context and input. */
 export type Operation = (ctx: never, input: never) => unknown;
 

@@ -37,7 +37,8 @@ export interface FunctionOptions {
    */
   readonly deadlineMs?: number | undefined;
   /**
-   * Whether clients can `watch()` the whole state. With false they see what queries show them.
+   * Whether clients can `watch()` the whole state and read its `events()`. With false they see what
+   * queries show them.
    * @default true, but false in a cluster that knows its clients (`startNode({ auth })`)
    */
   readonly watchState?: boolean | undefined;
@@ -53,6 +54,10 @@ export interface FunctionOptions {
    * @default false: it stays, and new keys are refused instead
    */
   readonly cache?: boolean | undefined;
+  /** How many of its newest events each key keeps for readers, 0 … 50,000. @default 100 */
+  readonly eventsKept?: number | undefined;
+  /** Readers are not shown events that are older, in milliseconds. @default any age */
+  readonly eventsKeptMs?: number | undefined;
   /** Version of the code, an integer ≥ 1: raise it whenever `migrate` has to run. @default 1 */
   readonly version?: number | undefined;
   /** One or two sentences that describe the function in tools. @default "" */
@@ -71,6 +76,9 @@ export interface FunctionSettings {
   /** `undefined`: for ever. */
   readonly ttlMs: number | undefined;
   readonly cache: boolean;
+  /** Absent: the default. */
+  readonly eventsKept?: number | undefined;
+  readonly eventsKeptMs?: number | undefined;
   readonly version: number;
   readonly description: string;
 }
@@ -95,7 +103,13 @@ export const whenSplitRule = {
 const rules = {
   // The parts of the definition, in the same object.
   ...{ state: undefined, handlers: undefined, queries: undefined },
-  ...{ onExpire: undefined, migrate: undefined },
+  ...{
+    onExpire: undefined,
+    migrate: undefined,
+    index: undefined,
+    events: undefined,
+    follows: undefined,
+  },
   acks: acksRule,
   strictAcks: { ...boolean, default: false },
   whenSplit: { ...whenSplitRule, default: "serve" },
@@ -103,6 +117,8 @@ const rules = {
   watchState: boolean,
   ttlMs: milliseconds(timerDelayMsMax),
   cache: { ...boolean, default: false },
+  eventsKept: integer(0, limits.eventsKeptMax),
+  eventsKeptMs: milliseconds(timerDelayMsMax),
   version: { ...integer(1), wanted: "an integer ≥ 1", default: 1 },
   description: {
     wanted: `a string of ≤ ${String(descriptionLengthMax)} characters`,
@@ -115,9 +131,23 @@ const rules = {
 
 /** Options about state, which a function without state does not take. */
 export type StatefulOption =
-  "acks" | "strictAcks" | "whenSplit" | "watchState" | "ttlMs" | "cache" | "version";
-const ofState: readonly (StatefulOption | "onExpire")[] = [
+  | "acks"
+  | "strictAcks"
+  | "whenSplit"
+  | "watchState"
+  | "ttlMs"
+  | "cache"
+  | "eventsKept"
+  | "eventsKeptMs"
+  | "version";
+type StatefulPart = "onExpire" | "index" | "events" | "follows";
+const ofState: readonly (StatefulOption | StatefulPart)[] = [
   "onExpire",
+  "index",
+  "events",
+  "follows",
+  "eventsKept",
+  "eventsKeptMs",
   "acks",
   "strictAcks",
   "whenSplit",
@@ -140,7 +170,7 @@ export function checkFunctionOptions(options: FunctionOptions): FunctionSettings
 
 /** @throws LatticeError `invalid_argument` for an option that is about state. */
 export function checkStatelessOptions(
-  options: FunctionOptions & { readonly onExpire?: unknown },
+  options: FunctionOptions & Readonly<Partial<Record<StatefulPart, unknown>>>,
 ): void {
   const [wrong] = ofState.filter((name) => options[name] !== undefined);
   if (wrong === undefined) return;

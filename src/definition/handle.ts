@@ -11,6 +11,7 @@
 import { LatticeError } from "../model/error.ts";
 import type { CallOptions } from "./call-options.ts";
 import { mergeCallOptions, noCallOptions } from "./call-options.ts";
+import type { EventOf, EventsOptions } from "./events.ts";
 import type { AnyFunction, FunctionDefinition, IsStateless } from "./function-definition.ts";
 import type { InternalMark } from "./internal.ts";
 import type { Plain } from "./kinds.ts";
@@ -25,7 +26,11 @@ import type { Reply } from "./reply.ts";
  */
 export type Handle<F, D = false, I = false> =
   F extends FunctionDefinition<infer S, infer H, infer Q>
-    ? HandleCalls<H, D, I> & HandleCalls<Q, D, I> & HandleMembers<F, D, I> & HandleWatching<S, Q>
+    ? HandleCalls<H, D, I> &
+        HandleCalls<Q, D, I> &
+        HandleMembers<F, D, I> &
+        HandleWatching<S, Q> &
+        HandleEvents<EventOf<F>>
     : never;
 
 /** The handle of the function named `N` among the functions `F`. */
@@ -59,6 +64,17 @@ type HandleWatching<S, Q> =
         ): AsyncIterable<Result<Q[K]>>;
       };
 
+/** Members of handles for functions with events. */
+type HandleEvents<E> = [E] extends [never]
+  ? unknown
+  : {
+      /**
+       * Yields the events of this key in order, each once, and then waits for more, through lost
+       * connections and nodes. Those that are kept no longer come as one `gap`.
+       */
+      events(options?: EventsOptions): AsyncIterable<E>;
+    };
+
 type PublicName<M> = { [K in keyof M]: M[K] extends InternalMark ? never : K }[keyof M];
 
 interface HandleMembers<F, D, I> {
@@ -77,6 +93,8 @@ export interface HandleCallee {
   readonly watch: (watch: HandleWatch) => AsyncIterable<unknown>;
   /** The existing names, if known: others are then refused without asking a node. */
   readonly operations?: OperationNames | undefined;
+  /** Whether a function has no handler or query of this name. @default as `operations` say */
+  readonly lacks?: (functionName: string, operation: string) => boolean;
 }
 
 /** Where the calls of one handle go, with its function and key. */
@@ -107,6 +125,9 @@ export interface HandleWatch {
   readonly principal?: string | undefined;
   readonly options: CallOptions;
 }
+
+/** As the `query` of a watch: all events, and not the newest value of something. */
+export const eventStream = "(event stream)";
 
 export interface OperationNames {
   readonly handlers: readonly string[];
@@ -175,10 +196,14 @@ const makeHandle = lazyObjects<HandleState>({
         source.watch({ functionName, key, query, input, options }),
   },
   method: (handle, operation) => {
-    const { operations } = handle.source;
-    if (operations !== undefined && !knows(operations, operation)) {
-      return asMethod(refusal(handle.functionName, operation, operations));
+    const { operations, lacks } = handle.source;
+    const isUnknown = operations !== undefined && !knows(operations, operation);
+    // No member of every handle: functions without events may use the name.
+    if (operation === "events" && (lacks?.(handle.functionName, operation) ?? isUnknown)) {
+      const { source, ...watch } = handle;
+      return (input) => source.watch({ ...watch, query: eventStream, input });
     }
+    if (isUnknown) return asMethod(refusal(handle.functionName, operation, operations));
     // The closure holds only the handle and the name, because almost every call makes one.
     return asMethod((input) => {
       const { source, functionName, key, options } = handle;

@@ -54,28 +54,30 @@ export function schemaOf(operation: unknown): StandardSchema | undefined {
 
 /**
  * What the schema makes of `value`; a promise if the schema is asynchronous.
+ * @param name of the value in messages
  * @throws LatticeError `invalid_argument` that names the path of the first issue and their number.
  */
-export function applySchema(schema: StandardSchema, value: unknown): unknown {
+export function applySchema(schema: StandardSchema, value: unknown, name = "input"): unknown {
   const result = schema["~standard"].validate(value);
   // Checked by shape, because a library may have its own promises.
-  return "then" in result ? result.then(accepted) : accepted(result);
+  return "then" in result ? result.then((late) => accepted(late, name)) : accepted(result, name);
 }
 
-function accepted(result: SchemaResult<unknown>): unknown {
+function accepted(result: SchemaResult<unknown>, name: string): unknown {
   if (result.issues === undefined) return result.value;
   const [first] = result.issues;
   const more = result.issues.length > 1 ? ` (and ${String(result.issues.length - 1)} more)` : "";
-  const issue = first === undefined ? "refused by its schema" : describe(first);
+  const issue = first === undefined ? "refused by its schema" : describe(first, name);
   throw new LatticeError("invalid_argument", `${issue}${more}`);
 }
 
-function describe(issue: SchemaIssue): string {
+function describe(issue: SchemaIssue, name: string): string {
   const path = (issue.path ?? []).map((part) => String(typeof part === "object" ? part.key : part));
-  return `${["input", ...path].join(".")}: ${issue.message}`;
+  return `${[name, ...path].join(".")}: ${issue.message}`;
 }
 
-function isStandardSchema(value: unknown): value is StandardSchema {
+/** Recognized by its shape. */
+export function isStandardSchema(value: unknown): value is StandardSchema {
   // Some libraries' schemas are functions (ArkType).
   if (value === null || (typeof value !== "object" && typeof value !== "function")) return false;
   const standard = (value as { readonly "~standard"?: unknown })["~standard"];

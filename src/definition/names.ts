@@ -37,12 +37,12 @@ export function checkMemberName(what: string, name: string): void {
 }
 
 /** @throws LatticeError `invalid_argument` */
-export function checkFieldName(name: string): void {
+export function checkFieldName(name: string, what = "state field"): void {
   if (languageNames.has(name)) {
-    refuse("state field", name, "every object has a property of that name");
+    refuse(what, name, "every object has a property of that name");
   }
   if (name.length >= 1 && name.length <= limits.nameLengthMax && !unprintable.test(name)) return;
-  refuse("state field", name, `it needs 1 … ${String(limits.nameLengthMax)} printable characters`);
+  refuse(what, name, `it needs 1 … ${String(limits.nameLengthMax)} printable characters`);
 }
 
 function refuse(what: string, name: string, why: string): never {

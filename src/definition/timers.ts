@@ -35,6 +35,12 @@ export type ScheduleOptions = (
   readonly id?: string | undefined;
 };
 
+/** Of `ctx.whileConnected`. */
+export interface PresenceOptions {
+  /** How long the client may be away, 0 … an hour; noticing takes up to 3 s more. @default 5,000 */
+  readonly graceMs?: number | undefined;
+}
+
 /** A pending timer. */
 export interface TimerView {
   readonly id: string;
@@ -52,6 +58,8 @@ export const timerIdLengthMax = 128;
 /** The longest delay and the longest period of a timer. */
 export const timerDelayMsMax = 10 * 365 * 24 * 3_600_000;
 export const timerPeriodMsMin = 1_000;
+const graceMsDefault = 5_000;
+const graceMsMax = 3_600_000;
 
 /** Control characters break logs; lone surrogates have no UTF-8, so two ids would become one. */
 const printable = /^[^\p{Cc}\p{Cs}]+$/u;
@@ -92,6 +100,14 @@ export function dueOf(when: ScheduleOptions, now: number): Due {
   const most = now + timerDelayMsMax;
   demand(time, 0, most, "at must be a date, or milliseconds since 1970, at most ten years ahead");
   return { at: Math.ceil(time), every: undefined };
+}
+
+/** @throws LatticeError `invalid_argument` */
+export function graceOf(options: PresenceOptions = {}): number {
+  checkKnownNames("ctx.whileConnected", "option", Object.keys(options), ["graceMs"]);
+  const { graceMs = graceMsDefault } = options;
+  demand(graceMs, 0, graceMsMax, "graceMs must be milliseconds from 0 to an hour");
+  return graceMs;
 }
 
 /** @throws LatticeError `invalid_argument` */

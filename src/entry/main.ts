@@ -3,6 +3,7 @@
  * itself, so clients, nodes and tests import the same small file.
  */
 export { defineFunction } from "../definition/define-function.ts";
+export { event, on } from "../definition/events.ts";
 export { handler } from "../definition/handler.ts";
 export { internal } from "../definition/internal.ts";
 export { crdt } from "../definition/kinds.ts";
@@ -24,14 +25,29 @@ export type {
   Trace,
 } from "../definition/contexts.ts";
 export type {
+  ContextOf,
   Definition,
   FunctionParts,
   Handlers,
+  PublishedBy,
   Queries,
   StatelessHandlers,
   StatelessParts,
   StatelessQueries,
 } from "../definition/define-function.ts";
+export type {
+  Emitter,
+  EntityEvent,
+  EventOf,
+  EventSchemas,
+  EventsOptions,
+  EventType,
+  EventTypes,
+  Gap,
+  Recipients,
+  Subscription,
+  SubscriptionOf,
+} from "../definition/events.ts";
 export type {
   AnyFunction,
   FunctionDefinition,
@@ -39,6 +55,7 @@ export type {
   Operation,
   IsStateless,
   Operations,
+  Published,
   Stateless,
 } from "../definition/function-definition.ts";
 export type {
@@ -84,9 +101,26 @@ export type { AnyMigrate, Migrate } from "../definition/migration.ts";
 export type { Arguments, Result } from "../definition/operation-types.ts";
 export type { Fitting, LastOf, Stage } from "../definition/pipe.ts";
 export type { Reply } from "../definition/reply.ts";
+export type {
+  FindOptions,
+  Group,
+  Index,
+  IndexedValues,
+  IndexValue,
+  KeysOptions,
+  Match,
+  Matches,
+  PendingTotal,
+  Range,
+  Searcher,
+  SearchOptions,
+  Total,
+  TotalOptions,
+  Where,
+} from "../definition/search.ts";
 export type { Sender } from "../definition/sender.ts";
 export type { SchemaIssue, SchemaResult, StandardSchema } from "../definition/standard-schema.ts";
 export type { Acks, ReaderCount, ReadFrom, WhenSplit } from "../model/acks.ts";
-export type { ScheduleOptions, TimerView } from "../definition/timers.ts";
+export type { PresenceOptions, ScheduleOptions, TimerView } from "../definition/timers.ts";
 export type { ErrorCode, ErrorDetails } from "../model/error.ts";
 export type { Value } from "../model/value.ts";

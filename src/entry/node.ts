@@ -1,7 +1,9 @@
 /** `latticework/node`: starts nodes. */
 /// <reference lib="esnext.disposable" preserve="true" />
+import { searcherOf } from "../client/searcher.ts";
 import { connectToWatch } from "../client/watching-client.ts";
 import type { HandleOf } from "../definition/handle.ts";
+import type { Searcher } from "../definition/search.ts";
 import type { Session, SessionOptions } from "../definition/session.ts";
 import type { Functions } from "../definition/function-definition.ts";
 import { checkAttachOptions, type AttachOptions } from "../gateway/attach-options.ts";
@@ -29,7 +31,13 @@ export type { CertificateSource } from "../transport/node/certificate.ts";
 export type { Grant, Permission, Principal } from "../model/principal.ts";
 export type { Session, SessionOptions } from "../definition/session.ts";
 export type { AttachOptions } from "../gateway/attach-options.ts";
-export type { FunctionStats, KeyStats, Usage } from "../functions/function-stats.ts";
+export type {
+  EventStats,
+  FunctionStats,
+  IndexStats,
+  KeyStats,
+  Usage,
+} from "../functions/function-stats.ts";
 export type { FunctionSummary } from "../functions/registry.ts";
 export type { KeyPlace } from "../node/where-is.ts";
 export type { NodeEvent } from "../node/events/node-event.ts";
@@ -49,7 +57,7 @@ export type { HttpServer } from "../transport/node/shared-server.ts";
 export type { MemberStatus } from "../wire/membership-messages.ts";
 
 /** A running node. */
-export interface Node<F extends Functions> extends AsyncDisposable {
+export interface Node<F extends Functions> extends Searcher<F>, AsyncDisposable {
   /** Its name in the cluster. */
   readonly id: string;
   /** Where clients and other nodes reach it: `ws://host:port`. */
@@ -182,6 +190,7 @@ export async function startNode<F extends Functions>(options: NodeOptions<F>): P
   });
   const leave = (): Promise<void> => node.leave();
   const running: Omit<Node<F>, keyof AsyncDisposable> = {
+    ...searcherOf<F>(node.reader),
     id: node.identity.id,
     address: node.identity.address,
     stopped: node.stopped,

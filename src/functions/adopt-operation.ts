@@ -6,8 +6,9 @@ import { LatticeError } from "../model/error.ts";
 import type { HybridTime } from "../model/time.ts";
 import type { Value } from "../model/value.ts";
 import type { Draft } from "../state/draft.ts";
-import { expiryField, timersField } from "../state/field-tag.ts";
+import { expiryField, followedField, timersField } from "../state/field-tag.ts";
 import type { Adoption, WholeState } from "../state/whole-state.ts";
+import { followCall, followOf } from "./events/messages.ts";
 import { internalOperation } from "./internal-operation.ts";
 import type { RegisteredOperation } from "./registry.ts";
 import type { Turn } from "./turn.ts";
@@ -43,6 +44,13 @@ export function adoptionOperation(
       const { state, isOneOfMany } = input;
       const hasTimers = timersField in state.fields || expiryField in state.fields;
       if (isOneOfMany && hasTimers && adoption === "written") holdTimers?.(address.name);
+      if (adoption === "written" && !input.isDryRun) {
+        // Feeds are in no backup, so its sources do not know it.
+        const followed = (state.fields[followedField] ?? {}) as Readonly<Record<string, string>>;
+        for (const [source, token] of Object.entries(followed)) {
+          draft.send(followCall(source, followOf(address, token, true), values));
+        }
+      }
       return adoption;
     } catch (error) {
       throw error instanceof LatticeError ? turn.refuse(error) : error;

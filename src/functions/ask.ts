@@ -11,6 +11,7 @@ import { limits } from "../model/limits.ts";
 import { checkOptionalValue } from "../model/value-check.ts";
 import type { Value } from "../model/value.ts";
 import { chainFrom } from "./call-chain.ts";
+import { isInternalName } from "./internal-name.ts";
 import type { AskRequest } from "./ports.ts";
 import type { Turn } from "./turn.ts";
 import type { TurnServices } from "./turn-services.ts";
@@ -89,11 +90,11 @@ function termsOfAsk(
   chain: readonly string[],
 ): CallTerms {
   const { caller, number, path, endsAt, principal, inSession } = turn.request.terms;
-  const { isStateless, settings } = registry.operation(functionName, operation).function;
+  const { isStateless, settings } = registry.find(functionName);
   const askNumber = String(turn.nextAskNumber());
   // Nothing is remembered about runs without state, so a retry cannot be matched with an earlier
-  // run.
-  const isNamed = caller !== "" && !turn.isStateless && !isStateless;
+  // run. What the system asks differs from run to run.
+  const isNamed = caller !== "" && !turn.isStateless && !isStateless && !isInternalName(operation);
   return {
     caller: isNamed ? caller : "",
     number: isNamed ? number : 0,

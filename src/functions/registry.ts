@@ -3,6 +3,9 @@
  * map lookups. Definitions do not know their names; the registry does, so it can resolve
  * `ctx.get(shop)` to "shop".
  */
+import type { Connections } from "../definition/define-function.ts";
+import type { Subscription } from "../definition/events.ts";
+import type { AnyIndex } from "../definition/search.ts";
 import type { Acks } from "../model/acks.ts";
 import { LatticeError } from "../model/error.ts";
 import type { NodeId } from "../model/ids.ts";
@@ -114,6 +117,11 @@ export class Registry {
   /** Whether that of this one may. */
   isCache(functionName: string): boolean {
     return this.#functions.get(functionName)?.settings.cache === true;
+  }
+
+  /** Who follows the events of a function: subscriptions by the name of the follower. */
+  followersOf(functionName: string): RegisteredFunction["followers"] {
+    return this.#functions.get(functionName)?.followers ?? new Map();
   }
 
   /** Whether an entity of this function has something to do when it expires. */
@@ -281,6 +289,10 @@ export interface RegisteredFunction {
   readonly settings: FunctionSettings;
   readonly code: Code;
   readonly migrate: AnyMigrate | undefined;
+  readonly index: AnyIndex;
+  /** Those that its handlers may emit. */
+  readonly events: ReadonlyMap<string, StandardSchema>;
+  readonly followers: ReadonlyMap<string, readonly Subscription[]>;
   readonly handlers: readonly string[];
   readonly queries: readonly string[];
   /** Those that clients can call. */
@@ -323,7 +335,6 @@ function registerAll(functions: Functions): ReadonlyMap<string, RegisteredFuncti
     );
   }
   const names = new Map<unknown, string>();
-  const registered = new Map<string, RegisteredFunction>();
   for (const [name, definition] of entries) {
     checkFunctionName(name);
     checkDefinition(name, definition);
@@ -335,9 +346,27 @@ function registerAll(functions: Functions): ReadonlyMap<string, RegisteredFuncti
       );
     }
     names.set(definition, name);
-    registered.set(name, register(name, definition));
   }
-  return registered;
+  const followers = followersAmong(entries);
+  return new Map(entries.map(([name, one]) => [name, register(name, one, followers.get(one)!)]));
+}
+
+function followersAmong(
+  entries: readonly (readonly [string, AnyFunction & Connections])[],
+): ReadonlyMap<AnyFunction, RegisteredFunction["followers"]> {
+  const bySource = new Map(entries.map(([, one]) => [one, new Map<string, Subscription[]>()]));
+  for (const [name, { follows = [] }] of entries) {
+    for (const subscription of follows) {
+      const followers = bySource.get(subscription.event.source());
+      if (followers === undefined) {
+        const what = `${name} follows the event ${subscription.event.name} of a function`;
+        const message = `${what} that the node is started without: add it to \`functions\``;
+        throw new LatticeError("invalid_argument", message);
+      }
+      followers.set(name, [...(followers.get(name) ?? []), subscription]);
+    }
+  }
+  return bySource;
 }
 
 function checkDefinition(name: string, definition: unknown): void {
@@ -363,7 +392,15 @@ function checkKinds(name: string, present: Shape, wanted: Shape): void {
   }
 }
 
-function register(name: string, definition: AnyFunction): RegisteredFunction {
+function register(
+  name: string,
+  definition: AnyFunction & Connections,
+  followers: RegisteredFunction["followers"],
+): RegisteredFunction {
+  const events = new Map<string, StandardSchema>();
+  for (const type of Object.values(definition.events ?? {})) {
+    if (type.schema !== undefined) events.set(type.name, type.schema);
+  }
   const operations = new Map<string, RegisteredOperation>();
   const registered: RegisteredFunction = {
     name,
@@ -372,6 +409,9 @@ function register(name: string, definition: AnyFunction): RegisteredFunction {
     settings: definition.settings,
     code: { version: definition.settings.version, migrates: definition.migrate !== undefined },
     migrate: definition.migrate,
+    index: definition.index ?? {},
+    events,
+    followers,
     handlers: Object.keys(definition.handlers),
     queries: Object.keys(definition.queries),
     forClients: {

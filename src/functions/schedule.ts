@@ -1,16 +1,23 @@
-/** `ctx.schedule`, `ctx.cancelTimer` and `ctx.timers`: the timers of the entity that a turn runs on. */
+/** `ctx.schedule`, `ctx.whileConnected` and `ctx.timers`: the timers of the entity that a turn runs on. */
 import { operationNotFound } from "../definition/handle.ts";
-import { checkTimerId, dueOf } from "../definition/timers.ts";
-import type { ScheduleOptions, TimerView } from "../definition/timers.ts";
+import { checkTimerId, dueOf, graceOf } from "../definition/timers.ts";
+import type { PresenceOptions, ScheduleOptions, TimerView } from "../definition/timers.ts";
 import { DataError } from "../model/data-error.ts";
 import { LatticeError } from "../model/error.ts";
 import { hybridTimeToMs } from "../model/time.ts";
 import { checkOptionalValue } from "../model/value-check.ts";
+import { callDigest } from "../state/outcome.ts";
 import type { TimerSetting } from "../state/timers.ts";
 import { timerInputBytesMax } from "../state/timers.ts";
+import { clusterMs } from "./expiry.ts";
 import { isInternalName } from "./internal-name.ts";
+import { outboxSender } from "./outbox-caller.ts";
+import { turnError } from "./turn-failures.ts";
 import type { Turn } from "./turn.ts";
 import type { TurnServices, ValueCodec } from "./turn-services.ts";
+
+/** Ends the caller id under which a node calls for those who have no connection: by HTTP. */
+export const unconnectedMark = ".http";
 
 export interface ScheduleRequest {
   /** Unchecked, like what follows. */
@@ -30,7 +37,37 @@ export function schedule(turn: Turn, services: TurnServices, request: ScheduleRe
   const due = dueOf(when, hybridTimeToMs(store.hybridTime(platform.clock.now())));
   const { id = platform.ids.unique() } = when;
   checkTimerId(id);
-  const value = checkOptionalValue(request.input, "input");
+  return set(turn, { id, operation: handler, input: inputOf(request.input, values), ...due });
+}
+
+/**
+ * Sets a timer that is due at once, but has the lease of the calling client.
+ * @throws LatticeError as `schedule` does, and `failed_precondition`
+ */
+export function whileConnected(
+  turn: Turn,
+  services: TurnServices,
+  request: Omit<ScheduleRequest, "when"> & { readonly options: PresenceOptions | undefined },
+): string {
+  const { handler } = request;
+  checkHandler(turn, handler);
+  const { caller, number } = turn.request.terms;
+  if (number === 0 || outboxSender(caller) !== undefined || caller.endsWith(unconnectedMark)) {
+    const message =
+      "ctx.whileConnected needs the call of a connected client: not one by HTTP, a send or a " +
+      "timer, with an idempotency key or without protection";
+    throw turn.refuse(turnError(turn, "failed_precondition", message));
+  }
+  const input = inputOf(request.input, services.values);
+  return set(turn, {
+    id: `connected:${callDigest(handler, input, caller).toString(36)}`,
+    ...{ operation: handler, input, at: Math.floor(clusterMs(services)), every: undefined },
+    lease: [caller, graceOf(request.options)],
+  });
+}
+
+function inputOf(given: unknown, values: ValueCodec): Uint8Array {
+  const value = checkOptionalValue(given, "input");
   // A copy, because the encoded bytes are a view into a larger buffer, and a timer may be kept for
   // years.
   const input = value === undefined ? noBytes : values.encode(value).slice();
@@ -38,15 +75,20 @@ export function schedule(turn: Turn, services: TurnServices, request: ScheduleRe
     const most = `${String(timerInputBytesMax)} bytes`;
     throw new DataError("too_large", "a timer", `its input is above ${most}`);
   }
+  return input;
+}
+
+function set(turn: Turn, setting: TimerSetting): string {
   try {
     const { principal } = turn.request.terms;
-    const setting = { id, operation: handler, input, ...due };
-    turn.draft!.timers.set(principal === "" ? setting : { ...setting, principal });
+    const timer = principal === "" ? setting : { ...setting, principal };
+    if (timer.lease === undefined) turn.draft!.timers.set(timer);
+    else turn.draft!.timers.setLeased(timer);
   } catch (error) {
     turn.passOn(error);
     throw error;
   }
-  return id;
+  return setting.id;
 }
 
 /** The timers as users see them, the next one first. */

@@ -19,7 +19,7 @@ import { checkTimerId } from "../definition/timers.ts";
 import type { ScheduleOptions, TimerView } from "../definition/timers.ts";
 import { DataError } from "../model/data-error.ts";
 import { LatticeError } from "../model/error.ts";
-import { splitEntityName } from "../model/ids.ts";
+import { entityName, splitEntityName, type EntityName } from "../model/ids.ts";
 import { limits } from "../model/limits.ts";
 import { checkKey } from "../model/names.ts";
 import { hybridTimeToMs } from "../model/time.ts";
@@ -28,9 +28,11 @@ import type { Value } from "../model/value.ts";
 import { ask } from "./ask.ts";
 import { entityOf } from "./call-chain.ts";
 import { compute } from "./compute.ts";
+import { emit, follow, unfollow } from "./events/context.ts";
+import { heardMark, type Heard } from "./events/messages.ts";
 import { clusterMs } from "./expiry.ts";
 import { outboxSender } from "./outbox-caller.ts";
-import { schedule, timersOf } from "./schedule.ts";
+import { schedule, timersOf, whileConnected } from "./schedule.ts";
 import { sleep } from "./sleep.ts";
 import type { Turn } from "./turn.ts";
 import { turnLogger } from "./turn-log.ts";
@@ -56,7 +58,7 @@ export class TurnContext implements HandlerContext<Shape> {
   }
 
   get caller(): Caller {
-    return callerOf(this.#active());
+    return callerOf(this.#active(), this.#services);
   }
 
   get signal(): AbortSignal {
@@ -118,6 +120,27 @@ export class TurnContext implements HandlerContext<Shape> {
   get schedule(): (handler: string, when: ScheduleOptions, input?: Value) => string {
     return (handler, when, input) =>
       schedule(this.#writing("schedule"), this.#services, { handler, when, input });
+  }
+
+  get whileConnected(): HandlerContext<Shape>["whileConnected"] {
+    return (handler, input, options) =>
+      whileConnected(this.#writing("whileConnected"), this.#services, { handler, input, options });
+  }
+
+  get emit(): (name: string, data?: unknown) => void {
+    return (name, data) => {
+      emit(this.#writing("emit"), this.#services, name, data);
+    };
+  }
+
+  get follow(): HandlerContext<Shape>["follow"] {
+    return (source, key) =>
+      follow(this.#writing("follow"), this.#services, this.#nameOf(source, key));
+  }
+
+  get unfollow(): HandlerContext<Shape>["unfollow"] {
+    return (source, key) =>
+      unfollow(this.#writing("unfollow"), this.#services, this.#nameOf(source, key));
   }
 
   get cancelTimer(): (id: string) => boolean {
@@ -185,6 +208,11 @@ export class TurnContext implements HandlerContext<Shape> {
     };
   }
 
+  #nameOf(definition: AnyFunction, key: string): EntityName {
+    checkKey(key);
+    return entityName(this.#services.registry.nameOf(definition), key);
+  }
+
   #active(): Turn {
     this.#turn.checkActive();
     return this.#turn;
@@ -237,12 +265,14 @@ const ofEveryHandler: ReadonlySet<string> = new Set(["sleep"]);
 /** Characters of a message given to `ctx.fail`. */
 const messageLengthMax = 4_096;
 
-function callerOf(turn: Turn): Caller {
-  const { terms, timer } = turn.request;
+function callerOf(turn: Turn, { values }: TurnServices): Caller {
+  const { terms, timer, operation, input } = turn.request;
   const { caller, chain, outbox, principal } = terms;
   const behalf = principal === "" ? {} : { principal };
   if (timer !== undefined) return { type: "timer", id: timer.id, at: timer.at, ...behalf };
-  const asking = outbox ? outboxSender(caller) : chain.at(-1);
+  // The source of an event, and not its relay.
+  const [source] = operation.startsWith(heardMark) ? (values.decode(input) as Heard) : [];
+  const asking = source ?? (outbox ? outboxSender(caller) : chain.at(-1));
   return asking === undefined
     ? { type: "client", id: caller, ...behalf }
     : { type: "function", ...splitEntityName(entityOf(asking)), ...behalf };

@@ -23,6 +23,8 @@ import { callDigest } from "../state/outcome.ts";
 import type { Outcome } from "../state/outcome.ts";
 import type { EntityTimer } from "../state/timers.ts";
 import type { OpenEntity } from "./entity-address.ts";
+import { eventInput } from "./events/operations.ts";
+import { pump } from "./events/pump.ts";
 import { clusterMs } from "./expiry.ts";
 import { isInternalName } from "./internal-name.ts";
 import type { Release, TurnOutcome } from "./ports.ts";
@@ -229,8 +231,10 @@ export class TurnRunner {
     const { operation } = turn;
     if (turn.request.timer !== undefined) takeTimer(turn, clusterMs(this.#services));
     if (operation.isInternal) return operation.run(turn.draft, turn);
+    const bytes = turn.request.terms.outbox ? eventInput(turn, this.#services) : turn.request.input;
+    if (bytes === undefined) return undefined;
     const context = new TurnContext(turn, this.#services);
-    const input = this.#input(turn);
+    const input = this.#input(turn, bytes);
     if (isThenable(input)) {
       return Promise.resolve(input).then(
         (checked) => {
@@ -246,8 +250,7 @@ export class TurnRunner {
     return runOperation(turn, context, input);
   }
 
-  #input(turn: Turn): unknown {
-    const { input } = turn.request;
+  #input(turn: Turn, input: Uint8Array): unknown {
     const { schema } = turn.operation;
     try {
       const value = input.length === 0 ? undefined : this.#services.values.decode(input);
@@ -276,6 +279,7 @@ export class TurnRunner {
         const kept = turn.request.terms.outbox ? noBytes : value;
         draft.recordResult(recordOf(turn, { type: "ok", value: kept }));
       }
+      if (draft.usesFeed) pump(turn, this.#services);
       commit = draft.finish(this.#services.settings);
     } catch (error) {
       throw refusalOf(turn, error);

@@ -37,6 +37,8 @@ export interface TurnSettings extends Upkeep {
   readonly exposeErrors: boolean;
   /** Share of the traces started here that are marked as sampled, 0 … 1. */
   readonly traceShare: number;
+  /** Calls that the events of an entity may have in its outbox, for one function that follows it. */
+  readonly eventWindow: number;
 }
 
 export const turnSettingsDefault: TurnSettings = {
@@ -44,5 +46,6 @@ export const turnSettingsDefault: TurnSettings = {
   replicas: 3,
   exposeErrors: true,
   traceShare: 1,
+  eventWindow: 128,
   ...upkeepDefault,
 };

@@ -19,12 +19,15 @@ import { DeadlineWheel } from "../platform/deadline-wheel.ts";
 import { TransientMap } from "../platform/transient-map.ts";
 import type { Trace } from "../definition/contexts.ts";
 import type { Draft } from "../state/draft.ts";
+import type { Entity } from "../state/entity.ts";
 import type { EntityTimer } from "../state/timers.ts";
 import { adoptionOperation } from "./adopt-operation.ts";
 import { reentry, tooDeep } from "./ask.ts";
 import { callerOperation } from "./caller-operation.ts";
 import { EntityQueue } from "./entity-queue.ts";
 import type { EntityAddress } from "./entity-address.ts";
+import { eventOperation } from "./events/operations.ts";
+import { needsPump } from "./events/pump.ts";
 import { failedSendOperation } from "./failed-send-operations.ts";
 import type { Release, TurnOutcome } from "./ports.ts";
 import type { RegisteredOperation } from "./registry.ts";
@@ -172,6 +175,16 @@ export class Turns implements TurnWatcher, TurnEnds {
     else this.#arrive(turn);
   }
 
+  /** Whether `pump` would bring the events of this entity further. */
+  needsPump(address: EntityAddress, entity: Entity): boolean {
+    return needsPump(entity, address, this.#services);
+  }
+
+  /** Passes events on in a commit of its own: every turn that uses the feed ends so. */
+  pump(address: EntityAddress, done: (outcome: TurnOutcome) => void): void {
+    this.runInternal(address, (draft) => draft.feed, done);
+  }
+
   /**
    * Ends everything: waiting and running turns take no effect, the outcome of those being confirmed
    * is unknown.
@@ -257,7 +270,8 @@ export class Turns implements TurnWatcher, TurnEnds {
     const internal = isInternalName(operation)
       ? (failedSendOperation(registry, values, request) ??
         callerOperation(registry, values, request) ??
-        adoptionOperation(this.#services, request))
+        adoptionOperation(this.#services, request) ??
+        eventOperation(this.#services, request))
       : undefined;
     return internal ?? registry.operation(address.functionName, operation);
   }
@@ -318,7 +332,7 @@ export class Turns implements TurnWatcher, TurnEnds {
   }
 
   #waitRefusal(turn: Turn, queue: EntityQueue): LatticeError | undefined {
-    if (turn.operation.isInternal) return undefined;
+    if (turn.operation.isInternal && !turn.isNested) return undefined;
     if (queue.waitingCount >= limits.entityQueueMax) return failures.entityOverloaded(turn);
     return queue.mustNotWait(turn) ? this.#letGo(turn) : undefined;
   }

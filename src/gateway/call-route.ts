@@ -30,6 +30,7 @@ export async function answerCall(node: LatticeNode, request: AdmittedRequest): P
       ? inputOf(await http.readText(limits.clientPayloadBytesMax))
       : inputOfQuery(request.query);
   const handle = node.get(functionName, key, {
+    isUnconnected: true,
     principal: principal.id,
   }) as unknown as Operations;
   const options = callOptionsOf(http.headers);

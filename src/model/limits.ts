@@ -60,6 +60,25 @@ export const limits = {
   /** Readers of one node's events. */
   eventReadersMax: 64,
 
+  /** Encoded data of one event of an entity, and the events of one run together. */
+  eventBytesMax: 256 * 1024,
+  emittedBytesMax: 2 * 1024 * 1024,
+  /** Events that an entity keeps for readers. */
+  eventsKeptDefault: 100,
+  eventsKeptMax: 50_000,
+  /** Bytes of them, and of those that a follower lacks; beyond it the oldest are dropped. */
+  feedBytesMax: 8 * 1024 * 1024,
+  /** New followers of an entity that its relays do not know yet. */
+  enrolmentsMax: 65_536,
+
+  /** Values in the index of one function, and the characters of one that is a text. */
+  indexValuesMax: 32,
+  indexTextLengthMax: 1_024,
+  /** Groups of one total. */
+  groupsMax: 100_000,
+  /** Matches of a watched search. */
+  watchedMatchesMax: 10_000,
+
   /** Members in one membership message. */
   membersPerMessageMax: 512,
 } as const;

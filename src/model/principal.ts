@@ -28,12 +28,19 @@ export interface Grant {
 }
 
 /**
- * `call` handlers, ask a `query`, `watch` state or queries; `observe` metrics and status of the
- * cluster, `operate` it. The last two concern no function and no key.
+ * `call` handlers, ask a `query`, `watch` state, queries or events, `list` keys with their indexed values;
+ * `observe` metrics and status of the cluster, `operate` it. The last two concern no function and no key.
  */
-export type Permission = "call" | "query" | "watch" | "observe" | "operate";
+export type Permission = "call" | "query" | "watch" | "list" | "observe" | "operate";
 
-export const permissions: readonly Permission[] = ["call", "query", "watch", "observe", "operate"];
+export const permissions: readonly Permission[] = [
+  "call",
+  "query",
+  "watch",
+  "list",
+  "observe",
+  "operate",
+];
 
 const withoutGrants: readonly Permission[] = ["call", "query", "watch"];
 

@@ -30,6 +30,8 @@ export interface Buggify {
   readonly historyBytes?: number | undefined;
   /** Targets are told once so many senders are done. */
   readonly settledMin?: number | undefined;
+  /** Events of an entity have so many calls in its outbox, for each function that follows. */
+  readonly eventWindow?: number | undefined;
   /** Whether to lose a batch of replication messages to one process although the link is up. */
   readonly losesBatch?: ((batch: ReplicationMessage, to: ProcessId) => boolean) | undefined;
 }

@@ -3,7 +3,7 @@
  * parts do the work (`node-parts.ts`).
  */
 import type { AnyFunction, Functions } from "../definition/function-definition.ts";
-import type { Handle } from "../definition/handle.ts";
+import type { Handle, HandleCallee } from "../definition/handle.ts";
 import { discardOperation, redeliverOperation } from "../functions/failed-send-operations.ts";
 import type { Latency } from "../functions/latencies.ts";
 import type { Registry } from "../functions/registry.ts";
@@ -166,6 +166,11 @@ export class LatticeNode {
   /** The functions that it runs, and what can be called of them. */
   get registry(): Registry {
     return this.#parts.registry;
+  }
+
+  /** Where searches from this process go. */
+  get reader(): Pick<HandleCallee, "call" | "watch"> {
+    return this.#parts.foundation.watches;
   }
 
   /** A handle to call a function from this process. */

@@ -9,6 +9,7 @@
 import { decodeValue, encodeValue } from "../codec/value-bytes.ts";
 import type { Functions } from "../definition/function-definition.ts";
 import { Registry } from "../functions/registry.ts";
+import { turnSettingsDefault } from "../functions/turn-services.ts";
 import { Turns } from "../functions/turns.ts";
 import { ClusterClock } from "../membership/cluster-clock.ts";
 import { isFinal, isLive } from "../membership/member.ts";
@@ -18,14 +19,16 @@ import { limits } from "../model/limits.ts";
 import { hybridTimeToMs } from "../model/time.ts";
 import type { RoleChange } from "../replication/effect.ts";
 import type { Placement } from "../ring/placement.ts";
-import { upkeepDefault } from "../state/draft.ts";
+import { Entity } from "../state/entity.ts";
 import type { FunctionsMessage, Message, NodeIdentity } from "../wire/messages.ts";
 import { Addresses } from "./calls/addresses.ts";
 import { Attempts } from "./calls/attempts.ts";
 import { CallServer } from "./calls/call-server.ts";
+import { FeedDriver } from "./calls/feed-driver.ts";
 import { NodeCaller, type NodeCallerOptions } from "./calls/node-caller.ts";
 import { ExpirySweep } from "./calls/expiry-sweep.ts";
 import { Inheritance } from "./calls/inheritance.ts";
+import { NodeRequests } from "./calls/node-requests.ts";
 import { OutboxDriver } from "./calls/outbox-driver.ts";
 import { TimerDriver } from "./calls/timer-driver.ts";
 import { Bootstrap } from "./cluster/bootstrap.ts";
@@ -54,6 +57,9 @@ import { EntityStore } from "./partitions/entity-store.ts";
 import { PeerBook, unansweredRedialMs } from "./partitions/peer-book.ts";
 import type { PartitionEvents } from "./partitions/partition-events.ts";
 import { Partitions } from "./partitions/partitions.ts";
+import { Indexes } from "./search/indexes.ts";
+import { LiveSearches } from "./search/live-searches.ts";
+import { Searches } from "./search/searches.ts";
 import { CallDoor } from "./sessions/call-door.ts";
 import { ClientSessions } from "./sessions/client-sessions.ts";
 import { WatchServer } from "./sessions/watch-server.ts";
@@ -79,11 +85,15 @@ export class NodeParts {
   readonly partitions: Partitions;
   readonly turns: Turns;
   readonly attempts: Attempts;
+  readonly requests: NodeRequests;
   readonly calls: CallServer;
   readonly caller: NodeCaller;
   readonly inheritance: Inheritance;
   readonly outbox: OutboxDriver;
   readonly entityTimers: TimerDriver;
+  readonly feeds: FeedDriver;
+  readonly indexes: Indexes;
+  readonly searches: Searches;
   readonly memory: MemoryWatch;
   /** What goes when memory is short. */
   readonly caches: Caches;
@@ -167,7 +177,10 @@ export class NodeParts {
       isTight: (partition) => this.memory.isTight(partition),
     });
     this.attempts = new Attempts(this.links);
-    const { clusterClock } = this;
+    const { clusterClock, timers, links, attempts, routes } = this;
+    const { defects } = foundation;
+    const requests = new NodeRequests({ self: identity.id, timers, defects, links, attempts });
+    this.requests = requests;
     const later = { turns: () => this.turns, server: () => this.calls };
     const { watch } = foundation.watches;
     this.caller = new NodeCaller({ ...this.#around(), clusterClock, watch, ...later });
@@ -175,14 +188,13 @@ export class NodeParts {
     this.calls = new CallServer({
       ...this.#around(),
       ...{ clock: platform.clock, timers: platform.timers, tracer: platform.tracer },
-      ...{ turns: this.turns, caller: this.caller, replicas: settings.replicas },
+      ...{ turns: this.turns, caller: this.caller, requests, replicas: settings.replicas },
       wayTo: (partition) => nodeOf(this.partitions.replica(partition)?.wayToPrimary ?? ""),
       otherTable: (node) => {
         this.cluster.compareWith(node);
       },
     });
     const { registry, turns, caller, partitions, events } = this;
-    const { defects } = foundation;
     const addresses = this.#addresses;
     const driven = { platform, defects, registry, turns, addresses, partitions, events };
     const clusterNow = this.#clusterNow;
@@ -194,8 +206,18 @@ export class NodeParts {
       isTight: (partition) => this.memory.isTight(partition),
       keptMs: settings.buggify?.lapsedKeptMs,
     });
-    this.entityTimers = new TimerDriver({ ...driven, sweep: this.#sweep, clusterNow });
-    const heirs = [this.outbox, this.entityTimers];
+    const isHere = (client: string, principal: string): boolean =>
+      client === caller.id || this.clients.isConnected(client, principal);
+    const leases = { timers, requests, isHere };
+    this.entityTimers = new TimerDriver({ ...driven, sweep: this.#sweep, clusterNow, leases });
+    this.feeds = new FeedDriver({ ...driven, timers });
+    const { partitionCount } = settings;
+    this.indexes = new Indexes({ ...driven, timers, partitionCount, clusterNow });
+    this.searches = new Searches({
+      ...{ clock: platform.clock, timers, registry, routes, requests, clusterNow },
+      indexes: this.indexes,
+    });
+    const heirs = [this.outbox, this.entityTimers, this.feeds];
     this.inheritance = new Inheritance({ timers: this.timers, defects, partitions, heirs });
     this.watches = this.#makeWatches();
     this.clients = this.#makeClients();
@@ -258,6 +280,7 @@ export class NodeParts {
   /** Runs other definitions from the next turn on. @throws LatticeError as `Registry.replace` does */
   replaceFunctions(functions: Functions): void {
     this.registry.replace(functions);
+    this.indexes.rebuild();
     this.catalogueChanged();
     for (const link of this.links.upLinks()) link.send("data", this.ownFunctions());
     for (let partition = 0; partition < this.settings.partitionCount; partition += 1) {
@@ -392,8 +415,9 @@ export class NodeParts {
   #makeTurns(): Turns {
     const { platform, compute } = this.foundation;
     const { replicas, exposeErrors, traceShare, buggify } = this.settings;
-    const retireAt = buggify?.retireAt ?? upkeepDefault.retireAt;
-    const historyBytes = buggify?.historyBytes ?? upkeepDefault.historyBytes;
+    const retireAt = buggify?.retireAt ?? turnSettingsDefault.retireAt;
+    const historyBytes = buggify?.historyBytes ?? turnSettingsDefault.historyBytes;
+    const eventWindow = buggify?.eventWindow ?? turnSettingsDefault.eventWindow;
     return new Turns({
       registry: this.registry,
       store: new EntityStore({
@@ -409,7 +433,7 @@ export class NodeParts {
       },
       settings: {
         ...{ acksDefault: this.#acksDefault, replicas },
-        ...{ exposeErrors, traceShare, retireAt, historyBytes },
+        ...{ exposeErrors, traceShare, retireAt, historyBytes, eventWindow },
       },
     });
   }
@@ -419,7 +443,17 @@ export class NodeParts {
 
   #makeWatches(): WatchServer {
     const { platform, identity, defects } = this.foundation;
+    const { timers, registry, requests, indexes } = this;
+    const changed = (name: string): void => this.watches.changed(name);
     return new WatchServer({
+      searches: new LiveSearches({
+        self: identity.id,
+        timers,
+        registry,
+        requests,
+        indexes,
+        changed,
+      }),
       tag: `${identity.boot.toString(36)}${platform.ids.unique().slice(0, 6)}`,
       platform,
       defects,
@@ -703,6 +737,7 @@ export function clusterEvents(parts: NodeParts): ClusterEvents {
       parts.clockWatch.clockSet(aheadMs);
       parts.entityTimers.clockSet();
       parts.watches.clockSet();
+      parts.indexes.rebuild();
     },
     secondPassed: () => {
       parts.clockWatch.look();
@@ -779,22 +814,21 @@ export function partitionEvents(parts: NodeParts): PartitionEvents {
       roleChanged(parts, partition, change);
     },
     committed: (partition, entities) => {
-      const leads = parts.partitions.isPrimary(partition);
+      const replica = parts.partitions.replica(partition);
+      const leads = replica?.serving === "primary";
       if (!leads) parts.calls.partitionChanged(partition);
       for (const name of entities) {
-        parts.watches.changed(name);
-        if (!leads) continue;
-        parts.outbox.changed(partition, name);
-        parts.entityTimers.changed(partition, name);
+        if (!leads) parts.watches.changed(name);
+        // One that was reaped is as one that never was.
+        else ledChanged(parts, partition, replica.committedEntity(name) ?? Entity.create(name));
       }
     },
     committedAlone: (partition, entity) => {
-      parts.watches.changed(entity.name);
-      parts.outbox.entityChanged(partition, entity);
-      parts.entityTimers.entityChanged(partition, entity);
+      ledChanged(parts, partition, entity);
     },
     replaced: (partition) => {
       parts.watches.partitionEnded(partition);
+      parts.indexes.reset(partition);
     },
     ownersChanged: (partition) => {
       parts.clients.tableChanged();
@@ -827,9 +861,20 @@ export function partitionEvents(parts: NodeParts): PartitionEvents {
   };
 }
 
+/** The committed state of an entity that this node leads moved on. */
+function ledChanged(parts: NodeParts, partition: PartitionId, entity: Entity): void {
+  parts.watches.changed(entity.name);
+  parts.indexes.changed(partition, entity.name);
+  parts.entityTimers.entityChanged(partition, entity);
+  parts.feeds.entityChanged(partition, entity);
+  // The last: what it delivers at once may change the entity again.
+  parts.outbox.entityChanged(partition, entity);
+}
+
 function roleChanged(parts: NodeParts, partition: PartitionId, change: RoleChange): void {
   const { serving, term, primary } = change;
   parts.news.roleChanged(partition, change);
+  parts.indexes.reset(partition);
   if (serving === "primary" && term !== undefined) {
     if (term.number > 1) parts.counts.takeovers += 1;
     parts.primaries.lead(partition, term.number);

@@ -1,5 +1,8 @@
 /** Reads the use of a node's functions off its parts. */
-import type { EntityName, PartitionId } from "../model/ids.ts";
+import { followerOfRelay, relayFunction } from "../functions/events/messages.ts";
+import type { EventStats } from "../functions/function-stats.ts";
+import { splitEntityName, type EntityName, type PartitionId } from "../model/ids.ts";
+import { Feed } from "../state/feed.ts";
 import type { NodeParts } from "./node-parts.ts";
 import { checkStatsOptions, type NodeStats, type StatsOptions } from "./stats.ts";
 
@@ -9,10 +12,38 @@ export function statsOf(parts: NodeParts, options: StatsOptions): NodeStats {
   const { metering } = turns.meter;
   const { functionName, topCount } = checkStatsOptions(options);
   const names = functionName === undefined ? registry.names : [registry.find(functionName).name];
-  return { since: metering.since, functions: metering.read(names, topCount, sizeOf) };
+  const feeds = eventStatsOf(parts);
+  const functions = metering.read(names, topCount, sizeOf).map((usage) => {
+    const [index, events] = [parts.indexes.statsOf(usage.name), feeds.get(usage.name)];
+    return { ...usage, ...(index && { index }), ...(events && { events }) };
+  });
+  return { since: metering.since, functions };
 
   function sizeOf(partition: PartitionId, name: EntityName): number {
     if (!partitions.isServing(partition)) return 0;
     return partitions.replica(partition)?.stateBytes(name) ?? 0;
   }
+}
+
+/** By function; relays count for those that follow. Costs a pass, where there are any events. */
+function eventStatsOf({ registry, partitions }: NodeParts): ReadonlyMap<string, EventStats> {
+  const sources = registry.names.filter((name) => registry.find(name).events.size > 0);
+  const names = sources.flatMap((name) => [name, ...registry.followersOf(name).keys()]);
+  const all = new Map(names.map((name) => [name, { kept: 0, bytes: 0, waiting: 0, missed: 0 }]));
+  for (const [, replica] of all.size === 0 ? [] : partitions.held()) {
+    for (const { name, feedIfAny } of replica.serving === "primary"
+      ? replica.awakeEntities()
+      : []) {
+      if (feedIfAny === undefined) continue;
+      const { functionName, key } = splitEntityName(name);
+      const stats = all.get(functionName === relayFunction ? followerOfRelay(key) : functionName);
+      if (stats === undefined) continue;
+      const { first, next, firstAwaited, missedCount } = new Feed(feedIfAny);
+      stats.kept += next - first;
+      stats.bytes += feedIfAny.bytes;
+      stats.waiting += next - Math.max(first, firstAwaited);
+      stats.missed += missedCount;
+    }
+  }
+  return all;
 }

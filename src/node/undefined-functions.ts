@@ -1,4 +1,5 @@
 /** State of functions that a node does not define: nobody there can use it, and it stays. */
+import { relayFunction } from "../functions/events/messages.ts";
 import { splitEntityName } from "../model/ids.ts";
 import type { NodeParts } from "./node-parts.ts";
 import type { UndefinedFunction } from "./status.ts";
@@ -20,6 +21,7 @@ export function undefinedFunctionsOf({
       else counts.set(functionName, (counts.get(functionName) ?? 0) + 1);
     }
   }
+  counts.delete(relayFunction);
   return [...counts]
     .map(([name, entities]) => ({ name, entities }))
     .sort((a, b) => (a.name < b.name ? -1 : 1));

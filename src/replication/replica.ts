@@ -201,6 +201,18 @@ export class Replica<E extends ReplicatedEntity<E>> {
       (options.peers.reachable(process) && leadership.ackedBy(process) >= copy.committed - 1);
     return processes.length >= ownerCount && processes.every(holds);
   }
+  /**
+   * A primary that reaches half of the owners, and has committed what it inherited: as far as it can tell, its
+   * committed state has all that was acknowledged.
+   */
+  get showsAll(): boolean {
+    const { serving, copy, options } = this.#state;
+    if (serving !== "primary" || copy === undefined || copy.committed === 0) return false;
+    const { self, peers } = options;
+    const { processes } = copy.owners;
+    const near = processes.filter((process) => process === self || peers.reachable(process));
+    return 2 * near.length >= processes.length;
+  }
   /** Degraded commits that wait to be merged. */
   get forkCommits(): number {
     return this.#state.fork?.commitCount ?? 0;
@@ -235,6 +247,11 @@ export class Replica<E extends ReplicatedEntity<E>> {
   /** What watchers and replica reads may see. Read only. */
   committedEntity(name: EntityName): E | undefined {
     return this.#state.copy?.entity(name);
+  }
+
+  /** The same, unless it is at rest. */
+  awakeEntity(name: EntityName): E | undefined {
+    return this.#state.copy?.slot(name)?.awake;
   }
 
   /** The same, to be read and let go: what rests goes on resting. */

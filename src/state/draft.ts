@@ -4,19 +4,23 @@
  * sent calls and the recorded result; if it fails, the draft is dropped without effect. `revoke`
  * disables all handles that the handler may have kept.
  */
-import type { Live, Plain, Shape, View } from "../definition/kinds.ts";
+import { crdt, type Live, type Plain, type Shape, type View } from "../definition/kinds.ts";
 import type { WriterId } from "../model/ids.ts";
 import type { HybridTime } from "../model/time.ts";
 import type { Value } from "../model/value.ts";
+import { isTermWriter } from "../model/writer.ts";
 import { versionIn, versionMark } from "./code-version.ts";
 import type { Code } from "./code-version.ts";
 import { StateCommit } from "./commit.ts";
 import type { DocumentChange } from "./document-draft.ts";
+import { Place } from "./draft-node.ts";
+import { ElementsDraft } from "./elements-draft.ts";
 import type { Entity } from "./entity.ts";
 import { LatticeError } from "../model/error.ts";
 import { EnvelopeDraft } from "./envelope-draft.ts";
 import { expiryTimerId, expiryValue } from "./expiry.ts";
-import { documentField, expiryField, versionField } from "./field-tag.ts";
+import { Feed, type StoredEvent } from "./feed.ts";
+import { documentField, expiryField, followedField, versionField } from "./field-tag.ts";
 import type { EndedCall } from "./call-record.ts";
 import type { EndOperation, Path } from "./operation.ts";
 import { OperationList } from "./operation-list.ts";
@@ -100,6 +104,7 @@ export class Draft<S extends Shape = Shape> {
   /** See `keepUntil`; 0: no longer than before. */
   #keptUntil = 0;
   #timers: TimersDraft | undefined;
+  #followed: ElementsDraft | undefined;
   #whole: WholeState | undefined;
 
   constructor(options: DraftOptions<S>) {
@@ -109,6 +114,25 @@ export class Draft<S extends Shape = Shape> {
     this.#usedUp = options.usedUp ?? 0;
     this.#shape = stateShape(options.shape);
     this.#code = options.code;
+  }
+
+  /** Without the changes of this turn. */
+  get entity(): Entity {
+    return this.#scope.entity;
+  }
+
+  get writer(): WriterId {
+    return this.#scope.writer;
+  }
+
+  /** The turn runs without a majority. */
+  get isFork(): boolean {
+    return !isTermWriter(this.#scope.writer);
+  }
+
+  /** The stamp of its commit. */
+  get hybridTime(): HybridTime {
+    return this.#hybridTime;
   }
 
   /** `ctx.state` of handlers. */
@@ -198,6 +222,36 @@ export class Draft<S extends Shape = Shape> {
     return this.#timers;
   }
 
+  /** The entities that it follows: a token by name. */
+  get followed(): ElementsDraft {
+    this.#scope.checkReadable();
+    this.#followed ??= new ElementsDraft(
+      new Place(this.#scope, crdt.map(), [followedField], undefined),
+    );
+    return this.#followed;
+  }
+
+  /** Notes an event, which whoever ends the turn puts into the feed. @throws DataError `too_large` */
+  emit(event: StoredEvent): void {
+    this.#openEnvelope().emit(event);
+  }
+
+  get emitted(): readonly StoredEvent[] {
+    return this.#openEnvelope().emitted;
+  }
+
+  /** Not to be kept across an `await`: a merge may change it meanwhile. */
+  get feed(): Feed {
+    const { entity, writer } = this.#scope;
+    return (this.#openEnvelope().feed ??= new Feed(entity.feedIfAny, this.#hybridTime, writer));
+  }
+
+  /** It has emitted an event, or asked for the feed. */
+  get usesFeed(): boolean {
+    const envelope = this.#envelope;
+    return envelope !== undefined && (envelope.feed !== undefined || envelope.emitted.length > 0);
+  }
+
   /** Records in the dedupe table how the call ended. */
   recordResult(call: EndedCall): void {
     this.#scope.checkReadable();
@@ -217,6 +271,11 @@ export class Draft<S extends Shape = Shape> {
   /** Puts a call into the outbox. @throws LatticeError `overloaded` if it is full. */
   send(request: SendRequest): void {
     this.#openEnvelope().send(request);
+  }
+
+  /** Whether the outbox has room for it. */
+  canSend(request: SendRequest): boolean {
+    return this.#openEnvelope().canSend(request);
   }
 
   /** Removes delivered calls from the outbox. */
@@ -258,6 +317,7 @@ export class Draft<S extends Shape = Shape> {
     this.#expiry = undefined;
     this.#fields?.reset();
     this.#timers?.reset();
+    this.#followed?.reset();
   }
 
   /**
@@ -340,12 +400,17 @@ export class Draft<S extends Shape = Shape> {
     const change = this.#scope.document?.finish(historyBytes);
     if (change !== undefined) this.#collectTexts(change);
     if (gathered.count > removalCount) this.#renewExpiry();
-    this.#timers?.collect(gathered);
-    if (this.#expiry !== undefined) this.#write(expiryPath, this.#expiry);
+    this.#collectHidden();
     // What has expired stays as it is until something is written.
     if (gathered.count === removalCount) gathered.begin();
     else if (beginsAnew && this.#scope.document === undefined) this.#removeTexts(historyBytes);
     this.#collectVersion();
+  }
+
+  #collectHidden(): void {
+    this.#timers?.collect(gathered);
+    this.#followed?.collect(gathered);
+    if (this.#expiry !== undefined) this.#write(expiryPath, this.#expiry);
   }
 
   /**

@@ -22,7 +22,7 @@ import { DictNode } from "./dict-node.ts";
 import type { StateNode } from "./dict-node.ts";
 import { readEnvelope, writeEnvelope } from "./envelope-bytes.ts";
 import type { StoredParts } from "./entity-parts.ts";
-import { leafOf, pathLengthOf } from "./field-tag.ts";
+import { feedField, leafOf, pathLengthOf } from "./field-tag.ts";
 import type { LeafType } from "./field-tag.ts";
 import { LayeredMap } from "./layered-map.ts";
 import { nobody } from "./owner.ts";
@@ -48,8 +48,10 @@ export function writeImage(parts: StoredParts, hashAt?: number): Uint8Array {
   writer.varint(parts.hybridTime);
   scalars.writePairs(writer, parts.context.pairs);
   writePast(writer, parts.context.past ?? noPast);
-  writer.varint(parts.contents.fieldCount);
-  for (const [field, node] of parts.contents.entries(canonical)) {
+  const fields = parts.contents.entries(canonical);
+  if (parts.feedIfAny !== undefined) fields.push(...parts.feedIfAny.entries(canonical));
+  writer.varint(fields.length);
+  for (const [field, node] of fields) {
     writer.string(field);
     writeNode(writing, node);
   }
@@ -66,10 +68,10 @@ export function readImage(name: string, image: Uint8Array): StoredParts {
     const hybridTime = reader.varint();
     const context = readVector(reader);
     const reading: Reading = { reader, pairs: context.pairs };
-    const contents = readContents(reading);
+    const { contents, feedIfAny } = readFields(reading);
     const envelope = readEnvelope(reader, name);
     reader.finish();
-    return { mark, hybridTime, context, contents, ...envelope };
+    return { mark, hybridTime, context, contents, feedIfAny, ...envelope };
   });
 }
 
@@ -111,17 +113,19 @@ function readPast(reader: ByteReader): PastWriters | undefined {
   return { left, digest: reader.varint(), stays };
 }
 
-function readContents(reading: Reading): Contents {
+function readFields(reading: Reading): Pick<StoredParts, "contents" | "feedIfAny"> {
   const { reader } = reading;
   const contents = new Contents();
+  let feedIfAny: Contents | undefined;
   const count = reader.count(scalars.lengthMax, 3);
   for (let index = 0; index < count; index += 1) {
     const field = scalars.readName(reader);
     const steps = pathLengthOf(field);
-    if (steps === 0 || contents.get(field) !== undefined) malformed("has a field of no kind");
-    contents.put(field, readNode(reading, steps - 1, leafOf(field)));
+    const part = field === feedField ? (feedIfAny ??= new Contents()) : contents;
+    if (steps === 0 || part.get(field) !== undefined) malformed("has a field of no kind");
+    part.put(field, readNode(reading, steps - 1, leafOf(field)));
   }
-  return contents;
+  return { contents, feedIfAny };
 }
 
 function writeNode(writing: Writing, node: StateNode): void {

@@ -2,6 +2,7 @@
  * Joins two copies of an entity, and applies postponed operations whose predecessors are now
  * present.
  */
+import { Contents } from "./contents.ts";
 import { DedupeTable } from "./dedupe.ts";
 import { DocumentSection } from "./document-section.ts";
 import type { EntityParts } from "./entity-parts.ts";
@@ -59,5 +60,9 @@ function mergeEnvelopes(mine: EntityParts, theirs: EntityParts): void {
   if (mine.outboxIfAny !== undefined || theirs.outboxIfAny !== undefined) {
     mine.outboxIfAny ??= new Outbox();
     mine.outboxIfAny.merge(mine.context, theirs.outboxIfAny ?? new Outbox(), theirs.context);
+  }
+  if (mine.feedIfAny !== undefined || theirs.feedIfAny !== undefined) {
+    mine.feedIfAny ??= new Contents();
+    mine.feedIfAny.merge(mine.context, theirs.feedIfAny ?? new Contents(), theirs.context);
   }
 }

@@ -25,6 +25,7 @@ export interface StoredParts {
   /** Most entities have few of these. */
   dedupeIfAny: DedupeTable | undefined;
   outboxIfAny: Outbox | undefined;
+  feedIfAny: Contents | undefined;
   documentsIfAny: DocumentSection | undefined;
   postponed: Postponed | undefined;
 }

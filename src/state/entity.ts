@@ -8,7 +8,7 @@
  * - each commit is one dot (writer, sequence), and its operations list what they had seen;
  * - contents belong to one generation; (generation, dead) is ordered lexicographically; the higher
  *   one wins and starts empty, so a delete beats concurrent changes;
- * - dedupe table and outbox survive deletes, because they are about calls, not contents.
+ * - dedupe table, outbox and feed survive deletes, because they are about calls, not contents.
  */
 import { hash53 } from "../codec/hash53.ts";
 import { assert } from "../model/assert.ts";
@@ -28,6 +28,7 @@ import { mergeParts, settle } from "./entity-merge.ts";
 import type { EntityParts, StoredParts } from "./entity-parts.ts";
 import { expireAtIn, expiryTimerIn, lapsedAtIn } from "./expiry.ts";
 import { FailedSends } from "./failed-sends.ts";
+import { Feed } from "./feed.ts";
 import { expiryField, timersField, versionField } from "./field-tag.ts";
 import { highHalf, joinHalves, lowHalf } from "./halves.ts";
 import { performCommit } from "./operation-effects.ts";
@@ -52,6 +53,7 @@ export class Entity implements EntityParts {
   readonly contents: Contents;
   readonly dedupeIfAny: DedupeTable | undefined;
   readonly outboxIfAny: Outbox | undefined;
+  readonly feedIfAny: Contents | undefined;
   readonly documentsIfAny: DocumentSection | undefined;
   readonly postponed: Postponed | undefined;
   #timeHigh: number;
@@ -64,6 +66,7 @@ export class Entity implements EntityParts {
     this.contents = parts.contents;
     this.dedupeIfAny = parts.dedupeIfAny;
     this.outboxIfAny = parts.outboxIfAny;
+    this.feedIfAny = parts.feedIfAny;
     this.documentsIfAny = parts.documentsIfAny;
     this.postponed = parts.postponed;
     this.#timeHigh = highHalf(parts.hybridTime);
@@ -82,6 +85,7 @@ export class Entity implements EntityParts {
       contents: new Contents(),
       dedupeIfAny: undefined,
       outboxIfAny: undefined,
+      feedIfAny: undefined,
       documentsIfAny: undefined,
       postponed: undefined,
     });
@@ -117,6 +121,7 @@ export class Entity implements EntityParts {
       contents: this.contents.clone(),
       dedupeIfAny: this.dedupeIfAny?.clone(),
       outboxIfAny: this.outboxIfAny?.clone(),
+      feedIfAny: this.feedIfAny?.clone(),
       documentsIfAny: this.documentsIfAny?.clone(),
       postponed: this.postponed?.clone(),
     });
@@ -231,7 +236,8 @@ export class Entity implements EntityParts {
 
   /** Estimated encoded bytes. */
   get byteSize(): number {
-    const envelope = envelopeBytes + this.dedupe.bytes + this.outbox.bytes;
+    const envelope =
+      envelopeBytes + this.dedupe.bytes + this.outbox.bytes + (this.feedIfAny?.bytes ?? 0);
     return envelope + this.contents.bytes + (this.documentsIfAny?.bytes ?? 0);
   }
 
@@ -253,7 +259,7 @@ export class Entity implements EntityParts {
   /** Whether it is small, and nothing of it waits for a later time or another entity. */
   get mayRest(): boolean {
     if (this.dead || this.retryBytes > 0 || this.contents.bytes > restingBytesMax) return false;
-    if (this.contents.get(timersField) !== undefined) return false;
+    if (this.contents.get(timersField) !== undefined || this.feedIfAny !== undefined) return false;
     if ((this.expireAt ?? Infinity) !== Infinity) return false;
     if (this.outbox.entries.length > 0 || this.outbox.failures !== FailedSends.none) return false;
     return this.documentsIfAny === undefined && this.postponed === undefined;
@@ -265,6 +271,7 @@ export class Entity implements EntityParts {
    */
   mayBeReaped(time: HybridTime): boolean {
     if (!this.dead || this.hybridTime >= time) return false;
+    if (this.feedIfAny !== undefined && new Feed(this.feedIfAny).isNeeded) return false;
     return this.outbox.entries.length === 0 && this.postponed === undefined;
   }
 

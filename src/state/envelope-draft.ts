@@ -1,17 +1,23 @@
 /** A turn's changes of the envelope, apart from its recorded result. Few turns have any. */
+import { DataError } from "../model/data-error.ts";
+import { limits } from "../model/limits.ts";
+import { eventBytes, type Feed, type StoredEvent } from "./feed.ts";
 import type { EndOperation, Operation } from "./operation.ts";
 import type { OperationList } from "./operation-list.ts";
 import type { FailedSend } from "./failed-sends.ts";
-import { checkOutboxRoom, sendBytes } from "./outbox.ts";
+import { checkOutboxRoom, outboxBytesMax, sendBytes, sendsMax } from "./outbox.ts";
 import type { Scope } from "./scope.ts";
 import { isSameSend, requestOf } from "./send.ts";
 import type { SendId, SendRequest } from "./send.ts";
 
 export class EnvelopeDraft {
+  readonly emitted: StoredEvent[] = [];
+  feed: Feed | undefined = undefined;
   readonly #scope: Scope;
   readonly #operations: Operation[] = [];
   #sends = 0;
   #sendBytes = 0;
+  #emittedBytes = 0;
 
   constructor(scope: Scope) {
     this.#scope = scope;
@@ -20,6 +26,22 @@ export class EnvelopeDraft {
   /** See `Draft.endCalls`. */
   endCalls(ended: Omit<EndOperation, "type">): void {
     this.#add({ type: "end", ...ended });
+  }
+
+  emit(event: StoredEvent): void {
+    const bytes = this.#emittedBytes + eventBytes(event);
+    if (bytes > limits.emittedBytesMax) {
+      const most = `${String(limits.emittedBytesMax)} bytes of events`;
+      throw new DataError("too_large", "ctx.emit", `one run emits at most ${most}: use several`);
+    }
+    this.#emittedBytes = bytes;
+    this.emitted.push(event);
+  }
+
+  canSend(request: SendRequest): boolean {
+    const { entries, bytes } = this.#scope.entity.outbox;
+    const fits = bytes + this.#sendBytes + sendBytes(request) <= outboxBytesMax;
+    return fits && entries.length + this.#sends < sendsMax;
   }
 
   send(request: SendRequest): void {
@@ -66,6 +88,7 @@ export class EnvelopeDraft {
 
   collect(operations: OperationList): void {
     for (const operation of this.#operations) operations.push(operation);
+    this.feed?.collect(operations, this.#scope.writer);
   }
 
   #add(operation: Operation): void {

@@ -12,6 +12,7 @@ export class LayeredMap<V extends object> {
    */
   #changes: Map<string, V | undefined> | undefined;
   #size: number;
+  #changeCount = 0;
 
   /** @param base is owned by the map from now on. */
   constructor(base = new Map<string, V>()) {
@@ -21,6 +22,11 @@ export class LayeredMap<V extends object> {
 
   get size(): number {
     return this.#size;
+  }
+
+  /** Tells whoever has read all of it whether that still holds. */
+  get changeCount(): number {
+    return this.#changeCount;
   }
 
   /** Returns a map for further changes. This one must not change any more. */
@@ -44,6 +50,7 @@ export class LayeredMap<V extends object> {
 
   set(key: string, value: V): void {
     if (!this.has(key)) this.#size += 1;
+    this.#changeCount += 1;
     if (this.#changes === undefined) this.#base.set(key, value);
     else this.#change(this.#changes, key, value);
   }
@@ -51,6 +58,7 @@ export class LayeredMap<V extends object> {
   delete(key: string): void {
     if (!this.has(key)) return;
     this.#size -= 1;
+    this.#changeCount += 1;
     if (this.#changes === undefined) this.#base.delete(key);
     else this.#change(this.#changes, key, undefined);
   }

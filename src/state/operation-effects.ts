@@ -6,12 +6,13 @@
  * commits that it had seen are present; until then that part is deferred.
  */
 import { unreachable } from "../model/assert.ts";
+import type { EntryFields } from "./cell-entry.ts";
 import type { StateCommit } from "./commit.ts";
 import { Contents } from "./contents.ts";
 import { DedupeTable } from "./dedupe.ts";
 import { DocumentSection } from "./document-section.ts";
 import type { EntityParts } from "./entity-parts.ts";
-import { documentField } from "./field-tag.ts";
+import { documentField, feedField } from "./field-tag.ts";
 import type {
   AddOperation,
   EditsOperation,
@@ -45,6 +46,7 @@ export function performCommit(parts: EntityParts, commit: StateCommit): void {
   for (let index = 0; index < operations.length; index += 1) {
     const operation = operations[index]!;
     if (!isContentOperation(operation)) performOnEnvelope(parts, commit, operation, index);
+    else if (isOfFeed(operation)) performOnFeed(parts, commit, operation);
     else if (isCurrent) performOnContents(parts, commit, operation, index);
   }
 }
@@ -73,6 +75,28 @@ function isContentOperation(operation: Operation): operation is ContentOperation
   return contentTypes.has(operation.type);
 }
 
+type FeedOperation = (WriteOperation | RemoveOperation) & {
+  readonly path: readonly [typeof feedField, ...string[]];
+};
+
+function isOfFeed(operation: ContentOperation): operation is FeedOperation {
+  const { type } = operation;
+  return (type === "write" || type === "remove") && operation.path[0] === feedField;
+}
+
+/** Nothing is deferred: only primaries replace anything there, in the order of the stream. */
+function performOnFeed(parts: EntityParts, commit: StateCommit, operation: FeedOperation): void {
+  const feed = (parts.feedIfAny ??= new Contents());
+  const removal = removalOf(parts, commit, operation.seen);
+  if (operation.type === "remove") feed.remove(operation.path, removal);
+  else feed.write(operation.path, removal, entryOf(commit, operation));
+}
+
+function entryOf(commit: StateCommit, { value }: WriteOperation): EntryFields {
+  const { writer, sequence, hybridTime } = commit;
+  return { writer, sequence, hybridTime, value, bytes: valueBytes(value) };
+}
+
 function performOnContents(
   parts: EntityParts,
   commit: StateCommit,
@@ -84,10 +108,8 @@ function performOnContents(
       parts.contents.add(operation, commit.writer, commit.sequence);
       return;
     case "write": {
-      const { path, seen, value } = operation;
-      const { writer, sequence, hybridTime } = commit;
-      const entry = { writer, sequence, hybridTime, value, bytes: valueBytes(value) };
-      parts.contents.write(path, removalOf(parts, commit, seen), entry);
+      const { path, seen } = operation;
+      parts.contents.write(path, removalOf(parts, commit, seen), entryOf(commit, operation));
       if (path[0] === documentField) parts.documentsIfAny?.restart();
       if (seen.length === 0) return;
       deferUnseen(parts, commit, index, { type: "remove", path, seen, floors: [] });

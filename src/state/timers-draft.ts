@@ -2,6 +2,7 @@
  * The timers of an entity in a turn: those that it sets, cancels, or removes because they are due.
  */
 import { crdt } from "../definition/kinds.ts";
+import { LatticeError } from "../model/error.ts";
 import { Place } from "./draft-node.ts";
 import { ElementsDraft } from "./elements-draft.ts";
 import { timersField } from "./field-tag.ts";
@@ -11,6 +12,7 @@ import {
   checkTimerRoom,
   compareTimers,
   isSameTimer,
+  leasesMax,
   nextDueAt,
   readTimer,
   timerIn,
@@ -21,11 +23,16 @@ import type { EntityTimer, TimerSetting } from "./timers.ts";
 const kind = crdt.map();
 const path = [timersField];
 
+interface Used {
+  readonly count: number;
+  readonly inputBytes: number;
+}
+
 export class TimersDraft {
   readonly #scope: Scope;
   readonly #elements: ElementsDraft;
-  /** Bytes of the inputs of all pending timers; computed when one is set. */
-  #inputBytes: number | undefined = undefined;
+  /** Of the pending timers without a lease; computed when one is set. */
+  #used: Used | undefined = undefined;
 
   constructor(scope: Scope) {
     this.#scope = scope;
@@ -52,13 +59,26 @@ export class TimersDraft {
     this.#scope.checkReadable();
     const before = this.#get(timer.id);
     const growth = timer.input.length - (before?.input.length ?? 0);
-    const inputBytes = (this.#inputBytes ?? this.#sumOfInputs()) + growth;
+    const used = this.#used ?? this.#count();
+    const inputBytes = used.inputBytes + growth;
+    const count = used.count + (before === undefined ? 1 : 0);
     // After a network partition there may be more timers than allowed. Changes that add none are
     // still possible then.
-    const count = before === undefined ? this.#elements.size + 1 : 0;
-    checkTimerRoom(count, growth > 0 ? inputBytes : 0);
+    checkTimerRoom(before === undefined ? count : 0, growth > 0 ? inputBytes : 0);
     this.#write(timer);
-    this.#inputBytes = inputBytes;
+    this.#used = { count, inputBytes };
+  }
+
+  /** The same for one with a lease. */
+  setLeased(timer: TimerSetting): void {
+    this.#scope.checkReadable();
+    const { size } = this.#elements;
+    const isFull = size >= leasesMax && size - this.#count().count >= leasesMax;
+    if (isFull && !this.#elements.has(timer.id)) {
+      const full = `this entity waits for ${String(leasesMax)} clients to leave already`;
+      throw new LatticeError("overloaded", `${full}: spread them over more keys`);
+    }
+    this.#write(timer);
   }
 
   /** @returns whether there was one */
@@ -66,7 +86,7 @@ export class TimersDraft {
     this.#scope.checkReadable();
     if (!this.#elements.has(id)) return false;
     this.#elements.remove(id);
-    this.#inputBytes = undefined;
+    this.#used = undefined;
     return true;
   }
 
@@ -88,7 +108,7 @@ export class TimersDraft {
   /** Forgets this turn's changes: the entity is deleted. */
   reset(): void {
     this.#elements.reset();
-    this.#inputBytes = undefined;
+    this.#used = undefined;
   }
 
   collect(operations: OperationList): void {
@@ -104,9 +124,9 @@ export class TimersDraft {
     return value === undefined ? undefined : readTimer(id, value);
   }
 
-  #sumOfInputs(): number {
-    let bytes = 0;
-    for (const { input } of this.list()) bytes += input.length;
-    return bytes;
+  #count(): Used {
+    const timers = this.list().filter(({ lease }) => lease === undefined);
+    const inputBytes = timers.reduce((sum, { input }) => sum + input.length, 0);
+    return { count: timers.length, inputBytes };
   }
 }

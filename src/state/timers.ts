@@ -10,6 +10,8 @@ import { asCell, asDict } from "./dict-node.ts";
 import type { StateNode } from "./dict-node.ts";
 
 export const timersMax = 256;
+/** Timers with a lease, which do not count among the others. */
+export const leasesMax = 4_096;
 /** Most bytes of the inputs of all timers together. */
 export const timerInputBytesMax = 64 * 1024;
 
@@ -26,6 +28,8 @@ export interface TimerSetting {
   readonly input: Uint8Array;
   /** On whose behalf it was set; absent for nobody's. */
   readonly principal?: string | undefined;
+  /** It waits while this client is connected, and for a while after. */
+  readonly lease?: readonly [client: string, graceMs: number] | undefined;
 }
 
 /** A timer that was set. The commit that set it distinguishes it from others with the same id. */
@@ -36,15 +40,23 @@ export interface EntityTimer extends TimerSetting {
 
 export const noTimers: readonly EntityTimer[] = Object.freeze([]);
 
+/** Long lists are kept until they change: every commit of their entity asks for them. */
+const lists = new WeakMap<object, { changeCount: number; timers: readonly EntityTimer[] }>();
+const keptListMin = 16;
+
 /** All timers in the field of timers, the next one first. */
 export function timersIn(field: StateNode | undefined): readonly EntityTimer[] {
   const children = asDict(field)?.children;
   if (children === undefined) return noTimers;
+  const { changeCount, size } = children;
+  const kept = size < keptListMin ? undefined : lists.get(children);
+  if (kept?.changeCount === changeCount) return kept.timers;
   const timers: EntityTimer[] = [];
   for (const [id, node] of children) {
     const timer = timerOf(id, node);
     if (timer !== undefined) timers.push(timer);
   }
+  if (size >= keptListMin) lists.set(children, { changeCount, timers });
   return timers.sort(compareTimers);
 }
 
@@ -69,18 +81,19 @@ export function nextDueAt(at: number, every: number, now: number): number {
 }
 
 /** The stored form of a timer. */
-export function timerValue({ operation, at, every, input, principal }: TimerSetting): Value {
+export function timerValue({ operation, at, every, input, principal, lease }: TimerSetting): Value {
   return {
     ...{ operation, at, input },
     ...(every === undefined ? {} : { every }),
     ...(principal === undefined ? {} : { principal }),
+    ...(lease === undefined ? {} : { lease }),
   };
 }
 
 /** @returns `undefined` for a value that this version does not recognize as a timer */
 export function readTimer(id: string, value: Value): TimerSetting | undefined {
   if (typeof value !== "object" || value === null) return undefined;
-  const { operation, at, every, input, principal } = value as Readonly<
+  const { operation, at, every, input, principal, lease } = value as Readonly<
     Record<string, Value | undefined>
   >;
   const isTimer =
@@ -89,8 +102,11 @@ export function readTimer(id: string, value: Value): TimerSetting | undefined {
     (every === undefined || (typeof every === "number" && every > 0)) &&
     input instanceof Uint8Array;
   if (!isTimer) return undefined;
-  const setting = { id, operation, at, every, input };
-  return typeof principal === "string" ? { ...setting, principal } : setting;
+  return {
+    ...{ id, operation, at, every, input },
+    ...(typeof principal === "string" && { principal }),
+    ...(lease !== undefined && { lease: lease as TimerSetting["lease"] }),
+  };
 }
 
 /**

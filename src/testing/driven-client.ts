@@ -3,8 +3,10 @@
  * cluster runs until the result is there. Between two awaits everything stands still.
  */
 import type { Client } from "../client/client.ts";
+import { lazily } from "../client/searcher.ts";
 import { createHandle, stageOf, type HandleOf } from "../definition/handle.ts";
 import type { CallOptions } from "../definition/call-options.ts";
+import type { Searcher } from "../definition/search.ts";
 import { checkKey } from "../model/names.ts";
 import { asyncDisposable } from "../platform/async-disposable.ts";
 import type { VirtualTime } from "../platform/virtual/virtual-time.ts";
@@ -38,6 +40,7 @@ export function drivenHandle(
       const stage = call.isPiped === true ? stageOf(run) : undefined;
       return time.settled(stage === undefined ? run(call.input) : stage.source.call(call));
     },
+    lacks: (_, operation) => stageOf(inner[operation] as () => unknown) === undefined,
     watch: ({ query, input, options }) =>
       drivenIterable(time, inner.with(options).watch(query, input)),
   });
@@ -48,6 +51,7 @@ export function drivenClient<F>(time: VirtualTime, client: Client<F>): Client<F>
   const handles = client as unknown as HandleMaker;
   const close = (): Promise<void> => time.settled(client.close());
   const driven = {
+    ...drivenSearcher(time, () => client),
     get: <N extends keyof F & string>(name: N, key: string) =>
       drivenHandle(time, handles, name, key) as HandleOf<F, N>,
     token: () => client.token(),
@@ -56,6 +60,25 @@ export function drivenClient<F>(time: VirtualTime, client: Client<F>): Client<F>
     close,
   };
   return asyncDisposable(driven, close);
+}
+
+/** The same searches, driven. */
+export function drivenSearcher<F>(time: VirtualTime, inner: () => Searcher<F>): Searcher<F> {
+  return {
+    keys: (name, options) => drivenIterable(time, inner().keys(name, options)),
+    find: (name, where, options) => {
+      const matches = inner().find(name, where, options);
+      return {
+        ...drivenIterable(time, matches),
+        watch: () => drivenIterable(time, matches.watch()),
+      };
+    },
+    total: (name, options) => {
+      const total = inner().total(name, options);
+      const watch = (): ReturnType<typeof total.watch> => drivenIterable(time, total.watch());
+      return { ...lazily(() => time.settled(total.then())), watch };
+    },
+  };
 }
 
 function drivenIterable<T>(time: VirtualTime, inner: AsyncIterable<T>): AsyncIterable<T> {

@@ -6,9 +6,11 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import type { Client } from "../client/client.ts";
 import type { ConnectOptions } from "../client/connect-options.ts";
+import { searcherOf } from "../client/searcher.ts";
 import { checkOptions, integer } from "../definition/options.ts";
 import type { Functions } from "../definition/function-definition.ts";
 import type { HandleOf } from "../definition/handle.ts";
+import type { Searcher } from "../definition/search.ts";
 import type { Session, SessionOptions } from "../definition/session.ts";
 import { LatticeError } from "../model/error.ts";
 import type { FailedSend, FailedSendFilter } from "../node/failed-send.ts";
@@ -21,7 +23,7 @@ import { isPartitionCount, partitionOf } from "../ring/partition.ts";
 import { loadYjs } from "../state/yjs.ts";
 import { asyncDisposable } from "../platform/async-disposable.ts";
 import type { VirtualTime } from "../platform/virtual/virtual-time.ts";
-import { drivenClient, drivenHandle, drivenIterator } from "./driven-client.ts";
+import { drivenClient, drivenHandle, drivenIterator, drivenSearcher } from "./driven-client.ts";
 import { SimulatedCluster } from "./simulated-cluster.ts";
 import type { SimulatedNetwork } from "./simulated-network.ts";
 import { unrest } from "./unrest.ts";
@@ -40,7 +42,7 @@ export interface TestClusterOptions<F extends Functions> {
 }
 
 /** One node of a test cluster, including its restarts. */
-export interface TestNode<F extends Functions> {
+export interface TestNode<F extends Functions> extends Searcher<F> {
   readonly id: string;
   /** Where clients reach it. */
   readonly address: string;
@@ -204,6 +206,7 @@ class RunningCluster<F extends Functions> implements Omit<TestCluster<F>, keyof 
     const cluster = this.#cluster;
     cluster.life(id);
     return {
+      ...drivenSearcher(cluster.time, () => searcherOf<F>(runningNode(cluster, id).reader)),
       id,
       address: cluster.addressOf(id),
       get isRunning() {

@@ -122,9 +122,10 @@ function ownersAtWork(
 }
 
 function callsUnderWay(parts: readonly NodeParts[]): string | undefined {
-  for (const { turns, outbox, entityTimers, clusterClock, foundation, self } of parts) {
+  for (const { turns, outbox, feeds, entityTimers, clusterClock, foundation, self } of parts) {
     if (turns.inFlightCount > 0) return `${self} has ${String(turns.inFlightCount)} turns`;
     if (outbox.depth > 0) return `${self} has ${String(outbox.depth)} calls in outboxes`;
+    if (feeds.busyCount > 0) return `${self} passes events on`;
     const dueCount = entityTimers.dueCount(clusterClock.read(foundation.platform.clock.now()));
     if (dueCount > 0) return `${self} has ${String(dueCount)} timers that are due`;
   }

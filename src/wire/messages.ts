@@ -113,6 +113,9 @@ export const credentialsFeature = "credentials";
 /** The feature of clients that stay with one node, which has to forward their watches too. */
 export const stayingFeature = "staying";
 
+/** Begins the feature by which a client says under which id it calls, for `ctx.whileConnected`. */
+export const callerFeature = "caller=";
+
 export type RefusalCode =
   | "protocol_mismatch"
   | "cluster_mismatch"

@@ -99,7 +99,7 @@ test("a delivered call is confirmed also beside a refused one of another writer 
   const [first, second] = entity.outbox.entries;
   assert.equal(first?.number, second?.number);
   const { time, driver, calls, changes } = stage(entity);
-  driver.changed(1, entity.name);
+  driver.entityChanged(1, entity);
   assert.equal(calls.length, 2);
   for (const { request, done } of calls) {
     if (request.key === "of-2") {
@@ -124,7 +124,7 @@ test("without a majority, nothing is delivered that an earlier primary has left"
   const entity = sent([2, 4]);
   const { time, driver, calls, replica } = stage(entity);
   replica.serving = "degraded";
-  driver.changed(1, entity.name);
+  driver.entityChanged(1, entity);
   await time.run({ untilAt: time.clock.now() + 60_000 });
   const asked = (): string[] => calls.map(({ request }) => request.key);
   assert.deepEqual(asked(), ["of-2"]);
@@ -141,7 +141,7 @@ test("what was delivered before is not made again while the word of it waits to 
   draft.confirmSent(entity.outbox.entries.filter(({ writer }) => writer === 4));
   newest.apply(draft.finish()!);
   replica.tip = () => newest;
-  driver.changed(1, entity.name);
+  driver.entityChanged(1, entity);
   await time.run({ untilAt: time.clock.now() + 60_000 });
   assert.deepEqual(
     calls.map(({ request }) => request.key),
@@ -172,7 +172,7 @@ test("a target is told that a send is over when a majority holds that, with the 
     for (const writer of [2, 4]) {
       const entity = sent([writer]);
       const { time, driver, calls, ends, told } = stage(entity);
-      driver.changed(1, entity.name);
+      driver.entityChanged(1, entity);
       const { endsAt } = calls[0]!.request.terms;
       calls[0]!.done({ type: "ok", ...answer });
       await time.run({ untilAt: time.clock.now() + 10 });
@@ -189,7 +189,7 @@ test("no attempt ends later than a majority knows", async () => {
   const entity = sent([2]);
   const { time, driver, calls, replica, clock } = stage(entity);
   clock.now = 70_000;
-  driver.changed(1, entity.name);
+  driver.entityChanged(1, entity);
   assert.deepEqual([calls.length, replica.reach], [0, 130_000]);
   await time.run({ untilAt: time.clock.now() + 60_000 });
   assert.equal(calls.length, 0);

@@ -35,6 +35,7 @@ test("a timer waits a day for a handler that does not exist, and is given up the
       tell: (event: { readonly type: string }) => told.push(event.type),
     } as unknown as TimerDriverOptions["events"],
     sweep: { note: () => undefined, partitionEnded: () => undefined },
+    leases: { requests: { respondTo: () => undefined } } as unknown as TimerDriverOptions["leases"],
     clusterNow: () => now,
   });
   driver.entityChanged(0, entity);

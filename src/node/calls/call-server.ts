@@ -2,6 +2,7 @@
  * What this node does with a call that arrives: run it, pass it on to the primary, or say who owns
  * the key. A forwarded call is not decoded: its input is sent on as the same bytes.
  */
+import { isInternalName } from "../../functions/internal-name.ts";
 import { denial, isGranted, type Principal } from "../../model/principal.ts";
 import type { NodeId, PartitionId } from "../../model/ids.ts";
 import { LatticeError } from "../../model/error.ts";
@@ -13,11 +14,13 @@ import type { Clock, Span, Timers, Tracer } from "../../platform/platform.ts";
 import { spanOf } from "../../platform/traced-call.ts";
 import { decideForward } from "../../routing/forward-decision.ts";
 import type { CallMessage, FailureMessage, ReplyMessage } from "../../wire/messages.ts";
+import { checkReading } from "../access/reading-check.ts";
 import type { Routes } from "../cluster/routes.ts";
 import type { Links } from "../links/links.ts";
 import type { Addresses } from "./addresses.ts";
 import type { Attempt, Attempts } from "./attempts.ts";
 import { notOwner, notServed, tooManyForwarded } from "./call-refusals.ts";
+import type { NodeRequests } from "./node-requests.ts";
 import { failureOf, noBytes, ServedCall, type CallUnderWay, type Origin } from "./served-call.ts";
 import { catchUp, emptyReply, NewestReads, withReadFrom, type Copies } from "./newest-read.ts";
 import { checkStagesForClients, Pipes, stagesOf, type StageCaller } from "./piped-call.ts";
@@ -50,6 +53,7 @@ export interface CallServerOptions {
   readonly routes: Routes;
   readonly links: Links;
   readonly attempts: Attempts;
+  readonly requests: Pick<NodeRequests, "has" | "serve">;
   /** Owners of a partition when there are enough nodes. */
   readonly replicas: number;
   readonly caller: StageCaller & {
@@ -158,6 +162,9 @@ export class CallServer {
     known: EntityAddress | undefined,
     arrivedAt: number,
   ): CallUnderWay | undefined {
+    const { requests } = this.#options;
+    if (isInternalName(call.operation) && requests.has(call.operation))
+      return requests.serve(call, origin);
     const address = this.#addressOf(call, origin, known);
     if (address === undefined) return undefined;
     const { opened, partition } = address;
@@ -178,6 +185,11 @@ export class CallServer {
     this.#checkGrant(call, principal);
     if (!call.piped) return;
     for (const stage of stagesOf(call).stages) this.#checkGrant(stage, principal);
+  }
+
+  /** The same for a search, or a query of events. */
+  checkReading(call: CallMessage, principal: Principal): void {
+    checkReading(this.#options.registry, principal, call);
   }
 
   #checkGrant(
@@ -380,7 +392,7 @@ export class CallServer {
       const isServed = address.opened?.isServed === true;
       const isClients = origin.node === "";
       if (isClients) registry.checkForClients(functionName, operation);
-      const isForeign = isClients && !isServed;
+      const isForeign = isClients && !isServed && !isInternalName(operation);
       if (typeof call.terms.readFrom === "number") registry.operation(functionName, operation);
       // Throws for what nobody has.
       else if (isForeign) registry.isQuery(functionName, operation);

@@ -4,6 +4,7 @@
  */
 import { isInternalName } from "../../functions/internal-name.ts";
 import { LatticeError } from "../../model/error.ts";
+import { isReading } from "../../model/readings.ts";
 import { oversizedInput } from "../../wire/call-codec.ts";
 import type { CallMessage } from "../../wire/messages.ts";
 
@@ -26,7 +27,7 @@ export function checkClientCall(call: CallMessage, trusted: string): void {
   const { caller, number, outbox, chain } = call.terms;
   if (outbox) throw reserved("the flag `outbox`");
   if (chain.length > 0) throw reserved("a chain of calls");
-  if (isInternalName(call.operation))
+  if (isInternalName(call.operation) && (call.piped || !isReading(call.operation)))
     throw reserved(`the operation ${call.operation.slice(0, 64)}`);
   // With the number 0 it is an idempotency key, which may be any string.
   if (number > 0 && caller !== trusted && isNodeMade(caller)) {

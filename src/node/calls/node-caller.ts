@@ -8,9 +8,11 @@ import type { Handle, HandleCall, HandleCallee } from "../../definition/handle.t
 import { createHandle } from "../../definition/handle.ts";
 import type { Reply } from "../../definition/reply.ts";
 import type { AnyFunction } from "../../definition/function-definition.ts";
+import { isInternalName } from "../../functions/internal-name.ts";
 import type { Ask, AskEnd, AskRequest, Calls } from "../../functions/ports.ts";
 import { internalOperation } from "../../functions/internal-operation.ts";
 import type { Registry, RegisteredOperation } from "../../functions/registry.ts";
+import { unconnectedMark } from "../../functions/schedule.ts";
 import type { SubmittedTurn, TurnRequest } from "../../functions/turn-request.ts";
 import type { Turns } from "../../functions/turns.ts";
 import type { ClusterClock } from "../../membership/cluster-clock.ts";
@@ -64,12 +66,13 @@ export interface NodeCallerOptions {
 }
 
 export class NodeCaller implements Calls, NodeCallOwner {
+  /** Under which it calls. */
+  readonly id: string;
   readonly engine: CallEngine<NodeCall, NodeId>;
   readonly self: NodeId;
   readonly timers: Timers;
   readonly #options: NodeCallerOptions;
   readonly #wheel: DeadlineWheel;
-  readonly #callerId: string;
   readonly #aborts = new AbortListeners();
   #closed = false;
 
@@ -80,7 +83,7 @@ export class NodeCaller implements Calls, NodeCallOwner {
     this.timers = platform.timers;
     this.engine = new CallEngine(platform.random, (call) => this.chooseTarget(call) !== undefined);
     this.#wheel = new DeadlineWheel(platform.clock, platform.timers);
-    this.#callerId = platform.ids.unique();
+    this.id = platform.ids.unique();
   }
 
   get tableId(): number {
@@ -153,7 +156,10 @@ export class NodeCaller implements Calls, NodeCallOwner {
   /** A call from inside a turn. */
   ask(request: AskRequest, done: (end: AskEnd) => void): Ask {
     const { functionName, key, input, terms, timeoutMs, signal, noteSeen } = request;
-    const operation = this.#options.registry.operation(functionName, request.operation);
+    const { registry } = this.#options;
+    const operation = isInternalName(request.operation)
+      ? internalOperation(registry, functionName, nothing, request.operation)
+      : registry.operation(functionName, request.operation);
     const { isQuery } = operation;
     const isNamed = terms.caller !== "" || isQuery || operation.function.isStateless;
     return this.#callUntil(signal, done, {
@@ -277,11 +283,16 @@ export class NodeCaller implements Calls, NodeCallOwner {
       const input = checkOptionalValue(call.input, "input");
       if (isStateless) checkStatelessCall(functionName, options);
       const isProtected = !operation.isQuery && !isStateless;
-      const { session, principal } = behalf;
-      this.#make(call, operation, { input, isProtected, session, principal }, (end) => {
-        if (end.type === "failed") reject(end.error);
-        else resolve(options.reply === "full" ? this.#replyOf(end) : valueOf(end.value));
-      });
+      const { session, principal, isUnconnected } = behalf;
+      this.#make(
+        call,
+        operation,
+        { input, isProtected, session, principal, isUnconnected },
+        (end) => {
+          if (end.type === "failed") reject(end.error);
+          else resolve(options.reply === "full" ? this.#replyOf(end) : valueOf(end.value));
+        },
+      );
     });
   }
 
@@ -294,7 +305,7 @@ export class NodeCaller implements Calls, NodeCallOwner {
   #make(
     { functionName, key, options, isPiped }: HandleCall,
     { name: operation, isQuery, function: { settings } }: RegisteredOperation,
-    { input, isProtected, session, principal = "" }: CallParts,
+    { input, isProtected, session, principal = "", isUnconnected }: CallParts,
     done: (end: NodeCallEnd) => void,
   ): void {
     const { acks, readFrom = "primary", traceparent } = options;
@@ -302,7 +313,9 @@ export class NodeCaller implements Calls, NodeCallOwner {
     const idempotencyKey = isProtected ? options.idempotencyKey : "";
     const isNumbered = idempotencyKey === undefined;
     const bytes = input === undefined ? noBytes : encodeValue(input);
-    const name = isNumbered ? this.#nextName(timeoutMs) : this.#keyed(idempotencyKey, timeoutMs);
+    const name = isNumbered
+      ? this.#nextName(timeoutMs, isUnconnected)
+      : this.#keyed(idempotencyKey, timeoutMs);
     this.#callUntil(options.signal, done, {
       functionName,
       key,
@@ -357,9 +370,10 @@ export class NodeCaller implements Calls, NodeCallOwner {
   }
 
   /** Names the next call of this node itself. */
-  #nextName(timeoutMs: number): CallName {
+  #nextName(timeoutMs: number, isUnconnected = false): CallName {
     const number = this.engine.nextNumber();
-    return { caller: this.#callerId, number, endsAt: this.endAfter(timeoutMs) };
+    const caller = isUnconnected ? this.id + unconnectedMark : this.id;
+    return { caller, number, endsAt: this.endAfter(timeoutMs) };
   }
 
   /** An idempotency key names one call, whoever makes it. @param idempotencyKey "" for none */
@@ -380,6 +394,8 @@ export interface Behalf {
   readonly session?: CallSession | undefined;
   /** The id of a principal. @default nobody's */
   readonly principal?: string | undefined;
+  /** They came by HTTP: nobody can tell when their caller has gone. */
+  readonly isUnconnected?: boolean | undefined;
 }
 
 interface CallParts extends Behalf {

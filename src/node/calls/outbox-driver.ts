@@ -3,6 +3,7 @@
  * committed, makes its calls, and commits on the sender that they have arrived.
  */
 import { sendIdText } from "../../functions/failed-send-operations.ts";
+import { isInternalName } from "../../functions/internal-name.ts";
 import { OutboxDelivery, type RefusedSend } from "../../functions/outbox-delivery.ts";
 import { outboxCaller } from "../../functions/outbox-caller.ts";
 import type { Confirmed } from "../../functions/ports.ts";
@@ -123,12 +124,6 @@ export class OutboxDriver {
   }
 
   /** The committed state of an entity that this node leads moved on. */
-  changed(partition: PartitionId, name: EntityName): void {
-    const entity = this.#options.partitions.replica(partition)?.committedEntity(name);
-    this.#update(partition, name, entity?.outbox.entries ?? []);
-  }
-
-  /** The same, for a caller that has the committed form of the entity. */
   entityChanged(partition: PartitionId, entity: Entity): void {
     const { entries } = entity.outbox;
     // Fast path: most entities send nothing.
@@ -236,7 +231,8 @@ export class OutboxDriver {
       outbox: true,
       // The sender forgets the call when its target has it on disk, wherever there are disks.
       acks: hasDisks ? "durable" : undefined,
-      whenSplit,
+      // An event that a fork has taken might take effect on the other side too.
+      whenSplit: isInternalName(entry.operation) ? "refuse" : whenSplit,
       readFrom: "primary",
       inSession: false,
       ageTime: 0,

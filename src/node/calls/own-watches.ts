@@ -1,5 +1,5 @@
 /**
- * `watch()` of a node's own handles. The key may be led by another node, and its primary may
+ * `watch()` of a node's own handles, and its searches. The key may be led by another node, and its primary may
  * change: clients can already follow that. So a node watches through a client in its own process,
  * which connects with the first watch.
  */
@@ -11,6 +11,7 @@ import { LatticeError } from "../../model/error.ts";
  * `client`.
  */
 export interface WatchingClient {
+  readonly call: HandleCallee["call"];
   readonly watch: HandleCallee["watch"];
   /** Ends its watches at once; resolves when its connections are gone. */
   close(): Promise<void>;
@@ -24,6 +25,9 @@ export class OwnWatches {
   constructor(connect: () => Promise<WatchingClient>) {
     this.#connect = connect;
   }
+
+  /** For searches. */
+  readonly call: HandleCallee["call"] = async (request) => (await this.#connected()).call(request);
 
   /** Every iteration is a watch of its own; it ends with the node. */
   readonly watch = (request: HandleWatch): AsyncIterable<unknown> => ({

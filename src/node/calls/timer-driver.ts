@@ -19,6 +19,7 @@ import type { Defects } from "../defects.ts";
 import type { Announcer } from "../events/announcer.ts";
 import type { Partitions } from "../partitions/partitions.ts";
 import { HeldTimers } from "./held-timers.ts";
+import { Leases, type LeasesOptions } from "./leases.ts";
 import { LedEntities } from "./led-entities.ts";
 import type { Addresses } from "./addresses.ts";
 import type { ExpirySweep } from "./expiry-sweep.ts";
@@ -37,6 +38,7 @@ export interface TimerDriverOptions {
   readonly registry: Pick<Registry, "hasOnExpire" | "hasOperation">;
   readonly partitions: Partitions;
   readonly events: Announcer;
+  readonly leases: Omit<LeasesOptions, "lapsed">;
   readonly sweep: Pick<ExpirySweep, "note" | "partitionEnded">;
   /** The cluster's time in milliseconds, like `ctx.now`: later primaries agree on it. */
   readonly clusterNow: () => number;
@@ -48,6 +50,7 @@ export class TimerDriver {
   /** Entities with timers that the scheduler knows. */
   readonly #told = new LedEntities();
   readonly #held: HeldTimers;
+  readonly #leases: Leases;
   readonly #alarm: ClusterAlarm;
   #isLooking = false;
 
@@ -59,10 +62,12 @@ export class TimerDriver {
     };
     this.#alarm = new ClusterAlarm({ timers: platform.timers, clusterNow, ring });
     this.#delivery = new TimerDelivery(options.platform.random);
-    this.#held = new HeldTimers(options.platform, (name) => {
+    const released = (name: EntityName): void => {
       const partition = options.partitions.partitionOf(name);
       if (options.partitions.isPrimary(partition)) this.changed(partition, name);
-    });
+    };
+    this.#held = new HeldTimers(options.platform, released);
+    this.#leases = new Leases({ ...options.leases, lapsed: released });
   }
 
   /** Timers of the entities that this node leads. */
@@ -84,7 +89,10 @@ export class TimerDriver {
   }
 
   partitionEnded(partition: PartitionId): void {
-    for (const name of this.#told.take(partition)) this.#delivery.drop(name);
+    for (const name of this.#told.take(partition)) {
+      this.#delivery.drop(name);
+      this.#leases.drop(name);
+    }
     this.#options.sweep.partitionEnded(partition);
   }
 
@@ -124,7 +132,7 @@ export class TimerDriver {
   #update(partition: PartitionId, name: EntityName, present: readonly EntityTimer[]): void {
     const timers = this.#held.has(name) ? noTimers : present;
     if (timers.length === 0 && !this.#told.has(partition, name)) return;
-    this.#delivery.update(name, timers);
+    this.#delivery.update(name, this.#leases.free(name, timers));
     if (timers.length > 0) this.#told.add(partition, name);
     else this.#told.delete(partition, name);
     this.#setAlarm();

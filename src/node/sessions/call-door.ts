@@ -9,6 +9,7 @@ import type { NodeId } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
 import { noSlot } from "../../codec/key-table.ts";
 import type { EntityAddress } from "../../functions/entity-address.ts";
+import { isReading } from "../../model/readings.ts";
 import type { CallMessage, FailureMessage, ReplyMessage } from "../../wire/messages.ts";
 import { TransientMap } from "../../platform/transient-map.ts";
 import type { Principal } from "../../model/principal.ts";
@@ -125,7 +126,8 @@ export class CallDoor implements Origin {
   ): CallUnderWay | undefined {
     try {
       checkClientCall(call, this.#trustedCaller);
-      if (!mayCallAll(this.principal)) this.#server.checkGrants(call, this.principal);
+      if (isReading(call.operation)) this.#server.checkReading(call, this.principal);
+      else if (!mayCallAll(this.principal)) this.#server.checkGrants(call, this.principal);
     } catch (error) {
       if (!(error instanceof LatticeError)) throw error;
       this.answer(failureOf(call.id, error, this.#self));

@@ -8,6 +8,7 @@ import { limits } from "../../model/limits.ts";
 import type { NodeId } from "../../model/ids.ts";
 import { denial, isGranted, type Principal } from "../../model/principal.ts";
 import type { LinkId } from "../../live/watcher.ts";
+import { isReading } from "../../model/readings.ts";
 import type { Platform, Timer } from "../../platform/platform.ts";
 import type { MessageChannel, MessageHandlers } from "../../transport/message-channel.ts";
 import { closeCodes } from "../../wire/close-codes.ts";
@@ -22,10 +23,11 @@ import type {
   WatchMessage,
   WelcomeMessage,
 } from "../../wire/messages.ts";
-import { credentialsFeature, stayingFeature } from "../../wire/messages.ts";
+import { callerFeature, credentialsFeature, stayingFeature } from "../../wire/messages.ts";
 import { anybody, type Access } from "../access/access.ts";
 import { Admission } from "../access/admission.ts";
 import type { CallServer } from "../calls/call-server.ts";
+import { leaseRoundMs } from "../calls/leases.ts";
 import type { Routes } from "../cluster/routes.ts";
 import { CallDoor } from "./call-door.ts";
 import type { WatchServer } from "./watch-server.ts";
@@ -53,11 +55,17 @@ interface Session {
   /** It cannot go to other nodes. */
   readonly isStaying: boolean;
   readonly door: CallDoor;
+  /** The id under which it calls, if it has said so. */
+  readonly caller: string | undefined;
+  /** When it was last asked for an echo, and whether it has answered that. */
+  askedAt: number;
+  hasAnswered: boolean;
 }
 
 export class ClientSessions {
   readonly #options: ClientSessionsOptions;
   readonly #sessions = new Map<LinkId, Session>();
+  readonly #byCaller = new Map<string, readonly Session[]>();
   /** The whole table as last sent. */
   #whole: { readonly table: TableMessage; readonly encoded: EncodedTable } | undefined;
   #lastLink = 0;
@@ -77,6 +85,27 @@ export class ClientSessions {
     let count = 0;
     for (const { door } of this.#sessions.values()) count += door.count;
     return count;
+  }
+
+  /** Whether this client is connected, and still answers: a connection can die unnoticed. */
+  isConnected(caller: string, principal: string): boolean {
+    const now = this.#options.platform.clock.now();
+    return (this.#byCaller.get(caller) ?? []).some((session) => {
+      if (session.principal.id !== principal || session.channel.protocol < 8) return false;
+      if (now - session.askedAt < leaseRoundMs / 2) return true;
+      if (!session.hasAnswered) return false;
+      session.askedAt = now;
+      session.hasAnswered = false;
+      session.channel.send({ type: "echo", reply: false });
+      return true;
+    });
+  }
+
+  #file({ caller }: Session, change: (sessions: readonly Session[]) => readonly Session[]): void {
+    if (caller === undefined) return;
+    const sessions = change(this.#byCaller.get(caller) ?? []);
+    if (sessions.length === 0) this.#byCaller.delete(caller);
+    else this.#byCaller.set(caller, sessions);
   }
 
   /**
@@ -139,6 +168,11 @@ export class ClientSessions {
       link,
       channel,
       isStaying: hello.features.includes(stayingFeature),
+      caller: hello.features
+        .find((one) => one.startsWith(callerFeature))
+        ?.slice(callerFeature.length),
+      askedAt: -Infinity,
+      hasAnswered: true,
       door: new CallDoor({
         node: "",
         self,
@@ -150,6 +184,7 @@ export class ClientSessions {
     become(session, principal);
     made?.(session);
     this.#sessions.set(link, session);
+    this.#file(session, (others) => [...others, session]);
     channel.send(this.#options.welcome(hello));
     channel.become({ incoming: "from-client", outgoing: "to-client" });
     // A node that has just started may not know the cluster's time yet, and the client may.
@@ -246,7 +281,8 @@ export class ClientSessions {
         this.#options.watches().unwatch(session.link, message.id);
         return;
       case "echo":
-        if (!message.reply) session.channel.send({ type: "echo", reply: true });
+        if (message.reply) session.hasAnswered = true;
+        else session.channel.send({ type: "echo", reply: true });
         return;
       case "goodbye":
         return;
@@ -257,7 +293,11 @@ export class ClientSessions {
 
   #watch({ principal, link, channel, isStaying }: Session, message: WatchMessage): void {
     const { id, functionName, key } = message;
-    if (isGranted(principal, "watch", functionName, key)) {
+    // Readings have grants of their own, which are checked with their input.
+    if (
+      (message.query && isReading(message.field)) ||
+      isGranted(principal, "watch", functionName, key)
+    ) {
       this.#options.watches().watch(link, message, principal, isStaying);
       return;
     }
@@ -267,6 +307,7 @@ export class ClientSessions {
 
   #end(session: Session): void {
     this.#sessions.delete(session.link);
+    this.#file(session, (all) => all.filter((other) => other !== session));
     session.door.close();
     this.#options.watches().linkClosed(session.link);
   }

@@ -20,6 +20,7 @@ import { LatticeError } from "../../model/error.ts";
 import { entityName, type EntityName, type NodeId, type PartitionId } from "../../model/ids.ts";
 import { checkKey } from "../../model/names.ts";
 import type { Principal } from "../../model/principal.ts";
+import { isReading, searchOperation } from "../../model/readings.ts";
 import type { Value } from "../../model/value.ts";
 import type { Platform, Timer } from "../../platform/platform.ts";
 import { plainOf } from "../../state/plain.ts";
@@ -31,9 +32,11 @@ import type {
   WatchMessage,
 } from "../../wire/messages.ts";
 import { ofNodes } from "../access/access.ts";
+import { checkReading } from "../access/reading-check.ts";
 import type { Addresses } from "../calls/addresses.ts";
 import type { Defects } from "../defects.ts";
 import { noBytes } from "../calls/served-call.ts";
+import type { LiveSearches } from "../search/live-searches.ts";
 import { ForwardedWatches } from "./forwarded-watches.ts";
 import { WatchedExpiry } from "./watched-expiry.ts";
 import { watcherTerms } from "./watcher-terms.ts";
@@ -64,6 +67,7 @@ export interface WatchServerOptions {
   readonly addresses: Addresses;
   readonly registry: Registry;
   readonly turns: Turns;
+  readonly searches: Pick<LiveSearches, "run">;
   readonly source: WatchSource;
   /** The cluster's time in milliseconds. */
   readonly clusterNow: () => number;
@@ -155,7 +159,7 @@ export class WatchServer {
     const { id, functionName, key } = message;
     try {
       checkKey(key);
-      if (principal !== ofNodes) this.#checkForClients(message);
+      this.#checkAccess(message, principal);
       this.#checkTarget(message);
     } catch (error) {
       if (!(error instanceof LatticeError)) throw error;
@@ -238,9 +242,13 @@ export class WatchServer {
     this.#timer?.cancel();
   }
 
-  #checkForClients({ functionName, field, query }: WatchMessage): void {
+  #checkAccess(message: WatchMessage, principal: Principal): void {
     const { registry } = this.#options;
-    if (query) registry.checkForClients(functionName, field);
+    const { functionName, field, query } = message;
+    if (query && isReading(field))
+      checkReading(registry, principal, { ...message, operation: field });
+    else if (principal === ofNodes) return;
+    else if (query) registry.checkForClients(functionName, field);
     else registry.checkStateForClients(functionName);
   }
 
@@ -251,8 +259,7 @@ export class WatchServer {
       throw new LatticeError("invalid_argument", `${functionName} has no state to watch`);
     }
     if (query) {
-      const operation = registry.operation(functionName, field);
-      if (!operation.isQuery) {
+      if (!isReading(field) && !registry.operation(functionName, field).isQuery) {
         throw new LatticeError("invalid_argument", `${functionName}.${field} is not a query`);
       }
       if (input.length <= limits.watchInputBytesMax) return;
@@ -339,6 +346,12 @@ export class WatchServer {
 
   #runQuery(selection: Selection): void {
     const { entity, field, input, principal } = selection.target;
+    if (field === searchOperation) {
+      void this.#options.searches.run(selection).then((outcome) => {
+        this.#options.defects.run(() => this.#answered(selection, outcome));
+      });
+      return;
+    }
     const now = this.#now();
     const terms = watcherTerms(principal ?? "");
     const address = this.#options.addresses.ofName(entity);
@@ -355,12 +368,16 @@ export class WatchServer {
         this.#queries.delete(selection);
         const isWrong = principal === undefined && terms.isPersonal;
         const result = isWrong ? ({ type: "personal" } as const) : queryOutcome(outcome);
-        this.#perform(this.#watchers.answered(selection, result, this.#now()));
-        this.#flushSoon();
+        this.#answered(selection, result);
       },
     });
     const turn = this.#options.turns.submit(query);
     if (selection.isRunning) this.#queries.set(selection, turn);
+  }
+
+  #answered(selection: Selection, outcome: QueryOutcome): void {
+    this.#perform(this.#watchers.answered(selection, outcome, this.#now()));
+    this.#flushSoon();
   }
 
   #now(): number {

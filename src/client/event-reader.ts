@@ -1,0 +1,86 @@
+/**
+ * `handle.events()`. Watches the newest event of a key, and asks for what lies between that and its
+ * cursor. Nodes keep nothing for a reader, so it may be as slow, or away as long, as it likes.
+ */
+import type { EntityEvent, EventPage } from "../definition/events.ts";
+import type { HandleCallee, HandleWatch } from "../definition/handle.ts";
+import { checkOptions } from "../definition/options.ts";
+import { LatticeError } from "../model/error.ts";
+import { eventsOperation } from "../model/readings.ts";
+
+const rules = {
+  after: {
+    wanted: 'the cursor of an event or "now"',
+    accepts: (value: unknown): value is string => typeof value === "string",
+  },
+};
+
+export class EventReader implements AsyncIterator<EntityEvent> {
+  readonly #callee: Pick<HandleCallee, "call" | "watch">;
+  readonly #request: HandleWatch;
+  readonly #events = this.#read();
+  #cursor: string | undefined;
+  #newest: AsyncIterator<unknown> | undefined;
+  #isOver = false;
+
+  constructor(callee: Pick<HandleCallee, "call" | "watch">, request: HandleWatch) {
+    this.#callee = callee;
+    this.#request = request;
+  }
+
+  next(): Promise<IteratorResult<EntityEvent>> {
+    return this.#events.next();
+  }
+
+  /** Also while `next` waits, which a generator alone would not. */
+  async return(): Promise<IteratorResult<EntityEvent>> {
+    this.#isOver = true;
+    await this.#newest?.return?.();
+    return this.#events.return();
+  }
+
+  async *#read(): AsyncGenerator<EntityEvent, void> {
+    const { input = {}, options } = this.#request;
+    this.#cursor = checkOptions("events", input, rules, "{ after }").after;
+    while (!this.#isOver) {
+      const watch = this.#callee.watch({ ...this.#request, query: eventsOperation, input: "now" });
+      const newest = (this.#newest = watch[Symbol.asyncIterator]());
+      let isAsking = false;
+      let isNews = false;
+      try {
+        for await (const page of { [Symbol.asyncIterator]: () => newest }) {
+          isAsking = true;
+          yield* this.#catchUp(page as EventPage, isNews);
+          isNews = true;
+          isAsking = false;
+        }
+        return;
+      } catch (error) {
+        if (!isAsking || !(error instanceof LatticeError)) throw error;
+        // The client was closed.
+        if (error.code === "cancelled" && options.signal?.aborted !== true) return;
+        // A new watch tells when there is a primary again.
+        if (!error.retryable && error.code !== "deadline_exceeded") throw error;
+      }
+    }
+  }
+
+  /** @param isNews it is not what a watch begins with, which may be too old to be shown */
+  async *#catchUp(newest: EventPage, isNews: boolean): AsyncGenerator<EntityEvent, void> {
+    if (this.#cursor === "now") this.#cursor = newest.to;
+    for (let isBehind = this.#cursor !== newest.to; isBehind;) {
+      const page = isNews && newest.from === this.#cursor ? newest : await this.#ask();
+      this.#cursor = page.to;
+      isBehind = page.hasMore;
+      yield* page.events;
+    }
+  }
+
+  /** Linearizable: a deposed primary would not know the cursor, and tell of a gap. */
+  #ask(): Promise<EventPage> {
+    const { functionName, key } = this.#request;
+    const options = { signal: this.#request.options.signal, readFrom: "linearizable" } as const;
+    const call = { functionName, key, operation: eventsOperation, input: this.#cursor, options };
+    return this.#callee.call(call) as Promise<EventPage>;
+  }
+}

@@ -1,0 +1,83 @@
+/** `keys`, `find` and `total`. A node checks the question and merges the answer; this turns its pages. */
+import { mergeCallOptions, noCallOptions, type CallOptions } from "../definition/call-options.ts";
+import type { HandleCallee } from "../definition/handle.ts";
+import { invalid, isRecord } from "../definition/options.ts";
+import type { Searcher, SearchInput, SearchOptions } from "../definition/search.ts";
+import { hashText } from "../model/hash-text.ts";
+import { limits } from "../model/limits.ts";
+import { searchOperation } from "../model/readings.ts";
+import { checkValue } from "../model/value-check.ts";
+
+type Options = SearchOptions & SearchInput["options"];
+
+interface Search {
+  readonly functionName: string;
+  readonly input: SearchInput;
+  readonly options: CallOptions;
+}
+
+export function searcherOf<F>({ call, watch }: Pick<HandleCallee, "call" | "watch">): Searcher<F> {
+  const ask = (search: Search): Promise<unknown> =>
+    call({ ...search, key: "*", operation: searchOperation });
+
+  // The key only chooses a node: the same one for all who watch the same, so that it runs once.
+  const live = (search: Search) => () => {
+    const key = `*${hashText(JSON.stringify(search.input)).toString(36)}`;
+    return watch({ ...search, key, query: searchOperation });
+  };
+
+  const all = (search: Search): AsyncIterable<unknown> => ({
+    async *[Symbol.asyncIterator]() {
+      for (let { options } = search.input; ;) {
+        const page = await ask({ ...search, input: { ...search.input, options } });
+        const { items, hasMore } = page as { items: readonly unknown[]; hasMore: boolean };
+        for (const item of items) yield item;
+        const limit = options.limit === undefined ? undefined : options.limit - items.length;
+        if (!hasMore || limit === 0) return;
+        options = { ...options, after: items.at(-1), limit };
+      }
+    },
+  });
+
+  const searcher = {
+    keys: (name: string, options?: Options) => all(searchOf("keys", name, {}, options)),
+    find(name: string, where: unknown, options?: Options) {
+      const search = searchOf("find", name, where, options);
+      return { ...all(search), watch: live(search) };
+    },
+    total(name: string, { where, ...options }: Options & { readonly where?: unknown } = {}) {
+      const search = searchOf("total", name, where, options);
+      return { ...lazily(() => ask(search)), watch: live(search) };
+    },
+  };
+  return searcher as Searcher<F>;
+}
+
+/** A promise that is made when somebody waits for it. */
+export function lazily<T>(make: () => Promise<T>): Pick<Promise<T>, "then" | "catch" | "finally"> {
+  let promise: Promise<T> | undefined;
+  const made = (): Promise<T> => (promise ??= make());
+  return {
+    then: (fulfilled, rejected) => made().then(fulfilled, rejected),
+    catch: (rejected) => made().catch(rejected),
+    finally: (settled) => made().finally(settled),
+  };
+}
+
+function searchOf(
+  type: SearchInput["type"],
+  functionName: string,
+  where: unknown = {},
+  { timeoutMs = limits.deadlineMsDefault, signal, ...options }: Options = {},
+): Search {
+  // It would be left out, and a missing user name would find the keys of everybody.
+  const blank = isRecord(where) && Object.keys(where).find((name) => where[name] === undefined);
+  if (typeof blank === "string") {
+    throw invalid(
+      type,
+      `${blank} is undefined: leave it out, or say null for keys without a value`,
+    );
+  }
+  const input = checkValue({ type, where, options }, type) as unknown as SearchInput;
+  return { functionName, input, options: mergeCallOptions(noCallOptions, { timeoutMs, signal }) };
+}

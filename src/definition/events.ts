@@ -1,0 +1,132 @@
+/** Events: how a definition declares them, how another one follows them, and what readers get. */
+import type { AnyFunction } from "./function-definition.ts";
+import type { Plain } from "./kinds.ts";
+import type { Arguments } from "./operation-types.ts";
+import { invalid, isRecord } from "./options.ts";
+import type { StandardSchema } from "./standard-schema.ts";
+
+/** The `events` of a definition: the schema of each one's data, by name. */
+export type EventSchemas = Readonly<Record<string, StandardSchema>>;
+
+/** One kind of event of one function, such as `order.events.placed`, with data of the type `D`. */
+export interface EventType<D = unknown> {
+  readonly name: string;
+  readonly source: () => AnyFunction;
+  /** Absent for `gap`, which no handler emits. */
+  readonly schema?: StandardSchema;
+  /** Exists only as a type. */
+  readonly "~data"?: { readonly type: D };
+}
+
+/** The data of the event `gap`, which stands in for events that are kept no longer. */
+export interface Gap<S> {
+  /** How many it stands for; `null` if the source has begun anew since. */
+  readonly missed: number | null;
+  /** The state of the source after them; absent above 512 KiB. */
+  readonly state?: Plain<S>;
+}
+
+/** What a definition with the state `S` and the schemas `E` has as `events`. */
+export type EventTypes<S, E> = [keyof E] extends [never]
+  ? E
+  : {
+      readonly [N in keyof E | "gap"]: N extends keyof E
+        ? EventType<E[N] extends StandardSchema<unknown, infer Out> ? Out : never>
+        : EventType<Gap<S>>;
+    };
+
+/** What the `ctx` of handlers has for the schemas `E`. */
+export interface Emitter<E> {
+  /**
+   * Appends an event to this entity, as part of the run's change: a run that throws emits nothing.
+   * @throws LatticeError `invalid_argument` if its schema refuses the data, `too_large` above 256 KiB
+   */
+  readonly emit: <N extends keyof E & string>(
+    name: N,
+    ...data: E[N] extends StandardSchema<infer In, unknown>
+      ? undefined extends In
+        ? [data?: In]
+        : [data: In]
+      : never
+  ) => void;
+}
+
+/** An event as readers get it. */
+export interface EntityEvent<N = string, D = unknown> {
+  readonly type: N;
+  readonly data: D;
+  /** Milliseconds since the epoch. */
+  readonly at: number;
+  /** To go on behind this event: `events({ after: cursor })`. */
+  readonly cursor: string;
+}
+
+/** Any event of the function `F`, told apart by `type`. */
+export type EventOf<F> = F extends { readonly events: infer T }
+  ? { [N in keyof T]: T[N] extends EventType<infer D> ? EntityEvent<N, D> : never }[keyof T]
+  : never;
+
+export interface EventsOptions {
+  /** The `cursor` of an event, or `"now"`. @default from the oldest one that is kept */
+  readonly after?: string | undefined;
+}
+
+/** What a node answers to a reader of events. */
+export interface EventPage {
+  /** The cursors before and behind `events`. */
+  readonly from: string;
+  readonly to: string;
+  readonly events: readonly EntityEvent[];
+  readonly hasMore: boolean;
+}
+
+/** The keys that an event goes to; `undefined`: none. */
+export type Recipients = string | readonly string[] | undefined;
+
+/** What `on` returns: events with the data `D` go to the handler `H`. */
+export interface Subscription<D = unknown, H = string> {
+  readonly event: EventType<D>;
+  readonly handler: H;
+  /** `undefined`: to the keys that have called `ctx.follow`. */
+  readonly recipients: ((data: never, sourceKey: string) => Recipients) | undefined;
+}
+
+/** A subscription whose data one of the handlers `H` takes. */
+export type SubscriptionOf<H> = string extends keyof H
+  ? Subscription
+  : {
+      [N in keyof H]: Subscription<Arguments<H[N]> extends [] ? unknown : Arguments<H[N]>[0], N>;
+    }[keyof H];
+
+export const gapEvent = "gap";
+
+/** Declares an event whose data only the compiler checks: `events: { paid: event<number>() }`. */
+export function event<D = undefined>(): StandardSchema<D> {
+  const validate = (value: unknown): { value: D } => ({ value: value as D });
+  return { "~standard": { version: 1, vendor: "latticework", validate } };
+}
+
+/**
+ * For `follows`: calls a handler with the data of each such event, on the keys that `recipients`
+ * names, which must be pure. Each takes effect once, and those of one source in order.
+ */
+export function on<D, const H extends string>(
+  event: EventType<D>,
+  recipients: (data: NoInfer<D>, sourceKey: string) => Recipients,
+  handler: H,
+): Subscription<NoInfer<D>, NoInfer<H>>;
+/** The same on the keys that follow the source (`ctx.follow`). */
+export function on<D, const H extends string>(
+  event: EventType<D>,
+  handler: H,
+): Subscription<NoInfer<D>, NoInfer<H>>;
+export function on(event: EventType, ...rest: readonly unknown[]): Subscription {
+  const [recipients, handler] = rest.length > 1 ? rest : [undefined, ...rest];
+  if (!isRecord(event) || typeof event.source !== "function") {
+    throw invalid("on", "the first argument must be an event, such as order.events.placed");
+  }
+  if (typeof handler !== "string" || (rest.length > 1 && typeof recipients !== "function")) {
+    throw invalid("on", 'write on(event, (data) => key, "handler"), or on(event, "handler")');
+  }
+  return Object.freeze({ event, handler, recipients: recipients as Subscription["recipients"] });
+}

@@ -1,0 +1,13 @@
+/**
+ * Queries that no definition names, but clients may ask and watch. No handler's name can start like
+ * these.
+ */
+
+/** Keys, matches or totals of a function. Any node answers, whatever the key of the call is. */
+export const searchOperation = "(search)";
+/** Events of one key. */
+export const eventsOperation = "(events)";
+
+export function isReading(operation: unknown): boolean {
+  return operation === searchOperation || operation === eventsOperation;
+}
