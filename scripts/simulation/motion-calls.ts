@@ -76,6 +76,13 @@ export class MotionCalls {
     await time.settled(client.get("lobby", "l").enter(stayingGuest));
     await time.sleep(leaveMs);
     await rest();
+    // Now nothing but this change makes a watched search run again.
+    const last = { type: "print", id: "last", key: pressKeys[0] } as const;
+    const press = client.get("press", last.key).with({ reply: "full" });
+    const printed = press.print({ id: last.id, count: 1 });
+    this.#note(last, printed);
+    await time.settled(printed);
+    await rest();
     const events = new Map(pressKeys.map((key): [string, string[]] => [key, []]));
     for (const [key, read] of events) this.#readEvents(client, key, read);
     const logs = await time.settled(this.#logs(client));
@@ -140,7 +147,8 @@ export class MotionCalls {
   async #list(timeoutMs: number): Promise<void> {
     const keys: string[] = [];
     try {
-      for await (const key of this.#client.keys("press", { timeoutMs })) keys.push(key);
+      for await (const key of this.#client.keys("press", { prefix: "p", timeoutMs }))
+        keys.push(key);
       this.#listings.push(keys);
     } catch (error) {
       const { retryable, code } = error as LatticeError;

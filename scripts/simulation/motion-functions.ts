@@ -43,8 +43,9 @@ const press = defineFunction({
     /** Its last words. */
     scrap(ctx, id: string) {
       for (const index of "0123") ctx.emit("printed", `${ctx.key} ${id} ${index}`);
-      ctx.delete();
+      ctx.schedule("remove", { inMs: 0 });
     },
+    remove: (ctx) => ctx.delete(),
   },
 });
 

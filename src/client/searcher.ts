@@ -28,13 +28,18 @@ export function searcherOf<F>({ call, watch }: Pick<HandleCallee, "call" | "watc
 
   const all = (search: Search): AsyncIterable<unknown> => ({
     async *[Symbol.asyncIterator]() {
-      for (let { options } = search.input; ;) {
-        const page = await ask({ ...search, input: { ...search.input, options } });
-        const { items, hasMore } = page as { items: readonly unknown[]; hasMore: boolean };
-        for (const item of items) yield item;
+      let { options } = search.input;
+      for (let next: Promise<unknown> | undefined = ask(search); next !== undefined;) {
+        const { items, hasMore } = (await next) as { items: readonly unknown[]; hasMore: boolean };
         const limit = options.limit === undefined ? undefined : options.limit - items.length;
-        if (!hasMore || limit === 0) return;
         options = { ...options, after: items.at(-1), limit };
+        // The nodes work on the next page while this one is read; a reader who leaves never awaits it.
+        next =
+          hasMore && limit !== 0
+            ? ask({ ...search, input: { ...search.input, options } })
+            : undefined;
+        next?.catch(() => undefined);
+        for (const item of items) yield item;
       }
     },
   });

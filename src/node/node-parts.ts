@@ -216,6 +216,7 @@ export class NodeParts {
     this.searches = new Searches({
       ...{ clock: platform.clock, timers, registry, routes, requests, clusterNow },
       indexes: this.indexes,
+      afterPoll: (run) => platform.timers.afterPoll(run),
     });
     const heirs = [this.outbox, this.entityTimers, this.feeds];
     this.inheritance = new Inheritance({ timers: this.timers, defects, partitions, heirs });

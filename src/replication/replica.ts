@@ -210,8 +210,12 @@ export class Replica<E extends ReplicatedEntity<E>> {
     if (serving !== "primary" || copy === undefined || copy.committed === 0) return false;
     const { self, peers } = options;
     const { processes } = copy.owners;
-    const near = processes.filter((process) => process === self || peers.reachable(process));
-    return 2 * near.length >= processes.length;
+    let nearCount = 0;
+    for (const process of processes) {
+      if (process === self || peers.reachable(process)) nearCount += 1;
+      if (2 * nearCount >= processes.length) return true;
+    }
+    return false;
   }
   /** Degraded commits that wait to be merged. */
   get forkCommits(): number {

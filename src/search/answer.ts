@@ -2,7 +2,7 @@
 import { LatticeError } from "../model/error.ts";
 import { limits } from "../model/limits.ts";
 import { rowBytes } from "./index-table.ts";
-import { compareTexts } from "./order.ts";
+import { compareTexts, sortTexts } from "./order.ts";
 import { PageMerger, type Page } from "./page.ts";
 import type { FindQuery, KeysQuery, Query, Row } from "./query.ts";
 import { Sums, type Subtotal } from "./sums.ts";
@@ -27,9 +27,12 @@ export function pageLimit({ type, limit }: KeysQuery | FindQuery): number {
 export function answerTo(query: Query): Answer {
   if (query.type === "total") return new TotalMerger();
   const limit = pageLimit(query);
-  return query.type === "keys"
-    ? new PageMerger<string>({ limit, compare: compareTexts, bytesOf: ({ length }) => length })
-    : new PageMerger<Row>({ limit, compare: query.compare, bytesOf: rowBytes });
+  if (query.type === "keys") {
+    const bytesOf = ({ length }: string): number => length;
+    return new PageMerger({ limit, compare: compareTexts, sort: sortTexts, bytesOf });
+  }
+  const { compare } = query;
+  return new PageMerger({ limit, compare, sort: (rows) => rows.sort(compare), bytesOf: rowBytes });
 }
 
 export class TotalMerger implements Answer {

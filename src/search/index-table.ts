@@ -3,10 +3,11 @@
  * Plain arrays: a partition has some thousand keys, and places in them tell which condition leaves the
  * fewest rows.
  */
-import { bisect, compareTexts, compareToPrefix, type Compare } from "./order.ts";
+import type { IndexValue } from "../definition/search.ts";
+import { bisect, compareTexts, compareToPrefix, compareValues } from "./order.ts";
 import type { Page } from "./page.ts";
 import { matches, rowOrder, valueIn } from "./query.ts";
-import type { Filter, FindQuery, Row, TotalQuery } from "./query.ts";
+import type { Condition, Filter, FindQuery, Row, TotalQuery } from "./query.ts";
 import { Sums } from "./sums.ts";
 
 /** The totals that were asked for last are kept up to date, if they have more than a few rows. */
@@ -15,11 +16,12 @@ const keptRowsMin = 16;
 /** Walking so many rows in the wanted order costs as much as sorting one. */
 const sortCost = 4;
 /** Estimated bytes in memory. */
-const sizes = { row: 136, value: 24, group: 120 };
+const sizes = { row: 144, value: 32, group: 120 };
 
 interface Column {
   readonly rows: Row[];
-  readonly compare: Compare<Row>;
+  /** What they are ordered by, once more: so a lookup fetches no row from memory. */
+  readonly values: IndexValue[];
 }
 
 /** Rows next to each other in a column. */
@@ -39,7 +41,7 @@ export class IndexTable {
 
   constructor(names: readonly string[]) {
     for (const name of [undefined, ...names]) {
-      this.#columns.set(name, { rows: [], compare: rowOrder(name) });
+      this.#columns.set(name, { rows: [], values: [] });
     }
   }
 
@@ -59,8 +61,8 @@ export class IndexTable {
    * @returns the rows that have gone and come
    */
   set(key: string, values: Row["values"] | undefined): readonly Row[] {
-    const rows = this.#rowsBy(undefined);
-    const found = rows[bisect(rows, (row) => compareTexts(row.key, key) >= 0)];
+    const { rows, values: keys } = this.#columns.get(undefined)!;
+    const found = rows[bisect(keys, (other) => compareValues(other, key) >= 0)];
     const before = found?.key === key ? found : undefined;
     const after = values && { key, values };
     if (before !== undefined && after !== undefined && isSame(before, after)) return [];
@@ -70,23 +72,18 @@ export class IndexTable {
   }
 
   find(query: FindQuery, most: number): Page<Row> {
-    const { order, descending, compare, after } = query;
+    const { descending, compare, after } = query;
     const spans = this.#spans(query);
-    const fewest = narrowest(spans);
-    if (lengthOf(fewest) === 0) return { items: [], hasMore: false };
-    const whole = { rows: this.#rowsBy(order), from: 0, to: this.size, order };
-    const ordered = narrowest([whole, ...spans.filter((span) => span.order === order)]);
-    // How far the next matches lie apart, against sorting all of them.
-    const walkCount = lengthOf(ordered) * Math.min(1, most / lengthOf(fewest));
-    const { rows, from, to } =
-      walkCount <= sortCost * lengthOf(fewest) ? ordered : sorted(fewest, order);
+    const span = this.#plan(spans, query.order, most);
+    const { rows, from, to } = span;
+    const isExact = spans.length === 1 && span === spans[0];
     const isAhead = (row: Row): boolean => after === undefined || compare(row, after) > 0;
     const step = descending ? -1 : 1;
     const edge = bisect(rows, (row) => isAhead(row) !== descending, from, to);
     const items: Row[] = [];
     for (let at = descending ? edge - 1 : edge; at >= from && at < to; at += step) {
       if (items.length === most) return { items, hasMore: true };
-      if (matches(query, rows[at]!)) items.push(rows[at]!);
+      if (isExact || matches(query, rows[at]!)) items.push(rows[at]!);
     }
     return { items, hasMore: false };
   }
@@ -107,12 +104,33 @@ export class IndexTable {
     return sums;
   }
 
+  /** Rows in the wanted order, among which are all matches. */
+  #plan(spans: readonly Span[], order: Span["order"], most: number): Span {
+    const fewest = narrowest(spans);
+    if (fewest.order === order || lengthOf(fewest) <= 1) return fewest;
+    const whole = { rows: this.#rowsBy(order), from: 0, to: this.size, order };
+    const ordered = narrowest([whole, ...spans.filter((span) => span.order === order)]);
+    // How far the next matches lie apart, against sorting all of them.
+    const walkCount = lengthOf(ordered) * Math.min(1, most / lengthOf(fewest));
+    return walkCount <= sortCost * lengthOf(fewest) ? ordered : sorted(fewest, order);
+  }
+
   /** Puts a row in, or takes it out. */
   #count(row: Row, sign: 1 | -1): void {
-    for (const { rows, compare } of this.#columns.values()) {
-      const at = bisect(rows, (other) => compare(other, row) >= 0);
-      if (sign > 0) rows.splice(at, 0, row);
-      else rows.splice(at, 1);
+    for (const [name, { rows, values }] of this.#columns) {
+      const value = name === undefined ? row.key : valueIn(row.values, name);
+      const at = bisect(
+        values,
+        (other, place) =>
+          (compareValues(other, value) || compareTexts(rows[place]!.key, row.key)) >= 0,
+      );
+      if (sign > 0) {
+        rows.splice(at, 0, row);
+        values.splice(at, 0, value);
+      } else {
+        rows.splice(at, 1);
+        values.splice(at, 1);
+      }
     }
     for (const { query, sums } of this.#totals.values()) count(sums, query, row, sign);
     this.#rowBytes += sign * rowBytes(row);
@@ -122,11 +140,11 @@ export class IndexTable {
   #spans({ prefix, conditions }: Filter): readonly Span[] {
     const spans = conditions.map(({ name, equals, place }) => {
       const order = equals === undefined ? name : undefined;
-      return spanOf(this.#rowsBy(name), order, ({ values }) => place(valueIn(values, name)));
+      return spanOf(this.#columns.get(name)!, order, place);
     });
     if (prefix === "" && spans.length > 0) return spans;
-    const byKey = this.#rowsBy(undefined);
-    return [...spans, spanOf(byKey, undefined, ({ key }) => compareToPrefix(key, prefix))];
+    const byKey = this.#columns.get(undefined)!;
+    return [...spans, spanOf(byKey, undefined, (key) => compareToPrefix(key as string, prefix))];
   }
 
   #rowsBy(name: string | undefined): readonly Row[] {
@@ -150,12 +168,17 @@ function count(sums: Sums, query: TotalQuery, row: Row, sign: number): void {
   sums.add(group, sign, typeof amount === "number" ? sign * amount : 0);
 }
 
-function spanOf(rows: readonly Row[], order: Span["order"], place: (row: Row) => number): Span {
-  const from = bisect(rows, (row) => place(row) >= 0);
-  // Most are short, and each row that is looked at has to be fetched from memory.
+function spanOf({ rows, values }: Column, order: Span["order"], place: Condition["place"]): Span {
+  const from = bisect(values, (value) => place(value) >= 0);
+  // Most are short, and what lies near is in the processor's cache.
   let reach = 1;
-  while (from + reach <= rows.length && place(rows[from + reach - 1]!) === 0) reach *= 4;
-  const to = bisect(rows, (row) => place(row) > 0, from, Math.min(rows.length, from + reach - 1));
+  while (from + reach <= values.length && place(values[from + reach - 1]!) === 0) reach *= 4;
+  const to = bisect(
+    values,
+    (value) => place(value) > 0,
+    from,
+    Math.min(values.length, from + reach - 1),
+  );
   return { rows, from, to, order };
 }
 

@@ -12,10 +12,18 @@ export function compareTexts(a: string, b: string): number {
   return a.length - b.length;
 }
 
+const surrogate = /[\ud800-\udfff]/;
+
+/** In place. The built-in order is faster, and the same unless there are surrogates. */
+export function sortTexts(texts: string[]): string[] {
+  return texts.sort(texts.some((text) => surrogate.test(text)) ? compareTexts : undefined);
+}
+
 /** `null`, then booleans, numbers and texts. */
 export function compareValues(a: IndexValue, b: IndexValue): number {
-  if (typeof a !== typeof b) return compareTypes(a, b);
-  return typeof a === "string" ? compareTexts(a, b as string) : Number(a) - Number(b);
+  if (typeof a === "number" && typeof b === "number") return a - b;
+  if (typeof a === "string" && typeof b === "string") return compareTexts(a, b);
+  return compareTypes(a, b) || Number(a) - Number(b);
 }
 
 const types = ["object", "boolean", "number", "string"];
@@ -32,7 +40,7 @@ export function compareToPrefix(text: string, prefix: string): number {
 /** The first place in a list from which on `holds` is true; `to` if there is none. */
 export function bisect<T>(
   list: readonly T[],
-  holds: (item: T) => boolean,
+  holds: (item: T, place: number) => boolean,
   from = 0,
   to = list.length,
 ): number {
@@ -40,7 +48,7 @@ export function bisect<T>(
   let high = to;
   while (low < high) {
     const middle = (low + high) >>> 1;
-    if (holds(list[middle]!)) high = middle;
+    if (holds(list[middle]!, middle)) high = middle;
     else low = middle + 1;
   }
   return low;

@@ -14,12 +14,14 @@ const pageBytes = 1024 * 1024;
 export interface PageRules<T> {
   readonly limit: number;
   readonly compare: Compare<T>;
+  /** By `compare`, in place. */
+  readonly sort: (items: T[]) => T[];
   readonly bytesOf: (item: T) => number;
 }
 
 export class PageMerger<T> {
   readonly #rules: PageRules<T>;
-  readonly #items: T[] = [];
+  #items: T[] = [];
   /** Behind this one something may be lacking. */
   #bound: T | undefined;
 
@@ -33,11 +35,15 @@ export class PageMerger<T> {
       this.#items.push(item);
     }
     if (hasMore) this.#bound = items.at(-1);
+    // With a near bound, most of what comes later is turned away at its first item.
+    if (this.#items.length <= 2 * this.#rules.limit) return;
+    this.#items = [...this.result().items];
+    this.#bound = this.#items.at(-1);
   }
 
   result(): Page<T> {
-    const { limit, compare, bytesOf } = this.#rules;
-    const all = this.#items.filter(this.#isWithin).sort(compare);
+    const { limit, sort, bytesOf } = this.#rules;
+    const all = sort(this.#items.filter(this.#isWithin));
     let count = 0;
     for (let bytes = 0; count < Math.min(limit, all.length) && bytes < pageBytes; count++) {
       bytes += bytesOf(all[count]!);

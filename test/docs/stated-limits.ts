@@ -20,7 +20,7 @@ import { documentBytesMax } from "../../src/state/document-section.ts";
 import { failedSendsMax } from "../../src/state/failed-sends.ts";
 import { outboxBytesMax, sendsMax } from "../../src/state/outbox.ts";
 import { scalarBytesMax } from "../../src/state/scope.ts";
-import { timerInputBytesMax, timersMax } from "../../src/state/timers.ts";
+import { leasesMax, timerInputBytesMax, timersMax } from "../../src/state/timers.ts";
 
 const kibi = 1024;
 
@@ -53,6 +53,16 @@ export const statedLimits: Readonly<Record<string, string>> = {
   "bytes of their inputs": bytes(timerInputBytesMax),
   "refusals of sent calls that are kept": count(failedSendsMax),
   "`afterCommit` of one turn": count(afterCommitMax),
+  "values in an index": count(limits.indexValuesMax),
+  "a text among them": `${count(limits.indexTextLengthMax)} characters`,
+  "groups of a total": count(limits.groupsMax),
+  "matches of a watched search": count(limits.watchedMatchesMax),
+  "data of an event, encoded": bytes(limits.eventBytesMax),
+  "events of one run, 128 bytes each and their data": bytes(limits.emittedBytesMax),
+  "events that a key keeps, counted so": bytes(limits.feedBytesMax),
+  "`eventsKept`": count(limits.eventsKeptMax),
+  "keys that begin to follow one key at once": count(limits.enrolmentsMax),
+  "`whileConnected` waiting on one key": count(leasesMax),
   connections: count(limits.connectionsMax),
   "connections that have not said hello": count(limits.greetingConnectionsMax),
   "time for a hello": seconds(limits.helloDeadlineMs),

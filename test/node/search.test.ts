@@ -227,7 +227,7 @@ describe("an index", () => {
     await fill(cluster, 2);
     await cluster.client.get("order", keyOf(0)).add({ customer: "bad", amount: 1 });
     assert.equal((await cluster.client.total("order")).count, 1);
-    assert.deepEqual(stats(), [{ keys: 1, bytes: 192, failures: 1, building: 0 }, undefined]);
+    assert.deepEqual(stats(), [{ keys: 1, bytes: 216, failures: 1, building: 0 }, undefined]);
     for (const number of [0, 1]) await cluster.client.get("order", keyOf(number)).remove();
     await cluster.advance(100);
     assert.deepEqual(stats()[0], { keys: 0, bytes: 0, failures: 0, building: 0 });

@@ -48,6 +48,7 @@ test("the tests of README and docs pass", async (t) => {
     "getting-started/poll",
     "functions/functions",
     "calls/calls",
+    "across-keys/across-keys",
     "operations/operations",
     "testing/faults",
   ]) {

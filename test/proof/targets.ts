@@ -109,6 +109,14 @@ export const promises = {
     "1,000,000 keys are exported and come into a fresh cluster, while both are called and an import is killed " +
     "and repeated: those that nobody called are equal, others as they once were, timers and expiry included, and no " +
     "later change is undone; the commands take ≤ 256 MiB, and the nodes ≤ 64 MiB more than before",
+  "keys-and-find":
+    "1,000,000 keys on 3 processes: all are listed at ≥ 200,000 a second, while no process grows by more than 16 MiB; " +
+    "`find` of 20 among 1,000 matches takes ≤ 10 ms in the median; during a SIGKILL no key is missed or seen twice",
+  follow:
+    "100,000 events of 1,000 sources go through two stages of `on` while nodes are killed: each takes effect " +
+    "once and in order, and a client that was away goes on without a gap",
+  totals:
+    "sums over 100,000 keys, asked and watched, equal a plain count after kills and a healed split",
 } as const satisfies Readonly<Record<string, string>>;
 
 export type ProofName = keyof typeof promises;
@@ -176,6 +184,16 @@ export const targets = {
   crowds: { browsers: 9_000, atOnce: 1_000, keyed: 100_000, members: 200 },
   http: { calls: 200 },
   exportImport: { keys: 1_000_000, commandMiBMax: 256, nodeGrownMiBMax: 64 },
+  keysAndFind: {
+    keys: 1_000_000,
+    keysPerSMin: 200_000,
+    grownMiBMax: 16,
+    matches: 1_000,
+    found: 20,
+    findMsMax: 10,
+  },
+  follow: { events: 100_000, sources: 1_000, kills: 4 },
+  totals: { keys: 100_000 },
   newcomerCli: { firstCallMsMax: 30_000 },
   benchW1: { shareOfBatchedReferenceMin: 0.3, concurrency: 256 },
 } as const;

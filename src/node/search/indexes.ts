@@ -24,7 +24,7 @@ import { PartitionIndex, type IndexEvents } from "./partition-index.ts";
 const gatherMs = 50;
 /** Keys in one slice. */
 const sliceCount = 512;
-/** Then a list is made anew if it is wanted, without the keys that have gone. */
+/** Each change of a listed function costs a lookup; after this a list is made anew if it is wanted. */
 const listKeptMs = 60_000;
 /** An index that fails for one key mostly does for many. */
 const failureLogMs = 10_000;
@@ -99,7 +99,7 @@ export class Indexes {
   changed(partition: PartitionId, name: EntityName): void {
     if (this.#indexed.size === 0 && this.#lists.size === 0) return;
     const functionName = name.slice(0, name.indexOf("/"));
-    this.#lists.get(functionName)?.get(partition)?.add(name);
+    this.#lists.get(functionName)?.get(partition)?.changed(name);
     const index = this.#indexed.get(functionName)?.partitions.get(partition);
     if (index === undefined) return;
     index.changed(name);
@@ -123,7 +123,7 @@ export class Indexes {
     const most = query.type === "total" ? 0 : shareOf(pageLimit(query), partitionCount);
     if (query.type === "keys") {
       const list = this.#listOf(registered.name, partition, replica);
-      return list.page(query, most, (name) => isVisible(replica, name, now));
+      return list.page(query, most, now);
     }
     const index = this.#builtIndex(registered, partition);
     if (index === undefined) return "building";
@@ -168,7 +168,9 @@ export class Indexes {
       this.#lists.set(functionName, (lists = new Map<PartitionId, KeyList>()));
       this.#options.timers.after(listKeptMs, () => this.#lists.delete(functionName));
     }
-    const list = lists.get(partition) ?? new KeyList(functionName, replica.entityNames());
+    const list =
+      lists.get(partition) ??
+      new KeyList(functionName, replica.entityNames(), (name) => visibleUntil(replica, name));
     lists.set(partition, list);
     return list;
   }
@@ -213,9 +215,7 @@ export function queryOf({ name, index, isStateless }: RegisteredFunction, input:
   return parseQuery(input, name, Object.keys(index));
 }
 
-function isVisible(replica: Replica<Entity>, name: EntityName, now: number): boolean {
-  const entity = replica.awakeEntity(name);
+function visibleUntil(replica: Replica<Entity>, name: EntityName): number {
   // What rests does not expire.
-  if (entity === undefined) return replica.stateBytes(name) > 0;
-  return entity.stateBytes > 0 && (entity.expireAt ?? Infinity) > now;
+  return replica.stateBytes(name) === 0 ? 0 : (replica.awakeEntity(name)?.expireAt ?? Infinity);
 }

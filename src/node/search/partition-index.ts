@@ -59,6 +59,7 @@ export class PartitionIndex {
    */
   update(now: number, most = Infinity): number {
     if (now >= this.#nextExpiryAt) this.#noteExpired(now);
+    if (this.isCurrent) return 0;
     let count = 0;
     for (; this.#unseen !== undefined && count < most; count++) {
       const next = this.#unseen.next();

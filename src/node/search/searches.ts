@@ -26,6 +26,7 @@ const partitionsNamedMax = 8;
 
 export interface SearchesOptions {
   readonly clock: Clock;
+  readonly afterPoll: Timers["afterPoll"];
   /** Closed when the node stops. */
   readonly timers: Pick<Timers, "after">;
   readonly registry: Registry;
@@ -137,7 +138,7 @@ export class Searches {
   }
 
   async #scan({ functionName, input, isWanted }: NodeRequest): Promise<Scanned> {
-    const { registry, indexes, clock, clusterNow } = this.#options;
+    const { registry, indexes, clock, clusterNow, afterPoll } = this.#options;
     const { search, partitions } = input as Scan;
     const registered = registry.find(functionName);
     const query = queryOf(registered, search);
@@ -145,16 +146,18 @@ export class Searches {
     const left: PartitionId[] = [];
     let isBuilding = false;
     const now = clusterNow();
-    let sliceEndsAt = clock.now() + sliceMs;
+    // At once: what this node has just asked of others leaves first, so that all work at the same time.
+    let sliceEndsAt = -Infinity;
     for (const partition of partitions) {
+      if (clock.now() >= sliceEndsAt) {
+        await new Promise<void>((resolve) => afterPoll(resolve));
+        if (!isWanted()) throw new LatticeError("cancelled", "nobody waits for this search");
+        sliceEndsAt = clock.now() + sliceMs;
+      }
       const part = indexes.read(registered, partition, query, now);
       if (typeof part === "object") answer.add(part);
       else left.push(partition);
       isBuilding ||= part === "building";
-      if (clock.now() < sliceEndsAt) continue;
-      await this.#pause(0);
-      if (!isWanted()) throw new LatticeError("cancelled", "nobody waits for this search");
-      sliceEndsAt = clock.now() + sliceMs;
     }
     return { part: answer.result(), left, isBuilding, version: registered.settings.version };
   }
