@@ -40,7 +40,7 @@ export class MotionCalls {
     this.#scenario = scenario;
     this.#workload = workload;
     this.#random = seededRandom(scenario.seed, "motion");
-    this.#client = workload.protectedClient.client as MotionClient;
+    this.#client = workload.protectedClient.client;
   }
 
   /** Whether it may have been removed in the end. */

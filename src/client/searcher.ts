@@ -52,7 +52,10 @@ export function searcherOf<F>({ call, watch }: Pick<HandleCallee, "call" | "watc
     },
     total(name: string, { where, ...options }: Options & { readonly where?: unknown } = {}) {
       const search = searchOf("total", name, where, options);
-      return { ...lazily(() => ask(search)), watch: live(search) };
+      return Object.assign(
+        lazily(() => ask(search)),
+        { watch: live(search) },
+      );
     },
   };
   return searcher as Searcher<F>;

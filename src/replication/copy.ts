@@ -54,6 +54,8 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   #committed = 0;
   #owners: Owners;
   #newMark = 0;
+  /** Holds until more is committed: a pass over a million entities takes seconds. */
+  #digested: { readonly committed: number; readonly sum: number } | undefined = undefined;
 
   /** An empty copy at the start of a partition's first term (rule 19). */
   constructor(factory: EntityFactory<E>, genesis: string, term: Term, owner: ProcessId) {
@@ -158,10 +160,12 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
 
   /** Order-free sum over the known-committed entities; equal for equal sets of commits. */
   digest(): number {
+    if (this.#digested?.committed === this.#committed) return this.#digested.sum;
     let sum = this.#resting.digest;
     for (const [name, { awake }] of this.#slots) {
       if (awake !== undefined) sum = addModulo(sum, digestPart(name, awake.digest));
     }
+    this.#digested = { committed: this.#committed, sum };
     return sum;
   }
 
@@ -329,6 +333,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
    */
   inherit(term: Term, owners: Owners): void {
     const committed = this.#committed;
+    this.#digested = undefined;
     this.#lineage.begin(term, this.#position, this.#committed);
     this.#log = this.log().map(({ commit, slot }) => ({ position: 0, commit, slot }));
     this.#logHead = 0;
@@ -407,6 +412,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
       name,
       entity: this.#factory.decode(name, bytes),
     }));
+    this.#digested = undefined;
     const mayHaveEmpty = this.logLength > 0;
     const goesOn = sameTerm(this.#synced, image.synced);
     const known = goesOn ? Math.max(this.#committed, image.committed) : image.committed;

@@ -399,7 +399,7 @@ export class Draft<S extends Shape = Shape> {
     this.#collectWhole(sequence);
     const change = this.#scope.document?.finish(historyBytes);
     if (change !== undefined) this.#collectTexts(change);
-    if (gathered.count > removalCount) this.#renewExpiry();
+    if (gathered.count > removalCount || this.#emitsAndStays) this.#renewExpiry();
     this.#collectHidden();
     // What has expired stays as it is until something is written.
     if (gathered.count === removalCount) gathered.begin();
@@ -431,6 +431,13 @@ export class Draft<S extends Shape = Shape> {
     this.#scope.document = openDocument(this.#scope);
     const change = this.#scope.document.finish(historyBytes);
     if (change !== undefined) this.#collectTexts(change);
+  }
+
+  /** Else the events of a key that only emits would never expire. */
+  get #emitsAndStays(): boolean {
+    return (
+      this.#envelope !== undefined && this.#envelope.emitted.length > 0 && !this.#scope.isDeleted
+    );
   }
 
   #renewExpiry(): void {

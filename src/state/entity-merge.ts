@@ -14,6 +14,7 @@ import { Postponed } from "./postponed.ts";
 export function mergeParts(mine: EntityParts, theirs: EntityParts): void {
   mergeContents(mine, theirs);
   mergeEnvelopes(mine, theirs);
+  mergeFeeds(mine, theirs);
   mine.raiseTime(theirs.hybridTime);
   mine.context.join(theirs.context);
   if (theirs.postponed !== undefined) {
@@ -61,8 +62,10 @@ function mergeEnvelopes(mine: EntityParts, theirs: EntityParts): void {
     mine.outboxIfAny ??= new Outbox();
     mine.outboxIfAny.merge(mine.context, theirs.outboxIfAny ?? new Outbox(), theirs.context);
   }
-  if (mine.feedIfAny !== undefined || theirs.feedIfAny !== undefined) {
-    mine.feedIfAny ??= new Contents();
-    mine.feedIfAny.merge(mine.context, theirs.feedIfAny ?? new Contents(), theirs.context);
-  }
+}
+
+function mergeFeeds(mine: EntityParts, theirs: EntityParts): void {
+  if (mine.feedIfAny === undefined && theirs.feedIfAny === undefined) return;
+  mine.feedIfAny ??= new Contents();
+  mine.feedIfAny.merge(mine.context, theirs.feedIfAny ?? new Contents(), theirs.context);
 }

@@ -76,7 +76,10 @@ export function drivenSearcher<F>(time: VirtualTime, inner: () => Searcher<F>): 
     total: (name, options) => {
       const total = inner().total(name, options);
       const watch = (): ReturnType<typeof total.watch> => drivenIterable(time, total.watch());
-      return { ...lazily(() => time.settled(total.then())), watch };
+      return Object.assign(
+        lazily(() => time.settled(total.then())),
+        { watch },
+      );
     },
   };
 }

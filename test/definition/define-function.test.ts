@@ -26,6 +26,8 @@ test("a definition is frozen data with its options filled in", () => {
     watchState: undefined,
     ttlMs: undefined,
     cache: false,
+    eventsKept: undefined,
+    eventsKeptMs: undefined,
     version: 1,
     description: "",
   });

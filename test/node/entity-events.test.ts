@@ -2,8 +2,13 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { z } from "zod";
+import { launchInspectable } from "../../scripts/cluster/launch-inspectable.ts";
+import { patienceMs } from "../../scripts/cluster/patience.ts";
+import { until } from "../../scripts/cluster/until.ts";
 import { crdt, defineFunction, event, internal, on } from "../../src/entry/main.ts";
 import { createTestCluster, type TestCluster } from "../../src/entry/testing.ts";
+import { SimulatedCluster } from "../../src/testing/simulated-cluster.ts";
+import { unrest } from "../../src/testing/unrest.ts";
 import { collect } from "../support/collect.ts";
 import { nextOf } from "../support/next-of.ts";
 
@@ -162,6 +167,23 @@ describe("a reader of events", () => {
     assert.deepEqual([(await waiting).done, await all], [true, []]);
   });
 
+  it("finds none of a key that only emits, some time after that has expired", async () => {
+    const bell = defineFunction({
+      ...{ state: {}, ttlMs: 1_000, events: { rang: event() } },
+      handlers: { ring: (ctx) => ctx.emit("rang") },
+    });
+    const buggify = { lapsedKeptMs: 1_000, tombstoneMs: 1_000 };
+    const cluster = await SimulatedCluster.create({ functions: { bell }, seed: 1, buggify });
+    cluster.start("a", { join: [] });
+    await cluster.time.sleep(1_000);
+    const node = cluster.running()[0]!;
+    const keptCount = () => node.stats().functions[0]!.events!.kept;
+    await cluster.time.settled(node.get<typeof bell>("bell", "b").ring());
+    assert.equal(keptCount(), 1);
+    await cluster.time.sleep(120_000);
+    assert.equal(keptCount(), 0);
+  });
+
   it("leaves the name to a function that has a query `events`", async () => {
     const old = defineFunction({ state: {}, handlers: {}, queries: { events: () => 7 } });
     await using cluster = await createTestCluster({ functions: { old }, nodes: 1 });
@@ -294,6 +316,21 @@ describe("ctx.follow", () => {
       cluster.nodes.flatMap((node) => node.status().undefinedFunctions),
       [],
     );
+  });
+
+  it("goes on in a cluster that a backup was restored into", async (t) => {
+    const options = { functions, listen: { port: 0 }, logger: "silent" } as const;
+    const launch = () => launchInspectable(options, { ways: new Map(), partitionCount: 1 });
+    const [old, fresh] = await Promise.all([launch(), launch()]);
+    t.after(() => Promise.all([old.stop(), fresh.stop()]));
+    const idle = () => until("all has arrived", patienceMs, () => unrest([fresh]) === undefined);
+    await old.get<typeof user>("user", "ann").join();
+    const backup = old.readPartition(0, { functions: undefined, after: "", form: "images" });
+    for (const entry of (await collect(backup)).flat()) await fresh.writeState(entry);
+    await idle();
+    await fresh.get<typeof room>("room", "r").say([{ text: "again" }]);
+    await idle();
+    assert.deepEqual(await fresh.get<typeof user>("user", "ann").heard(), ["again"]);
   });
 
   it("costs the source 32 calls an event for ten thousand keys that join at once", async () => {

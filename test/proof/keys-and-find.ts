@@ -4,6 +4,7 @@
  * none of them.
  */
 import { LoadMeter } from "../../scripts/cluster/load-report.ts";
+import { patienceMs } from "../../scripts/cluster/patience.ts";
 import { collect } from "../support/collect.ts";
 import { atLeast, atMost, none } from "./proof.ts";
 import { forEach, shippingProof, type Shipping } from "./shipping.ts";
@@ -26,12 +27,16 @@ async function run(shipping: Shipping) {
     return reports.map(({ liveBytes }) => liveBytes / 2 ** 20);
   };
   const before = await liveMiB();
+  // Weighing stops a node for seconds, in which others may take its partitions over.
+  await cluster.atRest(patienceMs);
+  await client.total("parcel");
   const first = await list(shipping, count);
+  const { wrongCount, medianMs } = await find(shipping, depots);
   let grownMiB = NaN;
   const weighed = await list(shipping, count, async () => {
     grownMiB = Math.max(...(await liveMiB()).map((now, index) => now - before[index]!));
   });
-  const { wrongCount, medianMs } = await find(shipping, depots);
+  await cluster.atRest(patienceMs);
   let churn: Promise<void> | undefined;
   const killed = await list(shipping, count, async () => {
     await cluster.nodes[0]!.kill();

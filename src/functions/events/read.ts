@@ -12,6 +12,7 @@ import { Entity } from "../../state/entity.ts";
 import { eventBytes, type Feed } from "../../state/feed.ts";
 import { plainOf } from "../../state/plain.ts";
 import { plainBroughtUp } from "../migration.ts";
+import type { RegisteredFunction } from "../registry.ts";
 import type { Turn } from "../turn.ts";
 import type { ValueCodec } from "../turn-services.ts";
 
@@ -56,10 +57,18 @@ export function gapOf(
   const { entity, hybridTime } = draft!;
   const hasExpired = (entity.expireAt ?? Infinity) <= hybridTimeToMs(hybridTime);
   const visible = hasExpired ? Entity.create(entity.name) : entity;
-  const state =
-    plainBroughtUp(visible, operation.function) ??
-    (plainOf(visible, operation.function.shape) as Value);
+  const state = stateOf(visible, operation.function);
   return values.encode(state).length > gapStateBytesMax ? { missed } : { missed, state };
+}
+
+/** Where `migrate` fails, which calls are told, events go on: with what is stored. */
+function stateOf(entity: Entity, registered: RegisteredFunction): Value {
+  const stored = (): Value => plainOf(entity, registered.shape) as Value;
+  try {
+    return plainBroughtUp(entity, registered) ?? stored();
+  } catch {
+    return stored();
+  }
 }
 
 function pageOf(feed: Feed, first: number, values: ValueCodec): EventPage {

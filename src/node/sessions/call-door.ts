@@ -125,9 +125,7 @@ export class CallDoor implements Origin {
     arrivedAt: number,
   ): CallUnderWay | undefined {
     try {
-      checkClientCall(call, this.#trustedCaller);
-      if (isReading(call.operation)) this.#server.checkReading(call, this.principal);
-      else if (!mayCallAll(this.principal)) this.#server.checkGrants(call, this.principal);
+      this.#check(call);
     } catch (error) {
       if (!(error instanceof LatticeError)) throw error;
       this.answer(failureOf(call.id, error, this.#self));
@@ -148,6 +146,12 @@ export class CallDoor implements Origin {
       }
     }
     return this.#server.serve(leg, this, known, arrivedAt);
+  }
+
+  #check(call: CallMessage): void {
+    checkClientCall(call, this.#trustedCaller);
+    if (isReading(call.operation)) this.#server.checkReading(call, this.principal);
+    else if (!mayCallAll(this.principal)) this.#server.checkGrants(call, this.principal);
   }
 
   #mustHold(): boolean {

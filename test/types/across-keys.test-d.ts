@@ -1,0 +1,58 @@
+/** The types of searches and events. This file has nothing to run: it passes when it compiles. */
+import { crdt, defineFunction, event, handler, internal, on } from "latticework";
+import type { Client } from "latticework/client";
+import type { Node } from "latticework/node";
+import * as z from "zod";
+
+const order = defineFunction({
+  state: { name: crdt.register(""), top: crdt.max() },
+  index: { name: (state) => state.name.value, top: (state) => state.top.value },
+  events: { paid: z.string().transform(Number), closed: event() },
+  handlers: {
+    pay: handler(z.string(), (ctx, amount) => ctx.emit("paid", amount)),
+    close: internal((ctx) => {
+      ctx.emit("closed");
+      // @ts-expect-error what the schema takes, not what it makes
+      ctx.emit("paid", 1);
+      // @ts-expect-error an unknown event
+      ctx.emit("gap");
+    }),
+  },
+});
+
+const till = defineFunction({
+  state: {},
+  follows: [
+    on(order.events.paid, (amount) => amount.toFixed(), "add"),
+    on(order.events.gap, ({ state }) => state?.name, "ring"),
+  ],
+  handlers: { add: (_, amount: number) => amount, ring: (ctx) => ctx.key },
+});
+
+const handlers = { greet: (_: unknown, name: string) => name };
+// @ts-expect-error the handler takes other data
+defineFunction({ state: {}, handlers, follows: [on(order.events.paid, "greet")] });
+// @ts-expect-error an unknown handler
+defineFunction({ state: {}, handlers, follows: [on(order.events.paid, "add")] });
+
+export const functions = { order, till };
+
+export async function read(client: Client<typeof functions>, node: Node<typeof functions>) {
+  for await (const { values } of node.find("order", { top: { gt: 1 } })) void values.top?.toFixed();
+  for await (const [one] of client.find("order", { top: null }).watch())
+    void one?.values.name.trim();
+  const { groups } = await client.total("order", { by: "name", sum: "top" });
+  void groups[0]?.value.trim();
+  for await (const { type, data } of client.get("order", "1").events()) {
+    if (type === "paid") void data.toFixed();
+    if (type === "gap") void data.state?.name.trim();
+  }
+  // @ts-expect-error not in the index
+  client.find("order", { amount: 1 });
+  // @ts-expect-error numbers have no prefix
+  client.find("order", { top: { prefix: "1" } });
+  // @ts-expect-error texts have no sum
+  await client.total("order", { sum: "name" });
+  // @ts-expect-error it has no events
+  void client.get("till", "1").events;
+}
