@@ -4,7 +4,7 @@
  * is loaded when it is wanted: `--help` needs none of it.
  */
 import { writeFileSync } from "node:fs";
-import { clusterBenches, w1 } from "./cluster/benches.ts";
+import { benchesAgainst, clusterBenches, w1 } from "./cluster/benches.ts";
 import { parseBenchArguments, usage, type BenchArguments } from "./lib/arguments.ts";
 import type { ClusterBench } from "./lib/cluster-bench.ts";
 import { loadName, smallLoad } from "./lib/load.ts";
@@ -83,7 +83,11 @@ async function runAll(options: BenchArguments): Promise<number> {
 }
 
 async function wantedBenches(options: BenchArguments): Promise<readonly ClusterBench[]> {
-  const { functionsFile } = options;
+  const { functionsFile, against } = options;
+  if (against !== undefined) {
+    await (await import("./cluster/baseline.ts")).buildBaseline(against);
+    return benchesAgainst(against);
+  }
   if (functionsFile === undefined) {
     return clusterBenches.filter(({ name }) => isWanted(name, options));
   }
@@ -92,7 +96,8 @@ async function wantedBenches(options: BenchArguments): Promise<readonly ClusterB
   return [{ name: "functions", subjects: ["own-functions"], references: [], ...own }];
 }
 
-function isWanted(name: string, { names, smoke }: BenchArguments): boolean {
+function isWanted(name: string, { names, smoke, against }: BenchArguments): boolean {
+  if (against !== undefined) return false;
   if (names.length > 0) return names.includes(name);
   return !smoke || name === w1.name;
 }

@@ -69,6 +69,17 @@ export const w1: ClusterBench = {
   },
 };
 
+export function benchesAgainst(commit: string): readonly ClusterBench[] {
+  const pairs = [
+    ["1 node", "tree", "baseline"],
+    ["3 nodes", "tree-replicated", "baseline-replicated"],
+  ] as const;
+  return pairs.map(([where, own, other]) => ({
+    ...{ name: other, title: `W1 on ${where}, beside ${commit}`, loads: [saturating] },
+    ...{ subjects: [own, other], references: [other] },
+  }));
+}
+
 export const clusterBenches: readonly ClusterBench[] = [
   w1,
   {

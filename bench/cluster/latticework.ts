@@ -10,6 +10,7 @@ import { keyCount, keyOf } from "../lib/load.ts";
 import type { Caller, Subject } from "../lib/subject.ts";
 import { httpCaller } from "../reference/bare-http.ts";
 import { ownFolder } from "../lib/own-folder.ts";
+import { loadVersion, type Product, type Version } from "./baseline.ts";
 import { functionsWith, profile, type Functions } from "./functions.ts";
 import { watchingCaller } from "./watching-caller.ts";
 
@@ -24,8 +25,11 @@ interface Cluster {
   readonly auth?: Authenticate;
   /** Each node writes down what it holds. */
   readonly hasDisks?: boolean;
+  /** @default that of this tree */
+  readonly product?: Product;
 }
 
+const own: Product = { startNode, connect };
 const oneNode: Cluster = { nodeCount: 1, acks: 1, replicas: 3 };
 const threeNodes: Cluster = { nodeCount: 3, acks: 2, replicas: 3 };
 const threeDisks: Cluster = { ...threeNodes, hasDisks: true };
@@ -57,6 +61,12 @@ export const replicated = subject(threeNodes, increment);
 export const logged = subject(threeDisks, increment);
 export const durable = subject({ ...threeDisks, acks: "durable" }, increment);
 export const replicatedComposing = subject(threeNodes, compose);
+
+/** `latticework` or `replicated`, of one side of a comparison with a commit. */
+export async function ofVersion(version: Version, nodeCount: 1 | 3): Promise<Subject> {
+  const product = await loadVersion(version);
+  return subject({ ...(nodeCount === 1 ? oneNode : threeNodes), product }, increment);
+}
 
 export const withAuth: Subject = {
   ...subject(guarded, increment),
@@ -113,6 +123,7 @@ export const inOneProcess: Subject = {
 };
 
 function subject(cluster: Cluster, call: Call): Subject {
+  const { product = own } = cluster;
   let node: Node<Functions> | undefined;
   return {
     async serve(earlier) {
@@ -121,7 +132,7 @@ function subject(cluster: Cluster, call: Call): Subject {
       if (nodeCount > 1 && earlier.length === nodeCount - 1) await settled(node, nodeCount);
       return node.address;
     },
-    connect: async (nodes) => callerOf(await connect<Functions>({ nodes }), call),
+    connect: async (nodes) => callerOf(await product.connect<Functions>({ nodes }), call),
     leads(key) {
       const partition = partitionOf("counter", key, defaultPartitionCount);
       return node?.status().primaries.some((led) => led.partition === partition) ?? false;
@@ -130,10 +141,12 @@ function subject(cluster: Cluster, call: Call): Subject {
 }
 
 function start(cluster: Cluster, join: readonly string[]): Promise<Node<Functions>> {
-  const { acks, replicas, auth, hasDisks = false } = cluster;
-  return startNode({
-    ...{ functions: functionsWith(acks), replicas, auth, listen: { port: 0 }, join },
-    ...{ dataDir: hasDisks ? ownFolder() : undefined, logger: "silent" },
+  const { acks, replicas, auth, hasDisks = false, product = own } = cluster;
+  return product.startNode({
+    ...{ functions: functionsWith(acks), replicas, listen: { port: 0 }, join, logger: "silent" },
+    // Earlier versions do not know these.
+    ...(auth && { auth }),
+    ...(hasDisks && { dataDir: ownFolder() }),
   });
 }
 

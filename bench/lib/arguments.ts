@@ -18,6 +18,8 @@ export interface BenchArguments {
   readonly install: boolean;
   /** A file of functions to be measured instead of the benches. */
   readonly functionsFile: string | undefined;
+  /** A commit to compare this tree with, instead of the benches. */
+  readonly against: string | undefined;
 }
 
 const repetitionsDefault = 5;
@@ -40,6 +42,7 @@ Measures the product beside reference programs in one interleaved run. Without a
                      left out
   --functions FILE   measures your own functions instead: every handler and query of the file that can
                      be called without an input, on 10,000 keys at random, with 1 and 64 calls at once
+  --against COMMIT   measures W1 on one and on three nodes instead, beside the same of that commit
   --profile FOLDER   every measured process writes a profile of its processor time there
   --help             prints this
 `;
@@ -63,6 +66,7 @@ export function parseBenchArguments(
       markdown: { type: "boolean", default: false },
       install: { type: "boolean", default: false },
       functions: { type: "string" },
+      against: { type: "string" },
     },
   });
   const unknown = positionals.filter((name) => !known.includes(name));
@@ -72,6 +76,9 @@ export function parseBenchArguments(
   const { smoke, functions } = values;
   if (functions !== undefined && positionals.length > 0) {
     throw new Error("--functions measures your own functions, without any bench beside them");
+  }
+  if (values.against !== undefined && (functions !== undefined || positionals.length > 0)) {
+    throw new Error("--against compares with a commit, without anything beside that");
   }
   return {
     names: positionals,
@@ -90,6 +97,7 @@ export function parseBenchArguments(
     markdown: values.markdown,
     install: values.install,
     functionsFile: functions,
+    against: values.against,
   };
 }
 

@@ -22,6 +22,10 @@ const subjects = {
   "latticework-durable": [3, async () => (await product()).durable],
   "latticework-replicated-composing": [3, async () => (await product()).replicatedComposing],
   "latticework-in-process": [0, async () => (await product()).inOneProcess],
+  tree: [1, async () => (await product()).ofVersion("tree", 1)],
+  "tree-replicated": [3, async () => (await product()).ofVersion("tree", 3)],
+  baseline: [1, async () => (await product()).ofVersion("baseline", 1)],
+  "baseline-replicated": [3, async () => (await product()).ofVersion("baseline", 3)],
   "own-functions": [
     1,
     async (file: string) => (await import("../cluster/own-functions.ts")).ownFunctions(file),

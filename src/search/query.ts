@@ -98,7 +98,7 @@ export function rowOrder(name: string | undefined): Compare<Row> {
     compareValues(valueIn(a.values, name), valueIn(b.values, name)) || compareTexts(a.key, b.key);
 }
 
-export function isIndexValue(value: unknown): value is IndexValue {
+function isIndexValue(value: unknown): value is IndexValue {
   const type = typeof value;
   return value === null || type === "string" || type === "boolean" || Number.isFinite(value);
 }

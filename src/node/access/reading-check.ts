@@ -5,7 +5,7 @@ import { LatticeError } from "../../model/error.ts";
 import { denial, isGranted, type Principal } from "../../model/principal.ts";
 import { searchOperation } from "../../model/readings.ts";
 import type { CallMessage } from "../../wire/messages.ts";
-import { queryOf } from "../search/indexes.ts";
+import { queryOf } from "../search/query-of.ts";
 import { ofNodes } from "./access.ts";
 
 /** @throws LatticeError `permission_denied`, `not_found`, `invalid_argument` */

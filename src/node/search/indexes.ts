@@ -6,7 +6,6 @@
 import type { IndexStats } from "../../functions/function-stats.ts";
 import type { RegisteredFunction, Registry } from "../../functions/registry.ts";
 import { logThrown } from "../../functions/turn-failures.ts";
-import { LatticeError } from "../../model/error.ts";
 import type { EntityName, PartitionId } from "../../model/ids.ts";
 import { randomBelow } from "../../model/random.ts";
 import type { Platform, Timers } from "../../platform/platform.ts";
@@ -15,7 +14,7 @@ import { pageLimit, type Part } from "../../search/answer.ts";
 import { ChangeLog } from "../../search/change-log.ts";
 import { KeyList } from "../../search/key-list.ts";
 import { shareOf } from "../../search/page.ts";
-import { parseQuery, type Query } from "../../search/query.ts";
+import type { Query } from "../../search/query.ts";
 import type { Entity } from "../../state/entity.ts";
 import type { Partitions } from "../partitions/partitions.ts";
 import { PartitionIndex, type IndexEvents } from "./partition-index.ts";
@@ -206,13 +205,6 @@ export class Indexes {
     this.#isArmed = this.#due.size > 0;
     if (this.#isArmed) this.#options.timers.after(0, this.#updateSome);
   };
-}
-
-/** @throws LatticeError `invalid_argument` */
-export function queryOf({ name, index, isStateless }: RegisteredFunction, input: unknown): Query {
-  if (isStateless)
-    throw new LatticeError("invalid_argument", `${name} has no state, and so no keys`);
-  return parseQuery(input, name, Object.keys(index));
 }
 
 function visibleUntil(replica: Replica<Entity>, name: EntityName): number {

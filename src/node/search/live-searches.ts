@@ -16,7 +16,8 @@ import type { Timers } from "../../platform/platform.ts";
 import type { Page } from "../../search/page.ts";
 import type { Row } from "../../search/query.ts";
 import type { NodeRequest, NodeRequests } from "../calls/node-requests.ts";
-import { queryOf, type Indexes } from "./indexes.ts";
+import type { Indexes } from "./indexes.ts";
+import { queryOf } from "./query-of.ts";
 
 const changesOperation = "(changes)";
 const pollMs = 200;

@@ -11,7 +11,8 @@ import type { Clock, Timers } from "../../platform/platform.ts";
 import { answerTo, TotalMerger, type Answer, type Part } from "../../search/answer.ts";
 import type { NodeRequest, NodeRequests } from "../calls/node-requests.ts";
 import type { Routes } from "../cluster/routes.ts";
-import { queryOf, type Indexes } from "./indexes.ts";
+import type { Indexes } from "./indexes.ts";
+import { queryOf } from "./query-of.ts";
 
 const scanOperation = "(scan)";
 /** Calls have their turn after so long. */
