@@ -113,7 +113,8 @@ export class Watchers {
 
   /** Whether anybody watches this entity. */
   watches(entity: EntityName): boolean {
-    return this.#entities.has(entity);
+    // A lookup fetches the name from memory, also in an empty map.
+    return this.#entities.size > 0 && this.#entities.has(entity);
   }
 
   /** When `flush` next has work, in milliseconds of the injected clock; `Infinity` for never. */

@@ -130,6 +130,8 @@ export class TimerDriver {
   }
 
   #update(partition: PartitionId, name: EntityName, present: readonly EntityTimer[]): void {
+    // Fast path: most entities have none.
+    if (present.length === 0 && this.#told.isEmpty) return;
     const timers = this.#held.has(name) ? noTimers : present;
     if (timers.length === 0 && !this.#told.has(partition, name)) return;
     this.#delivery.update(name, this.#leases.free(name, timers));
