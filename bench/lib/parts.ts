@@ -62,17 +62,18 @@ interface CallFrame {
   readonly columnNumber: number;
 }
 
-/** The share of each part in the last `lastMs` of a profile, without idle time. */
+/**
+ * The share of each part in the last `lastMs` of work in a profile. Idle time does not count: a server
+ * waits for its client to end, however long that takes.
+ */
 function partShares(text: string, lastMs: number): Map<string, number> {
   const { nodes, samples, timeDeltas } = JSON.parse(text) as Profile;
   const frames = new Map(nodes.map(({ id, callFrame }) => [id, callFrame]));
   const timeOf = new Map<string, number>();
   let busyUs = 0;
-  let leftUs = lastMs * 1_000;
-  for (let index = samples.length - 1; index >= 0 && leftUs > 0; index--) {
+  for (let index = samples.length - 1; index >= 0 && busyUs < lastMs * 1_000; index--) {
     const us = timeDeltas[index]!;
     const frame = frames.get(samples[index]!)!;
-    leftUs -= us;
     if (frame.functionName === "(idle)") continue;
     const part = partOf(frame);
     timeOf.set(part, (timeOf.get(part) ?? 0) + us);
