@@ -31,7 +31,16 @@ import { targets } from "./targets.ts";
 
 /** What each is for. */
 const exportsOf: Readonly<Record<string, readonly string[]>> = {
-  latticework: ["LatticeError", "crdt", "defineFunction", "handler", "internal", "pipe"],
+  latticework: [
+    "LatticeError",
+    "crdt",
+    "defineFunction",
+    "event",
+    "handler",
+    "internal",
+    "on",
+    "pipe",
+  ],
   "latticework/node": ["jwtAuth", "startNode", "tokenAuth"],
   "latticework/client": ["LatticeError", "connect"],
   "latticework/testing": [
