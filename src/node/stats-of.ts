@@ -12,7 +12,7 @@ export function statsOf(parts: NodeParts, options: StatsOptions): NodeStats {
   const { metering } = turns.meter;
   const { functionName, topCount } = checkStatsOptions(options);
   const names = functionName === undefined ? registry.names : [registry.find(functionName).name];
-  const feeds = eventStatsOf(parts);
+  const feeds = eventStatsOf(parts, names);
   const functions = metering.read(names, topCount, sizeOf).map((usage) => {
     const [index, events] = [parts.indexes.statsOf(usage.name), feeds.get(usage.name)];
     return { ...usage, ...(index && { index }), ...(events && { events }) };
@@ -26,14 +26,18 @@ export function statsOf(parts: NodeParts, options: StatsOptions): NodeStats {
 }
 
 /** By function; relays count for those that follow. Costs a pass, where there are any events. */
-function eventStatsOf({ registry, partitions }: NodeParts): ReadonlyMap<string, EventStats> {
+function eventStatsOf(
+  { registry, partitions }: NodeParts,
+  wanted: readonly string[],
+): ReadonlyMap<string, EventStats> {
   const sources = registry.names.filter((name) => registry.find(name).events.size > 0);
-  const names = sources.flatMap((name) => [name, ...registry.followersOf(name).keys()]);
+  const names = sources
+    .flatMap((name) => [name, ...registry.followersOf(name).keys()])
+    .filter((name) => wanted.includes(name));
   const all = new Map(names.map((name) => [name, { kept: 0, bytes: 0, waiting: 0, missed: 0 }]));
   for (const [, replica] of all.size === 0 ? [] : partitions.held()) {
-    for (const { name, feedIfAny } of replica.serving === "primary"
-      ? replica.awakeEntities()
-      : []) {
+    if (replica.serving !== "primary") continue;
+    for (const { name, feedIfAny } of replica.awakeEntities()) {
       if (feedIfAny === undefined) continue;
       const { functionName, key } = splitEntityName(name);
       const stats = all.get(functionName === relayFunction ? followerOfRelay(key) : functionName);

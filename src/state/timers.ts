@@ -102,11 +102,9 @@ export function readTimer(id: string, value: Value): TimerSetting | undefined {
     (every === undefined || (typeof every === "number" && every > 0)) &&
     input instanceof Uint8Array;
   if (!isTimer) return undefined;
-  return {
-    ...{ id, operation, at, every, input },
-    ...(typeof principal === "string" && { principal }),
-    ...(lease !== undefined && { lease: lease as TimerSetting["lease"] }),
-  };
+  const plain = { id, operation, at, every, input };
+  const setting = typeof principal === "string" ? { ...plain, principal } : plain;
+  return lease === undefined ? setting : { ...setting, lease: lease as TimerSetting["lease"] };
 }
 
 /**

@@ -4,6 +4,7 @@ import { after, before, test } from "node:test";
 import { connect, type Client } from "../../src/entry/client.ts";
 import { crdt, defineFunction } from "../../src/entry/main.ts";
 import { startNode, type Node, type NodeOptions } from "../../src/entry/node.ts";
+import { nextOf } from "../support/next-of.ts";
 
 const runs = { count: 0, mine: 0 };
 
@@ -63,16 +64,8 @@ after(async () => {
   await node.leave();
 });
 
-function begin<T>(watched: AsyncIterable<T>): () => Promise<T> {
-  const reader = watched[Symbol.asyncIterator]();
-  return async () => {
-    const { done, value } = (await reader.next()) as IteratorResult<T, undefined>;
-    return done === true ? assert.fail("it ended") : value;
-  };
-}
-
 test("a query that looks at who asks shows each principal its own result", async () => {
-  const mine = [ann, ann, ben].map((client) => begin(client.get("table", "a").watch("mine")));
+  const mine = [ann, ann, ben].map((client) => nextOf(client.get("table", "a").watch("mine")));
   assert.deepEqual(await Promise.all(mine.map((next) => next())), [[], [], []]);
   runs.mine = 0;
   await ann.get("table", "a").draw("ace");
@@ -81,13 +74,13 @@ test("a query that looks at who asks shows each principal its own result", async
   assert.deepEqual(await mine[2]!(), ["two"]);
   assert.ok(runs.mine <= 4, `${String(runs.mine)} runs for 2 changes and 2 principals`);
   for (const client of [ann, ben]) {
-    const asked = begin(client.get("table", "a").watch("asked"));
+    const asked = nextOf(client.get("table", "a").watch("asked"));
     assert.equal(await asked(), client === ann ? "ann" : "ben", "also in what it asks");
   }
 });
 
 test("any other query runs once for all principals", async () => {
-  const counts = [ann, ben].map((client) => begin(client.get("table", "b").watch("count")));
+  const counts = [ann, ben].map((client) => nextOf(client.get("table", "b").watch("count")));
   assert.deepEqual(await Promise.all(counts.map((next) => next())), [0, 0]);
   runs.count = 0;
   await ann.get("table", "b").draw("ace");
@@ -96,12 +89,12 @@ test("any other query runs once for all principals", async () => {
 });
 
 test("whole states are for the nodes, unless the function shows its own", async () => {
-  await assert.rejects(begin(ann.get("table", "a").watch())(), {
+  await assert.rejects(nextOf(ann.get("table", "a").watch())(), {
     code: "permission_denied",
     message: /cannot watch the whole state of table: watch a query; it has count, mine, asked$/,
   });
-  assert.deepEqual(await begin(ann.get("open", "a").watch())(), { n: 0 });
-  assert.deepEqual(Object.keys((await begin(node.get("table", "a").watch())()).cards), [
+  assert.deepEqual(await nextOf(ann.get("open", "a").watch())(), { n: 0 });
+  assert.deepEqual(Object.keys((await nextOf(node.get("table", "a").watch())()).cards), [
     "ann",
     "ben",
   ]);
@@ -127,7 +120,7 @@ test("a node that forwards a watch says for whom", async () => {
       const table = client.get("table", `far-${String(key)}`);
       const { hops } = await table.with({ reply: "full" }).draw(auth);
       if (hops !== 2) continue;
-      assert.deepEqual(await begin(table.watch("mine"))(), [auth]);
+      assert.deepEqual(await nextOf(table.watch("mine"))(), [auth]);
       break;
     }
   }
@@ -147,8 +140,8 @@ test("nodes watch what they keep from clients on each other, also where everybod
   for (let key = 0; hops.size < 2; key += 1) {
     const watched = first.get("kept", `key-${String(key)}`);
     hops.add((await watched.with({ reply: "full" }).inc()).hops);
-    assert.deepEqual(await begin(watched.watch())(), { n: 1 });
-    await assert.rejects(begin(client.get("kept", `key-${String(key)}`).watch()), {
+    assert.deepEqual(await nextOf(watched.watch())(), { n: 1 });
+    await assert.rejects(nextOf(client.get("kept", `key-${String(key)}`).watch()), {
       code: "permission_denied",
     });
   }
