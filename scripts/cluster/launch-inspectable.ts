@@ -48,10 +48,7 @@ export async function launchInspectable(
   const { logger = "info" } = options;
   const platform = nodePlatform(typeof logger === "string" ? { logLevel: logger } : { logger });
   const gateway = new Gateway(platform);
-  const transport = new ReroutedTransport(
-    nodeTransport(settings, platform, gateway.onRequest),
-    ways,
-  );
+  const transport = new ReroutedTransport(nodeTransport(settings, platform, gateway), ways);
   const compute = new ThreadPool({ logger: platform.logger });
   const world = {
     ...{ platform, transport, compute },

@@ -8,9 +8,9 @@ import rooms from "./rooms.cjs";
 
 const builtinNames = builtinModules.filter((name) => !name.startsWith("_"));
 const libraryOwners = new Map(
-  Object.entries(rooms.rooms).flatMap(([room, row]) =>
-    (row.libraries ?? []).map((library) => [library, room]),
-  ),
+  Object.entries(rooms.rooms)
+    .flatMap(([room, row]) => (row.libraries ?? []).map((library) => [library, room]))
+    .reverse(),
 );
 
 /** What a room without any right of its own may not do: for files outside `src/` that must repeat. */

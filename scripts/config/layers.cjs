@@ -40,7 +40,9 @@ function ownContents(name) {
 
 function entriesOf(name) {
   const own = rooms[name].imports;
-  return name === parentOf(name) ? own : [...rooms[parentOf(name)].imports, ...own];
+  if (name === parentOf(name)) return own;
+  // What its room loads late may be this folder itself.
+  return [...rooms[parentOf(name)].imports.filter((entry) => !dynamicOnly.test(entry)), ...own];
 }
 
 const dynamicOnly = / \(import\(\)\)$/;
@@ -72,19 +74,24 @@ function layerRules(name) {
   return rules;
 }
 
-/** Every library has one room; one without a room is refused everywhere. */
+/** Every library has its rooms; one without a room is refused everywhere. */
 function libraryRules() {
   const owned = names.flatMap((name) =>
     (rooms[name].libraries ?? []).map((library) => ({ library, owner: name })),
   );
   const patterns = owned.map(({ library }) => `node_modules/(@types/)?${library}/`);
   return [
-    ...owned.map(({ library, owner }) => ({
-      name: `${library} only in ${owner}`,
-      severity: "error",
-      from: { path: "^src/", pathNot: within(owner) },
-      to: { path: [`node_modules/(@types/)?${library}/`, `^${library}(/|$)`] },
-    })),
+    ...owned
+      .filter((one) => one === owned.find(({ library }) => library === one.library))
+      .map(({ library, owner }) => ({
+        name: `${library} only in ${owner}`,
+        severity: "error",
+        from: {
+          path: "^src/",
+          pathNot: owned.filter((one) => one.library === library).map((one) => within(one.owner)),
+        },
+        to: { path: [`node_modules/(@types/)?${library}/`, `^${library}(/|$)`] },
+      })),
     {
       name: "no library without a room",
       comment: "Add it to the room that alone uses it in scripts/config/rooms.cjs.",

@@ -107,9 +107,15 @@ exports.rooms = {
       "transport",
       "transport/browser",
       "routing",
+      "client/documents (import())",
+      "client/offline (import())",
     ],
   },
-  "client/replica": { imports: ["state (import())"] },
+  "client/documents": {
+    imports: ["state/documents", "state/yjs"],
+    libraries: ["yjs", "y-protocols"],
+  },
+  "client/offline": { imports: ["client/documents"], globals: ["globalThis"], libraries: ["idb"] },
   gateway: {
     imports: [
       "model",
@@ -123,13 +129,14 @@ exports.rooms = {
       "transport/node",
       "functions",
       "node",
+      "client/documents/document-link",
     ],
     globals: ["Buffer"],
     builtins: ["*"],
-    libraries: ["prom-client", "y-protocols", "jose"],
+    libraries: ["prom-client", "jose"],
   },
   testing: {
-    imports: [...allBelowNode, "platform/virtual", "node", "client", "client/replica"],
+    imports: [...allBelowNode, "platform/virtual", "node", "client", "client/documents"],
     builtins: ["*"],
   },
   /** A program around the public package, whose entries it imports by their public names. */
@@ -156,7 +163,8 @@ exports.rooms = {
       "transport/browser",
       "node",
       "client",
-      "client/replica",
+      "client/documents",
+      "client/offline",
       "gateway",
       "testing",
     ],

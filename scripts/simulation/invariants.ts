@@ -41,6 +41,8 @@ export const invariants = {
   C24: "a key that follows gets every event from then on, once and in order, until it unfollows",
   C25: "a key that is there throughout is listed once, and totals end equal to a plain count",
   C26: "a client that has gone is missed once, and one that stays is not",
+  C27: "editors end with the document that the cluster has",
+  C28: "what editors and handlers wrote into a document is there once, unless it was refused",
   L1: "after the faults stop every call succeeds within 30 s",
   L2: "after the faults stop calls that ask each other are answered within 10 s",
   B1: "every queue stays within its bound",

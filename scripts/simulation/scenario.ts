@@ -69,6 +69,8 @@ export interface Scenario {
   readonly leaseCallCount: number;
   /** Calls of functions with events, an index or presence. */
   readonly motionCallCount: number;
+  /** Edits of documents, by their editors and by handlers. */
+  readonly editCount: number;
   /** How often a client falls asleep with calls under way. */
   readonly napCount: number;
   /** Calls that ask each other, once everybody is well again. */
@@ -169,6 +171,7 @@ function drawScenario(seed: number): Scenario {
     relayCallCount: drawRelayCalls(seededRandom(seed, "relay calls")),
     leaseCallCount: drawLeaseCalls(seededRandom(seed, "lease calls")),
     motionCallCount: drawMotionCalls(seededRandom(seed, "motion calls")),
+    editCount: drawEdits(seededRandom(seed, "edits")),
     napCount: drawNaps(seededRandom(seed, "naps")),
     crossingAskCount: drawCrossingAsks(seededRandom(seed, "crossing ask calls")),
     durationMs: 48_000 + randomBelow(random, 12_000),
@@ -286,6 +289,10 @@ function drawLeaseCalls(random: Random): number {
 
 function drawMotionCalls(random: Random): number {
   return random() < 0.5 ? 0 : 15 + randomBelow(random, 30);
+}
+
+function drawEdits(random: Random): number {
+  return random() < 0.6 ? 0 : 20 + randomBelow(random, 40);
 }
 
 function drawEventWindow(random: Random): number | undefined {

@@ -14,6 +14,7 @@ import { askAcross } from "./crossing-asks.ts";
 import { Faults } from "./faults.ts";
 import { recordingLogger, type LoggedRecords } from "./logged-records.ts";
 import { LostBatches } from "./lost-batches.ts";
+import { Editors, editedFunctions } from "./editors.ts";
 import { MotionCalls } from "./motion-calls.ts";
 import { motionFunctions } from "./motion-functions.ts";
 import { judgeMotion } from "./motion-judge.ts";
@@ -81,6 +82,7 @@ class Simulation {
   #relays: RelayCalls | undefined;
   #leases: LeaseCalls | undefined;
   #motion: MotionCalls | undefined;
+  #editors: Editors | undefined;
 
   private constructor({ scenario, cluster, records, lost }: Setting, isReadable: boolean) {
     this.#scenario = scenario;
@@ -100,7 +102,11 @@ class Simulation {
     const lost = new LostBatches(seed, scenario.lostShare);
     const records: LoggedRecords = { defects: [], verdicts: [] };
     const cluster = await SimulatedCluster.create({
-      functions: { ...simulatedFunctions(), ...(scenario.motionCallCount > 0 && motionFunctions) },
+      functions: {
+        ...simulatedFunctions(),
+        ...(scenario.motionCallCount > 0 && motionFunctions),
+        ...(scenario.editCount > 0 && editedFunctions),
+      },
       seed,
       replicas,
       partitionCount,
@@ -145,6 +151,10 @@ class Simulation {
       if (this.#scenario.motionCallCount > 0) {
         this.#motion = new MotionCalls(this.#cluster, this.#scenario, workload);
         await this.#motion.start();
+      }
+      if (this.#scenario.editCount > 0) {
+        this.#editors = new Editors(this.#cluster, this.#scenario);
+        await this.#editors.start();
       }
       workload.start();
       sessions.start();
@@ -223,6 +233,7 @@ class Simulation {
     // The last calls may have been answered, or run late, after everything had settled.
     await this.#judgeRest(healedAt);
     const motion = await this.#motion?.finish(() => this.#judgeRest(healedAt));
+    await this.#editors?.finish(() => this.#judgeRest(healedAt));
     const final = await this.#readAll(workload);
     // Meanwhile a partition may be handed over to its preferred primary.
     await this.#judgeRest(healedAt);
@@ -240,6 +251,7 @@ class Simulation {
     const history = this.#history(workload, faults);
     judge(history, final, this.#violations);
     if (motion !== undefined) judgeMotion(motion, history, this.#violations);
+    this.#editors?.judge(history, this.#violations);
     await this.#judgeWatchers(workload, final);
     const found = this.#records.defects;
     this.#violations.check("B2", found.length === 0, () => found.join("; "));

@@ -27,10 +27,10 @@ export function catalogueEntry(table: RoutingTable, functionName: string): Catal
   );
 }
 
-/** How an operation of this function is called: a search runs on any node, and no code of the function. */
+/** How an operation of this function is called: no handler runs for a reading, and a search runs anywhere. */
 export function entryFor(entry: CatalogueEntry, operation: string): CatalogueEntry {
-  if (operation !== searchOperation) return entry;
-  return { ...entry, stateless: true, deadlineMs: limits.deadlineMsMax };
+  if (!isReading(operation)) return entry;
+  return { ...entry, stateless: operation === searchOperation, deadlineMs: limits.deadlineMsMax };
 }
 
 /** Whether an operation is a query. @throws LatticeError `not_found` with the existing ones. */

@@ -6,7 +6,13 @@
  * `connectWith` takes the world as arguments; the entry files give it the real one.
  */
 /// <reference lib="esnext.disposable" preserve="true" />
-import { eventStream, handleOf, type HandleCallee, type HandleOf } from "../definition/handle.ts";
+import {
+  eventStream,
+  handleOf,
+  type HandleCall,
+  type HandleCallee,
+  type HandleOf,
+} from "../definition/handle.ts";
 import type { Searcher } from "../definition/search.ts";
 import { checkKey } from "../model/names.ts";
 import { LatticeError } from "../model/error.ts";
@@ -31,6 +37,10 @@ import type { LinkEnd, NodeLink } from "./node-link.ts";
 import { NodeLinks, type NodeLinksEvents } from "./node-links.ts";
 import { searcherOf } from "./searcher.ts";
 import { Watches } from "./watches.ts";
+import { catalogueEntry, encodeInput } from "./call-preparation.ts";
+import type { LiveDocument } from "./documents/live-document.ts";
+import type { CopyStore } from "./documents/local-copy.ts";
+import type * as Documents from "./documents/open-document.ts";
 
 /** How long `close` waits for nodes to answer the closing handshake. */
 const closeTimeoutMs = 1_000;
@@ -42,6 +52,13 @@ export interface Client<F> extends Searcher<F>, AsyncDisposable {
    * @throws LatticeError `invalid_argument` for an invalid key
    */
   get<N extends keyof F & string>(name: N, key: string): HandleOf<F, N>;
+  /**
+   * Opens the texts, lists and documents of a key as shared types of Yjs, which is loaded only then.
+   * Resolves when their content is here.
+   * @throws LatticeError `permission_denied` unless the function's `documents` let you, `unavailable`
+   *   if no node has answered for 30 s
+   */
+  open<N extends keyof F & string>(name: N, key: string): Promise<LiveDocument<F[N]>>;
   /**
    * What this client has seen so far, as text: a few bytes for each partition that it has called.
    * Another client can continue from it (`connect({ token })`) and is then never shown anything
@@ -60,7 +77,7 @@ export interface Client<F> extends Searcher<F>, AsyncDisposable {
    */
   events(): AsyncIterableIterator<ClientEvent>;
   /**
-   * Closes the client: pending calls reject with `cancelled`, watches end. Resolves when the
+   * Closes its documents, then the client: pending calls reject with `cancelled`, watches end. Resolves when the
    * connections are closed, after one second at most.
    */
   close(): Promise<void>;
@@ -88,16 +105,28 @@ export async function connectWith<F>(
   options: ConnectOptions,
   world: ClientWorld,
 ): Promise<Client<F>> {
-  const connection = new Connection(checkConnectOptions(options), world);
-  await connection.opened();
+  const settings = checkConnectOptions(options);
+  const offline =
+    options.offline === undefined
+      ? undefined
+      : new (await import("./offline/offline.ts")).Offline(options.offline, world.transport);
+  const connection = new Connection(settings, {
+    ...world,
+    transport: (offline ?? world).transport,
+  });
   const close = (): Promise<void> => connection.close();
-  const { call, watch, lacks } = connection;
-  const source: HandleCallee = { call, watch, lacks };
+  await (offline?.start(connection) ?? connection.opened());
+  const { watch, lacks } = connection;
+  const source: HandleCallee = { call: (offline ?? connection).call, watch, lacks };
   const client = {
     ...searcherOf<F>(source),
     get: <N extends keyof F & string>(functionName: N, key: string) => {
       checkKey(key);
       return handleOf(source, functionName, key) as HandleOf<F, N>;
+    },
+    open: async <N extends keyof F & string>(functionName: N, key: string) => {
+      checkKey(key);
+      return (offline ?? connection).open<F[N]>(functionName, key);
     },
     token: () => connection.token(),
     status: () => connection.presence.status,
@@ -107,12 +136,20 @@ export async function connectWith<F>(
   return asyncDisposable(client, close);
 }
 
+let documents: typeof Documents | undefined;
+
+/** Loads the code of documents, and Yjs with it. */
+export async function loadDocuments(): Promise<typeof Documents> {
+  return (documents ??= await import("./documents/open-document.ts"));
+}
+
 export class Connection implements NodeLinksEvents {
   readonly presence: Presence;
+  readonly dependants = new Set<{ close(): Promise<void> }>();
   readonly #settings: ConnectSettings;
-  readonly #platform: Platform;
-  readonly #table = new RoutingTable();
-  readonly #links: NodeLinks;
+  readonly platform: Platform;
+  readonly table = new RoutingTable();
+  readonly links: NodeLinks;
   readonly #time: ClusterTime;
   readonly #caller: Caller;
   readonly #call: Caller["call"];
@@ -126,8 +163,8 @@ export class Connection implements NodeLinksEvents {
 
   constructor(settings: ConnectSettings, { platform, transport, onDoubt }: ClientWorld) {
     this.#settings = settings;
-    this.#platform = platform;
-    const table = this.#table;
+    this.platform = platform;
+    const table = this.table;
     const { nodes, cluster, direct, protection, session, auth } = settings;
     const links = new NodeLinks({
       caller: platform.ids.unique(),
@@ -143,7 +180,7 @@ export class Connection implements NodeLinksEvents {
     const partition = (functionName: string, key: string): number =>
       partitionOf(functionName, key, table.partitionCount);
     const aborts = new AbortListeners();
-    this.#links = links;
+    this.links = links;
     this.#time = new ClusterTime(platform.clock);
     this.#caller = new Caller({
       platform,
@@ -175,13 +212,25 @@ export class Connection implements NodeLinksEvents {
       : this.#watches.watch(request);
 
   readonly lacks = (functionName: string, operation: string): boolean => {
-    const { handlers = [], queries = [] } = this.#table.functions.get(functionName) ?? {};
+    const { handlers = [], queries = [] } = this.table.functions.get(functionName) ?? {};
     return !handlers.includes(operation) && !queries.includes(operation);
   };
 
+  get isClosing(): boolean {
+    return this.#closing !== undefined;
+  }
+
+  check({ functionName, operation, input }: HandleCall): void {
+    encodeInput(catalogueEntry(this.table, functionName), operation, input);
+  }
+
+  async open<F>(functionName: string, key: string, store?: CopyStore): Promise<LiveDocument<F>> {
+    return (await loadDocuments()).openDocument(this, functionName, key, store);
+  }
+
   token(): string {
     const { session } = this.#settings;
-    if (session !== undefined) return session.token(this.#table.partitionCount);
+    if (session !== undefined) return session.token(this.table.partitionCount);
     throw new LatticeError(
       "failed_precondition",
       "this client has no session: connect it with { session: true }",
@@ -191,10 +240,10 @@ export class Connection implements NodeLinksEvents {
   opened(): Promise<void> {
     return new Promise((resolve, reject) => {
       this.#opening = { resolve, reject };
-      this.#openTimer = this.#platform.timers.after(this.#settings.timeoutMs, () => {
+      this.#openTimer = this.platform.timers.after(this.#settings.timeoutMs, () => {
         this.#openFailed(this.#unreachable());
       });
-      this.#links.start();
+      this.links.start();
     });
   }
 
@@ -232,21 +281,21 @@ export class Connection implements NodeLinksEvents {
         break;
       default:
         // Not for clients: a newer node may send messages that this version does not know.
-        this.#platform.logger.debug("ignored a message", { type: message.type, node: link.node });
+        this.platform.logger.debug("ignored a message", { type: message.type, node: link.node });
     }
   }
 
   #tableCame(link: NodeLink, message: TableMessage): void {
     let change;
     try {
-      change = this.#table.apply(message);
+      change = this.table.apply(message);
     } catch (error) {
-      this.#platform.logger.error("refused a routing table", { node: link.node, error });
+      this.platform.logger.error("refused a routing table", { node: link.node, error });
       link.problem = error instanceof Error ? error.message : String(error);
       link.terminate();
       return;
     }
-    if (change.members) this.#links.membersChanged();
+    if (change.members) this.links.membersChanged();
     if (change.members || change.primaries) {
       this.#caller.primariesChanged();
       this.routesChanged();
@@ -255,8 +304,8 @@ export class Connection implements NodeLinksEvents {
   }
 
   routesChanged(): void {
-    this.presence.update(this.#links.isConnected);
-    if (this.#table.partitionCount === 0) return;
+    this.presence.update(this.links.isConnected);
+    if (this.table.partitionCount === 0) return;
     this.#caller.routesChanged();
     this.#watches.routesChanged();
   }
@@ -275,14 +324,14 @@ export class Connection implements NodeLinksEvents {
     this.#watches.linkEnded(link);
     this.#caller.linkEnded(link);
     const isAwaited = this.#opening !== undefined || this.#caller.pendingCount > 0;
-    if (isAwaited && !this.#links.isConnected) this.#links.hurry();
+    if (isAwaited && !this.links.isConnected) this.links.hurry();
   }
 
   /** Nobody knows this client: its calls would wait in vain, unless another link is open. */
   #denied(why: string): void {
     const error = new LatticeError("unauthenticated", why);
     this.#openFailed(error);
-    if (!this.#links.isConnected) this.#caller.denied(error);
+    if (!this.links.isConnected) this.#caller.denied(error);
   }
 
   /** Waiting is pointless if every join address belongs to another cluster. */
@@ -298,7 +347,7 @@ export class Connection implements NodeLinksEvents {
     return new LatticeError(
       "unavailable",
       `connect: none of ${nodes.join(", ")} answered in ${String(timeoutMs)} ms ` +
-        `(${this.#links.problem()}); start a node there, or give the address of a running one`,
+        `(${this.links.problem()}); start a node there, or give the address of a running one`,
       { retryAfterMs: timeoutMs },
     );
   }
@@ -326,20 +375,29 @@ export class Connection implements NodeLinksEvents {
   }
 
   close(): Promise<void> {
-    this.#closing ??= new Promise((resolve) => {
+    this.#closing ??=
+      this.dependants.size === 0
+        ? this.#end()
+        : Promise.allSettled([...this.dependants].map((one) => one.close())).then(() =>
+            this.#end(),
+          );
+    return this.#closing;
+  }
+
+  #end(): Promise<void> {
+    return new Promise((resolve) => {
       this.#openTimer?.cancel();
       this.#endLooks?.();
       this.presence.close();
       this.#watches.close();
       this.#caller.close();
-      const timer = this.#platform.timers.after(closeTimeoutMs, () => {
-        this.#links.terminate();
+      const timer = this.platform.timers.after(closeTimeoutMs, () => {
+        this.links.terminate();
       });
-      this.#links.close(() => {
+      this.links.close(() => {
         timer.cancel();
         resolve();
       });
     });
-    return this.#closing;
   }
 }

@@ -2,6 +2,7 @@
 import { checkClusterName } from "../model/names.ts";
 import { SessionMarks } from "../routing/session-marks.ts";
 import { boolean, checkOptions, invalid, milliseconds } from "../definition/options.ts";
+import type { OfflineOptions } from "./offline/offline-options.ts";
 
 export interface ConnectOptions {
   /**
@@ -44,6 +45,11 @@ export interface ConnectOptions {
   readonly auth?: string | (() => string | Promise<string>) | undefined;
   /** A `client.token()` of a session to continue: nothing older than it has seen is shown. */
   readonly token?: string | undefined;
+  /**
+   * In browsers: keep opened documents and calls of handlers in IndexedDB, so that they outlast a lost
+   * connection and a reload. After its first success, `connect` then needs no node.
+   */
+  readonly offline?: OfflineOptions | undefined;
 }
 
 export interface ConnectSettings {
@@ -73,6 +79,7 @@ const rules = {
   protection: { ...boolean, default: true },
   session: boolean,
   token: undefined,
+  offline: undefined,
   auth: {
     wanted: "a string, or a function that returns one",
     accepts: (value: unknown): value is string | Credentials =>

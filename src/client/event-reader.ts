@@ -7,6 +7,7 @@ import type { HandleCallee, HandleWatch } from "../definition/handle.ts";
 import { checkOptions } from "../definition/options.ts";
 import { LatticeError } from "../model/error.ts";
 import { eventsOperation } from "../model/readings.ts";
+import { limits } from "../model/limits.ts";
 
 const rules = {
   after: {
@@ -79,7 +80,11 @@ export class EventReader implements AsyncIterator<EntityEvent> {
   /** Linearizable: a deposed primary would not know the cursor, and tell of a gap. */
   #ask(): Promise<EventPage> {
     const { functionName, key } = this.#request;
-    const options = { signal: this.#request.options.signal, readFrom: "linearizable" } as const;
+    const options = {
+      signal: this.#request.options.signal,
+      readFrom: "linearizable",
+      timeoutMs: limits.deadlineMsDefault,
+    } as const;
     const call = { functionName, key, operation: eventsOperation, input: this.#cursor, options };
     return this.#callee.call(call) as Promise<EventPage>;
   }

@@ -37,6 +37,12 @@ import type { reservedNames } from "./names.ts";
 import { checkFieldName, checkMemberName } from "./names.ts";
 import type { AnyIndex, Index } from "./search.ts";
 import { checkShape } from "./shape.ts";
+import {
+  checkDocuments,
+  type DocumentOptions,
+  type DocumentSettings,
+  type OnEdit,
+} from "./documents.ts";
 
 /** The `ctx` of handlers with the state `S` and the events `E`. */
 export type ContextOf<S, E> = [keyof E] extends [never]
@@ -81,6 +87,7 @@ export type PublishedBy<S, E, I> = [keyof E | keyof I] extends [never]
 /** The same of any definition; one of an earlier version has none of it. */
 export type Connections = Partial<Published<Readonly<Record<string, EventType>>, AnyIndex>> & {
   readonly follows?: readonly Subscription[];
+  readonly documents?: DocumentSettings | undefined;
 };
 
 export type FunctionParts<S, H, Q, I = Nothing, E = Nothing> = FunctionOptions & {
@@ -105,6 +112,10 @@ export type FunctionParts<S, H, Q, I = Nothing, E = Nothing> = FunctionOptions &
   readonly index?: (I & Index<NoInfer<S>>) | undefined;
   /** Events of other functions that its handlers get: a list of `on(…)`. */
   readonly follows?: readonly NoInfer<SubscriptionOf<H>>[] | undefined;
+  /** Lets clients open its texts, lists and documents: `client.open`, or `y-websocket`. */
+  readonly documents?: DocumentOptions<NoInfer<S>> | undefined;
+  /** Sees each edit of theirs before it takes effect, and can refuse it. */
+  readonly onEdit?: OnEdit<NoInfer<S>> | undefined;
 };
 
 /** The parts of a function without state. */
@@ -167,6 +178,8 @@ export function defineFunction(
     readonly index?: unknown;
     readonly events?: unknown;
     readonly follows?: unknown;
+    readonly documents?: unknown;
+    readonly onEdit?: unknown;
   },
 ): unknown {
   if (!isPlainObject(parts)) {
@@ -200,6 +213,7 @@ export function defineFunction(
     index: checkIndex(parts.index),
     events: checkEvents(parts, (): AnyFunction => definition as AnyFunction),
     follows: checkFollows(parts.handlers, parts.follows),
+    documents: checkDocuments(state as Shape, parts),
     settings: Object.freeze(settings),
   };
   return Object.freeze(definition);

@@ -109,6 +109,8 @@ const rules = {
     index: undefined,
     events: undefined,
     follows: undefined,
+    documents: undefined,
+    onEdit: undefined,
   },
   acks: acksRule,
   strictAcks: { ...boolean, default: false },

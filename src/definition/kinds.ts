@@ -13,7 +13,17 @@ export interface Kind<Live, View, Plain> {
 }
 
 export type KindName =
-  "counter" | "max" | "min" | "register" | "flag" | "set" | "map" | "value-map" | "text";
+  | "counter"
+  | "max"
+  | "min"
+  | "register"
+  | "flag"
+  | "set"
+  | "map"
+  | "value-map"
+  | "text"
+  | "list"
+  | "document";
 
 export interface CounterView {
   readonly value: number;
@@ -92,6 +102,40 @@ export interface Text extends TextView {
   delete(index: number, length: number): void;
 }
 
+export interface ListView<T> {
+  readonly length: number;
+  get(index: number): T | undefined;
+  toArray(): T[];
+}
+/** A `Y.Array`: items keep their order, and those that are inserted concurrently all stay. */
+export interface List<T> extends ListView<T> {
+  insert(index: number, ...items: T[]): void;
+  push(...items: T[]): void;
+  /** @param count by default 1 */
+  delete(index: number, count?: number): void;
+}
+
+/** A key of a document, or the keys and indexes that lead further into it. */
+export type DocumentPath = string | readonly (string | number)[];
+
+export interface DocumentView<T> {
+  /** All of it; at first it is empty. */
+  readonly value: Partial<T>;
+  get<K extends keyof T & string>(key: K): T[K] | undefined;
+  get(path: Exclude<DocumentPath, string>): Value | undefined;
+}
+/** A `Y.Map` whose objects and arrays are shared types too: changes in different places all stay. */
+export interface Document<T> extends DocumentView<T> {
+  set<K extends keyof T & string>(key: K, value: T[K]): void;
+  /** Makes the objects on the way that are missing. */
+  set(path: Exclude<DocumentPath, string>, value: Value): void;
+  delete(path: DocumentPath): void;
+  /** The text there. Its first edit makes one of a string, or of nothing. */
+  text(path: DocumentPath): Text;
+  /** The list there, likewise. */
+  list<I = Value>(path: DocumentPath): List<I>;
+}
+
 export type CounterKind = Kind<Counter, CounterView, number>;
 export type ExtremeKind = Kind<Extreme, ExtremeView, number | undefined>;
 export type RegisterKind<T> = Kind<Register<T>, RegisterView<T>, T> & {
@@ -105,8 +149,12 @@ export type MapKind<L, P> = Kind<MapOf<L, P>, MapView<P>, Readonly<Record<string
   readonly of: Kind<L, unknown, P>;
 };
 export type ValueMapKind<V> = Kind<ValueMap<V>, MapView<V>, Readonly<Record<string, V>>>;
-/** Only a field of the state can be a text: see `crdt.map`. */
+/** Only a field of the state can be a text, a list or a document: see `crdt.map`. */
 export type TextKind = Kind<Text, TextView, string> & { readonly kind: "text" };
+export type ListKind<T> = Kind<List<T>, ListView<T>, readonly T[]> & { readonly kind: "list" };
+export type DocumentKind<T> = Kind<Document<T>, DocumentView<T>, Partial<T>> & {
+  readonly kind: "document";
+};
 
 function counter(): CounterKind {
   return { kind: "counter" };
@@ -137,12 +185,21 @@ function map<V>(): ValueMapKind<V>;
 function map(of: TextKind): {
   readonly error: "a map cannot hold texts: use one key of the function per text";
 };
+function map(of: { readonly kind: "list" | "document" }): {
+  readonly error: "a map cannot hold lists or documents: use crdt.document()";
+};
 function map<L, V, P>(of: Kind<L, V, P>): MapKind<L, P>;
 function map(of?: Kind<unknown, unknown, unknown>): unknown {
   return of === undefined ? { kind: "value-map" } : { kind: "map", of };
 }
 function text(): TextKind {
   return { kind: "text" };
+}
+function list<T = Value>(): ListKind<T> {
+  return { kind: "list" };
+}
+function document<T extends object = Record<string, Value>>(): DocumentKind<T> {
+  return { kind: "document" };
 }
 
 export const crdt = {
@@ -154,6 +211,8 @@ export const crdt = {
   set,
   map,
   text,
+  list,
+  document,
 } as const;
 
 /** The fields of a function's state. */

@@ -4,9 +4,10 @@
  */
 import { LatticeError } from "../model/error.ts";
 import { checkValue } from "../model/value-check.ts";
-import type { KindName } from "./kinds.ts";
+import type { KindName, Shape } from "./kinds.ts";
 import { didYouMean, quote } from "./known-names.ts";
 import { checkFieldName } from "./names.ts";
+import { isSharedKind, type SharedKindName } from "../model/documents.ts";
 
 export const fieldsMax = 256;
 /** Most maps inside each other, `crdt.map(crdt.map(…))`. */
@@ -22,6 +23,8 @@ const kindNames: readonly KindName[] = [
   "map",
   "value-map",
   "text",
+  "list",
+  "document",
 ];
 
 /** @throws LatticeError `invalid_argument` that names the field. */
@@ -62,9 +65,7 @@ function checkParts(path: string, value: object, kind: string, depth: number): v
   if (kind === "flag" && parts.wins !== "enable" && parts.wins !== "disable") {
     throw invalid(`state.${path}: wins must be "enable" or "disable"`);
   }
-  if (kind === "text" && depth > 1) {
-    throw invalid(`state.${path}: a map cannot hold texts; ${textAdvice}`);
-  }
+  if (isSharedKind(kind) && depth > 1) throw invalid(`state.${path}: ${notInMaps(kind)}`);
   if (kind !== "map") return;
   if (depth > kindDepthMax) {
     throw invalid(`state.${path}: at most ${String(kindDepthMax)} maps may be nested`);
@@ -72,8 +73,15 @@ function checkParts(path: string, value: object, kind: string, depth: number): v
   checkKind(`${path}.of`, parts.of, depth + 1);
 }
 
-const textAdvice =
-  "declare the text as a field of its own, or use one key of the function per text";
+export function notInMaps(kind: SharedKindName): string {
+  const advice = `declare the ${kind} as a field of its own, or use one key of the function per ${kind}`;
+  return `a map cannot hold ${kind}s; ${advice}`;
+}
+
+/** Whether some of its fields are kept in a Yjs document. */
+export function hasDocument(shape: Shape): boolean {
+  return Object.values(shape).some(({ kind }) => isSharedKind(kind));
+}
 
 function invalid(what: string): LatticeError {
   return new LatticeError("invalid_argument", `defineFunction: ${what}`);

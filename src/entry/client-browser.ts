@@ -7,6 +7,12 @@ import { BrowserWebSocketTransport } from "../transport/browser/websocket-transp
 
 export type { Client } from "../client/client.ts";
 export type { ConnectOptions } from "../client/connect-options.ts";
+export type {
+  DocumentEvents,
+  LiveDocument,
+  SharedState,
+} from "../client/documents/live-document.ts";
+export type { OfflineOptions, SettledCall } from "../client/offline/offline-options.ts";
 export type { ClientEvent, ClientStatus } from "../client/presence.ts";
 export type { HandleOf } from "../definition/handle.ts";
 export { LatticeError } from "../model/error.ts";

@@ -70,6 +70,10 @@ export type {
   Counter,
   CounterKind,
   CounterView,
+  Document,
+  DocumentKind,
+  DocumentPath,
+  DocumentView,
   Extreme,
   ExtremeKind,
   ExtremeView,
@@ -78,6 +82,9 @@ export type {
   FlagView,
   Kind,
   KindName,
+  List,
+  ListKind,
+  ListView,
   Live,
   MapKind,
   MapOf,
@@ -97,6 +104,7 @@ export type {
   ValueMapKind,
   View,
 } from "../definition/kinds.ts";
+export type { DocumentOptions, DocumentRule, Edit, OnEdit } from "../definition/documents.ts";
 export type { AnyMigrate, Migrate } from "../definition/migration.ts";
 export type { Arguments, Result } from "../definition/operation-types.ts";
 export type { Fitting, LastOf, Stage } from "../definition/pipe.ts";

@@ -172,7 +172,7 @@ export async function startNode<F extends Functions>(options: NodeOptions<F>): P
     tracer: await programTracer(),
   });
   const gateway = new Gateway(platform);
-  const transport = nodeTransport(settings, platform, gateway.onRequest);
+  const transport = nodeTransport(settings, platform, gateway);
   const compute = new ThreadPool({ logger: platform.logger, threads: settings.computeThreads });
   const world: NodeWorld = {
     ...{ platform, transport, compute },

@@ -41,6 +41,7 @@ const unknownFunction: RegisteredFunction = {
   code: { version: 1, migrates: false },
   migrate: undefined,
   index: {},
+  documents: undefined,
   events: new Map(),
   followers: new Map(),
   handlers: [],

@@ -16,6 +16,8 @@ import type { AnyKind } from "../state/draft-node.ts";
 import type { Entity } from "../state/entity.ts";
 import { describedTag, fieldKey, tagOf } from "../state/field-tag.ts";
 import type { RegisteredFunction } from "./registry.ts";
+import { isSharedKind } from "../model/documents.ts";
+import { canonicalKey } from "../state/canonical-key.ts";
 
 type Migrated = Pick<RegisteredFunction, "shape" | "code" | "migrate">;
 
@@ -73,7 +75,7 @@ function checkKinds({ contents }: Entity, shape: Shape): void {
   const held = contents.entries(false).map(([field]) => field);
   for (const [name, kind] of Object.entries(shape)) {
     const tag = tagOf(kind, name);
-    if (kind.kind === "text" || held.includes(fieldKey(tag, name))) continue;
+    if (isSharedKind(kind.kind) || held.includes(fieldKey(tag, name))) continue;
     const other = held.find((field) => field.slice(field.indexOf("/") + 1) === name);
     if (other === undefined) continue;
     const before = describedTag(other.slice(0, other.indexOf("/")));
@@ -96,7 +98,7 @@ function withoutDelete(state: object): object {
   });
 }
 
-/** Whether a counter or text, or a counter in a map, is not what it was. */
+/** Whether a counter, a part of the document, or a counter in a map, is not what it was. */
 function isAddedTo(kind: AnyKind, before: Value | undefined, after: Value | undefined): boolean {
   switch (kind.kind) {
     case "counter": {
@@ -105,6 +107,9 @@ function isAddedTo(kind: AnyKind, before: Value | undefined, after: Value | unde
     }
     case "text":
       return before !== after;
+    case "list":
+    case "document":
+      return canonicalKey(before!) !== canonicalKey(after!);
     case "map": {
       const { of } = kind as MapKind<unknown, unknown>;
       const [was, is] = [before, after] as readonly Readonly<Record<string, Value>>[];

@@ -30,6 +30,7 @@ import { describedTag, tagOf } from "../state/field-tag.ts";
 import type { FunctionListing, FunctionOfNode } from "./function-listing.ts";
 import { isInternalName } from "./internal-name.ts";
 import { OtherFunctions } from "./other-functions.ts";
+import type { DocumentSettings } from "../definition/documents.ts";
 
 export const functionsMax = 1_024;
 /** The name of `onExpire` among the operations; no handler's name can start like it. */
@@ -290,6 +291,8 @@ export interface RegisteredFunction {
   readonly code: Code;
   readonly migrate: AnyMigrate | undefined;
   readonly index: AnyIndex;
+  /** `undefined`: it has no editors. */
+  readonly documents: DocumentSettings | undefined;
   /** Those that its handlers may emit. */
   readonly events: ReadonlyMap<string, StandardSchema>;
   readonly followers: ReadonlyMap<string, readonly Subscription[]>;
@@ -410,6 +413,7 @@ function register(
     code: { version: definition.settings.version, migrates: definition.migrate !== undefined },
     migrate: definition.migrate,
     index: definition.index ?? {},
+    documents: definition.documents,
     events,
     followers,
     handlers: Object.keys(definition.handlers),

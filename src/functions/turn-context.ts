@@ -47,6 +47,11 @@ export class TurnContext implements HandlerContext<Shape> {
     this.#services = services;
   }
 
+  /** For operations of the system that run as handlers do. */
+  static turnOf(context: TurnContext): Turn {
+    return context.#turn;
+  }
+
   get key(): string {
     return this.#active().request.address.key;
   }

@@ -280,7 +280,9 @@ export class TurnRunner {
         draft.recordResult(recordOf(turn, { type: "ok", value: kept }));
       }
       if (draft.usesFeed) pump(turn, this.#services);
-      commit = draft.finish(this.#services.settings);
+      const { settings } = this.#services;
+      const hasEditors = operation.function.documents !== undefined;
+      commit = draft.finish(hasEditors ? { ...settings, hasEditors } : settings);
     } catch (error) {
       throw refusalOf(turn, error);
     }

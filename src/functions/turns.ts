@@ -45,6 +45,7 @@ import { RecordedSpan, spanBelow } from "./turn-span.ts";
 import { TurnRunner } from "./turn-runner.ts";
 import type { TurnEnds } from "./turn-runner.ts";
 import type { TurnServices } from "./turn-services.ts";
+import { editingOperation } from "./editing.ts";
 
 export class Turns implements TurnWatcher, TurnEnds {
   readonly meter: TurnMeter;
@@ -271,6 +272,7 @@ export class Turns implements TurnWatcher, TurnEnds {
       ? (failedSendOperation(registry, values, request) ??
         callerOperation(registry, values, request) ??
         adoptionOperation(this.#services, request) ??
+        editingOperation(registry, request) ??
         eventOperation(this.#services, request))
       : undefined;
     return internal ?? registry.operation(address.functionName, operation);

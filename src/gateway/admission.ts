@@ -19,8 +19,11 @@ const passedOn: Principal = { id: "" };
 export function principalOf(access: Access, http: HttpRequest): Principal | Promise<Principal> {
   const { headers, remoteAddress } = http;
   if (access.isOpen) return remoteAddress === "" ? passedOn : anybody;
-  const token = /^Bearer +(\S+) *$/i.exec(String(headers["authorization"]))?.[1];
-  return access.admit({ token, headers, remoteAddress });
+  return access.admit({ token: tokenIn(headers), headers, remoteAddress });
+}
+
+export function tokenIn(headers: HttpRequest["headers"]): string | undefined {
+  return /^Bearer +(\S+) *$/i.exec(String(headers["authorization"]))?.[1];
 }
 
 /** @throws LatticeError `permission_denied` */

@@ -18,10 +18,13 @@ import { answerOpenApi } from "./openapi.ts";
 import { checkMethod, Router, type Route } from "./router.ts";
 import { wantsEvents, WatchRoute } from "./watch-route.ts";
 import { answerFetch } from "./web-fetch.ts";
+import { YjsRoute } from "./yjs/yjs-route.ts";
+import type { SocketRoute } from "../transport/node/websocket-transport.ts";
 
 export class Gateway {
   readonly router: Router;
   readonly #answerPages: HttpHandler;
+  readonly #yjs: YjsRoute;
   #node: LatticeNode | undefined;
 
   constructor(platform: Platform) {
@@ -29,6 +32,7 @@ export class Gateway {
       platform.logger.error("a defect: a request could not be answered", { error });
     });
     this.#answerPages = answeringPages(this.router.answer);
+    this.#yjs = new YjsRoute(platform);
     const watches = new WatchRoute(platform);
     this.#add("fn", (node, request) => {
       const { length } = request.path;
@@ -63,7 +67,10 @@ export class Gateway {
   /** The node has started: requests reach it from now on. */
   open(node: LatticeNode): void {
     this.#node = node;
+    this.#yjs.open(node);
   }
+
+  readonly onSocket: SocketRoute = (request) => this.#yjs.onSocket(request);
 
   /** Takes the requests that have a route. */
   readonly onRequest: RequestHandler = (request, response) => {

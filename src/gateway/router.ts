@@ -80,7 +80,7 @@ function firstPart(target: string): string {
   return /^\/([^/?]*)/.exec(target)?.[1] ?? "";
 }
 
-function decodePart(part: string): string {
+export function decodePart(part: string): string {
   if (!part.includes("%")) return part;
   try {
     return decodeURIComponent(part);

@@ -7,7 +7,13 @@
 export const searchOperation = "(search)";
 /** Events of one key. */
 export const eventsOperation = "(events)";
+/** All that the editors of a key's document ask (`documents.ts`). It is repeated like a query. */
+export const documentOperation = "(document)";
 
 export function isReading(operation: unknown): boolean {
-  return operation === searchOperation || operation === eventsOperation;
+  return (
+    operation === searchOperation ||
+    operation === eventsOperation ||
+    operation === documentOperation
+  );
 }

@@ -1,11 +1,10 @@
 /** Documents need Yjs, which is loaded before the first turn because turns are synchronous. */
 import type { Functions } from "../definition/function-definition.ts";
 import { loadedYjs } from "../state/yjs.ts";
+import { hasDocument } from "../definition/shape.ts";
 
 /** Whether these functions keep documents, and Yjs is not loaded yet. */
 export function lacksYjs(functions: Functions): boolean {
   if (loadedYjs() !== undefined) return false;
-  return Object.values(functions).some(({ state }) =>
-    Object.values(state).some(({ kind }) => kind === "text"),
-  );
+  return Object.values(functions).some(({ state }) => hasDocument(state));
 }

@@ -75,7 +75,7 @@ export class LatticeNode {
     return this.#parts.foundation.identity;
   }
 
-  /** The parts of the node, for the simulator's invariants. */
+  /** The parts of the node, for the gateway and the simulator's invariants. */
   get parts(): NodeParts {
     return this.#parts;
   }

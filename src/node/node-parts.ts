@@ -14,7 +14,14 @@ import { Turns } from "../functions/turns.ts";
 import { ClusterClock } from "../membership/cluster-clock.ts";
 import { isFinal, isLive } from "../membership/member.ts";
 import { majority, type Acks } from "../model/acks.ts";
-import { nodeOf, processId, type NodeId, type PartitionId, type ProcessId } from "../model/ids.ts";
+import {
+  nodeOf,
+  processId,
+  type EntityName,
+  type NodeId,
+  type PartitionId,
+  type ProcessId,
+} from "../model/ids.ts";
 import { limits } from "../model/limits.ts";
 import { hybridTimeToMs } from "../model/time.ts";
 import type { RoleChange } from "../replication/effect.ts";
@@ -36,6 +43,7 @@ import { ClusterDriver, type ClusterEvents } from "./cluster/cluster-driver.ts";
 import { Comeback } from "./cluster/comeback.ts";
 import { Primaries } from "./cluster/primaries.ts";
 import { Routes, type RouteMember } from "./cluster/routes.ts";
+import { DocumentServer } from "./documents/document-server.ts";
 import { aliveNodes } from "./living.ts";
 import { welcomeFor, type LocalIdentity } from "./links/handshake.ts";
 import type { LinkEvents } from "./links/link-events.ts";
@@ -98,6 +106,7 @@ export class NodeParts {
   /** What goes when memory is short. */
   readonly caches: Caches;
   readonly watches: WatchServer;
+  readonly documents: DocumentServer;
   readonly clients: ClientSessions;
   /** Calls in flight that came over each link. */
   readonly doors = new Map<NodeId, CallDoor>();
@@ -185,10 +194,12 @@ export class NodeParts {
     const { watch } = foundation.watches;
     this.caller = new NodeCaller({ ...this.#around(), clusterClock, watch, ...later });
     this.turns = this.#makeTurns();
+    this.documents = this.#makeDocuments();
     this.calls = new CallServer({
       ...this.#around(),
       ...{ clock: platform.clock, timers: platform.timers, tracer: platform.tracer },
       ...{ turns: this.turns, caller: this.caller, requests, replicas: settings.replicas },
+      documents: this.documents,
       wayTo: (partition) => nodeOf(this.partitions.replica(partition)?.wayToPrimary ?? ""),
       otherTable: (node) => {
         this.cluster.compareWith(node);
@@ -287,6 +298,7 @@ export class NodeParts {
     for (let partition = 0; partition < this.settings.partitionCount; partition += 1) {
       // Watchers come back at once, and are served by the new definitions or refused.
       this.watches.partitionEnded(partition);
+      this.documents.partitionEnded(partition);
       // What expires may have an `onExpire` now.
       if (this.partitions.isPrimary(partition)) this.inheritance.began(partition);
     }
@@ -441,6 +453,19 @@ export class NodeParts {
 
   readonly #clusterNow = (): number =>
     hybridTimeToMs(this.clusterClock.reading(this.foundation.platform.clock.now()));
+
+  #makeDocuments(): DocumentServer {
+    const { platform, identity } = this.foundation;
+    const { timers, registry, turns, partitions } = this;
+    return new DocumentServer({
+      ...{ self: identity.id, platform, timers, registry, turns, partitions },
+      addresses: this.#addresses,
+      clusterNow: this.#clusterNow,
+      historyBytes: this.settings.buggify?.historyBytes ?? turnSettingsDefault.historyBytes,
+      missesNodes: () =>
+        [...this.cluster.members.values()].some((one) => !isLive(one) && !isFinal(one.status)),
+    });
+  }
 
   #makeWatches(): WatchServer {
     const { platform, identity, defects } = this.foundation;
@@ -819,7 +844,7 @@ export function partitionEvents(parts: NodeParts): PartitionEvents {
       const leads = replica?.serving === "primary";
       if (!leads) parts.calls.partitionChanged(partition);
       for (const name of entities) {
-        if (!leads) parts.watches.changed(name);
+        if (!leads) shownChanged(parts, name);
         // One that was reaped is as one that never was.
         else ledChanged(parts, partition, replica.committedEntity(name) ?? Entity.create(name));
       }
@@ -829,6 +854,7 @@ export function partitionEvents(parts: NodeParts): PartitionEvents {
     },
     replaced: (partition) => {
       parts.watches.partitionEnded(partition);
+      parts.documents.partitionEnded(partition);
       parts.indexes.reset(partition);
     },
     ownersChanged: (partition) => {
@@ -862,9 +888,16 @@ export function partitionEvents(parts: NodeParts): PartitionEvents {
   };
 }
 
+/** What readers are shown of an entity moved on, also without a majority. */
+function shownChanged(parts: NodeParts, name: EntityName): void {
+  parts.watches.changed(name);
+  parts.documents.changed(name);
+}
+
 /** The committed state of an entity that this node leads moved on. */
 function ledChanged(parts: NodeParts, partition: PartitionId, entity: Entity): void {
-  parts.watches.changed(entity.name);
+  shownChanged(parts, entity.name);
+  if (entity.documentsIfAny !== undefined) parts.documents.noteHistory(entity);
   parts.indexes.changed(partition, entity.name);
   parts.entityTimers.entityChanged(partition, entity);
   parts.feeds.entityChanged(partition, entity);
@@ -891,6 +924,7 @@ function roleChanged(parts: NodeParts, partition: PartitionId, change: RoleChang
     }
   }
   parts.watches.partitionEnded(partition);
+  parts.documents.partitionEnded(partition);
   parts.calls.partitionChanged(partition);
   if (primary !== "") parts.bootstrap.found();
 }

@@ -3,14 +3,16 @@ import { ClusterSecret } from "../platform/node/cluster-secret.ts";
 import type { Platform } from "../platform/platform.ts";
 import { Certificate } from "../transport/node/certificate.ts";
 import type { PortPolicy } from "../transport/node/port-policy.ts";
-import type { RequestHandler } from "../transport/node/websocket-listener.ts";
-import { WebSocketTransport } from "../transport/node/websocket-transport.ts";
+import {
+  WebSocketTransport,
+  type WebSocketTransportOptions,
+} from "../transport/node/websocket-transport.ts";
 import type { NodeSettings } from "./options.ts";
 
 export function nodeTransport(
   settings: NodeSettings,
   platform: Pick<Platform, "timers" | "logger">,
-  onRequest?: RequestHandler,
+  { onRequest, onSocket }: Pick<WebSocketTransportOptions, "onRequest" | "onSocket"> = {},
 ): WebSocketTransport {
   const { secrets, cluster, tls, auth, allowedOrigins, insecure } = settings;
   const policy: PortPolicy = {
@@ -20,5 +22,5 @@ export function nodeTransport(
     allowedOrigins,
     insecure,
   };
-  return new WebSocketTransport(platform.timers, { policy, onRequest });
+  return new WebSocketTransport(platform.timers, { policy, onRequest, onSocket });
 }

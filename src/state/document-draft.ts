@@ -2,52 +2,55 @@
  * The document of an entity in a turn: a working document that receives the turn's edits. Each edit
  * produces an update, and these are merged into one for the turn. (The difference of state vectors
  * would carry the delete set of the document's whole life instead of the turn's.)
- *
- * If a surrogate pair is cut, Yjs replaces its halves, and not everywhere at the same time. So
- * unpaired surrogates are refused, and no edit starts or ends inside a pair.
  */
-import type { Doc, Text } from "yjs";
+import type { Doc } from "yjs";
 import { utf8Length } from "../codec/utf8.ts";
 import { LatticeError } from "../model/error.ts";
 import type { WriterId } from "../model/ids.ts";
 import { isTermWriter } from "../model/writer.ts";
 import { documentBytesMax } from "./document-section.ts";
 import type { DocumentSection, WorkingDocument } from "./document-section.ts";
-import { freshDocument, outweighs, textBytesOf } from "./fresh-document.ts";
-import { contextOf } from "./text-edit.ts";
-import type { TextEdit } from "./text-edit.ts";
+import { applyChecked, checkUpdate, type Author } from "./documents/editor-update.ts";
+import { patchesOf, type Patches } from "./documents/patch.ts";
+import { Step } from "./documents/step.ts";
+import { editsOf, type Edits } from "./edits-bytes.ts";
+import { contentBytesOf, freshDocument, outweighs, type HistoryRule } from "./fresh-document.ts";
 import { requireYjs } from "./yjs.ts";
 
-/** Most bytes of a document with its history, if no fresh document can be started. */
-const historyBytesMax = 3 * documentBytesMax;
+/** Most bytes of a document with its history. */
+export const historyBytesMax = 3 * documentBytesMax;
 /**
  * Most bytes of a turn's change during a network partition, update and edits, which must fit in one
  * message: enough to rewrite a whole text.
  */
 const changeBytesMax = 13 * 1024 * 1024;
 
-/** What a turn did to the texts. */
+/** What a turn did to the document. */
 export interface DocumentChange {
   readonly update: Uint8Array;
   /** The update is a fresh document, which replaces the old one. */
   readonly isFresh: boolean;
-  /**
-   * The same as plain edits, in case the document has been replaced where the commit arrives; only
-   * for forks.
-   */
-  readonly edits: readonly TextEdit[];
+  /** The same in words, in case the document has been replaced where the commit arrives; only for forks. */
+  readonly edits?: Edits;
 }
 
-type EditedSection = Pick<DocumentSection, "take" | "bytes" | "replaced" | "textBytes">;
+type EditedSection = Pick<DocumentSection, "take" | "bytes" | "read">;
 
 export class DocumentDraft {
+  /** That the turn begins a fresh document, whatever editors there may be. */
+  compacts: "never" | "if it pays" | "always" = "never";
   readonly #name: string;
   readonly #section: EditedSection;
   readonly #writer: WriterId;
   readonly #updates: Uint8Array[] = [];
-  readonly #edits: TextEdit[] = [];
+  readonly #patches: Patches[] = [];
   readonly #collect = (update: Uint8Array): void => void this.#updates.push(update);
-  #working: WorkingDocument;
+  /** The document as the turn leaves it. */
+  readonly working: WorkingDocument;
+  /** In a fork, all changes are made in steps. */
+  #step: Step | undefined;
+  /** The document holds more than `#updates` say, or belongs to the section again. */
+  #isSpent = false;
 
   /**
    * @param section its initial state; the parsed document is taken for this turn
@@ -57,47 +60,52 @@ export class DocumentDraft {
     this.#name = name;
     this.#section = section;
     this.#writer = writer;
-    this.#working = section.take();
-    this.#working.document.clientID = writer;
-    this.#working.document.on("update", this.#collect);
+    this.working = section.take();
+    this.working.document.clientID = writer;
+    this.working.document.on("update", this.#collect);
   }
 
-  /** The document as the turn leaves it. */
-  get working(): WorkingDocument {
-    return this.#working;
+  /** The document, to be changed. */
+  edit(): Doc {
+    const { document } = this.working;
+    if (!isTermWriter(this.#writer)) this.#step ??= new Step(document);
+    return document;
   }
 
-  text(field: string): string {
-    return this.#textOf(field).toJSON();
-  }
-
-  length(field: string): number {
-    return this.#textOf(field).length;
-  }
-
-  /** Inside a surrogate pair it inserts before the pair. */
-  insert(field: string, index: number, text: string): void {
-    const whole = text.replace(/\p{Surrogate}/gu, "\u{fffd}");
-    const at = isInPair(this.#textOf(field), index) ? index - 1 : index;
-    this.#note(field, at, 0, whole);
-    this.#textOf(field).insert(at, whole);
-  }
-
-  /** Deletes surrogate pairs as a whole or not at all. */
-  delete(field: string, index: number, length: number): void {
-    const text = this.#textOf(field);
-    const from = isInPair(text, index) ? index - 1 : index;
-    const to = isInPair(text, index + length) ? index + length + 1 : index + length;
-    this.#note(field, from, to - from, "");
-    text.delete(from, to - from);
-  }
-
-  /** Deletes all text. */
-  clear(): void {
-    for (const field of this.#working.document.share.keys()) {
-      const length = this.length(field);
-      if (length > 0) this.delete(field, 0, length);
+  /**
+   * Applies the update of an editor. One that is refused is undone, and not dropped: what its editor
+   * writes next builds on it.
+   *
+   * @param judge returns why it is refused, if it is
+   * @throws LatticeError as `checkUpdate` and `applyChecked` do
+   */
+  receive(
+    update: Uint8Array,
+    author: Author,
+    judge: (step: Step) => string | undefined,
+  ): string | undefined {
+    const { document } = this.working;
+    checkUpdate(document, update, author);
+    this.#endStep();
+    const step = (this.#step = new Step(document));
+    const earlierCount = this.#updates.length;
+    this.#isSpent = true;
+    applyChecked(step, update, author.documentId);
+    this.#isSpent = false;
+    const refusal =
+      step.roots.size === 0 ? undefined : (this.#excess(step)?.message ?? judge(step));
+    if (refusal === undefined) {
+      this.#endStep();
+      return undefined;
     }
+    step.undo(this.#writer);
+    step.end();
+    this.#step = undefined;
+    // Encoded anew, so that nobody is sent what was refused.
+    const yjs = requireYjs();
+    const undone = yjs.encodeStateAsUpdate(document, yjs.encodeStateVector(new Map(step.past)));
+    this.#updates.splice(earlierCount, Infinity, undone);
+    return refusal;
   }
 
   /**
@@ -105,51 +113,80 @@ export class DocumentDraft {
    * afterwards.
    */
   end(): Uint8Array | undefined {
-    this.#working.document.off("update", this.#collect);
+    this.#endStep();
+    this.working.document.off("update", this.#collect);
     const updates = this.#updates;
     return updates.length < 2 ? updates[0] : requireYjs().mergeUpdates(updates);
   }
 
   /**
    * What the turn did, or `undefined` if nothing was edited. No edits are possible afterwards.
-   *
-   * @param historyBytes see `outweighs`
    * @throws LatticeError `too_large`
    */
-  finish(historyBytes: number): DocumentChange | undefined {
+  finish(rule: HistoryRule): DocumentChange | undefined {
     const update = this.end();
-    if (update === undefined) return undefined;
-    const bytes = this.#section.bytes + update.length;
-    this.#checkSize(bytes);
-    const change = { update, isFresh: false, edits: this.#edits };
+    const excess = update && this.#excess();
+    if (excess !== undefined) throw excess;
+    const bytes = this.#section.bytes + (update?.length ?? 0);
     // Only commits in the stream have a position at which all owners can switch to a fresh
     // document.
-    if (!isTermWriter(this.#writer)) return this.#checkChange(change);
-    const { document } = this.#working;
-    return outweighs(bytes, document, historyBytes) ? this.#beginFresh(document) : change;
+    if (!isTermWriter(this.#writer)) return update && this.#changeOfFork(update, bytes);
+    if (update === undefined && this.compacts === "never") return undefined;
+    const fresh = this.#fresh(bytes, rule);
+    if (fresh !== undefined) return { update: fresh, isFresh: true };
+    return update && { update, isFresh: false };
   }
 
-  #beginFresh(old: Doc): DocumentChange {
-    const fresh = freshDocument(old, this.#writer);
-    old.destroy();
-    this.#working = this.#section.replaced(fresh);
-    return { update: requireYjs().encodeStateAsUpdate(fresh), isFresh: true, edits: this.#edits };
+  /** The turn is over. A document that it has not changed need not be parsed again. */
+  release(): void {
+    if (this.#isSpent || this.#updates.length > 0) return;
+    this.#isSpent = true;
+    this.end();
+    this.working.section.takeBack(this.working);
   }
 
-  /** @param bytes of the texts with their history */
-  #checkSize(bytes: number): void {
-    if (bytes <= documentBytesMax) return;
-    const texts = textBytesOf(this.#working.document);
-    const isLarge = texts > documentBytesMax && texts > this.#section.textBytes();
-    if (isLarge) throw this.#tooLarge("its texts", texts, documentBytesMax);
-    if (isTermWriter(this.#writer) || bytes <= historyBytesMax) return;
-    throw this.#tooLarge("its texts, with what was deleted in a split,", bytes, historyBytesMax);
+  #endStep(): void {
+    if (this.#step === undefined) return;
+    if (!isTermWriter(this.#writer)) this.#patches.push(patchesOf(this.#step));
+    this.#step.end();
+    this.#step = undefined;
   }
 
-  #checkChange(change: DocumentChange): DocumentChange {
-    const { update, edits } = change;
-    const bytes = edits.reduce((sum, edit) => sum + editBytes(edit), update.length);
-    if (bytes <= changeBytesMax) return change;
+  #fresh(bytes: number, { historyBytes, hasEditors = false }: HistoryRule): Uint8Array | undefined {
+    const { document } = this.working;
+    const isDue = hasEditors
+      ? bytes > historyBytesMax || this.compacts === "always"
+      : outweighs(bytes, document, historyBytes);
+    if (!isDue && this.compacts === "never") return undefined;
+    const fresh = freshDocument(document, this.#writer, hasEditors);
+    return isDue || bytes > 1.5 * fresh.length + historyBytes ? fresh : undefined;
+  }
+
+  /** Whether the content has grown beyond its limit, in this step or in the whole turn. */
+  #excess(step?: Step): LatticeError | undefined {
+    const atMost = this.#updates.reduce((sum, { length }) => sum + length, this.#section.bytes);
+    if (atMost <= documentBytesMax) return undefined;
+    const bytes = contentBytesOf(this.working.document);
+    if (bytes <= documentBytesMax) return undefined;
+    const before = contentBytesOf(step?.document ?? this.#section.read(), step?.past);
+    return bytes > before ? this.#tooLarge("its texts", bytes, documentBytesMax) : undefined;
+  }
+
+  #changeOfFork(update: Uint8Array, withHistory: number): DocumentChange {
+    if (withHistory > historyBytesMax) {
+      throw this.#tooLarge(
+        "its texts, with what was deleted in a split,",
+        withHistory,
+        historyBytesMax,
+      );
+    }
+    const edits = editsOf(this.#patches.flat());
+    const bytes = edits.texts.reduce(
+      (sum, { removed, inserted, before, after }) =>
+        sum + utf8Length(removed + inserted + before + after),
+      update.length + edits.patches.length,
+    );
+    if (bytes <= changeBytesMax) return { update, isFresh: false, edits };
     throw this.#tooLarge("what one call changes in its texts in a split", bytes, changeBytesMax);
   }
 
@@ -161,29 +198,4 @@ export class DocumentDraft {
       `${this.#name}: ${problem}; spread the text over more keys`,
     );
   }
-
-  #textOf(field: string): Text {
-    return this.#working.document.getText(field);
-  }
-
-  #note(field: string, index: number, length: number, inserted: string): void {
-    if (isTermWriter(this.#writer)) return;
-    this.#edits.push({ field, index, inserted, ...contextOf(this.text(field), index, length) });
-  }
-}
-
-function editBytes({ removed, inserted, before, after }: TextEdit): number {
-  return utf8Length(removed) + utf8Length(inserted) + utf8Length(before) + utf8Length(after);
-}
-
-/** Whether the place is between the two halves of a surrogate pair. */
-function isInPair(text: Text, index: number): boolean {
-  if (index <= 0 || index >= text.length) return false;
-  const yjs = requireYjs();
-  const { item: id } = yjs.createRelativePositionFromTypeIndex(text, index);
-  if (id === null || text.doc === null) return false;
-  const { content, id: first } = yjs.getItem(text.doc.store, id);
-  if (!(content instanceof yjs.ContentString)) return false;
-  const code = content.str.charCodeAt(id.clock - first.clock);
-  return code >= 0xdc00 && code <= 0xdfff;
 }

@@ -1,5 +1,5 @@
 /**
- * The document section of an entity: one Yjs document whose root types are its text fields.
+ * The document section of an entity: one Yjs document whose root types are its texts, lists and documents.
  *
  * It is stored as bytes, a base and later updates, because a backup needs no more: a change only
  * costs an append. The document is parsed when somebody reads or edits it. Afterwards it stays
@@ -17,10 +17,13 @@
 import type { Doc } from "yjs";
 import { hash53 } from "../codec/hash53.ts";
 import { LatticeError } from "../model/error.ts";
-import { textBytesOf } from "./fresh-document.ts";
+import type { Value } from "../model/value.ts";
+import { treeOf } from "./documents/tree.ts";
+import { plainOfPart } from "./documents/values.ts";
 import { fetchYjs, loadedYjs, requireYjs } from "./yjs.ts";
+import { keepFormatting } from "./documents/text.ts";
 
-/** UTF-8 bytes of all texts of one entity. */
+/** Bytes of all texts, lists and documents of one entity. */
 export const documentBytesMax = 4 * 1024 * 1024;
 /** Beyond this many updates the latest are merged into one. */
 const updatesMax = 64;
@@ -35,6 +38,8 @@ export interface WorkingDocument {
 }
 
 export class DocumentSection {
+  /** Is told of each update; `undefined` stands for the end of this document. Clones have none. */
+  listener: ((update: Uint8Array | undefined) => void) | undefined;
   readonly #guid: string;
   #updates: readonly Uint8Array[] = [];
   #bytes = 0;
@@ -85,12 +90,14 @@ export class DocumentSection {
     const document = isCurrent ? working.document : this.#document;
     if (isCurrent) this.#document = document;
     else if (document !== undefined) applyUpdate(document, update);
+    this.listener?.(update);
     if (this.#bytes > this.#compactBytes * 1.5 + slackBytes) this.#compact();
     else if (this.#updates.length > updatesMax) this.#mergeLatest();
   }
 
   /** Forgets everything: the next update starts a new document. */
   restart(): void {
+    this.listener?.(undefined);
     this.#document = undefined;
     this.#updates = [];
     this.#bytes = 0;
@@ -98,25 +105,19 @@ export class DocumentSection {
     this.#version += 1;
   }
 
-  /** The text field `name` as plain text. */
-  text(name: string): string {
-    return this.#isBlank() ? "" : this.#open().getText(name).toJSON();
+  /** The document, which must not be changed or kept; `undefined` if nothing has been written. */
+  read(): Doc | undefined {
+    return this.#updates.length === 0 ? undefined : this.#open();
   }
 
-  length(name: string): number {
-    return this.#isBlank() ? 0 : this.#open().getText(name).length;
-  }
-
-  /** All its text fields. */
-  texts(): readonly (readonly [string, string])[] {
-    if (this.#isBlank()) return [];
-    const document = this.#open();
-    return [...document.share.keys()].map((name) => [name, document.getText(name).toJSON()]);
-  }
-
-  /** UTF-8 bytes of all its texts. */
-  textBytes(): number {
-    return this.#isBlank() ? 0 : textBytesOf(this.#open());
+  /** The fields that hold something, as a string, an array or an object. */
+  fields(): readonly (readonly [string, Value])[] {
+    return [...(this.read()?.share ?? [])].flatMap(([name, root]) => {
+      const tree = treeOf(root);
+      return tree.parts.length + tree.entries.length === 0
+        ? []
+        : [[name, plainOfPart(tree)] as const];
+    });
   }
 
   /** Hands the document to one turn. */
@@ -126,12 +127,9 @@ export class DocumentSection {
     return { document, section: this, version: this.#version };
   }
 
-  /**
-   * The fresh document that replaces the one from `take`, in a form that can be returned after
-   * `restart`.
-   */
-  replaced(document: Doc): WorkingDocument {
-    return { document, section: this, version: this.#version + 1 };
+  /** Its turn has not changed it. */
+  takeBack({ document, version }: WorkingDocument): void {
+    if (version === this.#version) this.#document = document;
   }
 
   /** A parsed document is in use: it stays until `passivate`. */
@@ -163,7 +161,7 @@ export class DocumentSection {
   }
 
   /**
-   * A hash of what the document holds, deletes included: state vector, delete set and texts. The
+   * A hash of what the document holds, deletes included: state vector, delete set and content. The
    * encoded form depends on the order of updates.
    */
   contentHash(): number {
@@ -172,13 +170,10 @@ export class DocumentSection {
     const document = this.#open();
     const vector = [...yjs.decodeStateVector(yjs.encodeStateVector(document))];
     const deletes = [...yjs.createDeleteSetFromStructStore(document.store).clients];
-    const texts = [...document.share.keys()].sort().map((name) => {
-      const delta: unknown = document.getText(name).toDelta();
-      return [name, delta];
-    });
+    const fields = this.fields().toSorted(([a], [b]) => (a < b ? -1 : 1));
     const byClient = (a: readonly [number, unknown], b: readonly [number, unknown]): number =>
       a[0] - b[0];
-    const whole = [vector.sort(byClient), deletes.sort(byClient), texts];
+    const whole = [vector.sort(byClient), deletes.sort(byClient), fields];
     return hash53(JSON.stringify(whole));
   }
 
@@ -200,6 +195,7 @@ export class DocumentSection {
   #parse(): Doc {
     const yjs = requireYjs();
     const document = new yjs.Doc({ guid: this.#guid });
+    document.on("afterTransaction", keepFormatting);
     // A document that is only read gets an id that no writer has, because Yjs draws a new random
     // one when it finds its own id in an update.
     document.clientID = 0;
@@ -213,11 +209,6 @@ export class DocumentSection {
       throw new LatticeError("incompatible", message, { cause });
     }
     return document;
-  }
-
-  /** There is nothing to parse, so Yjs is not needed. */
-  #isBlank(): boolean {
-    return this.#updates.length === 0;
   }
 
   /** Stores only what the parsed document holds. */

@@ -20,12 +20,18 @@ import { LatticeError } from "../model/error.ts";
 import { EnvelopeDraft } from "./envelope-draft.ts";
 import { expiryTimerId, expiryValue } from "./expiry.ts";
 import { Feed, type StoredEvent } from "./feed.ts";
-import { documentField, expiryField, followedField, versionField } from "./field-tag.ts";
+import {
+  authorsField,
+  documentField,
+  expiryField,
+  followedField,
+  versionField,
+} from "./field-tag.ts";
 import type { EndedCall } from "./call-record.ts";
 import type { EndOperation, Path } from "./operation.ts";
 import { OperationList } from "./operation-list.ts";
-import { historyBytesDefault } from "./fresh-document.ts";
-import { documentOf } from "./refit.ts";
+import { historyBytesDefault, type HistoryRule } from "./fresh-document.ts";
+import { documentIdOf, documentOf } from "./refit.ts";
 import { removalAt } from "./removal-draft.ts";
 import { retireAtDefault, retirementBy } from "./retirement.ts";
 import { recordOf } from "./plain-node.ts";
@@ -37,11 +43,13 @@ import { asCell } from "./dict-node.ts";
 import type { StateNode } from "./dict-node.ts";
 import { FieldDrafts, stateShape } from "./state-shape.ts";
 import type { StateShape } from "./state-shape.ts";
-import { openDocument } from "./text-draft.ts";
+import { appendPlain, openDocument } from "./shared-draft.ts";
+import type { Step } from "./documents/step.ts";
+import { editorLimits } from "../model/documents.ts";
 import { isSameTimer, type EntityTimer } from "./timers.ts";
 import { TimersDraft } from "./timers-draft.ts";
 import { loadedYjs } from "./yjs.ts";
-import { adoptionOf, collectFields, textsIn } from "./whole-state.ts";
+import { adoptionOf, collectFields, sharedIn } from "./whole-state.ts";
 import type { Adoption, WholeState } from "./whole-state.ts";
 
 export interface DraftOptions<S extends Shape> {
@@ -67,11 +75,9 @@ export interface DraftOptions<S extends Shape> {
 }
 
 /** Maintenance that commits do in addition, so that long-lived entities stay small. */
-export interface Upkeep {
+export interface Upkeep extends HistoryRule {
   /** Number of ended terms at which they are retired. */
   readonly retireAt: number;
-  /** History of a short text, in bytes, at which a fresh document is started. */
-  readonly historyBytes: number;
 }
 
 export const upkeepDefault: Upkeep = {
@@ -105,6 +111,7 @@ export class Draft<S extends Shape = Shape> {
   #keptUntil = 0;
   #timers: TimersDraft | undefined;
   #followed: ElementsDraft | undefined;
+  #authors: ElementsDraft | undefined;
   #whole: WholeState | undefined;
 
   constructor(options: DraftOptions<S>) {
@@ -231,6 +238,41 @@ export class Draft<S extends Shape = Shape> {
     return this.#followed;
   }
 
+  /** Whether it shows nothing of the entity. */
+  get hasExpired(): boolean {
+    return this.#scope.isBlank && !this.#scope.isDeleted;
+  }
+
+  /** The plain value of one field, with this turn's changes. */
+  plainOf(field: string): Value | undefined {
+    return this.#open()
+      .at(this.#shape.fields.findIndex(({ name }) => name === field))
+      .plain();
+  }
+
+  /** As `DocumentDraft.receive`. A client id belongs to the principal who writes under it first. */
+  receive(
+    update: Uint8Array,
+    principal: string,
+    judge: (step: Step) => string | undefined,
+  ): string | undefined {
+    const authors = this.#openAuthors();
+    const document = openDocument(this.#scope);
+    const author = {
+      documentId: documentIdOf(this.#scope.entity),
+      owns: (client: number) => authors.has(`${String(client)} ${principal}`),
+      claim: (client: number) => authors.write(`${String(client)} ${principal}`, true),
+    };
+    const refusal = document.receive(update, author, judge);
+    if (authors.size > editorLimits.idsMax) document.compacts = "always";
+    return refusal;
+  }
+
+  /** Begins a fresh document, if that is much smaller. */
+  compact(): void {
+    openDocument(this.#scope).compacts = "if it pays";
+  }
+
   /** Notes an event, which whoever ends the turn puts into the feed. @throws DataError `too_large` */
   emit(event: StoredEvent): void {
     this.#openEnvelope().emit(event);
@@ -339,10 +381,8 @@ export class Draft<S extends Shape = Shape> {
     this.#whole = adopted;
     if (before === 0 && adopted.changedAt > 0)
       this.#hybridTime = Math.max(adopted.changedAt, entity.hybridTime + 1);
-    for (const [name, text] of textsIn(adopted.fields)) {
-      this.#scope.document ??= openDocument(this.#scope);
-      this.#scope.document.insert(name, 0, text);
-    }
+    for (const [name, plain] of sharedIn(adopted.fields))
+      appendPlain(openDocument(this.#scope).edit(), name, plain);
     return "written";
   }
 
@@ -353,13 +393,14 @@ export class Draft<S extends Shape = Shape> {
    * @throws LatticeError `too_large` if the entity would exceed its limits; `cancelled` if the
    *   draft is revoked or finished
    */
-  finish({ retireAt, historyBytes } = upkeepDefault): StateCommit | undefined {
+  finish(upkeep = upkeepDefault): StateCommit | undefined {
+    const { retireAt } = upkeep;
     this.#scope.checkReadable();
     const { entity, writer } = this.#scope;
     const last = entity.sequenceOf(writer);
     const begins = last === 0 && this.#usedUp > 0;
     const sequence = (begins ? this.#usedUp : last) + 1;
-    this.#collect(sequence, historyBytes);
+    this.#collect(sequence, upkeep);
     const mark = this.#markAfter(gathered.count);
     this.#scope.revoke();
     this.#envelope?.collect(gathered);
@@ -384,32 +425,39 @@ export class Draft<S extends Shape = Shape> {
     return this.#fields;
   }
 
+  #openAuthors(): ElementsDraft {
+    return (this.#authors ??= new ElementsDraft(
+      new Place(this.#scope, crdt.map(), [authorsField], undefined),
+    ));
+  }
+
   #openEnvelope(): EnvelopeDraft {
     this.#scope.checkReadable();
     this.#envelope ??= new EnvelopeDraft(this.#scope);
     return this.#envelope;
   }
 
-  #collect(sequence: number, historyBytes: number): void {
+  #collect(sequence: number, rule: HistoryRule): void {
     gathered.begin();
-    const beginsAnew = this.#scope.isBlank && !this.#scope.isDeleted;
+    const beginsAnew = this.hasExpired;
     if (beginsAnew) this.#collectRemovals();
     const removalCount = gathered.count;
     this.#fields?.collect(gathered, sequence);
     this.#collectWhole(sequence);
-    const change = this.#scope.document?.finish(historyBytes);
+    const change = this.#scope.document?.finish(rule);
     if (change !== undefined) this.#collectTexts(change);
     if (gathered.count > removalCount || this.#emitsAndStays) this.#renewExpiry();
     this.#collectHidden();
     // What has expired stays as it is until something is written.
     if (gathered.count === removalCount) gathered.begin();
-    else if (beginsAnew && this.#scope.document === undefined) this.#removeTexts(historyBytes);
+    else if (beginsAnew && this.#scope.document === undefined) this.#removeTexts(rule);
     this.#collectVersion();
   }
 
   #collectHidden(): void {
     this.#timers?.collect(gathered);
     this.#followed?.collect(gathered);
+    this.#authors?.collect(gathered);
     if (this.#expiry !== undefined) this.#write(expiryPath, this.#expiry);
   }
 
@@ -425,11 +473,10 @@ export class Draft<S extends Shape = Shape> {
     }
   }
 
-  #removeTexts(historyBytes: number): void {
+  #removeTexts(rule: HistoryRule): void {
     // Without Yjs no field of the function is a text, so nobody sees them.
     if (this.#scope.entity.documentsIfAny === undefined || loadedYjs() === undefined) return;
-    this.#scope.document = openDocument(this.#scope);
-    const change = this.#scope.document.finish(historyBytes);
+    const change = openDocument(this.#scope).finish(rule);
     if (change !== undefined) this.#collectTexts(change);
   }
 
@@ -441,6 +488,8 @@ export class Draft<S extends Shape = Shape> {
   }
 
   #renewExpiry(): void {
+    // Nobody has used it.
+    if (this.#scope.document?.compacts === "if it pays") return;
     const { entity, isBlank } = this.#scope;
     const present = isBlank ? 0 : (entity.expireAt ?? 0);
     if (this.#expiry === undefined && present < this.#keptUntil) this.#expiry = this.#keptUntil;
@@ -469,14 +518,20 @@ export class Draft<S extends Shape = Shape> {
     if (this.#whole === undefined) return;
     const { fields, document = [] } = this.#whole;
     collectFields(fields, gathered, sequence);
+    // Under a new name, or editors would add what they have of the old one.
+    const hasDocument = document.length > 0 || this.#scope.document !== undefined;
+    if (hasDocument && !this.isFork) this.#write(documentPath, true);
     for (const update of document) gathered.push({ type: "text", update });
   }
 
   #collectTexts({ update, isFresh, edits }: DocumentChange): void {
-    if (isFresh) this.#write(documentPath, true);
+    if (isFresh) {
+      this.#write(documentPath, true);
+      this.#openAuthors().clear();
+    }
     gathered.push({ type: "text", update });
-    if (edits.length === 0) return;
-    gathered.push({ type: "edits", document: documentOf(this.#internal(documentField)), edits });
+    if (edits === undefined) return;
+    gathered.push({ type: "edits", document: documentOf(this.#internal(documentField)), ...edits });
   }
 
   /** An internal field, which outlives what has expired. */

@@ -340,10 +340,7 @@ export class Entity implements EntityParts {
   }
 
   /** The document section; an empty one if there is none. For drafts and views. */
-  get documents(): Pick<
-    DocumentSection,
-    "text" | "texts" | "length" | "textBytes" | "take" | "replaced" | "bytes" | "updates"
-  > {
+  get documents(): Pick<DocumentSection, "read" | "fields" | "take" | "bytes" | "updates"> {
     return this.documentsIfAny ?? new DocumentSection(this.name);
   }
 }

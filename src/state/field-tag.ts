@@ -6,6 +6,9 @@
  */
 import type { Kind, KindName, MapKind, RegisterKind } from "../definition/kinds.ts";
 import { LatticeError } from "../model/error.ts";
+import { notInMaps } from "../definition/shape.ts";
+import { isSharedKind } from "../model/documents.ts";
+import type { Value } from "../model/value.ts";
 
 /** The kind of node that the innermost letter of a tag stands for. */
 export type LeafType = "counter" | "cell";
@@ -22,9 +25,8 @@ export const followedField = "mr/";
 export const feedField = "mv/";
 /** A write to this internal field starts a fresh document, which is named after the commit. */
 export const documentField = "f/";
-
-/** The keys of text fields, which are no scalars, begin so. */
-export const textTag = "t/";
+/** Internal field for the Yjs client ids of editors, each with the principal who may write under it. */
+export const authorsField = "mf/";
 
 const letters: Readonly<Record<KindName, string>> = {
   counter: "c",
@@ -36,6 +38,8 @@ const letters: Readonly<Record<KindName, string>> = {
   map: "m",
   "value-map": "v",
   text: "t",
+  list: "l",
+  document: "d",
 };
 
 const tagPattern = /^m{0,8}[cxnrfsv]$/;
@@ -48,10 +52,8 @@ export function tagOf(kind: Kind<unknown, unknown, unknown>, path: string): stri
   }
   if (kind.kind !== "map") return letter;
   const inner = (kind as MapKind<unknown, unknown>).of;
-  if (inner.kind === "text") {
-    const advice = "declare the text as a field, or use one key of the function per text";
-    throw new LatticeError("invalid_argument", `${path}: a map cannot hold texts; ${advice}`);
-  }
+  if (isSharedKind(inner.kind))
+    throw new LatticeError("invalid_argument", `${path}: ${notInMaps(inner.kind)}`);
   return letter + tagOf(inner, path);
 }
 
@@ -76,6 +78,12 @@ export function kindOf(tag: string): Kind<unknown, unknown, unknown> {
 /** The key of a field in the entity. */
 export function fieldKey(tag: string, name: string): string {
   return `${tag}/${name}`;
+}
+
+/** The same of a root of its document, by its plain value. */
+export function sharedFieldKey(name: string, plain: Value): string {
+  if (typeof plain === "string") return fieldKey(letters.text, name);
+  return fieldKey(Array.isArray(plain) ? letters.list : letters.document, name);
 }
 
 /**

@@ -14,6 +14,8 @@ import { canonicalKey } from "./canonical-key.ts";
 import type { AnyKind } from "./draft-node.ts";
 import { fieldKey, tagOf } from "./field-tag.ts";
 import type { Fields } from "./whole-state.ts";
+import { isSharedKind } from "../model/documents.ts";
+import { isEmpty } from "./shared-draft.ts";
 
 /**
  * @param state by the names of the fields; those that it lacks have no value
@@ -39,10 +41,9 @@ function keyOf(kind: AnyKind, name: string): string {
   return fieldKey(tagOf(kind, name), name);
 }
 
-/** Sets, maps and texts without content are not stored. */
+/** Collections and texts without content are not stored. */
 function isNothing({ kind }: AnyKind, value: Value): boolean {
-  if (kind === "text") return value === "";
-  return ["set", "map", "value-map"].includes(kind) && Object.keys(value as object).length === 0;
+  return (isSharedKind(kind) || ["set", "map", "value-map"].includes(kind)) && isEmpty(value);
 }
 
 function fromPlain(kind: AnyKind, value: Value, path: string): Value {
@@ -58,9 +59,13 @@ function fromPlain(kind: AnyKind, value: Value, path: string): Value {
     case "text":
       if (typeof value === "string") return value;
       throw refusal(path, `a text is a string, got ${shown(value)}`);
+    case "list":
+      if (Array.isArray(value)) return value as readonly Value[];
+      throw refusal(path, `a list is an array, got ${shown(value)}`);
     case "set":
       if (!Array.isArray(value)) throw refusal(path, `a set is a list, got ${shown(value)}`);
       return record(value.map((item: Value) => [canonicalKey(item), item]));
+    case "document":
     case "value-map":
       return record(entriesOf(value, path));
     case "map": {

@@ -10,7 +10,7 @@ import type { Value } from "../model/value.ts";
 import type { EndedCall } from "./call-record.ts";
 import type { Seen } from "./seen.ts";
 import type { SendId, SendRequest, TimedSend } from "./send.ts";
-import type { TextEdit } from "./text-edit.ts";
+import type { TextEdit } from "./documents/text-edit.ts";
 
 export type Path = readonly string[];
 
@@ -78,7 +78,10 @@ export interface EditsOperation {
    * first one.
    */
   readonly document: Seen;
-  readonly edits: readonly TextEdit[];
+  /** Where only plain texts were edited. */
+  readonly texts: readonly (TextEdit & { readonly field: string })[];
+  /** Else these, encoded (`documents/patch.ts`). */
+  readonly patches: Uint8Array;
 }
 
 /** Records the outcome of a call, and drops the calls that it declares as settled. */

@@ -3,10 +3,13 @@ import type { Plain, Shape } from "../definition/kinds.ts";
 import type { Value } from "../model/value.ts";
 import { isPresent } from "./dict-node.ts";
 import type { Entity } from "./entity.ts";
-import { kindOf, textTag } from "./field-tag.ts";
+import { kindOf, sharedFieldKey } from "./field-tag.ts";
 import { plainOfNode, recordOf } from "./plain-node.ts";
 import { stateShape } from "./state-shape.ts";
 import type { FieldShape } from "./state-shape.ts";
+import { isSharedKind, sharedTypes } from "../model/documents.ts";
+import { plainOfRoot } from "./documents/values.ts";
+import { isEmpty } from "./shared-draft.ts";
 
 /**
  * A new object with one property per field that has a value; an extreme without any observed value
@@ -30,18 +33,18 @@ export function writtenOf(
   const fields = shape === undefined ? storedFields(entity) : stateShape(shape).fields;
   const written: [string, Value | undefined][] = [];
   for (const field of fields) {
-    const isText = field.kind.kind === "text";
-    if (!isText && !isPresent(entity.contents.get(field.path[0]!))) continue;
+    const isShared = isSharedKind(field.kind.kind);
+    if (!isShared && !isPresent(entity.contents.get(field.path[0]!))) continue;
     const value = plainOfField(entity, field);
-    if (value !== "" || !isText) written.push([field.name, value]);
+    if (!isShared || !isEmpty(value!)) written.push([field.name, value]);
   }
   return recordOf(written) as Readonly<Record<string, Value>>;
 }
 
 function storedFields({ contents, documents }: Entity): readonly FieldShape[] {
   const keys = contents.entries(false).map(([field]) => field);
-  const texts = documents.texts().map(([name]) => textTag + name);
-  return [...keys, ...texts].flatMap((field) => {
+  const shared = documents.fields().map(([name, plain]) => sharedFieldKey(name, plain));
+  return [...keys, ...shared].flatMap((field) => {
     const slash = field.indexOf("/");
     const name = field.slice(slash + 1);
     return name === "" ? [] : [{ name, kind: kindOf(field.slice(0, slash)), path: [field] }];
@@ -49,6 +52,8 @@ function storedFields({ contents, documents }: Entity): readonly FieldShape[] {
 }
 
 function plainOfField(entity: Entity, field: FieldShape): Value | undefined {
-  if (field.kind.kind === "text") return entity.documents.text(field.name);
+  const { kind } = field.kind;
+  if (isSharedKind(kind))
+    return plainOfRoot(entity.documents.read()?.share.get(field.name), sharedTypes[kind]);
   return plainOfNode(field.kind, entity.contents.get(field.path[0]!));
 }

@@ -4,6 +4,7 @@
  * edits to the present document, and puts the resulting update into the stream. Followers apply it
  * like any other. Merging never refuses, so the text may become larger than a call could make it.
  */
+import type { Doc } from "yjs";
 import type { WriterId } from "../model/ids.ts";
 import { winner } from "./cell-entry.ts";
 import type { CommitLike } from "./commit-like.ts";
@@ -17,10 +18,18 @@ import { DocumentSection } from "./document-section.ts";
 import { readImage, writeImage } from "./entity-image.ts";
 import type { EntityParts } from "./entity-parts.ts";
 import { documentField } from "./field-tag.ts";
-import type { EditsOperation, Operation } from "./operation.ts";
+import type { Operation } from "./operation.ts";
 import type { Seen } from "./seen.ts";
-import { placeEdit } from "./text-edit.ts";
-import { loadedYjs } from "./yjs.ts";
+import { editorIdsEnd } from "../model/documents.ts";
+import { hashText } from "../model/hash-text.ts";
+import type { Value } from "../model/value.ts";
+import { canonicalKey } from "./canonical-key.ts";
+import { applyPatches } from "./documents/apply-patch.ts";
+import { insertText } from "./documents/text.ts";
+import { plainOfRoot } from "./documents/values.ts";
+import { patchesIn } from "./edits-bytes.ts";
+import { appendPlain } from "./shared-draft.ts";
+import { loadedYjs, requireYjs } from "./yjs.ts";
 
 /** The name of an entity's document. @param field what is in `documentField` */
 export function documentOf(field: StateNode | undefined): Seen {
@@ -30,13 +39,21 @@ export function documentOf(field: StateNode | undefined): Seen {
   return [writer, sequence];
 }
 
+/** The same as a number for editors, which also differs between generations. */
+export function documentIdOf({ name, mark, contents }: EntityParts): number {
+  const named = [name, Math.ceil(mark / 2), ...documentOf(contents.get(documentField))];
+  return editorIdsEnd + hashText(named.join(" "));
+}
+
 /** See `Entity.refit`. */
 export function refitted(entity: EntityParts, commit: CommitLike): Uint8Array | undefined {
   const decoded = StateCommit.decode(commit);
   const edits = decoded.operations.find((operation) => operation.type === "edits");
   if (edits === undefined || decoded.mark !== entity.mark || loadedYjs() === undefined) return;
   if (isSame(edits.document, documentOf(entity.contents.get(documentField)))) return;
-  const update = repeat(entity, edits, commit.writer);
+  const update = hasArrived(entity, decoded)
+    ? undefined
+    : updateOf(entity, commit.writer, (document) => applyPatches(document, patchesIn(edits)));
   const operations = decoded.operations.flatMap((operation): readonly Operation[] => {
     if (operation.type === "edits") return [];
     if (operation.type !== "text") return [operation];
@@ -46,7 +63,7 @@ export function refitted(entity: EntityParts, commit: CommitLike): Uint8Array | 
   return writeDelta({ mark, hybridTime, begins, operations, sequence: commit.sequence });
 }
 
-/** The same for a whole entity that is joined: its texts become an edit of the present ones. */
+/** The same for a whole entity that is joined: what is missing of its document becomes an edit. */
 export function refittedCopy(
   parts: EntityParts,
   { writer, delta }: CommitLike,
@@ -55,7 +72,10 @@ export function refittedCopy(
   const own = parts.contents.get(documentField);
   if (theirs.mark !== parts.mark || loadedYjs() === undefined) return;
   if (isSame(documentOf(own), documentOf(theirs.contents.get(documentField)))) return;
-  const update = insertMissing(parts, theirs.documentsIfAny?.texts() ?? [], writer);
+  const update = updateOf(parts, writer, (document) => {
+    for (const [name, plain] of theirs.documentsIfAny?.fields() ?? [])
+      insertMissing(document, name, plain);
+  });
   theirs.documentsIfAny = update && DocumentSection.of(parts.name, [update]);
   // The name of the present document stays.
   const contents = new Contents();
@@ -67,17 +87,51 @@ export function refittedCopy(
   return writeImage(theirs);
 }
 
-function insertMissing(
+/** An editor has sent the same edits to the other side too, before the document was replaced. */
+function hasArrived({ documentsIfAny }: EntityParts, { operations, writer }: StateCommit): boolean {
+  const yjs = requireYjs();
+  const ends = operations
+    .flatMap((operation) =>
+      operation.type === "text" ? [...yjs.parseUpdateMeta(operation.update).to] : [],
+    )
+    .filter(([client]) => client < editorIdsEnd && client !== writer);
+  const document = ends.length > 0 ? documentsIfAny?.read() : undefined;
+  return (
+    document !== undefined &&
+    ends.every(([client, end]) => end <= yjs.getState(document.store, client))
+  );
+}
+
+function updateOf(
   { name, documentsIfAny }: EntityParts,
-  texts: readonly (readonly [string, string])[],
   writer: WriterId,
+  change: (document: Doc) => void,
 ): Uint8Array | undefined {
   const draft = new DocumentDraft(name, documentsIfAny ?? new DocumentSection(name), writer);
-  for (const [field, text] of texts) {
-    const [index, missing] = missingOf(text, draft.text(field));
-    if (missing !== "") draft.insert(field, index, missing);
-  }
+  change(draft.working.document);
   return draft.end();
+}
+
+function insertMissing(document: Doc, name: string, theirs: Value): void {
+  const root = document.share.get(name);
+  if (typeof theirs === "string") {
+    const [index, missing] = missingOf(theirs, plainOfRoot(root, "Text") as string);
+    insertText(document.getText(name), index, missing);
+  } else if (Array.isArray(theirs)) {
+    const ours = new Set(
+      (plainOfRoot(root, "Array") as readonly Value[]).map((item) => canonicalKey(item)),
+    );
+    appendPlain(
+      document,
+      name,
+      theirs.filter((item: Value) => !ours.has(canonicalKey(item))),
+    );
+  } else {
+    const missing = Object.entries(theirs as object).filter(
+      ([key]) => !document.getMap(name).has(key),
+    );
+    appendPlain(document, name, Object.fromEntries(missing));
+  }
 }
 
 /**
@@ -94,20 +148,4 @@ function missingOf(theirs: string, ours: string): readonly [number, string] {
 
 function isSame(a: Seen, b: Seen): boolean {
   return a[0] === b[0] && a[1] === b[1];
-}
-
-function repeat(
-  parts: EntityParts,
-  { edits }: EditsOperation,
-  writer: WriterId,
-): Uint8Array | undefined {
-  const { name, documentsIfAny } = parts;
-  const draft = new DocumentDraft(name, documentsIfAny ?? new DocumentSection(name), writer);
-  for (const edit of edits) {
-    const { field, inserted } = edit;
-    const { index, removed } = placeEdit(draft.text(field), edit);
-    for (const [from, to] of removed) draft.delete(field, from, to - from);
-    if (inserted !== "") draft.insert(field, index, inserted);
-  }
-  return draft.end();
 }

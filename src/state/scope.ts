@@ -66,6 +66,7 @@ export class Scope {
   /** Disables all handles. */
   revoke(): void {
     this.#isRevoked = true;
+    this.document?.release();
   }
 }
 

@@ -14,7 +14,7 @@ import { MapDraft } from "./map-draft.ts";
 import type { Path } from "./operation.ts";
 import type { OperationList } from "./operation-list.ts";
 import type { Scope } from "./scope.ts";
-import { TextDraft } from "./text-draft.ts";
+import { SharedDraft } from "./shared-draft.ts";
 
 export interface FieldShape {
   readonly name: string;
@@ -107,7 +107,9 @@ function makeDraft(place: Place): DraftNode {
     case "value-map":
       return new ElementsDraft(place);
     case "text":
-      return new TextDraft(place);
+    case "list":
+    case "document":
+      return new SharedDraft(place);
     default:
       return new CellDraft(place);
   }

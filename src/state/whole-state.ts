@@ -27,7 +27,7 @@ import {
   kindOf,
   leafOf,
   pathLengthOf,
-  textTag,
+  sharedFieldKey,
   versionField,
 } from "./field-tag.ts";
 import type { OperationList } from "./operation-list.ts";
@@ -71,18 +71,18 @@ export function adoptionOf(
   const { about, changedAt, document = [] } = state;
   if (entity.hybridTime === 0)
     return Object.keys(state.fields).length + document.length === 0 ? "same" : state;
-  const all = { ...fieldsOf(entity, known), ...textsOf(entity.documents) };
+  const all = { ...fieldsOf(entity, known), ...sharedOf(entity.documents) };
   // Of which version plain values are, nobody knows: then `migrate` runs again.
   const present = about === undefined ? all : without(all, [versionField]);
   const others = about === undefined ? {} : without(present, about);
-  const wanted = { ...others, ...state.fields, ...textsOf(documentOf(state)) };
+  const wanted = { ...others, ...state.fields, ...sharedOf(documentOf(state)) };
   if (!entity.dead && canonicalKey(present) === canonicalKey(wanted)) return "same";
   const until = hybridTimeToMs(Math.max(changedAt, before));
   if (hybridTimeToMs(entity.hybridTime) > until) return "later";
   return { ...state, fields: { ...others, ...state.fields } };
 }
 
-/** The operations that write it into an empty entity, apart from its texts. */
+/** The operations that write it into an empty entity, apart from its document. */
 export function collectFields(fields: Fields, operations: OperationList, sequence: number): void {
   for (const [field, value] of Object.entries(fields)) {
     const steps = pathLengthOf(field);
@@ -96,10 +96,12 @@ export function collectFields(fields: Fields, operations: OperationList, sequenc
   }
 }
 
-/** The text fields among them. */
-export function textsIn(fields: Fields): readonly (readonly [name: string, text: string])[] {
-  const texts = Object.entries(fields).filter(([field]) => field.startsWith(textTag));
-  return texts.map(([field, text]) => [field.slice(textTag.length), text as string]);
+/** Those of them that are part of the document. */
+export function sharedIn(fields: Fields): readonly (readonly [name: string, plain: Value])[] {
+  return Object.entries(fields).flatMap(([field, plain]) => {
+    const name = field.slice(field.indexOf("/") + 1);
+    return field === sharedFieldKey(name, plain) ? [[name, plain] as const] : [];
+  });
 }
 
 interface Collecting {
@@ -155,9 +157,10 @@ function documentOf({ document = [] }: WholeState): DocumentSection {
 }
 
 /** Without Yjs nobody can read them: then their bytes are compared. */
-function textsOf(section: Pick<DocumentSection, "texts" | "updates">): Fields {
+function sharedOf(section: Pick<DocumentSection, "fields" | "updates">): Fields {
   if (section.updates.length === 0) return {};
-  if (loadedYjs() === undefined) return { [textTag]: section.updates };
-  const texts = section.texts().filter(([, text]) => text !== "");
-  return Object.fromEntries(texts.map(([name, text]) => [textTag + name, text]));
+  if (loadedYjs() === undefined) return { "t/": section.updates };
+  return Object.fromEntries(
+    section.fields().map(([name, plain]) => [sharedFieldKey(name, plain), plain]),
+  );
 }

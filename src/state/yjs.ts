@@ -14,16 +14,16 @@ let loaded: typeof Yjs | undefined;
  * @throws LatticeError `failed_precondition` if the package is not installed
  */
 export function loadYjs(): Promise<void> {
-  return import("yjs").then(
-    (module) => {
-      loaded = module;
-    },
-    (cause: unknown) => {
-      const advice = "run `npm install yjs@13`";
-      const message = `functions with crdt.text() need the package yjs: ${advice}`;
-      throw new LatticeError("failed_precondition", message, { cause });
-    },
-  );
+  return import("yjs").then(useYjs, (cause: unknown) => {
+    const advice = "run `npm install yjs@13`";
+    const message = `functions with crdt.text() need the package yjs: ${advice}`;
+    throw new LatticeError("failed_precondition", message, { cause });
+  });
+}
+
+/** For code that has imported Yjs itself. */
+export function useYjs(module: typeof Yjs): void {
+  loaded = module;
 }
 
 /** Loads Yjs in the background if it is installed, for an owner that did not need it until now. */

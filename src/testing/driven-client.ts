@@ -2,7 +2,7 @@
  * A client that drives virtual time: while a test awaits a call, or the next state of a watch, the
  * cluster runs until the result is there. Between two awaits everything stands still.
  */
-import type { Client } from "../client/client.ts";
+import { loadDocuments, type Client } from "../client/client.ts";
 import { lazily } from "../client/searcher.ts";
 import { createHandle, stageOf, type HandleOf } from "../definition/handle.ts";
 import type { CallOptions } from "../definition/call-options.ts";
@@ -54,6 +54,15 @@ export function drivenClient<F>(time: VirtualTime, client: Client<F>): Client<F>
     ...drivenSearcher(time, () => client),
     get: <N extends keyof F & string>(name: N, key: string) =>
       drivenHandle(time, handles, name, key) as HandleOf<F, N>,
+    open: async <N extends keyof F & string>(name: N, key: string) => {
+      await time.standStill(loadDocuments());
+      const document = await time.settled(client.open(name, key));
+      const [saved, close] = [document.saved.bind(document), document.close.bind(document)];
+      return Object.assign(document, {
+        saved: () => time.settled(saved()),
+        close: () => time.settled(close()),
+      });
+    },
     token: () => client.token(),
     status: () => client.status(),
     events: () => drivenIterator(time, client.events()),

@@ -24,6 +24,7 @@ import { loadYjs } from "../state/yjs.ts";
 import type { LinkModel } from "../transport/memory-pipe.ts";
 import { InProcessCompute } from "./in-process-compute.ts";
 import { SimulatedNetwork } from "./simulated-network.ts";
+import { isSharedKind } from "../model/documents.ts";
 
 export interface SimulatedClusterOptions {
   readonly functions: Functions;
@@ -104,7 +105,7 @@ export class SimulatedCluster {
   /** Creates an empty cluster, after loading everything that needs real time. */
   static async create(options: SimulatedClusterOptions): Promise<SimulatedCluster> {
     const shapes = Object.values(options.functions).map(({ state }) => Object.values(state));
-    if (shapes.flat().some(({ kind }) => kind === "text")) await loadYjs();
+    if (shapes.flat().some(({ kind }) => isSharedKind(kind))) await loadYjs();
     return new SimulatedCluster(options);
   }
 

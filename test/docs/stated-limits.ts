@@ -21,6 +21,8 @@ import { failedSendsMax } from "../../src/state/failed-sends.ts";
 import { outboxBytesMax, sendsMax } from "../../src/state/outbox.ts";
 import { scalarBytesMax } from "../../src/state/scope.ts";
 import { leasesMax, timerInputBytesMax, timersMax } from "../../src/state/timers.ts";
+import { editorLimits } from "../../src/model/documents.ts";
+import { historyBytesMax } from "../../src/state/document-draft.ts";
 
 const kibi = 1024;
 
@@ -44,8 +46,8 @@ export const statedLimits: Readonly<Record<string, string>> = {
   "partitions that one answer adds to a session": count(limits.seenMarksMax),
   "id of a timer": `${count(timerIdLengthMax)} characters`,
   "time until a timer is due, or a key expires": `${count(timerDelayMsMax / 86_400_000)} days`,
-  "all fields but texts, encoded": bytes(scalarBytesMax),
-  "its texts, in UTF-8": bytes(documentBytesMax),
+  "its fields but the following, encoded": bytes(scalarBytesMax),
+  "its texts, lists and documents": bytes(documentBytesMax),
   "calls waiting for their turn": count(limits.entityQueueMax),
   "calls sent and not yet delivered": count(sendsMax),
   "their bytes": bytes(outboxBytesMax),
@@ -63,6 +65,15 @@ export const statedLimits: Readonly<Record<string, string>> = {
   "`eventsKept`": count(limits.eventsKeptMax),
   "keys that begin to follow one key at once": count(limits.enrolmentsMax),
   "`whileConnected` waiting on one key": count(leasesMax),
+  "one update": bytes(editorLimits.updateBytesMax),
+  "the same of `y-websocket`, once it is in sync": bytes(editorLimits.liveUpdateBytesMax),
+  "Yjs client ids in one update": count(editorLimits.newIdsMax),
+  "Yjs client ids that have written in a document": count(editorLimits.idsMax),
+  "a document with its history": bytes(historyBytesMax),
+  "a state vector": bytes(editorLimits.vectorBytesMax),
+  "awareness state of one editor": bytes(editorLimits.awarenessBytesMax),
+  "editors of a document with an awareness state": count(editorLimits.awareEditorsMax),
+  "what a node holds for its editors": bytes(editorLimits.heldBytesMax),
   connections: count(limits.connectionsMax),
   "connections that have not said hello": count(limits.greetingConnectionsMax),
   "time for a hello": seconds(limits.helloDeadlineMs),

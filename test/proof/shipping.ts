@@ -1,45 +1,14 @@
-/** What the proofs of `functions/shipments.ts` share: three real nodes, a client, load and kills. */
-import { connect, type Client } from "latticework/client";
+/** What the proofs of `functions/shipments.ts` share: load and kills. */
 import { patienceMs } from "../../scripts/cluster/patience.ts";
 import { until } from "../../scripts/cluster/until.ts";
-import { Plant } from "../support/plant.ts";
-import { RealCluster, smokeCluster } from "../support/real-cluster.ts";
+import { clusterProof, type ClusterProof, type Stage } from "./cluster-proof.ts";
 import type { Functions } from "./functions/shipments.ts";
-import type { Proof, ProofOptions, Verdict } from "./proof.ts";
+import type { Proof } from "./proof.ts";
 
-export interface Shipping extends ProofOptions {
-  readonly cluster: RealCluster;
-  readonly client: Client<Functions>;
-}
+export type Shipping = Stage<Functions>;
 
-interface ShippingProof {
-  readonly control: string;
-  readonly fault: Parameters<Plant["change"]>;
-  readonly proxied?: boolean;
-  readonly run: (shipping: Shipping) => Promise<Omit<Verdict, "records">>;
-}
-
-export function shippingProof({ control, fault, proxied = false, run }: ShippingProof): Proof {
-  return {
-    control,
-    async run(options) {
-      const plant = options.control ? Plant.create() : undefined;
-      plant?.change(...fault);
-      const cluster = await RealCluster.start({
-        ...{ nodes: 3, functionsFile: "test/proof/functions/shipments.ts", proxied },
-        ...(options.smoke && smokeCluster),
-        root: plant?.root,
-      });
-      try {
-        await cluster.balanced();
-        await using client = await connect<Functions>({ nodes: cluster.addresses });
-        return { ...(await run({ ...options, cluster, client })), records: [] };
-      } finally {
-        await cluster.close();
-        plant?.remove();
-      }
-    },
-  };
+export function shippingProof(proof: ClusterProof<Functions>): Proof {
+  return clusterProof("test/proof/functions/shipments.ts", proof);
 }
 
 /** Does something for 0 … count − 1, 256 at a time. */

@@ -115,6 +115,12 @@ export const promises = {
   follow:
     "100,000 events of 1,000 sources go through two stages of `on` while nodes are killed: each takes effect " +
     "once and in order, and a client that was away goes on without a gap",
+  "write-together":
+    "y-websocket, client.open in Chromium and a handler type in one text, through a kill and time offline",
+  "long-documents":
+    "after 100,000 edits and a compaction, a document takes at most 3 times the memory and time to open of a new one",
+  "slow-readers":
+    "watchers and editors that stop reading for a minute cost the others no time, and the nodes little memory",
   totals:
     "sums over 100,000 keys, asked and watched, equal a plain count after kills and a healed split",
 } as const satisfies Readonly<Record<string, string>>;
@@ -193,6 +199,8 @@ export const targets = {
     findMsMax: 10,
   },
   follow: { events: 100_000, sources: 1_000, kills: 4 },
+  longDocuments: { edits: 100_000, editors: 20, ratioMax: 3 },
+  slowReaders: { readers: 100, stallMs: 60_000, runs: 5, p99RatioMax: 1.1, growthMibMax: 16 },
   totals: { keys: 100_000 },
   newcomerCli: { firstCallMsMax: 30_000 },
   benchW1: { shareOfBatchedReferenceMin: 0.3, concurrency: 256 },

@@ -20,8 +20,8 @@ async function run({ control, smoke, say }: ProofOptions): Promise<Verdict> {
     plant?.change("scripts/config/rooms.cjs", '  Date: "Take', '  NoDate: "Take');
     plant?.change(
       "scripts/config/rooms.cjs",
-      '"client/replica": { imports: ["state (import())"]',
-      '"client/replica": { imports: ["state"]',
+      '"client/documents (import())"',
+      '"client/documents"',
     );
     say(`running ${files.join(" and ")}`);
     const words = control && smoke ? [`--test-name-pattern=${planted}`] : [];

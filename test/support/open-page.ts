@@ -2,11 +2,14 @@
  * A page of our own in a real browser: Chromium, headless, with an empty profile, on a page that
  * this process serves from loopback and that loads one script.
  */
-import { readdirSync, readFileSync } from "node:fs";
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
+import { tmpdir } from "node:os";
 import path from "node:path";
 import { chromium, type Page } from "playwright-core";
+import { repositoryRoot } from "../../scripts/checks/source-files.ts";
+import { bundleClient } from "./bundle-client.ts";
 import { chromiumPath } from "./chromium-path.ts";
 
 export interface OpenPage extends AsyncDisposable {
@@ -49,12 +52,28 @@ export async function openPage(script: string, host = "127.0.0.1"): Promise<Open
   };
 }
 
+/** The same for a module of this repository, bundled with the client for browsers. */
+export async function openModule(file: string): Promise<OpenPage> {
+  const outdir = mkdtempSync(path.join(tmpdir(), "latticework-page-"));
+  const alias = { "latticework/client": path.join(repositoryRoot, "src/entry/client-browser.ts") };
+  try {
+    const { entryFile } = await bundleClient({
+      entry: path.join(repositoryRoot, file),
+      outdir,
+      alias,
+    });
+    return await openPage(entryFile);
+  } finally {
+    rmSync(outdir, { recursive: true });
+  }
+}
+
 /** Opens a page that somebody serves. */
 export async function visitPage(url: string): Promise<OpenPage> {
   const executablePath = chromiumPath();
   if (executablePath === undefined) throw new Error("no Chromium: mark the test with requires()");
   const browser = await chromium.launch({ executablePath, headless: true, args: browserArgs });
-  const page = await browser.newPage();
+  const page = await (await browser.newContext()).newPage();
   const complaints: string[] = [];
   page.on("pageerror", (error) => complaints.push(String(error)));
   page.on("console", (message) => {
@@ -68,6 +87,18 @@ export async function visitPage(url: string): Promise<OpenPage> {
       await browser.close();
     },
   };
+}
+
+/** Reloads a page once the writes to IndexedDB that it has begun are done: no person is faster. */
+export async function reloadStored(page: Page, url = page.url()): Promise<void> {
+  if (page.url() === url) {
+    await page.evaluate(`indexedDB.databases().then((all) => Promise.all(all.map(({ name }) => new Promise((done) => {
+      indexedDB.open(name).onsuccess = ({ target: { result } }) => {
+        result.transaction(result.objectStoreNames).objectStore(result.objectStoreNames[0]).count().onsuccess = () => done();
+      };
+    }))))`);
+  }
+  await page.goto(url);
 }
 
 /** The script, and the chunks beside it that it loads. */

@@ -64,6 +64,15 @@ export class TcpProxy {
     return proxy;
   }
 
+  /** In front of the node at this address. */
+  static to(address: string): Promise<TcpProxy> {
+    return TcpProxy.start({ targetPort: Number(new URL(address).port) });
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
   get port(): number {
     return this.#port;
   }

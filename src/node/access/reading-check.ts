@@ -3,10 +3,11 @@ import { decodeValue } from "../../codec/value-bytes.ts";
 import type { Registry } from "../../functions/registry.ts";
 import { LatticeError } from "../../model/error.ts";
 import { denial, isGranted, type Principal } from "../../model/principal.ts";
-import { searchOperation } from "../../model/readings.ts";
+import { documentOperation, searchOperation } from "../../model/readings.ts";
 import type { CallMessage } from "../../wire/messages.ts";
 import { queryOf } from "../search/query-of.ts";
 import { ofNodes } from "./access.ts";
+import { isWriting, readRequest } from "../documents/requests.ts";
 
 /** @throws LatticeError `permission_denied`, `not_found`, `invalid_argument` */
 export function checkReading(
@@ -22,6 +23,10 @@ export function checkReading(
   }
   if (!isGranted(principal, "watch", functionName, key)) {
     throw denial(principal, "watch", functionName, key);
+  }
+  if (operation === documentOperation) {
+    if (isGranted(principal, "call", functionName, key) || !isWriting(readRequest(input))) return;
+    throw denial(principal, "call", functionName, key);
   }
   if (registry.showsState(functionName) || principal === ofNodes) return;
   const message = `clients cannot read the events of ${functionName}: it needs watchState: true`;

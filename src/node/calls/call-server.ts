@@ -26,6 +26,8 @@ import { catchUp, emptyReply, NewestReads, withReadFrom, type Copies } from "./n
 import { checkStagesForClients, Pipes, stagesOf, type StageCaller } from "./piped-call.ts";
 import { Prefetch } from "./prefetch.ts";
 import { WaitingCalls, type WaitingCall } from "./waiting-calls.ts";
+import { documentOperation } from "../../model/readings.ts";
+import type { DocumentServer } from "../documents/document-server.ts";
 
 /** The node's role for a partition, as far as calls depend on it. */
 export interface Serving extends Copies {
@@ -54,6 +56,7 @@ export interface CallServerOptions {
   readonly links: Links;
   readonly attempts: Attempts;
   readonly requests: Pick<NodeRequests, "has" | "serve">;
+  readonly documents: Pick<DocumentServer, "serve">;
   /** Owners of a partition when there are enough nodes. */
   readonly replicas: number;
   readonly caller: StageCaller & {
@@ -335,6 +338,8 @@ export class CallServer {
     arrivedAt: number,
   ): CallUnderWay | undefined {
     if (call.piped) return this.pipes.begin(call, address, origin);
+    if (call.operation === documentOperation)
+      return this.#options.documents.serve(call, address, origin);
     this.servedCount += 1;
     const { self } = this.#options;
     const served = new ServedCall(call, { address, origin, self, now: arrivedAt });

@@ -31,6 +31,7 @@ import { decodeValue } from "../../codec/value-bytes.ts";
 import type { Attempt } from "./attempts.ts";
 import type { NodeCallEnd, NodeCallRequest } from "./node-call-request.ts";
 import { timeToldBy, type CallUnderWay } from "./served-call.ts";
+import { documentOperation } from "../../model/readings.ts";
 
 /** What a call needs from its caller. */
 export interface NodeCallOwner {
@@ -217,7 +218,7 @@ export class NodeCall implements Call<NodeCall, NodeId>, Attempt, WheelEntry, Tu
     this.arrivedAt = this.#owner.now();
     const isOfSeveral = this.isQuery && typeof this.terms.readFrom === "number";
     const turn =
-      isOfSeveral || this.#request.isPiped === true
+      isOfSeveral || this.#request.isPiped === true || this.operation === documentOperation
         ? this.#owner.serve({ ...this.#message(), hop: 0 }, this)
         : this.#owner.submit(this);
     if (this.#isWithTurns()) this.#localTurn = turn;

@@ -162,7 +162,7 @@ export class NodeCaller implements Calls, NodeCallOwner {
       : registry.operation(functionName, request.operation);
     const { isQuery } = operation;
     const isNamed = terms.caller !== "" || isQuery || operation.function.isStateless;
-    return this.#callUntil(signal, done, {
+    return this.callUntil(signal, done, {
       functionName,
       key,
       operation: operation.name,
@@ -316,7 +316,7 @@ export class NodeCaller implements Calls, NodeCallOwner {
     const name = isNumbered
       ? this.#nextName(timeoutMs, isUnconnected)
       : this.#keyed(idempotencyKey, timeoutMs);
-    this.#callUntil(options.signal, done, {
+    this.callUntil(options.signal, done, {
       functionName,
       key,
       operation,
@@ -348,7 +348,7 @@ export class NodeCaller implements Calls, NodeCallOwner {
   }
 
   /** Makes a call that also ends when `signal` is aborted. */
-  #callUntil(
+  callUntil(
     signal: AbortSignal | undefined,
     done: (end: NodeCallEnd) => void,
     request: NodeCallRequest,

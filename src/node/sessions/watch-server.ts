@@ -40,6 +40,7 @@ import type { LiveSearches } from "../search/live-searches.ts";
 import { ForwardedWatches } from "./forwarded-watches.ts";
 import { WatchedExpiry } from "./watched-expiry.ts";
 import { watcherTerms } from "./watcher-terms.ts";
+import { isSharedKind } from "../../model/documents.ts";
 
 /**
  * Messages sent in one go. When a node dies, its clients bring thousands of watches to the other
@@ -275,7 +276,7 @@ export class WatchServer {
     if (query) return 0;
     const { shape } = this.#options.registry.find(functionName);
     const kinds = field === "" ? Object.values(shape) : [shape[field]];
-    return kinds.some((kind) => kind?.kind === "text") ? textIntervalMs : 0;
+    return kinds.some((kind) => isSharedKind(kind?.kind ?? "")) ? textIntervalMs : 0;
   }
 
   #read(name: EntityName, field: string): { value: Value; degraded: boolean } {

@@ -2,29 +2,22 @@
  * The real platform of a client in a browser or a web worker. Must not import any `node:` module,
  * not even indirectly, because it is bundled for browsers.
  */
-import type { Clock, LogLevel, Logger, Platform, Timer, Timers } from "../platform.ts";
+import type { Clock, Platform, Timer, Timers } from "../platform.ts";
 import { randomFrom } from "../seeded-random.ts";
-import { SteadyLogger } from "../steady-logger.ts";
 import { uniqueIds } from "../unique-ids.ts";
 import { consoleLogger } from "./console-logger.ts";
 
 /** Browsers run a `setTimeout` above 2^31 − 1 ms at once; longer delays are slept in pieces. */
 const longestSleepMs = 2 ** 20 * 1000;
 
-export interface BrowserPlatformOptions {
-  /** @default "warn" */
-  readonly logLevel?: LogLevel | "silent";
-  readonly logger?: Logger;
-}
-
-export function browserPlatform(options: BrowserPlatformOptions = {}): Platform {
+export function browserPlatform(): Platform {
   const words = crypto.getRandomValues(new Int32Array(4));
   return {
     clock: browserClock,
     timers: browserTimers,
     random: randomFrom([words[0] ?? 0, words[1] ?? 0, words[2] ?? 0, words[3] ?? 0]),
     ids: uniqueIds,
-    logger: new SteadyLogger(options.logger ?? consoleLogger(options.logLevel ?? "warn")),
+    logger: consoleLogger(),
   };
 }
 

@@ -29,6 +29,7 @@ export interface Takers {
   readonly policy: PortPolicy;
   readonly onRequest: RequestHandler | undefined;
   readonly acceptLink: UpgradeHandler;
+  readonly acceptOther: UpgradeHandler;
 }
 
 /**
@@ -72,7 +73,7 @@ function takeRequest(
 }
 
 function takeUpgrade(
-  { policy, acceptLink }: Takers,
+  { policy, acceptLink, acceptOther }: Takers,
   request: IncomingMessage,
   socket: Duplex,
   head: Buffer,
@@ -80,8 +81,10 @@ function takeUpgrade(
   socket.on("error", ignoreReset);
   const refused = refusalThrough(request, policy);
   if (refused !== undefined) refuseUpgrade(socket, refused.status, refused.text);
-  else if (request.url !== "/") refuseUpgrade(socket, "404 Not Found", emptyText);
-  else if (!acceptLink(request, socket, head)) refuseUpgrade(socket, "503 Service Unavailable", "");
+  else if (request.url !== "/") {
+    if (!acceptOther(request, socket, head)) refuseUpgrade(socket, "404 Not Found", emptyText);
+  } else if (!acceptLink(request, socket, head))
+    refuseUpgrade(socket, "503 Service Unavailable", "");
 }
 
 /** The url after the path, if it is below it. */

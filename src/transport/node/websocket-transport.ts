@@ -13,6 +13,7 @@ import {
   pongTimeoutMsDefault,
   silentMsDefault,
   stuckMsDefault,
+  unfinishedHandshakeCountMax,
 } from "../limits.ts";
 import type {
   Accept,
@@ -35,9 +36,20 @@ import type { PortPolicy } from "./port-policy.ts";
 import { WebSocketConnection } from "./websocket-connection.ts";
 import { shareServer, type HttpServer } from "./shared-server.ts";
 import type { RequestHandler, UpgradeHandler, WebSocketListener } from "./websocket-listener.ts";
-import { listenHttp } from "./websocket-listener.ts";
+import { listenHttp, refuseUpgrade } from "./websocket-listener.ts";
+import type { HttpRequest } from "../http.ts";
 
 const clientFrameBytesMax = linkRules["from-client"].frameBytesMax;
+
+export type SocketRequest = Pick<HttpRequest, "target" | "headers" | "remoteAddress">;
+
+export interface SocketTaker {
+  readonly maxFrameBytes: number;
+  readonly accept: Accept;
+}
+
+/** Says who takes a WebSocket that is no link, before anything of it is read; never rejects. */
+export type SocketRoute = (request: SocketRequest) => Promise<SocketTaker> | undefined;
 
 export interface WebSocketTransportOptions {
   /** Of a node: who may reach it, and the secret that it shares with others. @default a client */
@@ -55,6 +67,7 @@ export interface WebSocketTransportOptions {
   readonly maxBufferedBytes?: number;
   /** Answers requests that are no links. @default all are answered 404 */
   readonly onRequest?: RequestHandler | undefined;
+  readonly onSocket?: SocketRoute | undefined;
 }
 
 export class WebSocketTransport implements Transport {
@@ -63,12 +76,16 @@ export class WebSocketTransport implements Transport {
   /** Only nodes have one. */
   readonly #policy: PortPolicy | undefined;
   readonly #onRequest: RequestHandler | undefined;
+  readonly #onSocket: SocketRoute | undefined;
+  /** Sockets that wait for it. */
+  #undecidedCount = 0;
   #acceptLink: UpgradeHandler = () => false;
 
   constructor(timers: Timers, options: WebSocketTransportOptions = {}) {
     this.#timers = timers;
     this.#policy = options.policy;
     this.#onRequest = options.onRequest;
+    this.#onSocket = options.onSocket;
     this.#connections = new ConnectionSet(timers, {
       silentMs: options.silentMs ?? silentMsDefault,
       pongTimeoutMs: options.pongTimeoutMs ?? pongTimeoutMsDefault,
@@ -138,12 +155,7 @@ export class WebSocketTransport implements Transport {
       headers.push(`${proofHeader}: ${proof.header}`);
     });
     const acceptSocket = (socket: WebSocket, request: IncomingMessage): void => {
-      const { remoteAddress = "", remotePort = 0 } = request.socket;
-      const { limits, remove } = this.#connections;
-      const peer = `${remoteAddress}:${String(remotePort)}`;
-      const connection = new WebSocketConnection(socket, peer, limits, remove);
-      connection.headers = request.headers;
-      this.#connections.add(connection);
+      const connection = this.#accepted(socket, request);
       const handlers = accept(connection);
       const proof = proofs.get(request);
       if (maxFirstFrameBytes === undefined && proof === undefined) connection.attach(handlers);
@@ -163,6 +175,7 @@ export class WebSocketTransport implements Transport {
     };
     const listener = await listenHttp(options, this.#policy ?? {}, this.#acceptLink);
     if (this.#onRequest !== undefined) listener.onRequest(this.#onRequest);
+    listener.onUpgrade(this.#acceptOther);
     return listener;
   }
 
@@ -176,8 +189,39 @@ export class WebSocketTransport implements Transport {
       policy: this.#policy ?? {},
       onRequest: this.#onRequest,
       acceptLink: this.#acceptLink,
+      acceptOther: this.#acceptOther,
     });
   }
+
+  #accepted(socket: WebSocket, request: IncomingMessage): WebSocketConnection {
+    const { limits, remove } = this.#connections;
+    const connection = new WebSocketConnection(socket, peerOf(request), limits, remove);
+    connection.headers = request.headers;
+    this.#connections.add(connection);
+    return connection;
+  }
+
+  readonly #acceptOther: UpgradeHandler = (request, socket, head) => {
+    const { url: target = "", headers } = request;
+    if (
+      this.#connections.size >= connectionCountMax ||
+      this.#undecidedCount >= unfinishedHandshakeCountMax
+    ) {
+      refuseUpgrade(socket, "503 Service Unavailable", "");
+      return true;
+    }
+    const decided = this.#onSocket?.({ target, headers, remoteAddress: peerOf(request) });
+    if (decided === undefined) return false;
+    this.#undecidedCount += 1;
+    void decided.then(({ maxFrameBytes, accept }) => {
+      this.#undecidedCount -= 1;
+      socketServer(maxFrameBytes).handleUpgrade(request, socket, head, (upgraded) => {
+        const connection = this.#accepted(upgraded, request);
+        connection.attach(accept(connection));
+      });
+    });
+    return true;
+  };
 
   /** @throws Error for what is no address to dial */
   #connect(address: string, maxFrameBytes: number, proof: DiallingProof | undefined): WebSocket {
@@ -207,6 +251,10 @@ export class WebSocketTransport implements Transport {
       terminate: nothing,
     };
   }
+}
+
+function peerOf({ socket: { remoteAddress = "", remotePort = 0 } }: IncomingMessage): string {
+  return `${remoteAddress}:${String(remotePort)}`;
 }
 
 function socketServer(maxFrameBytes: number): WebSocketServer {

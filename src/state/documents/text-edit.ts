@@ -1,12 +1,11 @@
 /**
  * A plain edit of a text: what was removed and inserted, with the surrounding text. It can be
  * applied to a later version of the text after the edited document has been replaced
- * (`fresh-document.ts`), much as `patch` does with a changed file. Inserted text is always kept,
+ * (`../fresh-document.ts`), much as `patch` does with a changed file. Inserted text is always kept,
  * whatever has happened at that position; text is removed only if it is unchanged.
  */
 
 export interface TextEdit {
-  readonly field: string;
   readonly index: number;
   readonly removed: string;
   readonly inserted: string;
@@ -24,23 +23,9 @@ export interface Replacement {
 }
 
 /** UTF-16 units of surrounding text on each side. */
-const contextLength = 32;
+export const contextLength = 32;
 /** Fewer than this do not identify a position, unless the text had no more. */
 const contextLengthMin = 4;
-
-/** The surrounding text of an edit in `text`. */
-export function contextOf(
-  text: string,
-  index: number,
-  length: number,
-): Pick<TextEdit, "removed" | "before" | "after"> {
-  const end = index + length;
-  return {
-    removed: text.slice(index, end),
-    before: text.slice(Math.max(0, index - contextLength), index),
-    after: text.slice(end, end + contextLength),
-  };
-}
 
 /** Finds where an edit belongs in `text`, and what it removes there. */
 export function placeEdit(text: string, edit: TextEdit): Replacement {
@@ -56,6 +41,9 @@ export function placeEdit(text: string, edit: TextEdit): Replacement {
     return { index: to ?? Math.min(index, text.length), removed: [] };
   }
   const to = startOfAfter(text, after, (from ?? index) + removed.length, from ?? 0);
+  // Nothing says where it was: whatever looks like it now is the text of others.
+  if (from === undefined && to === undefined)
+    return { index: Math.min(index, text.length), removed: [] };
   return removeWhatIsLeft(text, edit, from, to);
 }
 

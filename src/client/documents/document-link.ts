@@ -1,0 +1,248 @@
+/**
+ * One editor's side of the exchange with whichever node serves a document: it joins, polls for news and
+ * sends updates in order, through lost connections and nodes. It passes bytes on and holds no document, so
+ * `client.open` and the nodes' `y-websocket` endpoint both use it.
+ */
+import { editorLimits, rejection, rejectionOf } from "../../model/documents.ts";
+import type {
+  AwarenessEntry,
+  DocumentNews,
+  DocumentRequest,
+  Joined,
+} from "../../model/documents.ts";
+import type { LatticeError } from "../../model/error.ts";
+import type { Platform } from "../../platform/platform.ts";
+import { pause } from "../../platform/pause.ts";
+
+/** Calls `documentOperation`; rejects with a `LatticeError`. */
+export type AskDocument = (
+  request: DocumentRequest & { readonly editor: string },
+  options: { readonly timeoutMs: number; readonly signal: AbortSignal },
+) => Promise<unknown>;
+
+/** While a promise of its methods is open, the link asks for nothing more. */
+export interface LinkOwner {
+  /** What the editor has, at least. */
+  vector(): Uint8Array;
+  joined(joined: Joined): void | Promise<void>;
+  news(news: DocumentNews): void | Promise<void>;
+  /** So many more of the updates that were given to `send` are committed. */
+  saved(count: number): void;
+  refused(reason: string): void;
+  /** Trying again would not help. @param isOfEdit reading may still be possible */
+  ended(error: LatticeError, isOfEdit: boolean): void;
+}
+
+interface Outgoing {
+  readonly update: Uint8Array;
+  readonly isRepair: boolean;
+}
+
+/** Of a first attempt. It doubles, for large documents on slow networks. */
+const timeoutMs = 10_000;
+const doublingsMax = 4;
+const pauseMsMax = 2_000;
+const callBytesMax = 512 * 1024;
+/** For how long updates wait for what they build on, which a fork may still bring. */
+export const mergePatienceMs = 60_000;
+const finalCodes = [
+  "permission_denied",
+  "invalid_argument",
+  "too_large",
+  "not_found",
+  "incompatible",
+];
+
+export class DocumentLink {
+  /** Bytes that wait to be committed. */
+  queuedBytes = 0;
+  readonly #platform: Platform;
+  readonly #askDocument: AskDocument;
+  readonly #owner: LinkOwner;
+  readonly #editor: string;
+  readonly #end = new AbortController();
+  #queue: Outgoing[] = [];
+  #document: number;
+  #pushing: Promise<void> | undefined;
+  #untold: AwarenessEntry | undefined;
+  #isTelling = false;
+  #mustJoin = false;
+  #stuckAt: number | undefined;
+
+  /** @param document the id of the one that the editor has, or 0 */
+  constructor(platform: Platform, ask: AskDocument, owner: LinkOwner, document: number) {
+    this.#platform = platform;
+    this.#askDocument = ask;
+    this.#owner = owner;
+    this.#document = document;
+    this.#editor = platform.ids.unique();
+  }
+
+  start(): void {
+    this.#pull().catch(async (error: unknown) => {
+      // The owner has to know what has become of its updates.
+      this.#queue = [];
+      await this.#pushing;
+      this.#fail(error, false);
+    });
+  }
+
+  /** Only after it has joined. */
+  send(update: Uint8Array): void {
+    this.#enqueue({ update, isRepair: false });
+  }
+
+  /**
+   * Sends all that the editor has and the node lacked when it joined. That goes last, so that the updates
+   * in it are judged one by one, unless they cannot do without it.
+   */
+  repair(update: Uint8Array): void {
+    // No items, no deletes.
+    if (update.length > 2) this.#enqueue({ update, isRepair: true });
+  }
+
+  /** Only the newest is sent, and only once: editors repeat theirs. */
+  tell(entry: AwarenessEntry): void {
+    this.#untold = entry;
+    if (!this.#isTelling) void this.#tellAll();
+  }
+
+  close(): void {
+    this.#end.abort();
+  }
+
+  async #pull(): Promise<never> {
+    for (;;) {
+      const joined = await this.#join(true).catch((error: unknown) => {
+        if ((error as LatticeError).code === "permission_denied") return this.#join(false);
+        throw error;
+      });
+      this.#document = joined.document;
+      this.#mustJoin = false;
+      await this.#owner.joined(joined);
+      await this.#follow(joined);
+    }
+  }
+
+  #join(writes: boolean): Promise<Joined> {
+    const document = this.#document;
+    return this.#retry((attempt) =>
+      this.#ask({ type: "join", document, vector: this.#owner.vector(), writes }, attempt),
+    );
+  }
+
+  async #follow({ log, position: first }: Joined): Promise<void> {
+    for (let position = first; !this.#mustJoin;) {
+      const poll = { type: "poll", log, position } as const;
+      const news = await this.#retry(() => this.#ask<DocumentNews | null>(poll));
+      if (news === null) return;
+      position = news.position;
+      await this.#owner.news(news);
+    }
+  }
+
+  #enqueue(outgoing: Outgoing): void {
+    this.#queue.push(outgoing);
+    this.queuedBytes += outgoing.update.length;
+    this.#pushing ??= this.#push().catch((error: unknown) => this.#fail(error, true));
+  }
+
+  async #push(): Promise<void> {
+    while (this.#queue.length > 0) {
+      const batch = batchOf(this.#queue);
+      const refusals = await this.#retry((attempt) => this.#edit(batch, attempt)).catch(
+        (error: unknown) => this.#wait(error as LatticeError, batch[0]!),
+      );
+      if (refusals === undefined) continue;
+      this.#stuckAt = undefined;
+      this.#queue.splice(0, batch.length);
+      for (const { update } of batch) this.queuedBytes -= update.length;
+      for (const reason of refusals) this.#owner.refused(reason);
+      this.#owner.saved(batch[0]!.isRepair ? 0 : batch.length);
+    }
+    this.#pushing = undefined;
+  }
+
+  async #edit(batch: readonly Outgoing[], attempt: number): Promise<readonly string[]> {
+    const updates = batch.map(({ update }) => update);
+    const [first = new Uint8Array(0)] = updates;
+    const partCount = first.length > callBytesMax ? Math.ceil(first.length / callBytesMax) : 0;
+    for (let index = 0; index < partCount; index += 1) {
+      const bytes = first.subarray(index * callBytesMax, (index + 1) * callBytesMax);
+      await this.#ask({ type: "part", index, bytes }, attempt);
+    }
+    const document = this.#document;
+    return this.#ask(
+      { type: "edit", document, updates: partCount > 0 ? [] : updates, partCount },
+      attempt,
+    );
+  }
+
+  /** The editor has seen more than the node has: a fork that is not merged yet, or one that is lost. */
+  async #wait(error: LatticeError, { isRepair }: Outgoing): Promise<undefined> {
+    const why = rejectionOf(error);
+    const now = this.#platform.clock.now();
+    const waitedMs = now - (this.#stuckAt ??= now);
+    if (why !== "early" && !(why === "foreign" && isRepair)) throw error;
+    if (waitedMs > mergePatienceMs) throw rejection("stale");
+    const at = this.#queue.findLastIndex((outgoing) => outgoing.isRepair);
+    if (at < 0) this.#mustJoin = true;
+    else this.#queue.unshift(...this.#queue.splice(at, 1));
+    await pause(this.#platform.timers, Math.min(pauseMsMax, 50 + waitedMs), this.#end.signal);
+    return undefined;
+  }
+
+  async #tellAll(): Promise<void> {
+    this.#isTelling = true;
+    for (let entry = this.#untold; entry !== undefined; entry = this.#untold) {
+      this.#untold = undefined;
+      await this.#ask({ type: "awareness", entry }).catch((error: unknown) => {
+        if ((error as LatticeError).code !== "invalid_argument") return;
+        this.#owner.refused(
+          `an awareness state is an object of at most ${String(editorLimits.awarenessBytesMax)} bytes`,
+        );
+      });
+    }
+    this.#isTelling = false;
+  }
+
+  async #retry<T>(run: (attempt: number) => Promise<T>): Promise<T> {
+    const { timers, random } = this.#platform;
+    const { signal } = this.#end;
+    for (let attempt = 0; ; attempt += 1) {
+      try {
+        const result = await run(attempt);
+        signal.throwIfAborted();
+        return result;
+      } catch (error) {
+        const isFinal =
+          finalCodes.includes((error as LatticeError).code) || rejectionOf(error as LatticeError);
+        if (signal.aborted || Boolean(isFinal)) throw error;
+      }
+      await pause(timers, random() * Math.min(pauseMsMax, 100 * 2 ** attempt), signal);
+    }
+  }
+
+  #ask<T>(request: DocumentRequest, attempt = 0): Promise<T> {
+    const options = {
+      timeoutMs: timeoutMs * 2 ** Math.min(attempt, doublingsMax),
+      signal: this.#end.signal,
+    };
+    return this.#askDocument({ ...request, editor: this.#editor }, options) as Promise<T>;
+  }
+
+  #fail(error: unknown, isOfEdit: boolean): void {
+    if (this.#end.signal.aborted) return;
+    this.close();
+    this.#owner.ended(error as LatticeError, isOfEdit);
+  }
+}
+
+function batchOf(queue: readonly Outgoing[]): readonly Outgoing[] {
+  let bytes = 0;
+  const next = queue.slice(0, editorLimits.updatesMax);
+  const end = next.findIndex(
+    ({ update, isRepair }) => isRepair || (bytes += update.length) > callBytesMax,
+  );
+  return end < 0 ? next : next.slice(0, Math.max(1, end));
+}

@@ -1,0 +1,66 @@
+/** What `client.open` returns. Types only: the code is loaded with the first document. */
+/// <reference lib="esnext.disposable" preserve="true" />
+import type { Awareness } from "y-protocols/awareness";
+import type * as Y from "yjs";
+import type { ListKind } from "../../definition/kinds.ts";
+import type { LatticeError } from "../../model/error.ts";
+
+/* eslint-disable @typescript-eslint/no-empty-object-type -- they merge with those of the DOM */
+// The declarations of Yjs name these, and have to compile in programs without the DOM too.
+declare global {
+  interface Document {}
+  interface Element {}
+  interface Node {}
+  interface Text {}
+  var self: typeof globalThis extends { onmessage: unknown; self: infer T } ? T : unknown;
+}
+/* eslint-enable @typescript-eslint/no-empty-object-type -- see above */
+
+/** The texts, lists and documents of a function, as shared types of Yjs. */
+export type SharedState<F> = F extends { readonly state: infer S }
+  ? {
+      readonly [
+        K in keyof S as S[K] extends { readonly kind: "text" | "list" | "document" } ? K : never
+      ]: S[K] extends ListKind<infer T>
+        ? Y.Array<T>
+        : S[K] extends { readonly kind: "text" }
+          ? Y.Text
+          : Y.Map<unknown>;
+    }
+  : never;
+
+/** What the listeners of a document are told. */
+export interface DocumentEvents {
+  /** `isSaved` or `canWrite` has changed. */
+  status: [];
+  /** An edit of yours is being undone, for this reason. */
+  refused: [reason: string];
+  /**
+   * The content was loaded anew, since it has been compacted or deleted, and your unsaved edits were merged
+   * into it. The shared types are the same; clear what refers to ids, such as a `Y.UndoManager`.
+   */
+  replaced: [];
+  /** It follows the cluster no more; with an error unless you have closed it. */
+  closed: [error: LatticeError | undefined];
+}
+
+/** The document of one key of the function `F`. It takes edits at once, also without a connection. */
+export interface LiveDocument<F> extends AsyncDisposable {
+  readonly state: SharedState<F>;
+  readonly doc: Y.Doc;
+  /** Who has it open, with what they say of themselves, such as a name and a cursor. */
+  readonly awareness: Awareness;
+  /** Without it your edits are refused. */
+  readonly canWrite: boolean;
+  /** Whether the cluster has answered all your edits. */
+  readonly isSaved: boolean;
+  /** Resolves when `isSaved`. @throws LatticeError if the document is closed first */
+  saved(): Promise<void>;
+  /** @returns a function that removes the listener */
+  on<E extends keyof DocumentEvents>(
+    event: E,
+    listener: (...told: DocumentEvents[E]) => void,
+  ): () => void;
+  /** Waits up to five seconds for edits to be saved, if there is a connection, and destroys `doc`. */
+  close(): Promise<void>;
+}

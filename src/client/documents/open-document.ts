@@ -1,0 +1,319 @@
+/** `client.open`: keeps a Yjs document and its awareness in step with the cluster. */
+import { applyAwarenessUpdate, Awareness, encodeAwarenessUpdate } from "y-protocols/awareness";
+import * as Y from "yjs";
+import type { HandleCallee } from "../../definition/handle.ts";
+import { editorIdsEnd, rejectionOf, sharedTypes } from "../../model/documents.ts";
+import type { DocumentNews, Joined } from "../../model/documents.ts";
+import { LatticeError } from "../../model/error.ts";
+import { documentOperation } from "../../model/readings.ts";
+import { asyncDisposable } from "../../platform/async-disposable.ts";
+import type { Platform } from "../../platform/platform.ts";
+import { applyPatches } from "../../state/documents/apply-patch.ts";
+import { keepFormatting } from "../../state/documents/text.ts";
+import { rootOf } from "../../state/documents/tree.ts";
+import { useYjs } from "../../state/yjs.ts";
+import { DocumentLink, type AskDocument, type LinkOwner } from "./document-link.ts";
+import type { DocumentEvents, LiveDocument } from "./live-document.ts";
+import { LocalCopy, type CopyStore } from "./local-copy.ts";
+import { applyAll, isAhead, unsavedPatches, wipe } from "./replace.ts";
+
+/** What documents need of their client. */
+export interface DocumentHost extends Pick<HandleCallee, "call"> {
+  readonly platform: Platform;
+  readonly presence: { readonly status: { readonly connected: boolean } };
+  readonly isClosing: boolean;
+  /** What it closes before itself. */
+  readonly dependants: Set<{ close(): Promise<void> }>;
+}
+
+const openMsMax = 30_000;
+const closeMsMax = 5_000;
+
+/** @throws LatticeError as `Client.open` says */
+export async function openDocument<F>(
+  host: DocumentHost,
+  functionName: string,
+  key: string,
+  store: CopyStore | undefined,
+): Promise<LiveDocument<F>> {
+  useYjs(Y);
+  const document = new OpenDocument(host, { functionName, key }, store);
+  await document.open();
+  return asyncDisposable(document, () => document.close()) as unknown as LiveDocument<F>;
+}
+
+class OpenDocument {
+  readonly state = {};
+  readonly doc = new Y.Doc();
+  readonly awareness: Awareness;
+  readonly #host: DocumentHost;
+  readonly #name: string;
+  readonly #ask: AskDocument;
+  readonly #store: CopyStore | undefined;
+  readonly #copy: LocalCopy;
+  readonly #listeners = new Set<{ event: string; listener: (...told: never) => void }>();
+  #link: DocumentLink | undefined;
+  /** The link has joined, and been given all unsaved updates. */
+  #isSending = false;
+  /** Takes the updates that a replacement makes, in place of the copy. */
+  #merged: Uint8Array[] | undefined;
+  #end: LatticeError | undefined;
+
+  constructor(
+    host: DocumentHost,
+    target: { functionName: string; key: string },
+    store: CopyStore | undefined,
+  ) {
+    this.#host = host;
+    this.#name = `${target.functionName}/${target.key}`;
+    this.#ask = (input, options) =>
+      host.call({ ...target, operation: documentOperation, input, options });
+    this.#store = store;
+    this.#copy = new LocalCopy(store?.records ?? [], store);
+    this.doc.clientID = this.#newClientId();
+    this.awareness = new Awareness(this.doc);
+    // Its timer is not that of the platform, and must not keep a process alive.
+    (this.awareness._checkInterval as { unref?(): void }).unref?.();
+    this.awareness.on("update", this.#tellAwareness);
+    this.doc.on("update", this.#edited);
+    this.doc.on("afterTransaction", (transaction) => {
+      if (!this.canWrite) keepFormatting(transaction);
+    });
+  }
+
+  get canWrite(): boolean {
+    return this.#copy.head?.canWrite === true;
+  }
+
+  get isSaved(): boolean {
+    return this.#copy.unsaved.length === 0;
+  }
+
+  async open(): Promise<void> {
+    const { head, saved, unsaved } = this.#copy;
+    const { dependants, presence, isClosing } = this.#host;
+    dependants.add(this);
+    this.#apply([...saved, ...unsaved]);
+    this.#showFields();
+    if (isClosing) await this.#finish();
+    else this.#connect();
+    const isUsable = head !== undefined && (saved.length > 0 || !presence.status.connected);
+    if (await this.#until(() => !isClosing && (isUsable || this.#isSending), openMsMax)) return;
+    const error = new LatticeError(
+      "unavailable",
+      `${this.#name}: no node has sent it in ${String(openMsMax)} ms`,
+    );
+    await this.#finish(error);
+    throw error;
+  }
+
+  async saved(): Promise<void> {
+    await this.#until(() => this.isSaved);
+  }
+
+  on<E extends keyof DocumentEvents>(
+    event: E,
+    listener: (...told: DocumentEvents[E]) => void,
+  ): () => void {
+    const entry = { event, listener };
+    this.#listeners.add(entry);
+    return () => void this.#listeners.delete(entry);
+  }
+
+  async close(): Promise<void> {
+    if (this.#host.presence.status.connected)
+      await this.#until(() => this.isSaved, closeMsMax).catch(() => false);
+    await this.#finish();
+  }
+
+  /** @param replacing loads all anew, and says what becomes of unsaved edits */
+  #connect(replacing?: "merge" | "drop"): void {
+    let next = replacing;
+    const owner: LinkOwner = {
+      vector: () => Y.encodeStateVector(next === undefined ? this.doc : new Map()),
+      joined: async (joined) => {
+        if (next === undefined) this.#copy.add({ type: "head", head: headOf(joined) });
+        // Stored before it is sent, or a reload would merge the edits again.
+        else await this.#replace(joined, next);
+        this.#news(next === undefined ? joined : { ...joined, updates: [] });
+        next = undefined;
+        this.#joined(link, joined);
+      },
+      news: (news) => this.#news(news),
+      saved: (count) => {
+        if (count === 0) return;
+        this.#copy.add({ type: "saved", count });
+        this.#shorten();
+        if (this.isSaved) this.#emit("status");
+      },
+      refused: (reason) => this.#emit("refused", reason),
+      ended: (error, isOfEdit) => this.#linkEnded(error, isOfEdit),
+    };
+    const known = replacing === undefined ? (this.#copy.head?.document ?? 0) : 0;
+    const link: DocumentLink = new DocumentLink(this.#host.platform, this.#ask, owner, known);
+    this.#link?.close();
+    this.#link = link;
+    this.#isSending = false;
+    if (this.#end === undefined) link.start();
+  }
+
+  #joined(link: DocumentLink, { vector, canWrite }: Joined): void {
+    const clocks = Y.decodeStateVector(Y.encodeStateVector(this.doc));
+    if (!canWrite && this.isSaved && isAhead(clocks, Y.decodeStateVector(vector))) {
+      this.#connect("drop");
+      return;
+    }
+    if (!this.#isSending) for (const update of this.#copy.unsaved) link.send(update);
+    // With one update, all that it has is what it has just been sent.
+    const hadContent = this.#isSending || this.#copy.saved.length > 1;
+    if (canWrite && hadContent) link.repair(Y.encodeStateAsUpdate(this.doc, vector));
+    this.#isSending = true;
+    this.#showFields();
+    // Under a new clock, since the others may have been told that it has gone.
+    this.#guard(() => this.awareness.setLocalState(this.awareness.getLocalState()));
+    this.#emit("status");
+  }
+
+  #news({ updates, awareness: entries, canWrite }: DocumentNews): void {
+    if (canWrite !== this.canWrite) {
+      this.#copy.add({ type: "head", head: { ...this.#copy.head!, canWrite } });
+      this.#emit("status");
+    }
+    if (updates.length > 0)
+      this.#copy.add({ type: "received", updates: updates.map((update) => update.slice()) });
+    this.#apply(updates);
+    this.#shorten();
+    if (entries.length === 0) return;
+    const meta = new Map(entries.map(([client, clock]) => [client, { clock }]));
+    const states = new Map(
+      entries.map(([client, , state]) => [client, JSON.parse(state) as unknown]),
+    );
+    // eslint-disable-next-line @typescript-eslint/no-unsafe-class-instance-assignment -- it reads only these two
+    const update = encodeAwarenessUpdate({ meta, states } as Awareness, [...meta.keys()]);
+    this.#guard(() => applyAwarenessUpdate(this.awareness, update, this));
+  }
+
+  #shorten(): void {
+    const copy = this.#copy;
+    if (this.isSaved && copy.isLong)
+      void copy.reset(copy.head!, Y.encodeStateAsUpdate(this.doc), []);
+  }
+
+  #linkEnded(error: LatticeError, isOfEdit: boolean): void {
+    if (rejectionOf(error) !== undefined) this.#connect("merge");
+    else if (!isOfEdit) void this.#finish(error);
+    else {
+      this.#connect("drop");
+      if (!this.isSaved) this.#emit("refused", error.message);
+    }
+  }
+
+  #replace(joined: Joined, unsaved: "merge" | "drop"): Promise<void> {
+    const { doc, awareness } = this;
+    const patches = unsaved === "merge" ? unsavedPatches(this.#copy, joined.vector) : [];
+    const merged: Uint8Array[] = [];
+    // What observers write into the old document goes with it.
+    this.#merged = [];
+    this.#guard(() => wipe(doc, this));
+    this.#merged = merged;
+    const own = awareness.getLocalState();
+    awareness.states.delete(doc.clientID);
+    awareness.clientID = doc.clientID = this.#newClientId();
+    this.#apply(joined.updates);
+    this.#guard(() => applyPatches(doc, patches));
+    this.#guard(() => awareness.setLocalState(own));
+    this.#merged = undefined;
+    const stored = this.#copy.reset(headOf(joined), joined.updates[0]!.slice(), merged);
+    this.#emit("replaced");
+    return stored;
+  }
+
+  readonly #edited = (update: Uint8Array, origin: unknown): void => {
+    if (origin === this) return;
+    if (this.#merged !== undefined) {
+      this.#merged.push(update);
+      return;
+    }
+    this.#copy.add({ type: "edited", updates: [update] });
+    if (this.#isSending) this.#link?.send(update);
+    if (this.#copy.unsaved.length === 1) this.#emit("status");
+  };
+
+  readonly #tellAwareness = (changes: Readonly<Record<string, readonly number[]>>): void => {
+    const { clientID, meta } = this.awareness;
+    if (!this.#isSending || !Object.values(changes).flat().includes(clientID)) return;
+    this.#link?.tell([
+      clientID,
+      meta.get(clientID)!.clock,
+      JSON.stringify(this.awareness.getLocalState()),
+    ]);
+  };
+
+  /** When they are asked for, since a list may also be taken as a `Y.XmlFragment`. */
+  #showFields(): void {
+    for (const [name, kind] of Object.entries(this.#copy.head?.fields ?? {})) {
+      const get = (): unknown => rootOf(this.doc, name, sharedTypes[kind]);
+      Object.defineProperty(this.state, name, { get, enumerable: true, configurable: true });
+    }
+  }
+
+  #apply(updates: readonly Uint8Array[]): void {
+    this.#guard(() => applyAll(this.doc, updates, this));
+  }
+
+  #emit<E extends keyof DocumentEvents>(told: E, ...details: DocumentEvents[E]): void {
+    for (const { event, listener } of [...this.#listeners]) {
+      if (event === told) this.#guard(() => listener(...(details as never)));
+    }
+  }
+
+  /** The application's listeners must not stop the exchange. */
+  #guard(run: () => void): void {
+    try {
+      run();
+    } catch (error) {
+      this.#host.platform.logger.error("a listener of a document failed", {
+        document: this.#name,
+        error,
+      });
+    }
+  }
+
+  /** Resolves with false when the time is over; rejects when the document is closed. */
+  #until(isReached: () => boolean, limitMs?: number): Promise<boolean> {
+    return new Promise((resolve, reject) => {
+      const look = (isLate = false): void => {
+        if (isReached() || isLate) resolve(isReached());
+        else if (this.#end === undefined) return;
+        else reject(this.#end);
+        timer?.cancel();
+        for (const stop of stops) stop();
+      };
+      const stops = [this.on("status", look), this.on("closed", () => look())];
+      const timer =
+        limitMs === undefined
+          ? undefined
+          : this.#host.platform.timers.after(limitMs, () => look(true));
+      look();
+    });
+  }
+
+  async #finish(error?: LatticeError): Promise<void> {
+    if (this.#end !== undefined) return;
+    this.#end = error ?? new LatticeError("cancelled", `${this.#name} is closed`);
+    this.#isSending = false;
+    this.#link?.close();
+    this.#emit("closed", error);
+    this.#guard(() => this.doc.destroy());
+    await this.#store?.close();
+    this.#host.dependants.delete(this);
+  }
+
+  #newClientId(): number {
+    return 1 + Math.floor(this.#host.platform.random() * (editorIdsEnd - 1));
+  }
+}
+
+function headOf({ document, fields, canWrite }: Joined): NonNullable<LocalCopy["head"]> {
+  return { document, fields, canWrite };
+}

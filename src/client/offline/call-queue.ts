@@ -1,0 +1,227 @@
+/**
+ * Calls that outlast their page. All tabs append to one queue, and whichever holds the lock sends them, one
+ * after the other. Each has an idempotency key, so it may be sent again for as long as nodes remember that.
+ * To know for how long, it is marked before it first leaves.
+ */
+import type { HandleCall, HandleCallee } from "../../definition/handle.ts";
+import { LatticeError, type ErrorCode, type ErrorDetails } from "../../model/error.ts";
+import { pause } from "../../platform/pause.ts";
+import type { Platform } from "../../platform/platform.ts";
+import {
+  between,
+  committed,
+  storageFailed,
+  tryLock,
+  type Database,
+  type KeptCall,
+} from "./database.ts";
+import type { OfflineOptions, SettledCall } from "./offline-options.ts";
+
+export interface Sender extends Pick<HandleCallee, "call"> {
+  readonly platform: Platform;
+  readonly links: { readonly isConnected: boolean; hurry(): void };
+}
+
+type Outcome = Pick<SettledCall, "value" | "error">;
+
+/** Between tabs. Without an id: there is a new call. */
+interface Notice {
+  readonly id?: string;
+  readonly value?: unknown;
+  readonly error?:
+    (ErrorDetails & { readonly code: ErrorCode; readonly message: string }) | undefined;
+}
+
+/** Nodes remember an idempotency key for ten minutes at least; the rest is for the way there. */
+export const resendMsMax = 9 * 60 * 1_000;
+const lookMs = 250;
+const passingCodes: readonly ErrorCode[] = ["deadline_exceeded", "indeterminate", "cancelled"];
+
+export class CallQueue {
+  readonly #name: string;
+  readonly #database: Database;
+  readonly #sender: Sender;
+  readonly #onSettled: OfflineOptions["onSettled"];
+  readonly #tabs: InstanceType<typeof BroadcastChannel>;
+  readonly #waiting = new Map<string, (outcome: Outcome) => void>();
+  readonly #end = new AbortController();
+  #attempt: { readonly sentAt: number; readonly end: AbortController } | undefined;
+  #running: Promise<void> | undefined;
+  #hasWork = false;
+
+  constructor(database: Database, sender: Sender, { name, onSettled }: OfflineOptions) {
+    this.#name = `${name} calls`;
+    this.#database = database;
+    this.#sender = sender;
+    this.#onSettled = onSettled;
+    this.#tabs = new BroadcastChannel(this.#name);
+    this.#tabs.onmessage = (event) => {
+      const { id, value, error } = (event as { readonly data: Notice }).data;
+      if (id === undefined) this.#wake();
+      else
+        this.#waiting.get(id)?.(
+          error ? { error: new LatticeError(error.code, error.message, error) } : { value },
+        );
+    };
+    this.#wake();
+  }
+
+  add(call: HandleCall): Promise<unknown> {
+    const id = this.#sender.platform.ids.unique();
+    return new Promise((resolve, reject) => {
+      this.#waiting.set(id, ({ value, error }) =>
+        error === undefined ? resolve(value) : reject(error),
+      );
+      this.#store({ id, call }).then(() => {
+        if (!this.#end.signal.aborted) this.#tabs.postMessage({} satisfies Notice);
+        this.#wake();
+      }, reject);
+    }).finally(() => this.#waiting.delete(id));
+  }
+
+  /** Ends an attempt that the client would otherwise repeat by itself, perhaps after a night's sleep. */
+  checkAttempt(): void {
+    if (this.#attempt === undefined) return;
+    const isOver = !this.#sender.links.isConnected || this.#isForgotten(this.#attempt.sentAt);
+    if (isOver || this.#end.signal.aborted) this.#attempt.end.abort();
+  }
+
+  async close(): Promise<void> {
+    this.#end.abort();
+    this.checkAttempt();
+    await this.#running;
+    this.#tabs.close();
+    const message = "the client was closed; the call is kept, and runs when another one connects";
+    const error = new LatticeError("cancelled", message, { indeterminate: true });
+    for (const settle of this.#waiting.values()) settle({ error });
+  }
+
+  #wake(): void {
+    this.#hasWork = true;
+    if (!this.#end.signal.aborted) this.#running ??= this.#run();
+  }
+
+  /** Every tab goes on until the queue is empty, since the one that sends may be closed at any time. */
+  async #run(): Promise<void> {
+    const { timers, logger } = this.#sender.platform;
+    while (this.#hasWork && !this.#end.signal.aborted) {
+      this.#hasWork = false;
+      const isEmpty = await this.#drain().catch((error: unknown) => {
+        logger.error("kept calls cannot be sent", { error });
+        return pause(timers, 40 * lookMs, this.#end.signal);
+      });
+      if (isEmpty === true) continue;
+      this.#hasWork = true;
+      await pause(timers, lookMs, this.#end.signal);
+    }
+    this.#running = undefined;
+  }
+
+  /** @returns whether none is left */
+  async #drain(): Promise<boolean> {
+    const release = await tryLock(this.#name);
+    try {
+      while (release !== undefined && !this.#end.signal.aborted) {
+        const kept = await this.#database.get("calls", between(0, Infinity));
+        if (kept === undefined) return true;
+        const outcome = await this.#send(kept);
+        if (outcome === undefined) break;
+        this.#tell(kept, outcome);
+        await this.#database.delete("calls", kept.number!);
+      }
+      return false;
+    } finally {
+      await release?.();
+    }
+  }
+
+  /** @returns `undefined` if it has to be tried again */
+  async #send(kept: KeptCall): Promise<Outcome | undefined> {
+    const { platform, links } = this.#sender;
+    const { call, sentAt = platform.clock.wallNow() } = kept;
+    if (this.#isForgotten(sentAt)) return { error: forgotten(call) };
+    if (!links.isConnected) {
+      links.hurry();
+      return undefined;
+    }
+    if (kept.sentAt === undefined) await this.#store({ ...kept, sentAt });
+    try {
+      return { value: await this.#attemptOf(kept, sentAt) };
+    } catch (thrown) {
+      const error = thrown as LatticeError;
+      if (!isPassing(error)) return { error };
+      // It has not run, so it can wait for any time.
+      if (!error.indeterminate) await this.#store(kept);
+      return undefined;
+    }
+  }
+
+  #attemptOf({ id, call }: KeptCall, sentAt: number): Promise<unknown> {
+    const { timers } = this.#sender.platform;
+    const end = new AbortController();
+    this.#attempt = { sentAt, end };
+    void (async () => {
+      while (!end.signal.aborted) {
+        this.checkAttempt();
+        await pause(timers, lookMs, end.signal);
+      }
+    })();
+    // The other side of a split would not know that it ran.
+    const options = {
+      idempotencyKey: id,
+      ...call.options,
+      whenSplit: "refuse",
+      signal: end.signal,
+    } as const;
+    return this.#sender.call({ ...call, options }).finally(() => end.abort());
+  }
+
+  /** With a clock that was set back, nobody knows how long ago it was. */
+  #isForgotten(sentAt: number): boolean {
+    const ageMs = this.#sender.platform.clock.wallNow() - sentAt;
+    return ageMs > resendMsMax || ageMs < -1_000;
+  }
+
+  /** On the disk: a mark that a power cut takes back would let the call run twice. */
+  async #store(kept: KeptCall): Promise<void> {
+    try {
+      const transaction = this.#database.transaction("calls", "readwrite", {
+        durability: "strict",
+      });
+      await Promise.all([transaction.store.put(kept), committed(transaction)]);
+    } catch (error) {
+      storageFailed(error);
+    }
+  }
+
+  #tell({ id, call: { functionName, key, operation, input } }: KeptCall, outcome: Outcome): void {
+    const { logger } = this.#sender.platform;
+    const { value, error } = outcome;
+    const told = error && (Object.assign({ message: error.message }, error) as Notice["error"]);
+    this.#tabs.postMessage({ id, value, error: told } satisfies Notice);
+    this.#waiting.get(id)?.(outcome);
+    const isHeard = this.#waiting.has(id) || this.#onSettled !== undefined;
+    if (error !== undefined && !isHeard) logger.warn("a kept call failed", { error });
+    try {
+      this.#onSettled?.({ functionName, key, operation, input, ...outcome });
+    } catch (thrown) {
+      logger.error("onSettled failed", { error: thrown });
+    }
+  }
+}
+
+/** A handler's own `unauthenticated` names its call; that of a connection passes with new credentials. */
+function isPassing({ code, retryable, call }: LatticeError): boolean {
+  return (
+    retryable || passingCodes.includes(code) || (code === "unauthenticated" && call === undefined)
+  );
+}
+
+function forgotten({ functionName, key, operation }: HandleCall): LatticeError {
+  const what =
+    "it was sent long ago and never answered; it may have taken effect: check before you repeat it";
+  return new LatticeError("indeterminate", `${functionName}/${key} ${operation}: ${what}`, {
+    function: functionName,
+    key,
+  });
+}

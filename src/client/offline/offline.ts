@@ -1,0 +1,173 @@
+/** `connect({ offline })`: a client that starts without a node, and keeps calls and documents until there is one. */
+import type { HandleCall } from "../../definition/handle.ts";
+import { LatticeError } from "../../model/error.ts";
+import { pause } from "../../platform/pause.ts";
+import type { RoutingTable } from "../../routing/routing-table.ts";
+import type { Transport } from "../../transport/transport.ts";
+import type { LiveDocument } from "../documents/live-document.ts";
+import type { CopyStore } from "../documents/local-copy.ts";
+import type { DocumentHost } from "../documents/open-document.ts";
+import { CallQueue, type Sender } from "./call-queue.ts";
+import { openDatabase, storageFailed, type Database } from "./database.ts";
+import type { OfflineOptions } from "./offline-options.ts";
+import { StoredCopies } from "./stored-copies.ts";
+
+/** What it needs of a client's connection. */
+export interface OfflineHost extends Sender, DocumentHost {
+  readonly table: RoutingTable;
+  readonly links: Sender["links"] & { start(): void };
+  opened(): Promise<void>;
+  close(): Promise<void>;
+  /** @throws LatticeError if no node would take it */
+  check(call: HandleCall): void;
+  open<F>(functionName: string, key: string, store?: CopyStore): Promise<LiveDocument<F>>;
+}
+
+/** For how long `connect` waits for a node, if it can do without. */
+const startMs = 1_000;
+const startLookMs = 20;
+const upkeepMs = 2_000;
+
+export class Offline {
+  /** The same, but it tells the queue before it dials. */
+  readonly transport: Transport;
+  readonly #options: OfflineOptions;
+  readonly #end = new AbortController();
+  #host!: OfflineHost;
+  #database!: Database;
+  #copies!: StoredCopies;
+  #calls: CallQueue | undefined;
+  #storedFunctions: unknown;
+  /** Copies that could not be opened; they are tried again by the next page. */
+  readonly #givenUp = new Set<string>();
+
+  /** @throws LatticeError `invalid_argument` */
+  constructor(options: OfflineOptions, transport: Transport) {
+    const { name, onSettled = () => undefined, ...unknown } = { ...options };
+    if (
+      typeof name !== "string" ||
+      typeof onSettled !== "function" ||
+      Object.keys(unknown).length > 0
+    ) {
+      throw new LatticeError(
+        "invalid_argument",
+        "connect: offline must be { name, onSettled? }, with a name for each user",
+      );
+    }
+    this.#options = { ...options, name: `latticework ${name}` };
+    this.transport = {
+      listen: transport.listen.bind(transport),
+      dial: (...how) => {
+        // Not from within the client's own work.
+        this.#host.platform.timers.defer(() => this.#calls?.checkAttempt());
+        return transport.dial(...how);
+      },
+    };
+  }
+
+  /** The first time it needs a node, to learn which functions there are. */
+  async start(host: OfflineHost): Promise<void> {
+    try {
+      await this.#start(host);
+    } catch (error) {
+      await host.close();
+      if (error instanceof LatticeError) throw error;
+      storageFailed(error);
+    }
+  }
+
+  async #start(host: OfflineHost): Promise<void> {
+    const { table, links, platform } = (this.#host = host);
+    this.#database = await openDatabase(this.#options.name);
+    this.#copies = new StoredCopies(this.#database, platform);
+    host.dependants.add(this);
+    const known = await this.#database.get("cluster", "table");
+    if (known === undefined) await host.opened();
+    else {
+      table.apply(known);
+      links.start();
+    }
+    const until = platform.clock.now() + startMs;
+    while (!links.isConnected && platform.clock.now() < until)
+      await pause(platform.timers, startLookMs, this.#end.signal);
+    await this.#storeTable();
+    this.#calls = new CallQueue(this.#database, host, this.#options);
+    void this.#keepUp();
+  }
+
+  /** Whoever gives a call a time limit or a signal wants it now or never. */
+  readonly call = async (call: HandleCall): Promise<unknown> => {
+    const { timeoutMs, signal } = call.options;
+    const entry = this.#host.table.functions.get(call.functionName);
+    const isHandler = entry?.stateless === false && entry.handlers.includes(call.operation);
+    if (!isHandler || (timeoutMs ?? signal) !== undefined || this.#host.isClosing)
+      return this.#host.call(call);
+    this.#host.check(call);
+    return this.#calls!.add(call);
+  };
+
+  async open<F>(functionName: string, key: string): Promise<LiveDocument<F>> {
+    const store = this.#host.isClosing
+      ? undefined
+      : await this.#copies.take(functionName, key).catch(storageFailed);
+    return this.#host.open(functionName, key, store);
+  }
+
+  async close(): Promise<void> {
+    this.#end.abort();
+    const documents = [...this.#host.dependants].filter((other) => other !== this);
+    await Promise.all([this.#calls?.close(), ...documents.map((document) => document.close())]);
+    (this.#database as unknown as { close(): void }).close();
+  }
+
+  async #keepUp(): Promise<void> {
+    const { platform, links } = this.#host;
+    const { signal } = this.#end;
+    for (;;) {
+      // The page first gets the time to open its documents itself.
+      await pause(platform.timers, upkeepMs, signal);
+      if (signal.aborted) return;
+      if (!links.isConnected) continue;
+      await Promise.all([this.#storeTable(), this.#saveLeftOver()]).catch((error: unknown) => {
+        if (!signal.aborted) platform.logger.warn("kept edits could not be saved", { error });
+      });
+    }
+  }
+
+  async #storeTable(): Promise<void> {
+    const { functions, partitionCount } = this.#host.table;
+    if (functions === this.#storedFunctions) return;
+    this.#storedFunctions = functions;
+    const nobody = {
+      type: "table",
+      version: 0,
+      tableId: 0,
+      full: true,
+      members: [],
+      owners: [],
+    } as const;
+    await this.#database.put(
+      "cluster",
+      { ...nobody, partitionCount, functions: [...functions.values()] },
+      "table",
+    );
+  }
+
+  /** Edits in documents that no tab has open. */
+  async #saveLeftOver(): Promise<void> {
+    for (const copy of await this.#copies.unsaved()) {
+      const store = this.#givenUp.has(copy.id) ? undefined : await this.#copies.tryTake(copy);
+      if (store === undefined) continue;
+      this.#givenUp.add(copy.id);
+      const document = await this.#host.open(copy.functionName, copy.key, store);
+      const saved = document.saved();
+      saved.catch(() => undefined);
+      // Without a connection the copy is left to the page.
+      while (!document.isSaved && this.#host.links.isConnected && !this.#end.signal.aborted) {
+        await Promise.race([saved, pause(this.#host.platform.timers, upkeepMs, this.#end.signal)]);
+      }
+      await document.close();
+      this.#givenUp.delete(copy.id);
+    }
+  }
+}

@@ -1,0 +1,124 @@
+/**
+ * Copies of documents in IndexedDB. A tab locks the copy that it uses, and a second tab gets another one:
+ * if two had the same unsaved edits, both would merge them into a fresh document.
+ */
+import type { Platform } from "../../platform/platform.ts";
+import { LocalCopy, type CopyRecord, type CopyStore } from "../documents/local-copy.ts";
+import { between, committed, tryLock, type Database, type KeptCopy } from "./database.ts";
+
+type CopyName = Pick<KeptCopy, "id" | "functionName" | "key">;
+
+/** A page that is being reloaded holds its lock a moment longer. */
+const reloadMs = 300;
+
+export class StoredCopies {
+  readonly #database: Database;
+  readonly #platform: Platform;
+
+  constructor(database: Database, platform: Platform) {
+    this.#database = database;
+    this.#platform = platform;
+  }
+
+  /** The latest free copy, first of those with unsaved edits; or a new one, with what is saved in another. */
+  async take(functionName: string, key: string): Promise<CopyStore> {
+    const copies = await this.#database.getAllFromIndex("copies", "entity", [functionName, key]);
+    copies.sort(
+      (a, b) => Math.sign(b.unsavedCount) - Math.sign(a.unsavedCount) || b.writtenAt - a.writtenAt,
+    );
+    const [latest] = copies;
+    let store = latest && (await this.tryTake(latest));
+    if (latest !== undefined && store === undefined) {
+      await new Promise<void>((resolve) => this.#platform.timers.after(reloadMs, resolve));
+    }
+    for (const copy of copies) store ??= await this.tryTake(copy);
+    if (store !== undefined) return store;
+    const records =
+      latest === undefined ? await this.#blank(functionName) : savedOf(await this.#read(latest.id));
+    return {
+      ...(await this.tryTake({ id: this.#platform.ids.unique(), functionName, key }))!,
+      records,
+    };
+  }
+
+  unsaved(): Promise<readonly KeptCopy[]> {
+    return this.#database.getAllFromIndex("copies", "unsavedCount", between(1, Infinity));
+  }
+
+  async tryTake(name: CopyName): Promise<CopyStore | undefined> {
+    const release = await tryLock(`latticework copy ${name.id}`);
+    if (release === undefined) return undefined;
+    /** Of the next record; at 0 all is written anew. */
+    let position = 0;
+    let written = Promise.resolve();
+    return {
+      records: await this.#read(name.id),
+      write: (copy, record) => {
+        const from = record === undefined ? 0 : position;
+        const records = from === 0 ? copy.records : [record!];
+        position = from + records.length;
+        return (written = this.#write(name, copy, from, records).catch((error: unknown) => {
+          position = 0;
+          this.#platform.logger.error("a document could not be stored in the browser", {
+            ...name,
+            error,
+          });
+        }));
+      },
+      close: async () => {
+        await written;
+        await release();
+      },
+    };
+  }
+
+  /** A new document can be begun offline, if the fields of its function are known. */
+  async #blank(functionName: string): Promise<readonly CopyRecord[]> {
+    const other = await this.#database.getFromIndex("copies", "functionName", functionName);
+    return other === undefined
+      ? []
+      : [{ type: "head", head: { ...other.head, document: 0, canWrite: true } }];
+  }
+
+  /** Up to the first that could not be written. */
+  async #read(id: string): Promise<readonly CopyRecord[]> {
+    const { store } = this.#database.transaction("records");
+    const [keys, records] = await Promise.all([
+      store.getAllKeys(recordsOf(id)),
+      store.getAll(recordsOf(id)),
+    ]);
+    return records.filter((_, at) => keys[at]![1] === at);
+  }
+
+  async #write(
+    name: CopyName,
+    { head, unsaved }: LocalCopy,
+    from: number,
+    records: readonly CopyRecord[],
+  ): Promise<void> {
+    const transaction = this.#database.transaction(["copies", "records"], "readwrite");
+    const store = transaction.objectStore("records");
+    const kept = {
+      ...name,
+      head: head!,
+      writtenAt: this.#platform.clock.wallNow(),
+      unsavedCount: unsaved.length,
+    };
+    await Promise.all([
+      transaction.objectStore("copies").put(kept),
+      ...(from === 0 ? [store.delete(recordsOf(name.id))] : []),
+      ...records.map((record, at) => store.put(record, [name.id, from + at])),
+      committed(transaction),
+    ]);
+  }
+}
+
+function recordsOf(id: string): [string, number] {
+  return between([id, 0], [id, Infinity]);
+}
+
+function savedOf(records: readonly CopyRecord[]): readonly CopyRecord[] {
+  const copy = new LocalCopy(records);
+  copy.unsaved = [];
+  return copy.records;
+}

@@ -1,0 +1,115 @@
+/** `/yjs/{function}/{key}`: lets `y-websocket` clients in, on any node. */
+import type { AskDocument } from "../../client/documents/document-link.ts";
+import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
+import { documentsOf } from "../../functions/editing.ts";
+import { plainTerms } from "../../model/call-terms.ts";
+import { editorLimits } from "../../model/documents.ts";
+import { LatticeError } from "../../model/error.ts";
+import { limits } from "../../model/limits.ts";
+import { checkKey } from "../../model/names.ts";
+import { denial, isGranted, type Principal } from "../../model/principal.ts";
+import { documentOperation } from "../../model/readings.ts";
+import type { LatticeNode } from "../../node/lattice-node.ts";
+import type { Platform } from "../../platform/platform.ts";
+import type {
+  SocketRequest,
+  SocketRoute,
+  SocketTaker,
+} from "../../transport/node/websocket-transport.ts";
+import { closeCodes } from "../../wire/close-codes.ts";
+import { tokenIn } from "../admission.ts";
+import { decodePart } from "../router.ts";
+import { closeWith, YjsSession } from "./yjs-session.ts";
+
+interface Target {
+  readonly functionName: string;
+  readonly key: string;
+  readonly principal: Principal;
+}
+
+const prefix = "/yjs/";
+/** Longer than a timer lasts, and than any connection. */
+const timerMsMax = 2 ** 31 - 1;
+
+export class YjsRoute {
+  readonly #platform: Platform;
+  readonly #sessions = new Set<YjsSession>();
+  #node: LatticeNode | undefined;
+
+  constructor(platform: Platform) {
+    this.#platform = platform;
+  }
+
+  open(node: LatticeNode): void {
+    this.#node = node;
+    void node.stopped.then(() => {
+      for (const session of this.#sessions) session.stop();
+    });
+  }
+
+  /** Refuses by a close code, since browsers do not show the status of an upgrade. */
+  readonly onSocket: SocketRoute = (request) => {
+    if (!request.target.startsWith(prefix)) return undefined;
+    return this.#admit(request).catch((error: unknown): SocketTaker => ({
+      maxFrameBytes: limits.helloFrameBytesMax,
+      accept: (connection) => {
+        closeWith(connection, error as LatticeError);
+        return { frame: () => undefined, close: () => undefined };
+      },
+    }));
+  };
+
+  async #admit({ target, headers, remoteAddress }: SocketRequest): Promise<SocketTaker> {
+    const [path = "", ...query] = target.slice(prefix.length).split("?");
+    const token = new URLSearchParams(query.join("?")).get("token") ?? tokenIn(headers);
+    const principal = await this.#ready().access.admit({ token, headers, remoteAddress });
+    const [functionName = "", ...rest] = path.split("/").map(decodePart);
+    const key = rest.join("/");
+    checkKey(key);
+    if (!isGranted(principal, "watch", functionName, key))
+      throw denial(principal, "watch", functionName, key);
+    documentsOf(this.#ready().registry.find(functionName));
+    return this.#taker(askerOf(this.#ready(), { functionName, key, principal }), principal);
+  }
+
+  #ready(): LatticeNode {
+    if (this.#node?.isReady === true) return this.#node;
+    throw new LatticeError("unavailable", "this node is starting or leaving");
+  }
+
+  #taker(ask: AskDocument, { expiresAt = Infinity }: Principal): SocketTaker {
+    const { clock, timers } = this.#platform;
+    return {
+      maxFrameBytes: editorLimits.updateBytesMax,
+      accept: (connection) => {
+        const leftMs = Math.max(0, Math.min(timerMsMax, expiresAt - clock.wallNow()));
+        const expiry = timers.after(leftMs, () =>
+          connection.close(closeCodes.tryLater, "your credentials have expired"),
+        );
+        const session: YjsSession = new YjsSession(this.#platform, connection, ask, () => {
+          expiry.cancel();
+          this.#sessions.delete(session);
+        });
+        this.#sessions.add(session);
+        return session;
+      },
+    };
+  }
+}
+
+function askerOf(node: LatticeNode, { functionName, key, principal }: Target): AskDocument {
+  const writes = isGranted(principal, "call", functionName, key);
+  const terms = { ...plainTerms, principal: principal.id };
+  const call = { functionName, key, operation: documentOperation, isQuery: true, terms };
+  const unnumbered = { numbers: { settled: 0 }, isRetry: false, session: undefined };
+  return (request, { timeoutMs, signal }) =>
+    new Promise((resolve, reject) => {
+      // A session sends no edits unless it has been told that it can write.
+      const input = encodeValue(request.type === "join" ? { ...request, writes } : { ...request });
+      node.parts.caller.callUntil(
+        signal,
+        (end) => (end.type === "ok" ? resolve(decodeValue(end.value)) : reject(end.error)),
+        { ...call, ...unnumbered, input, timeoutMs },
+      );
+    });
+}

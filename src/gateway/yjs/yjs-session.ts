@@ -1,0 +1,201 @@
+/** One `y-websocket` client: its messages become those of a `DocumentLink`, and back. */
+import {
+  DocumentLink,
+  type AskDocument,
+  type LinkOwner,
+} from "../../client/documents/document-link.ts";
+import { MalformedBytes } from "../../codec/malformed.ts";
+import { editorLimits, rejection, rejectionOf } from "../../model/documents.ts";
+import type { AwarenessEntry, DocumentNews, Joined } from "../../model/documents.ts";
+import type { ErrorCode, LatticeError } from "../../model/error.ts";
+import { limits } from "../../model/limits.ts";
+import type { Platform, Timer } from "../../platform/platform.ts";
+import { tooLargeCode } from "../../transport/close-code.ts";
+import {
+  highWaterBytes,
+  type Connection,
+  type ConnectionHandlers,
+} from "../../transport/transport.ts";
+import { closeCodes } from "../../wire/close-codes.ts";
+import {
+  denialOf,
+  readMessage,
+  stampOf,
+  stampsIn,
+  writeMessage,
+  type YjsMessage,
+} from "./messages.ts";
+
+/** After 4400 … 4499 clients do not connect again. */
+const codesOfErrors: Partial<Record<ErrorCode, number>> = {
+  invalid_argument: closeCodes.malformed,
+  unauthenticated: closeCodes.unauthenticated,
+  permission_denied: closeCodes.permissionDenied,
+  not_found: 4404,
+  failed_precondition: 4409,
+  too_large: closeCodes.tooLarge,
+};
+/** With more waiting, the client has to connect again, and then sends it all as one update. */
+const queuedBytesMax = 2 * editorLimits.updateBytesMax;
+const queuedCountMax = 16_384;
+/** For how long the updates of a client that has left are still sent. */
+const lingerMs = 30_000;
+
+export function closeWith(connection: Connection, error: LatticeError): void {
+  const code =
+    rejectionOf(error) === "foreign" ? closeCodes.permissionDenied : codesOfErrors[error.code];
+  connection.close(code ?? closeCodes.tryLater, error.message);
+}
+
+export class YjsSession implements ConnectionHandlers, LinkOwner {
+  readonly #platform: Platform;
+  readonly #connection: Connection;
+  readonly #ask: AskDocument;
+  readonly #onEnd: () => void;
+  /** Client ids of awareness that it was sent, and sends back. */
+  readonly #others = new Set<number>();
+  #link: DocumentLink | undefined;
+  #vector: Uint8Array = new Uint8Array(1);
+  #own: AwarenessEntry | undefined;
+  #hasJoined = false;
+  /** It has answered a state vector. What it sent before is in that answer too. */
+  #isSynced = false;
+  #askedCount = 0;
+  #queuedCount = 0;
+  #canWrite = false;
+  #drained: (() => void) | undefined;
+  #timer: Timer;
+
+  constructor(platform: Platform, connection: Connection, ask: AskDocument, onEnd: () => void) {
+    this.#platform = platform;
+    this.#connection = connection;
+    this.#ask = ask;
+    this.#onEnd = onEnd;
+    this.#timer = platform.timers.after(limits.helloDeadlineMs, () => {
+      connection.close(closeCodes.tryLater, "no state vector came");
+    });
+  }
+
+  frame(frame: Uint8Array): void {
+    try {
+      const message = readMessage(frame);
+      if (message !== undefined) this.#receive(message);
+    } catch (error) {
+      if (!(error instanceof MalformedBytes)) throw error;
+      this.#connection.close(closeCodes.malformed, "this is no message of y-websocket");
+    }
+  }
+
+  drain(): void {
+    this.#drained?.();
+  }
+
+  close(): void {
+    this.#timer.cancel();
+    this.drain();
+    if ((this.#link?.queuedBytes ?? 0) === 0) this.stop();
+    else this.#timer = this.#platform.timers.after(lingerMs, () => this.stop());
+  }
+
+  stop(): void {
+    this.#timer.cancel();
+    this.#link?.close();
+    this.#link = undefined;
+    this.#connection.close(closeCodes.goingAway, "leaving");
+    this.#onEnd();
+  }
+
+  vector(): Uint8Array {
+    return this.#vector;
+  }
+
+  joined(joined: Joined): Promise<void> | undefined {
+    const { document, vector, updates } = joined;
+    if (document !== 0) this.#send({ type: "update", bytes: stampOf(document) });
+    this.#vector = vector;
+    this.#askedCount += 1;
+    this.#send({ type: "vector", bytes: vector });
+    this.#send({ type: "missing", bytes: updates[0]! });
+    this.#hasJoined = true;
+    if (this.#own !== undefined) this.#renew(this.#own);
+    return this.news({ ...joined, updates: [] });
+  }
+
+  news({ updates, awareness, canWrite }: DocumentNews): Promise<void> | undefined {
+    this.#canWrite = canWrite;
+    for (const bytes of updates) this.#send({ type: "update", bytes });
+    if (this.#own === undefined) for (const [client] of awareness) this.#others.add(client);
+    // Also an empty one: a client gives up a connection that is silent for 30 s.
+    if (awareness.length > 0 || updates.length === 0)
+      this.#send({ type: "awareness", entries: awareness });
+    if (this.#connection.state !== "open" || this.#connection.bufferedBytes <= highWaterBytes)
+      return undefined;
+    return new Promise((resolve) => (this.#drained = resolve));
+  }
+
+  saved(count: number): void {
+    this.#queuedCount -= count;
+    if (this.#connection.state === "closed" && this.#link?.queuedBytes === 0) this.stop();
+  }
+
+  refused(reason: string): void {
+    if (this.#connection.bufferedBytes <= highWaterBytes) this.#connection.send(denialOf(reason));
+  }
+
+  ended(error: LatticeError): void {
+    closeWith(this.#connection, error);
+    this.stop();
+  }
+
+  #receive(message: YjsMessage): void {
+    if (message.type === "awareness") for (const entry of message.entries) this.#aware(entry);
+    else if (message.type === "vector") this.#begin(message.bytes);
+    else if (message.type === "missing" && this.#askedCount > 0) {
+      this.#askedCount -= 1;
+      this.#isSynced = true;
+      if (this.#canWrite) this.#link?.repair(message.bytes);
+    } else if (this.#isSynced) this.#edit(message.bytes);
+  }
+
+  /** Later ones need no answer: the client misses nothing. */
+  #begin(vector: Uint8Array): void {
+    if (this.#link !== undefined) return;
+    const [document = 0, other] = stampsIn(vector);
+    this.#timer.cancel();
+    this.#vector = vector;
+    this.#link = new DocumentLink(this.#platform, this.#ask, this, document);
+    if (other === undefined) this.#link.start();
+    else this.ended(rejection("stale"));
+  }
+
+  #edit(update: Uint8Array): void {
+    const link = this.#link!;
+    if (!this.#canWrite) this.refused("you may not edit this document");
+    else if (update.length > editorLimits.liveUpdateBytesMax) {
+      this.#connection.close(tooLargeCode, "connect again to send so large an update");
+    } else if (link.queuedBytes > queuedBytesMax || ++this.#queuedCount > queuedCountMax) {
+      this.#connection.close(closeCodes.tryLater, "too many updates are waiting");
+    } else link.send(update);
+  }
+
+  /** Its own entry comes first, or is one that it was not sent. */
+  #aware(entry: AwarenessEntry): void {
+    const [client] = entry;
+    const isFirst = this.#own === undefined;
+    if (isFirst ? this.#isSynced && this.#others.has(client) : client !== this.#own![0]) return;
+    this.#own = entry;
+    if (!this.#hasJoined) return;
+    if (isFirst) this.#renew(entry);
+    else this.#link?.tell(entry);
+  }
+
+  /** Others who were told that it has gone only believe a later clock. Told so itself, it sends one. */
+  #renew(entry: AwarenessEntry): void {
+    this.#link?.tell(entry);
+    this.#send({ type: "awareness", entries: [[entry[0], entry[1], "null"]] });
+  }
+
+  #send(message: YjsMessage): void {
+    this.#connection.send(writeMessage(message));
+  }
+}

@@ -1,0 +1,19 @@
+import type { Timers } from "./platform.ts";
+
+/** Resolves after so long, or as soon as the signal is aborted. */
+export function pause(
+  timers: Pick<Timers, "after">,
+  delayMs: number,
+  signal: AbortSignal,
+): Promise<void> {
+  return new Promise((resolve) => {
+    const end = (): void => {
+      timer.cancel();
+      signal.removeEventListener("abort", end);
+      resolve();
+    };
+    const timer = timers.after(delayMs, end);
+    signal.addEventListener("abort", end);
+    if (signal.aborted) end();
+  });
+}

@@ -1,0 +1,255 @@
+/**
+ * Changes of a document in words: what was inserted and removed, and what stood around it. Unlike an
+ * update, a patch names no ids, so it still applies after the document has been replaced by a fresh one
+ * (`apply-patch.ts`).
+ */
+import { hashText } from "../../model/hash-text.ts";
+import { requireYjs } from "../yjs.ts";
+import type { Step } from "./step.ts";
+import { contextLength, type TextEdit } from "./text-edit.ts";
+import {
+  entryOf,
+  isText,
+  lengthOf,
+  nestedIn,
+  partsOf,
+  treeOf,
+  typeNameOf,
+  valueOf,
+} from "./tree.ts";
+import type { Part, Past, SharedType, TypeName } from "./tree.ts";
+import { charactersOf, embedCharacter, plainOfPart, stringOf } from "./values.ts";
+
+/** By the name of the root, to be applied in order. */
+export type Patches = readonly (readonly [string, Patch])[];
+
+export interface Patch {
+  readonly type: TypeName;
+  /** Of types inside it, by their keys or places. */
+  readonly nested: readonly (readonly [string | Place, Patch])[];
+  /** `null`: deleted. */
+  readonly entries: readonly (readonly [string, Part | null])[];
+  readonly text: readonly RichEdit[];
+  readonly list: readonly ListEdit[];
+}
+
+export type Attributes = Readonly<Record<string, unknown>>;
+
+export interface RichEdit extends TextEdit {
+  /** What is inserted, if it has formatting or embeds. */
+  readonly runs?: readonly (readonly [Part, Attributes])[];
+  /** `removed` stays, and gets this formatting. */
+  readonly format?: Attributes;
+}
+
+/** Some elements and their neighbours, by fingerprint; `null` at the ends. */
+export interface Place {
+  readonly index: number;
+  readonly before: number | null;
+  readonly elements: readonly number[];
+  readonly after: number | null;
+}
+
+/** Replaces the elements of its place. */
+export interface ListEdit extends Place {
+  readonly inserted: readonly Part[];
+}
+
+/** A part of a sequence. Types are only read where that is needed. */
+export interface Cell {
+  readonly change: "kept" | "inserted" | "removed";
+  readonly content: Part | { readonly type: "shared"; readonly shared: SharedType };
+}
+
+export const noChanges = { nested: [], entries: [], text: [], list: [] } as const;
+
+export function patchesOf({ document, roots, past }: Step): Patches {
+  return [...roots].flatMap((name) => {
+    const patch = patchOf(document.share.get(name), past);
+    return patch === undefined ? [] : [[name, patch] as const];
+  });
+}
+
+function patchOf(shared: SharedType | undefined, past: Past): Patch | undefined {
+  if (shared === undefined) return undefined;
+  const type = typeNameOf(shared);
+  const cells = cellsOf(shared, past);
+  const nested = nestedPatches(cells, past);
+  const entries: [string, Part | null][] = [];
+  for (const key of shared._map.keys()) {
+    const [was, is] = [entryOf(shared, key, past), entryOf(shared, key)];
+    const patch = was === is ? patchOf(nestedIn(is), past) : undefined;
+    if (patch !== undefined) nested.push([key, patch]);
+    if (was !== is) entries.push([key, is === undefined ? null : valueOf(is)]);
+  }
+  const patch = { ...noChanges, type, nested, entries };
+  if (cells.every(({ change }) => change === "kept")) {
+    return nested.length + entries.length > 0 ? patch : undefined;
+  }
+  if (!isText(type)) return { ...patch, list: listEdits(cells, past) };
+  return { ...patch, text: textEdits(spansOf(cells), stringOf(shared, past), stringOf(shared)) };
+}
+
+export function cellsOf(type: SharedType, past?: Past): readonly Cell[] {
+  const cells: Cell[] = [];
+  for (let item = type._start; item !== null; item = item.right) {
+    const [was, is] = [lengthOf(item, past), lengthOf(item)];
+    const shared = nestedIn(item);
+    const ranges = [
+      [is > 0 ? "kept" : "removed", 0, was],
+      ["inserted", was, is],
+    ] as const;
+    for (const [change, from, to] of ranges) {
+      if (from >= to) continue;
+      const contents = shared ? [{ type: "shared", shared } as const] : partsOf(item, [from, to]);
+      for (const content of contents) cells.push({ change, content });
+    }
+  }
+  return cells;
+}
+
+/** Those that have a fingerprint. */
+export function isElement({ change, content: { type } }: Cell): boolean {
+  return change !== "inserted" && type !== "string" && type !== "format";
+}
+
+export function fingerprintOf(cell: Cell, past?: Past): number {
+  return hashText(JSON.stringify(plainOfPart(partOf(cell, past))));
+}
+
+function partOf({ content }: Cell, past?: Past): Part {
+  return content.type === "shared" ? treeOf(content.shared, past) : content;
+}
+
+function placeOf(cells: readonly Cell[], [from, to]: readonly [number, number], past: Past): Place {
+  const print = (cell: Cell | undefined): number | null =>
+    cell ? fingerprintOf(cell, past) : null;
+  const elements = cells
+    .slice(from, to)
+    .filter(isElement)
+    .map((cell) => fingerprintOf(cell, past));
+  return { index: from, before: print(cells[from - 1]), elements, after: print(cells[to]) };
+}
+
+function nestedPatches(cells: readonly Cell[], past: Past): Patch["nested"][number][] {
+  const elements = cells.filter(isElement);
+  return elements.flatMap(({ change, content }, at) => {
+    if (change !== "kept" || content.type !== "shared") return [];
+    const patch = patchOf(content.shared, past);
+    return patch === undefined ? [] : [[placeOf(elements, [at, at + 1], past), patch] as const];
+  });
+}
+
+function listEdits(cells: readonly Cell[], past: Past): readonly ListEdit[] {
+  const edits: ListEdit[] = [];
+  let removedCount = 0;
+  for (const [from, to] of changedRanges(cells)) {
+    const place = placeOf(cells, [from, to], past);
+    const inserted = cells.slice(from, to).filter(({ change }) => change === "inserted");
+    edits.push({
+      ...place,
+      index: from - removedCount,
+      inserted: inserted.map((cell) => partOf(cell)),
+    });
+    removedCount += place.elements.length;
+  }
+  return edits;
+}
+
+function* changedRanges(cells: readonly Cell[]): Generator<readonly [number, number]> {
+  for (let from = 0, to = 0; from < cells.length; from = to += 1) {
+    while (to < cells.length && cells[to]!.change !== "kept") to += 1;
+    if (to > from) yield [from, to];
+  }
+}
+
+/** Characters or an embed, with where they stand and how they are formatted: before, and now. */
+interface Span extends Cell {
+  readonly length: number;
+  readonly was: Position;
+  readonly is: Position;
+}
+
+interface Position {
+  readonly index: number;
+  readonly attributes: Attributes;
+}
+
+function spansOf(cells: readonly Cell[]): readonly Span[] {
+  const spans: Span[] = [];
+  let was: Position = { index: 0, attributes: {} };
+  let is = was;
+  for (const { change, content } of cells) {
+    const { length } = content.type === "shared" ? embedCharacter : charactersOf(content);
+    const next = ({ index, attributes }: Position): Position => ({
+      index: index + length,
+      attributes:
+        content.type === "format" ? { ...attributes, [content.key]: content.value } : attributes,
+    });
+    if (length > 0) spans.push({ change, content, length, was, is });
+    if (change !== "inserted") was = next(was);
+    if (change !== "removed") is = next(is);
+  }
+  return spans;
+}
+
+/** From left to right: before each one the text is the new one, and behind it still the old one. */
+function textEdits(spans: readonly Span[], old: string, present: string): readonly RichEdit[] {
+  const editOf = (from: number, to: number): TextEdit => {
+    const { was, is } = spans[from]!;
+    const end = spans[to]?.was.index ?? old.length;
+    return {
+      index: is.index,
+      removed: old.slice(was.index, end),
+      inserted: present.slice(is.index, spans[to]?.is.index),
+      before: withoutHalves(present.slice(Math.max(0, is.index - contextLength), is.index)),
+      after: withoutHalves(old.slice(end, end + contextLength)),
+    };
+  };
+  const ends = new Map(changedRanges(spans));
+  return spans.flatMap(({ change, was, is }, at): readonly RichEdit[] => {
+    const to = ends.get(at);
+    if (to !== undefined) return [{ ...editOf(at, to), ...richRuns(spans.slice(at, to)) }];
+    const format = change === "kept" ? differenceOf(was.attributes, is.attributes) : undefined;
+    return format === undefined ? [] : [{ ...editOf(at, at + 1), inserted: "", format }];
+  });
+}
+
+/** Half a surrogate pair would not arrive as it is. */
+function withoutHalves(context: string): string {
+  return context.replace(/\p{Surrogate}/gu, "");
+}
+
+function richRuns(spans: readonly Span[]): Pick<RichEdit, "runs"> {
+  const inserted = spans.filter(({ change }) => change === "inserted");
+  const isPlain = ({ content, is }: Span): boolean =>
+    content.type === "string" && Object.keys(is.attributes).length === 0;
+  return inserted.every(isPlain)
+    ? {}
+    : { runs: inserted.map((span) => [partOf(span), span.is.attributes]) };
+}
+
+function differenceOf(was: Attributes, is: Attributes): Attributes | undefined {
+  const changed = Object.keys({ ...was, ...is }).filter(
+    (key) => JSON.stringify(was[key] ?? null) !== JSON.stringify(is[key] ?? null),
+  );
+  return changed.length === 0
+    ? undefined
+    : Object.fromEntries(changed.map((key) => [key, is[key] ?? null]));
+}
+
+/** As a Yjs update, which can carry all that a document can. */
+export function encodePatches(patches: Patches): Uint8Array {
+  const yjs = requireYjs();
+  const carrier = new yjs.Doc({ guid: "" });
+  carrier.clientID = 0;
+  carrier.getArray().push([patches]);
+  return yjs.encodeStateAsUpdate(carrier);
+}
+
+export function decodePatches(bytes: Uint8Array): Patches {
+  const yjs = requireYjs();
+  const carrier = new yjs.Doc({ guid: "" });
+  yjs.applyUpdate(carrier, bytes);
+  return carrier.getArray<Patches>().get(0);
+}

@@ -1,0 +1,93 @@
+/**
+ * A stretch of changes of a document during which Yjs collects no garbage. So the state before it can
+ * still be read: to judge the changes, to undo them, or to say them in words (`patch.ts`).
+ */
+import type { Doc, Item, Transaction } from "yjs";
+import { requireYjs } from "../yjs.ts";
+import { entryOf, lengthOf, nestedIn, partsOf, TreeWriter, valueOf } from "./tree.ts";
+import type { Past, SharedType } from "./tree.ts";
+
+export class Step {
+  readonly document: Doc;
+  readonly past: Past;
+  /** The names of the roots in which something has changed. */
+  readonly roots = new Set<string>();
+  readonly #deleted: Transaction["deleteSet"][] = [];
+
+  constructor(document: Doc) {
+    const { getState } = requireYjs();
+    const { store } = document;
+    this.document = document;
+    this.past = new Map(
+      [...store.clients.keys()].map((client) => [client, getState(store, client)]),
+    );
+    document.gc = false;
+    document.on("afterTransaction", this.#note);
+  }
+
+  /**
+   * Deletes what was inserted, and writes again what was deleted. (Yjs's `UndoManager` would keep what it
+   * restores from ever being collected.)
+   */
+  undo(client: number): void {
+    const { document, past } = this;
+    const undoAll = (transaction: Transaction): void => {
+      const undoing = { transaction, past, writer: new TreeWriter(transaction, client) };
+      for (const name of this.roots) undoIn(document.share.get(name), undoing);
+    };
+    // As if it came from elsewhere: then Yjs drops its cached positions.
+    const { clientID } = document;
+    document.clientID = 0;
+    requireYjs().transact(document, undoAll, null, false);
+    document.clientID = clientID;
+  }
+
+  end(): void {
+    const { document } = this;
+    document.off("afterTransaction", this.#note);
+    document.gc = true;
+    for (const deleted of this.#deleted)
+      requireYjs().tryGc(deleted, document.store, document.gcFilter);
+  }
+
+  readonly #note = ({ deleteSet, changed }: Transaction): void => {
+    this.#deleted.push(deleteSet);
+    for (const inner of changed.keys()) {
+      let type: SharedType = inner;
+      while (type._item !== null) type = type._item.parent as SharedType;
+      this.roots.add(requireYjs().findRootTypeKey(type));
+    }
+  };
+}
+
+interface Undoing {
+  readonly transaction: Transaction;
+  readonly past: Past;
+  readonly writer: TreeWriter;
+}
+
+function undoIn(type: SharedType | undefined, undoing: Undoing): void {
+  if (type === undefined) return;
+  const { transaction, past, writer } = undoing;
+  for (let item = type._start; item !== null; item = item.right) item = undoItem(item, undoing);
+  for (const key of type._map.keys()) {
+    const [was, is] = [entryOf(type, key, past), entryOf(type, key)];
+    if (was === is) undoIn(nestedIn(is), undoing);
+    else if (was === undefined) is!.delete(transaction);
+    else writer.set(type, key, valueOf(was, past));
+  }
+}
+
+/** @returns the last item that is dealt with */
+function undoItem(item: Item, undoing: Undoing): Item {
+  const yjs = requireYjs();
+  const { transaction, past, writer } = undoing;
+  const [was, is] = [lengthOf(item, past), lengthOf(item)];
+  if (was > is)
+    return writer.insert(item.parent as SharedType, item, partsOf(item, [0, was], past))!;
+  if (was < is) {
+    const { client, clock } = item.id;
+    yjs.getItemCleanStart(transaction, yjs.createID(client, clock + was)).delete(transaction);
+  } else if (is > 0) undoIn(nestedIn(item), undoing);
+  return item;
+}

@@ -1,0 +1,38 @@
+/**
+ * Edits of a text that keep surrogate pairs whole. If one is cut, Yjs replaces its halves, and not on
+ * all copies at the same time.
+ */
+import type { Text, Transaction } from "yjs";
+import { requireYjs } from "../yjs.ts";
+
+/** Inside a pair it inserts before the pair. */
+export function insertText(text: Text, index: number, inserted: string): void {
+  text.insert(edgeBefore(text, index), inserted.replace(/\p{Surrogate}/gu, "\u{fffd}"));
+}
+
+export function deleteText(text: Text, index: number, length: number): void {
+  const from = edgeBefore(text, index);
+  const to = isInPair(text, index + length) ? index + length + 1 : index + length;
+  text.delete(from, to - from);
+}
+
+export function edgeBefore(text: Text, index: number): number {
+  return isInPair(text, index) ? index - 1 : index;
+}
+
+/** Whether the place is between the two halves of a surrogate pair. */
+function isInPair(text: Text, index: number): boolean {
+  if (index <= 0 || index >= text.length) return false;
+  const yjs = requireYjs();
+  const { item: id } = yjs.createRelativePositionFromTypeIndex(text, index);
+  if (id === null || text.doc === null) return false;
+  const { content, id: first } = yjs.getItem(text.doc.store, id);
+  if (!(content instanceof yjs.ContentString)) return false;
+  const code = content.str.charCodeAt(id.clock - first.clock);
+  return code >= 0xdc00 && code <= 0xdfff;
+}
+
+/** For `afterTransaction`: Yjs would delete needless formatting after an update, and nobody would be told. */
+export function keepFormatting(transaction: Transaction): void {
+  transaction._needFormattingCleanup = false;
+}

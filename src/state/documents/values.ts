@@ -1,0 +1,114 @@
+/** Between the content of documents and plain values. Editors can store more than a `Value` can be. */
+import { utf8Length } from "../../codec/utf8.ts";
+import { maxValueDepth, setProperty, type Value } from "../../model/value.ts";
+import { valueBytes } from "../stored-value.ts";
+import { requireYjs } from "../yjs.ts";
+import { isText, isTree, lengthOf, treeOf } from "./tree.ts";
+import type { Part, Past, SharedType, Tree, TypeName } from "./tree.ts";
+
+/** Stands for an embed, so that positions in the string are those in the text. */
+export const embedCharacter = "\u{fffc}";
+/** What an item takes beside its content, at most: two ids and a header. */
+const itemBytes = 24;
+
+/** @param root `undefined`: nothing has been written */
+export function plainOfRoot(root: SharedType | undefined, type: TypeName, past?: Past): Value {
+  if (root === undefined) return plainOfPart({ type, name: "", entries: [], parts: [] });
+  return isText(type) ? stringOf(root, past) : plainOfPart({ ...treeOf(root, past), type });
+}
+
+export function stringOf(text: SharedType, past?: Past): string {
+  const { ContentString } = requireYjs();
+  let string = "";
+  for (let item = text._start; item !== null; item = item.right) {
+    const length = item.countable ? lengthOf(item, past) : 0;
+    if (length === 0) continue;
+    const { content } = item;
+    string +=
+      content instanceof ContentString
+        ? content.str.slice(0, length)
+        : embedCharacter.repeat(length);
+  }
+  return string;
+}
+
+/** Without formatting. What is no value, or lies too deep for one, is `null`. */
+export function plainOfPart(part: Part, depth = 0): Value {
+  if (!isTree(part)) return fromStored(part.value, depth);
+  if (isText(part.type)) return part.parts.map(charactersOf).join("");
+  if (depth > maxValueDepth) return null;
+  const children = (below: number): Value => part.parts.map((one) => plainOfPart(one, below));
+  const entries = (below: number): Value =>
+    Object.fromEntries(part.entries.map(([key, one]) => [key, plainOfPart(one, below)]));
+  if (part.type === "Map" || part.type === "XmlHook") return entries(depth + 1);
+  if (part.type !== "XmlElement") return children(depth + 1);
+  return { name: part.name, attributes: entries(depth + 2), children: children(depth + 2) };
+}
+
+export function charactersOf(part: Part): string {
+  if (part.type === "string") return part.value;
+  return part.type === "format" ? "" : embedCharacter;
+}
+
+/** Of anything that a map or an array of Yjs returns. */
+export function plainOfElement(element: unknown): Value {
+  const isShared = element instanceof requireYjs().AbstractType;
+  return isShared ? plainOfPart(treeOf(element)) : fromStored(element, 0);
+}
+
+/** Objects become maps and arrays become lists, whose parts merge one by one. */
+export function toShared(value: Value): unknown {
+  const yjs = requireYjs();
+  if (!isContainer(value)) return toStored(value);
+  if (Array.isArray(value)) return yjs.Array.from(value.map(toShared) as never[]);
+  return new yjs.Map(Object.entries(value).map(([key, one]) => [key, toShared(one)]));
+}
+
+/** A copy that Yjs keeps as one piece. It would read the key `__proto__` as a prototype. */
+export function toStored(value: Value): Value {
+  if (!isContainer(value)) return value instanceof Uint8Array ? new Uint8Array(value) : value;
+  if (Array.isArray(value)) return value.map(toStored);
+  const entries = Object.entries(value);
+  return Object.fromEntries(
+    entries.map(([key, one]) => [key.replace(/^__proto__~*$/, "$&~"), toStored(one)]),
+  );
+}
+
+function fromStored(stored: unknown, depth: number): Value {
+  if (typeof stored !== "object" || stored === null) return scalarOf(stored);
+  if (stored instanceof Uint8Array) return new Uint8Array(stored);
+  if (depth > maxValueDepth) return null;
+  if (Array.isArray(stored)) return stored.map((one) => fromStored(one, depth + 1));
+  const record: Record<string, Value> = {};
+  for (const [key, one] of Object.entries(stored)) {
+    if (one !== undefined)
+      setProperty(record, key.replace(/^(__proto__~*)~$/, "$1"), fromStored(one, depth + 1));
+  }
+  return record;
+}
+
+function scalarOf(stored: unknown): Value {
+  const isValue =
+    typeof stored === "string" || typeof stored === "boolean" || Number.isFinite(stored);
+  return isValue ? (stored as Value) : null;
+}
+
+function isContainer(value: Value): value is Exclude<Value & object, Uint8Array> {
+  return typeof value === "object" && value !== null && !(value instanceof Uint8Array);
+}
+
+/** Encoded bytes without history: exact for plain text, else estimated. */
+export function bytesOf({ name, entries, parts }: Tree): number {
+  let bytes = name.length;
+  for (const [key, part] of entries) bytes += itemBytes + utf8Length(key) + bytesOfPart(part);
+  for (const part of parts) bytes += bytesOfPart(part);
+  return bytes;
+}
+
+function bytesOfPart(part: Part): number {
+  if (isTree(part)) return itemBytes + bytesOf(part);
+  if (part.type === "string") return utf8Length(part.value);
+  const bytes = valueBytes(fromStored(part.value, 0));
+  if (part.type === "value") return bytes;
+  return itemBytes + bytes + (part.type === "format" ? part.key.length : 0);
+}
