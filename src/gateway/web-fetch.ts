@@ -15,7 +15,7 @@ export async function answerFetch(
     remoteAddress: "",
     readText: (bytesMax) => readText(request, bytesMax),
   });
-  if (typeof body === "string") {
+  if (typeof body === "string" || ArrayBuffer.isView(body)) {
     const hasBody = body !== "" && method !== "HEAD";
     return new Response(hasBody ? body : null, { status, headers });
   }

@@ -28,10 +28,10 @@ export interface HttpAnswer {
   /** By names in lower case; `content-length` is added. */
   readonly headers: Readonly<Record<string, string>>;
   /**
-   * A text, or pieces of text that are sent as they come. A piece is only asked for when the reader
-   * has taken the one before; `return` is called if he leaves.
+   * A text, bytes, or pieces of text that are sent as they come. A piece is only asked for when the
+   * reader has taken the one before; `return` is called if he leaves.
    */
-  readonly body: string | AsyncIterable<string>;
+  readonly body: string | Uint8Array | AsyncIterable<string>;
 }
 
 /** Answers a request; never rejects. */

@@ -17,7 +17,7 @@ export async function answerExchange(
   response: ServerResponse,
 ): Promise<void> {
   const { status, headers, body } = await handler(new IncomingRequest(request));
-  if (typeof body === "string") {
+  if (typeof body === "string" || ArrayBuffer.isView(body)) {
     response.writeHead(status, { ...headers, "content-length": Buffer.byteLength(body) });
     response.end(request.method === "HEAD" ? undefined : body);
     // Without a listener, Node.js ends a connection whose time is up.
