@@ -56,6 +56,8 @@ export interface ClusterDriverOptions {
 }
 
 export class ClusterDriver {
+  /** The 99th percentile of the last second: taking it from the platform resets it. */
+  loopDelayMs = 0;
   readonly #options: ClusterDriverOptions;
   readonly #membership: Membership;
   #tickTimer: Timer | undefined;
@@ -247,7 +249,8 @@ export class ClusterDriver {
     const { platform, events } = this.#options;
     this.#lookTimer = platform.timers.after(lookIntervalMs, () => {
       this.#look();
-      this.#membership.loopDelay(platform.loopDelay.takeP99());
+      this.loopDelayMs = platform.loopDelay.takeP99();
+      this.#membership.loopDelay(this.loopDelayMs);
       events.secondPassed();
     });
   }
