@@ -114,6 +114,15 @@ export class Metering {
     });
   }
 
+  /** Calls of the keys that are told apart, by partition. One pass over them. */
+  callsByPartition(partitionCount: number): readonly number[] {
+    const counts = new Array<number>(partitionCount).fill(0);
+    for (const row of this.#rowOf.values()) {
+      counts[this.#partitions[row]!]! += this.#rows[row * width + calls]!;
+    }
+    return counts;
+  }
+
   #keyStatsOf(row: number, sizeOf: SizeOf): KeyStats {
     const name = this.#names[row]!;
     const size = sizeOf(this.#partitions[row]!, name);
