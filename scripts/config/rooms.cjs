@@ -35,6 +35,7 @@ const allBelowNode = [
   "search",
   "functions",
   "storage",
+  "views",
 ];
 
 const timeAndChance = [
@@ -89,6 +90,7 @@ exports.rooms = {
     globals: ["Buffer"],
     builtins: ["*"],
   },
+  views: { imports: [], ...pure },
   node: {
     imports: allBelowNode,
     globals: ["Buffer"],
@@ -128,6 +130,7 @@ exports.rooms = {
       "transport",
       "transport/node",
       "functions",
+      "views",
       "node",
       "client/documents/document-link",
     ],
@@ -146,6 +149,7 @@ exports.rooms = {
       "platform",
       "codec",
       "definition",
+      "views",
       "entry/main",
       "entry/node",
       "entry/client",
@@ -154,6 +158,12 @@ exports.rooms = {
     globals: ["process", "Buffer", "fetch", ...timeAndChance],
     builtins: ["*", "crypto", "timers/promises"],
     libraries: ["commander", "jiti"],
+  },
+  /** Runs in browsers, and knows a node only by HTTP. */
+  console: {
+    imports: ["views"],
+    globals: ["fetch", "Date", "performance", "setTimeout"],
+    libraries: ["preact", "uplot"],
   },
   entry: {
     imports: [

@@ -1,0 +1,143 @@
+/** The views as tables: a command prints the same rows that a page shows. */
+import type { Change } from "./changes.ts";
+import { sum } from "./sum.ts";
+import type {
+  CopyView,
+  Load,
+  Moment,
+  NodesView,
+  NodeView,
+  Percentiles,
+  RingView,
+} from "./views.ts";
+import { counted, durationText, meaningOf, rounded } from "./wording.ts";
+
+/** By the names of the columns; "" is an empty cell. */
+export type Row = Readonly<Record<string, string | number>>;
+
+/** Writes a time in the reader's zone. */
+type TimeText = (at: number) => string;
+
+const hotPartitionCount = 5;
+const cellCharsMax = 80;
+
+export function briefNodeRow(node: NodeView): Row {
+  return {
+    node: node.node,
+    state: node.state,
+    leads: rounded(node.leads),
+    holds: rounded(node.holds),
+    keys: rounded(node.keys),
+    clients: rounded(node.clients),
+    "calls/s": rounded(node.callsPerS),
+  };
+}
+
+export function nodeRow(node: NodeView): Row {
+  return {
+    ...briefNodeRow(node),
+    "in flight": rounded(node.callsInFlight),
+    "loop p99 ms": rounded(node.loopDelayMs),
+    "memory %": rounded(node.memory && 100 * node.memory),
+    incarnation: node.incarnation,
+    up: node.upMs === undefined ? "" : durationText(node.upMs),
+  };
+}
+
+export function roundTripRows({ roundTrips }: NodesView): readonly Row[] {
+  return roundTrips.map(({ from, ms }) => ({
+    "ms from": from,
+    ...Object.fromEntries(roundTrips.map((to, index) => [`to ${to.from}`, rounded(ms[index])])),
+  }));
+}
+
+export function arcRows({ arcs, partitionCount }: RingView): readonly Row[] {
+  return arcs.map(({ node, partitions }) => ({
+    node,
+    leads: partitions.length,
+    "share %": rounded((100 * partitions.length) / partitionCount),
+    "calls/s": rounded(sum(partitions, ({ callsPerS }) => callsPerS)),
+    new: partitions.filter(({ hasMoved }) => hasMoved).length,
+  }));
+}
+
+export function hotPartitionRows({ arcs }: RingView): readonly Row[] {
+  return arcs
+    .flatMap(({ node, partitions }) => partitions.map((each) => ({ node, ...each })))
+    .filter(({ callsPerS }) => callsPerS > 0)
+    .sort((a, b) => b.callsPerS - a.callsPerS)
+    .slice(0, hotPartitionCount)
+    .map(({ partition, node, callsPerS }) => ({
+      partition: String(partition),
+      node,
+      "calls/s": rounded(callsPerS),
+    }));
+}
+
+export function momentRow(moment: Moment, timeText: TimeText): Row {
+  return { time: timeText(moment.at), node: moment.node, what: meaningOf(moment).text };
+}
+
+export function functionRow(load: Load & Percentiles): Row {
+  return {
+    function: load.name,
+    ...loadCells(load),
+    "p50 ms": rounded(load.p50Ms),
+    "p99 ms": rounded(load.p99Ms),
+    "p99.9 ms": rounded(load.p999Ms),
+  };
+}
+
+export function keyRow(load: Load): Row {
+  return { key: load.name, ...loadCells(load) };
+}
+
+function loadCells(load: Load): Row {
+  return {
+    "calls/s": rounded(load.callsPerS),
+    "failures/s": rounded(load.failuresPerS),
+    "cpu %": rounded(load.cpuMsPerS / 10),
+    calls: load.calls,
+    failures: load.failures,
+    "state KiB": Math.ceil(load.stateBytes / 1_024),
+  };
+}
+
+export function copyRow({ node, role, held }: CopyView, timeText: TimeText): Row {
+  const count = held?.differences.length;
+  return {
+    node,
+    role,
+    differs:
+      count === undefined ? "no answer" : count === 0 ? "no" : `in ${counted(count, "place")}`,
+    "last commit": held === undefined || held.changedAt === 0 ? "" : timeText(held.changedAt),
+    "state bytes": rounded(held?.stateBytes),
+    "other bytes": rounded(held?.otherBytes),
+  };
+}
+
+export function copyDifferenceRows(copies: readonly CopyView[]): readonly Row[] {
+  return copies.flatMap(({ node, held }) =>
+    (held?.differences ?? [])
+      .map(changeRow)
+      .map(({ field, before, after }) => ({ node, field, has: after, "instead of": before })),
+  );
+}
+
+export function changeRow({ path, before, after }: Change) {
+  const [old, now] = [textOf(before), textOf(after)];
+  let same = 0;
+  while (same < old.length && old[same] === now[same]) same += 1;
+  // Of a long text, the place that has changed.
+  const from = same > cellCharsMax / 2 ? same - cellCharsMax / 4 : 0;
+  return { field: path.join("."), before: excerpt(old, from), after: excerpt(now, from) };
+}
+
+function textOf(value: unknown): string {
+  return value === undefined ? "" : JSON.stringify(value);
+}
+
+function excerpt(text: string, from: number): string {
+  const to = from + cellCharsMax;
+  return `${from > 0 ? "…" : ""}${text.slice(from, to)}${to < text.length ? "…" : ""}`;
+}

@@ -1,0 +1,170 @@
+/**
+ * What a node answers about the whole cluster, as JSON. The gateway computes these views; the command
+ * line and the console only show them. Times are milliseconds since the epoch.
+ */
+import type { Change } from "./changes.ts";
+
+/** By their addresses below `/admin/`. */
+export interface Views {
+  readonly overview: Overview;
+  readonly nodes: NodesView;
+  readonly ring: RingView;
+  readonly timeline: readonly Moment[];
+  readonly top: readonly FunctionLoad[];
+  readonly doctor: DoctorView;
+  /** Followed by `/{function}/{key}`; the primary's first. */
+  readonly copies: readonly CopyView[];
+}
+
+export interface Overview extends Percentiles {
+  readonly cluster: string;
+  readonly healthy: boolean;
+  /** One sentence. */
+  readonly summary: string;
+  readonly troubles: readonly Remark[];
+  readonly undefinedFunctions: readonly UndefinedFunctionView[];
+  readonly callsPerS: number;
+  readonly failuresPerS: number;
+  /** Changes that too few copies are known to hold yet. */
+  readonly unconfirmedCommits: number;
+  /** Partitions of which a copy is missing or being made. */
+  readonly lackingCount: number;
+  readonly nodes: readonly NodeView[];
+}
+
+export interface Remark {
+  readonly what: string;
+  readonly advice?: string;
+  /** Ends the advice: the words after `latticework`. */
+  readonly command?: readonly string[];
+}
+
+export interface UndefinedFunctionView {
+  readonly name: string;
+  /** Keys led by nodes that do not define it. */
+  readonly entities: number;
+  /** These nodes. */
+  readonly nodes: readonly string[];
+}
+
+/** Of the calls of the last seconds; absent if there were none. */
+export interface Percentiles {
+  readonly p50Ms?: number;
+  readonly p99Ms?: number;
+  readonly p999Ms?: number;
+}
+
+/** Without figures if it does not answer. */
+export interface NodeView extends Partial<NodeNumbers> {
+  readonly node: string;
+  readonly address: string;
+  readonly state: string;
+  readonly boot: number;
+  /** Rises within a boot whenever the node refutes a suspicion or announces a change. */
+  readonly incarnation: number;
+}
+
+export interface NodeNumbers {
+  readonly upMs: number;
+  /** Partitions, like `holds`. */
+  readonly leads: number;
+  readonly holds: number;
+  readonly keys: number;
+  readonly clients: number;
+  readonly callsPerS: number;
+  readonly callsInFlight: number;
+  /** The 99th percentile of the last second. */
+  readonly loopDelayMs: number;
+  /** 0 … 1. */
+  readonly memory: number;
+}
+
+export interface NodesView {
+  readonly nodes: readonly NodeView[];
+  /** From each of these nodes to each, in the same order; `null` to itself, and without an answer. */
+  readonly roundTrips: readonly {
+    readonly from: string;
+    readonly ms: readonly (number | null)[];
+  }[];
+}
+
+export interface RingView {
+  readonly partitionCount: number;
+  /** Partitions that no answering node leads are in none of them. */
+  readonly arcs: readonly {
+    readonly node: string;
+    readonly partitions: readonly RingPartition[];
+  }[];
+  /** When the last join, leave or crash began to move partitions. */
+  readonly movedSince: number | undefined;
+}
+
+export interface RingPartition {
+  readonly partition: number;
+  readonly callsPerS: number;
+  /** Its node has taken the lead since `movedSince`. */
+  readonly hasMoved: boolean;
+}
+
+/** Something that happened to a node, `count` times in a row. */
+export interface Moment {
+  readonly at: number;
+  readonly node: string;
+  /** That of a node's event, `node.started` or `functions.reloaded`. */
+  readonly type: string;
+  readonly count: number;
+}
+
+/** Of a function or of a key. */
+export interface Load {
+  readonly name: string;
+  readonly callsPerS: number;
+  readonly failuresPerS: number;
+  readonly cpuMsPerS: number;
+  /** Since the nodes started, like `failures`. */
+  readonly calls: number;
+  readonly failures: number;
+  readonly stateBytes: number;
+}
+
+export interface FunctionLoad extends Load, Percentiles {
+  /** The busiest of those that the asker may list. */
+  readonly keys: readonly Load[];
+}
+
+export interface DoctorView {
+  readonly healthy: boolean;
+  /** Copies are missing or being made, which mostly ends by itself. */
+  readonly isCopying: boolean;
+  readonly findings: readonly Finding[];
+}
+
+export interface Finding extends Remark {
+  readonly isGood: boolean;
+}
+
+/** `/fn/{function}` */
+export interface KeysView {
+  readonly keys: readonly string[];
+  readonly hasMore: boolean;
+}
+
+export interface CopyView {
+  readonly node: string;
+  readonly role: "primary" | "copy";
+  /** Absent if the node does not answer. */
+  readonly held?: {
+    readonly stateBytes: number;
+    /** What is kept beside the state: versions, answers for retries, calls to send. */
+    readonly otherBytes: number;
+    /** 0 if it holds nothing of the key. */
+    readonly changedAt: number;
+    /** From the first copy in the list that answered. */
+    readonly differences: readonly Change[];
+  };
+}
+
+/** `/console/visitor`: who asks, or why that is not known. */
+export type Visitor =
+  | { readonly id: string; readonly mayObserve: boolean; readonly mayOperate: boolean }
+  | { readonly refusal: string };

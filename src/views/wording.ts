@@ -1,0 +1,74 @@
+/** Figures and events in the words that the command line and the console both use. */
+import type { Moment, UndefinedFunctionView } from "./views.ts";
+
+/** "1 node", "1,024 partitions". */
+export function counted(count: number, noun: string): string {
+  return `${count.toLocaleString("en-US")} ${noun}${count === 1 ? "" : "s"}`;
+}
+
+/** Two digits of small figures, no fraction of large ones; "" for none. */
+export function rounded(figure: number | null | undefined): number | "" {
+  if (figure == null) return "";
+  return figure >= 10 ? Math.round(figure) : Number(figure.toFixed(figure >= 1 ? 1 : 2));
+}
+
+const units = [
+  ["d", 86_400_000],
+  ["h", 3_600_000],
+  ["min", 60_000],
+] as const;
+
+/** In the largest unit of which it has two. */
+export function durationText(ms: number): string {
+  const [unit, unitMs] = units.find(([, length]) => ms >= 2 * length) ?? ["s", 1_000];
+  return `${Math.floor(ms / unitMs)} ${unit}`;
+}
+
+/** For the shells of Unix; words that need no quotes are the same everywhere. */
+export function quoted(word: string): string {
+  return /^[\w@%+=:,./[\]-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
+}
+
+export function undefinedFunctionText({ name, entities, nodes }: UndefinedFunctionView): string {
+  const keys = entities === 1 ? "1 key keeps its" : `${entities} keys keep their`;
+  return `${nodes.join(", ")} without the function ${name}: ${keys} state there; define it again to use it`;
+}
+
+export type Tone = "good" | "plain" | "warning" | "bad";
+
+/** `#` stands for a number of partitions. */
+const meanings: Readonly<Record<string, readonly [Tone, string]>> = {
+  "node.started": ["good", "started"],
+  "node.accused": ["warning", "refuted a suspicion"],
+  "node.duplicate": ["bad", "refused a second node with the same id"],
+  "functions.reloaded": ["plain", "reloaded its functions"],
+  "member.joined": ["good", "joined"],
+  "member.suspected": ["warning", "stopped answering"],
+  "member.refuted": ["good", "answered again"],
+  "member.dead": ["bad", "was declared dead"],
+  "member.leaving": ["plain", "began to leave"],
+  "member.left": ["plain", "left"],
+  "member.resting": ["warning", "began to rest after too many crashes"],
+  "member.rested": ["good", "ended its rest"],
+  "member.forgotten": ["plain", "was forgotten"],
+  "primary.began": ["plain", "took the lead of #"],
+  "primary.ended": ["plain", "gave up the lead of #"],
+  "degraded.began": ["bad", "began to serve # without a majority"],
+  "degraded.ended": ["good", "stopped serving # without a majority"],
+  "fork.merged": ["good", "merged what it changed in # without a majority"],
+  "fork.refused": ["bad", "dropped late changes to deleted keys"],
+  diverged: ["bad", "replaced differing copies of #"],
+  defect: ["bad", "had an internal failure"],
+  "outbox.failed": ["warning", "had a sent call refused"],
+  "timer.failed": ["warning", "had a timer refused"],
+  "clock.skew": ["warning", "noticed a change in how far clocks are apart"],
+  "memory.full": ["bad", "ran short of memory"],
+  "memory.free": ["good", "had memory again"],
+};
+
+/** The text follows the name of the node. */
+export function meaningOf({ type, count }: Moment): { readonly tone: Tone; readonly text: string } {
+  const [tone, text] = meanings[type] ?? ["plain", type];
+  if (text.includes("#")) return { tone, text: text.replace("#", counted(count, "partition")) };
+  return { tone, text: count === 1 ? text : `${text}, ${counted(count, "time")}` };
+}
