@@ -23,6 +23,7 @@ import type { FailedSend, FailedSendFilter } from "./failed-send.ts";
 import { checkSender, failedSendsOf } from "./failed-sends.ts";
 import { lacksYjs } from "./lacks-yjs.ts";
 import { checkFunctions, type NodeSettings } from "./options.ts";
+import { answerReports } from "./reports/reports.ts";
 import { statsOf } from "./stats-of.ts";
 import type { NodeStats, StatsOptions } from "./stats.ts";
 import { statusOf } from "./status-of.ts";
@@ -104,6 +105,7 @@ export class LatticeNode {
         this.#bootTooLow(parts, remembered);
       },
     });
+    answerReports(parts, this);
     return parts;
   }
 
@@ -281,6 +283,7 @@ export class LatticeNode {
     if (lacksYjs(functions)) await loadYjs();
     this.#parts.replaceFunctions(functions);
     this.#settings = { ...this.#settings, functions };
+    this.#feed.history.note("functions.reloaded", this.#parts.foundation.platform.clock.wallNow());
   }
 
   /**

@@ -1,6 +1,6 @@
 /** Reads the use of a node's functions off its parts. */
 import { followerOfRelay, relayFunction } from "../functions/events/messages.ts";
-import type { EventStats } from "../functions/function-stats.ts";
+import type { EventStats, FunctionStats } from "../functions/function-stats.ts";
 import { splitEntityName, type EntityName, type PartitionId } from "../model/ids.ts";
 import { Feed } from "../state/feed.ts";
 import type { NodeParts } from "./node-parts.ts";
@@ -8,16 +8,25 @@ import { checkStatsOptions, type NodeStats, type StatsOptions } from "./stats.ts
 
 /** @throws LatticeError `invalid_argument`; `not_found` for a function that the node does not have */
 export function statsOf(parts: NodeParts, options: StatsOptions): NodeStats {
-  const { turns, registry, partitions } = parts;
+  const { turns, registry } = parts;
   const { metering } = turns.meter;
   const { functionName, topCount } = checkStatsOptions(options);
   const names = functionName === undefined ? registry.names : [registry.find(functionName).name];
   const feeds = eventStatsOf(parts, names);
-  const functions = metering.read(names, topCount, sizeOf).map((usage) => {
+  const functions = usageOf(parts, names, topCount).map((usage) => {
     const [index, events] = [parts.indexes.statsOf(usage.name), feeds.get(usage.name)];
     return { ...usage, ...(index && { index }), ...(events && { events }) };
   });
   return { since: metering.since, functions };
+}
+
+/** The counters alone, with so many keys of each function. */
+export function usageOf(
+  { turns, partitions }: NodeParts,
+  names: readonly string[],
+  topCount: number,
+): readonly FunctionStats[] {
+  return turns.meter.metering.read(names, topCount, sizeOf);
 
   function sizeOf(partition: PartitionId, name: EntityName): number {
     if (!partitions.isServing(partition)) return 0;

@@ -1,6 +1,6 @@
 /**
  * Questions to a node as a whole, and not to a key. They travel as calls of internal operations, and
- * change nothing: whoever gets no answer asks again.
+ * can be repeated: whoever gets no answer asks again.
  */
 import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
 import { plainTerms } from "../../model/call-terms.ts";

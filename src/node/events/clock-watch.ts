@@ -33,6 +33,11 @@ export class ClockWatch {
     this.#options = options;
   }
 
+  /** How far the wall clock is ahead of the cluster's, as last reported; 0 while it is right. */
+  get wallSkewMs(): number {
+    return this.#wallToldMs;
+  }
+
   /** Compares the wall clock with the time of the cluster. */
   look(): void {
     const { clock, clusterClock } = this.#options;

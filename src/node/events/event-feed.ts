@@ -4,10 +4,12 @@
  */
 import { LatticeError } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
+import { EventHistory } from "./event-history.ts";
 import { EventReader } from "./event-reader.ts";
 import type { NodeEvent } from "./node-event.ts";
 
 export class EventFeed {
+  readonly history = new EventHistory();
   readonly #readers = new Set<EventReader>();
   #isClosed = false;
 
@@ -35,6 +37,7 @@ export class EventFeed {
   }
 
   publish(event: NodeEvent): void {
+    this.history.take(event);
     for (const reader of this.#readers) reader.push(event);
   }
 

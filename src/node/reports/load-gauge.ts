@@ -1,0 +1,105 @@
+/**
+ * How busy a node is now: the difference between two readings of its counters. They are read only
+ * while somebody asks, and at most once a second, however many do.
+ */
+import type { FunctionStats, Usage } from "../../functions/function-stats.ts";
+import type { Latency } from "../../functions/latencies.ts";
+import type { Load } from "../../views/views.ts";
+import type { NodeParts } from "../node-parts.ts";
+import { usageOf } from "../stats-of.ts";
+
+export interface LoadReport {
+  readonly functions: readonly FunctionReport[];
+  /** Calls a second, by partition. */
+  readonly partitions: readonly number[];
+}
+
+export interface FunctionReport extends Load {
+  /** Calls a second, by duration (`latencyBoundsMs`). */
+  readonly durations: readonly number[];
+  readonly keys: readonly Load[];
+}
+
+interface Reading {
+  readonly at: number;
+  readonly functions: readonly FunctionStats[];
+  readonly latencies: ReadonlyMap<string, Latency>;
+  readonly partitions: readonly number[];
+}
+
+const spanMsMin = 1_000;
+/** An older reading says nothing about now. */
+const spanMsMax = 5_000;
+/** Of each function, those with the most CPU time since the start. */
+const keysRead = 50;
+
+export class LoadGauge {
+  readonly #parts: NodeParts;
+  #last: Reading | undefined;
+  #report: Promise<LoadReport> | undefined;
+  #isWaiting = false;
+
+  constructor(parts: NodeParts) {
+    this.#parts = parts;
+  }
+
+  /** Takes a second if nobody has asked lately. */
+  report(): Promise<LoadReport> {
+    const ageMs = this.#parts.foundation.platform.clock.now() - (this.#last?.at ?? -Infinity);
+    if (this.#report === undefined || (ageMs >= spanMsMin && !this.#isWaiting)) {
+      this.#report = this.#measure(ageMs > spanMsMax ? undefined : this.#last);
+    }
+    return this.#report;
+  }
+
+  async #measure(recent: Reading | undefined): Promise<LoadReport> {
+    const before = recent ?? this.#read();
+    if (recent === undefined) {
+      this.#isWaiting = true;
+      await new Promise<void>((resolve) => this.#parts.timers.after(spanMsMin, resolve));
+      this.#isWaiting = false;
+    }
+    this.#last = this.#read();
+    return between(before, this.#last);
+  }
+
+  #read(): Reading {
+    const { turns, registry, settings, foundation } = this.#parts;
+    turns.latencies.isWanted = true;
+    return {
+      at: foundation.platform.clock.now(),
+      functions: usageOf(this.#parts, registry.names, keysRead),
+      latencies: turns.latencies.read(),
+      partitions: turns.meter.metering.callsByPartition(settings.partitionCount),
+    };
+  }
+}
+
+function between(before: Reading, now: Reading): LoadReport {
+  // Counters of keys fall when the least used are summed up.
+  const rate = (count: number, earlier = 0): number =>
+    (1_000 * Math.max(0, count - earlier)) / (now.at - before.at);
+  const rates = (counts: readonly number[] = [], earlier: readonly number[] = []) =>
+    counts.map((count, index) => rate(count, earlier[index]));
+  const loadOf = (name: string, use: Usage, earlier: Usage | undefined): Load => ({
+    name,
+    callsPerS: rate(use.calls, earlier?.calls),
+    failuresPerS: rate(use.failures, earlier?.failures),
+    cpuMsPerS: rate(use.cpuMs, earlier?.cpuMs),
+    calls: use.calls,
+    failures: use.failures,
+    stateBytes: use.stateBytes,
+  });
+  const functions = now.functions.map(({ name, top = [], ...use }) => {
+    const earlier = before.functions.find((other) => other.name === name);
+    const known = new Map(earlier?.top?.map((each) => [each.key, each]));
+    // A key that was missing from a full list may have had any number of calls.
+    const comparable = top.filter(({ key }) => known.has(key) || known.size < keysRead);
+    return {
+      ...loadOf(name, use, earlier),
+      durations: rates(now.latencies.get(name)?.counts, before.latencies.get(name)?.counts),
+      keys: comparable.map((each) => loadOf(each.key, each, known.get(each.key))),
+    };
+  });
+  return { functions, partitions: rates(now.partitions, before.partitions) };
+}

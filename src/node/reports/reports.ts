@@ -1,0 +1,132 @@
+/**
+ * What nodes ask each other on behalf of operators, so that one of them can show the whole cluster.
+ * The node that asks has checked the grants.
+ */
+import { valueToJson } from "../../codec/value-json.ts";
+import { LatticeError } from "../../model/error.ts";
+import type { NodeId } from "../../model/ids.ts";
+import { hybridTimeToMs } from "../../model/time.ts";
+import { writtenOf } from "../../state/plain.ts";
+import { isLoopbackHost } from "../../transport/loopback.ts";
+import type { NodeParts } from "../node-parts.ts";
+import type { NodeStatus } from "../status.ts";
+import { underReplicated } from "../under-replicated.ts";
+import { LoadGauge } from "./load-gauge.ts";
+
+/** What only the node as a whole can do. */
+interface Life {
+  status(): NodeStatus;
+  leave(): Promise<void>;
+}
+
+type Reporters = ReturnType<typeof reportersOf>;
+export type Topic = keyof Reporters;
+export type Report<T extends Topic> = Awaited<ReturnType<Reporters[T]>>;
+
+const operation = "(report)";
+const timeoutMs = 5_000;
+/** Shorter, so that whoever measures round trips is in time itself. */
+const pingTimeoutMs = 2_000;
+const lackingLooks = 5;
+const lackingLookMs = 100;
+
+export function answerReports(parts: NodeParts, life: Life): void {
+  const reporters = reportersOf(parts, life);
+  parts.requests.respondTo(operation, async ({ input }) => {
+    const [topic, ...words] = input as [Topic, ...string[]];
+    // Values have a limit of depth, which a state inside a report could exceed.
+    return JSON.stringify(await reporters[topic](words));
+  });
+}
+
+/** Asks a node, which may be this one; `undefined` if it does not answer. */
+export async function reportOf<T extends Topic>(
+  parts: NodeParts,
+  node: NodeId,
+  topic: T,
+  words: readonly string[] = [],
+): Promise<Report<T> | undefined> {
+  const isWanted = (): boolean =>
+    !parts.isStopped && parts.cluster.members.get(node)?.status === "alive";
+  if (!isWanted()) return undefined;
+  try {
+    const json = await parts.requests.ask<string>(node, {
+      ...{ operation, functionName: "", input: [topic, ...words], isWanted },
+      timeoutMs: topic === "ping" ? pingTimeoutMs : timeoutMs,
+    });
+    return JSON.parse(json) as Report<T>;
+  } catch (error) {
+    if (error instanceof LatticeError) return undefined;
+    throw error;
+  }
+}
+
+function reportersOf(parts: NodeParts, life: Life) {
+  const gauge = new LoadGauge(parts);
+  const { history } = parts.foundation.feed;
+  const { clock } = parts.foundation.platform;
+  const startedAt = clock.now();
+  return {
+    health: async () => ({
+      lackingCount: await lackingCountOf(parts),
+      status: life.status(),
+      upMs: clock.now() - startedAt,
+      loopDelayMs: parts.cluster.loopDelayMs,
+    }),
+    setup: () => ({
+      functions: parts.registry.summary(),
+      clockSkewMs: parts.clockWatch.wallSkewMs,
+      isExposed: parts.settings.insecure && !isLoopbackHost(parts.settings.host),
+    }),
+    load: () => gauge.report(),
+    history: () => ({ startedAt: parts.turns.meter.metering.since, entries: history.entries }),
+    leads: () =>
+      [...parts.partitions.held()]
+        .filter(([partition]) => parts.partitions.isServing(partition))
+        .map(([partition]) => ({ partition, takenAt: history.takenAt.get(partition) })),
+    copy: ([functionName = "", key = ""]: readonly string[]) => copyOf(parts, functionName, key),
+    ping: () => true,
+    roundTrips: (nodes: readonly NodeId[]) =>
+      Promise.all(nodes.map((to) => roundTripMs(parts, to))),
+    drain: () => {
+      void life.leave();
+      return true;
+    },
+  };
+}
+
+/** Under load the slowest owner is always slightly behind: only what lacks at every look counts. */
+async function lackingCountOf(parts: NodeParts): Promise<number> {
+  let lacking = [...underReplicated(parts)];
+  for (let looks = 1; looks < lackingLooks && lacking.length > 0; looks += 1) {
+    await new Promise<void>((resolve) => parts.timers.after(lackingLookMs, resolve));
+    const still = new Set(underReplicated(parts));
+    lacking = lacking.filter((partition) => still.has(partition));
+  }
+  return lacking.length;
+}
+
+async function roundTripMs(parts: NodeParts, to: NodeId): Promise<number | null> {
+  const { identity, platform } = parts.foundation;
+  if (to === identity.id) return null;
+  const askedAt = platform.clock.now();
+  return (await reportOf(parts, to, "ping")) === true ? platform.clock.now() - askedAt : null;
+}
+
+function copyOf(parts: NodeParts, functionName: string, key: string) {
+  const { partitions, registry, clusterClock, foundation } = parts;
+  // During a deploy, the code here may hide what that of the asking node shows.
+  registry.checkStateForClients(functionName);
+  const name = `${functionName}/${key}`;
+  const entity = partitions.replica(partitions.partitionOf(name))?.glance(name);
+  const now = clusterClock.read(foundation.platform.clock.now());
+  if (entity === undefined || (entity.expireAt ?? Infinity) <= now) {
+    return { state: {}, stateBytes: 0, otherBytes: 0, changedAt: 0 };
+  }
+  return {
+    state: valueToJson(writtenOf(entity, registry.find(functionName).shape)),
+    stateBytes: entity.stateBytes,
+    otherBytes: entity.byteSize - entity.stateBytes,
+    changedAt: hybridTimeToMs(entity.hybridTime),
+  };
+}
