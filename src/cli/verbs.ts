@@ -103,6 +103,14 @@ export const verbs: readonly Verb[] = [
     load: () => import("./operate/functions.ts"),
   },
   {
+    usage: "keys <function> [prefix]",
+    group: "Use",
+    summary: "List the keys of a function that have state",
+    options: [anyNode, { flags: "--limit <count>", says: "at most so many (default: all)" }],
+    examples: [["keys cart al", "those that begin so"]],
+    load: () => import("./verbs/keys.ts"),
+  },
+  {
     usage: "where <function/key>",
     group: "Use",
     summary: "Say which nodes have a key",
@@ -185,6 +193,30 @@ export const verbs: readonly Verb[] = [
     load: () => import("./operate/status.ts"),
   },
   {
+    usage: "nodes",
+    group: "Operate",
+    summary: "Show each node's load, and the round trips between nodes",
+    options: [anyNode],
+    examples: [["nodes", "to find the slow one"]],
+    load: () => import("./operate/nodes.ts"),
+  },
+  {
+    usage: "ring",
+    group: "Operate",
+    summary: "Show who leads how many partitions, and the busiest ones",
+    options: [anyNode],
+    examples: [["ring --json", "with every partition"]],
+    load: () => import("./operate/ring.ts"),
+  },
+  {
+    usage: "timeline",
+    group: "Operate",
+    summary: "List what has happened to the nodes lately",
+    options: [anyNode],
+    examples: [["timeline", "joins, crashes and moves"]],
+    load: () => import("./operate/timeline.ts"),
+  },
+  {
     usage: "events",
     group: "Operate",
     summary: "Print what happens to the cluster, as one node sees it",
@@ -228,6 +260,23 @@ export const verbs: readonly Verb[] = [
     options: [anyNode],
     examples: [["doctor", "each finding with its remedy"]],
     load: () => import("./operate/doctor.ts"),
+  },
+  {
+    usage: "state get <function/key>",
+    group: "Operate",
+    summary: "Print a state",
+    options: [anyNode],
+    examples: [["state get cart/alice", "as it is now"]],
+    load: () => import("./state/get.ts"),
+  },
+  {
+    usage: "state diff <function/key>",
+    group: "Operate",
+    summary: "Compare the copies of a key",
+    details: "Copies of a key that is being changed may differ for a moment.",
+    options: [anyNode],
+    examples: [["state diff cart/alice", "each with that of the primary"]],
+    load: () => import("./state/diff.ts"),
   },
   {
     usage: "state export [file]",
@@ -310,7 +359,7 @@ export const verbs: readonly Verb[] = [
     options: [
       {
         flags: "--may <permission>",
-        says: "call, query, watch, observe or operate; may be given again",
+        says: "call, query, watch, list, observe or operate; may be given again",
         isList: true,
       },
       {

@@ -49,6 +49,24 @@ test("the status lists functions that are no longer defined, with their keys", a
   assert.deepEqual(await first.get("cart", "a").total(), 1);
 });
 
+test("each view of the console is a command", async () => {
+  for (const [words, says] of [
+    ["keys cart --limit 2", /^a\nb\n$/],
+    ["keys cart c", /^c\n$/],
+    ["state get cart/a", /"tea":1/],
+    ["state diff cart/a", /primary +no .*\n.*copy +no /],
+    ["nodes", /alive .*\n.*alive .*\n\n +ms from/],
+    ["ring", /share %.*\n +127\.0\.0\.1:\d+ +\d/],
+    ["timeline", /joined\n.*reloaded its functions/s],
+    ["top cart", /\n +a +\d/],
+  ] as const) {
+    const { how, stdout, stderr } = await runCli(words.split(" "), { env });
+    assert.equal(how, 0, stderr);
+    assert.match(stdout, says);
+  }
+  assert.match((await runCli(["top", "crt"], { env })).stderr, /did you mean 'cart'/);
+});
+
 test("operations are measured, and failures are counted by their code", async () => {
   const words = ["--seconds", "1", "--concurrency", "4", "--keys", "10"];
   const result = (await answerOf("bench", "cart", "total", ...words)) as {

@@ -3,6 +3,7 @@
  * one can be killed to see what happens.
  */
 import path from "node:path";
+import { consoleAddress } from "../console-address.ts";
 import { exitCodes, type ExitCode } from "../exit-codes.ts";
 import type { Terminal } from "../terminal.ts";
 import { UsageError } from "../usage-error.ts";
@@ -85,6 +86,7 @@ function announce(
     const { pid = 0 } = nodes[index]!;
     terminal.result({ address, pid }, () => `  ${address}  pid ${String(pid)}`);
   }
+  terminal.comment(`  console  ${consoleAddress(first)}`);
   terminal.next([...example, ...(options["port"] === "7400" ? [] : ["--node", first])]);
   for (const [index, node] of nodes.entries()) {
     void node.ended.then((how) => {

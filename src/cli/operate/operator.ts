@@ -1,6 +1,7 @@
 /** Asks nodes what operators want to know, over HTTP on their own port (`/admin/…`). */
 import { LatticeError, type ErrorCode } from "latticework";
 import type { MemberState, NodeStatus } from "latticework/node";
+import type { Views } from "../../views/views.ts";
 import { tokenFromEnvironment } from "../credentials.ts";
 import { addressesOf } from "../connected.ts";
 import type { Invocation } from "../verb.ts";
@@ -8,7 +9,7 @@ import type { Invocation } from "../verb.ts";
 /** A node that does not answer for so long is not waited for. */
 const answerTimeoutMs = 5_000;
 
-/** Whole states are read and written in pieces, which may take longer. */
+/** Whole states are read and written in pieces, and views wait for other nodes: that takes longer. */
 const workTimeoutMs = 60_000;
 /** An answer that stops for so long is given up. */
 const silenceMsMax = 20_000;
@@ -59,6 +60,13 @@ export class Operator {
 
   async post<T>(page: string): Promise<T> {
     return (await (await this.#fetch("POST", page, { timeoutMs: answerTimeoutMs })).json()) as T;
+  }
+
+  /** What this node finds out about the whole cluster. */
+  async view<N extends keyof Views>(name: N, ...words: readonly string[]): Promise<Views[N]> {
+    const page = [name, ...words].map(encodeURIComponent).join("/");
+    const answer = await this.#fetch("GET", page, { timeoutMs: workTimeoutMs });
+    return (await answer.json()) as Views[N];
   }
 
   status(): Promise<NodeStatus> {
@@ -143,14 +151,14 @@ export class Operator {
 }
 
 /** A member of the cluster, and what it says of itself. */
-export interface NodeView {
+export interface AskedNode {
   readonly member: MemberState;
   /** Undefined if it does not answer. */
   readonly status: NodeStatus | undefined;
 }
 
 /** All nodes that `operator` knows and that have not left, each asked by itself. */
-export async function allNodes(operator: Operator): Promise<readonly NodeView[]> {
+export async function allNodes(operator: Operator): Promise<readonly AskedNode[]> {
   const { members } = await operator.status();
   const present = members.filter(({ status }) => status !== "left" && status !== "gone");
   return Promise.all(

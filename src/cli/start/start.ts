@@ -2,6 +2,7 @@
 import path from "node:path";
 import { pathToFileURL } from "node:url";
 import { startNode } from "latticework/node";
+import { consoleAddress } from "../console-address.ts";
 import { programOf, type NodeProgram } from "../node-program.ts";
 import { UsageError } from "../usage-error.ts";
 import type { RunVerb } from "../verb.ts";
@@ -19,7 +20,9 @@ export const run: RunVerb = async ({ words: [file = ""], options }, terminal) =>
   const { port } = new URL(address);
   const { cluster } = node.status();
   terminal.result({ id, address, cluster }, () => `● ${address}  cluster "${cluster}"`);
-  terminal.next(["status", "--node", isAnywhere(host) ? `ws://127.0.0.1:${port}` : address]);
+  const near = isAnywhere(host) ? `ws://127.0.0.1:${port}` : address;
+  terminal.comment(`  console  ${consoleAddress(near)}`);
+  terminal.next(["status", "--node", near]);
   await node.stopped;
 };
 

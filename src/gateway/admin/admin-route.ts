@@ -1,22 +1,35 @@
 /**
  * `/admin/…`: what operators ask a node and tell it, which is what a program asks its own `node`.
- * The command line is one of its users.
+ * The command line and the console are among its users.
  *
  *   GET  /admin/status                its `NodeStatus`
  *   GET  /admin/functions             names and operations
  *   GET  /admin/stats?keys=10         its `NodeStats`
  *   GET  /admin/where/cart/alice      who has a key
  *   GET  /admin/events                events from now on, as server-sent events
+ *   GET  /admin/overview, ring, …     views of the whole cluster (`views/views.ts`)
  *   POST /admin/drain                 begins to hand over, then stops
+ *   POST /admin/drain/NODE            tells another node to
  *   POST /admin/forget/NODE           the process known as this node will not return
  *   GET  /admin/export/17             the keys of a partition (`transfer-route.ts`)
  *   POST /admin/import                writes keys
  */
 import { LatticeError } from "../../model/error.ts";
+import { isGranted } from "../../model/principal.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
+import { reportOf } from "../../node/reports/reports.ts";
+import type { NodeStats } from "../../node/stats.ts";
 import type { HttpAnswer } from "../../transport/http.ts";
 import type { AdmittedRequest } from "../admission.ts";
 import { checkMethod } from "../router.ts";
+import { copiesOf } from "../views/copies.ts";
+import { doctorOf } from "../views/doctor.ts";
+import { nodesOf } from "../views/nodes.ts";
+import { overviewOf } from "../views/overview.ts";
+import { ringOf } from "../views/ring.ts";
+import { survey } from "../views/survey.ts";
+import { timelineOf } from "../views/timeline.ts";
+import { topOf } from "../views/top.ts";
 import { eventLines } from "./event-lines.ts";
 import { exportPartition, importLines } from "./transfer-route.ts";
 
@@ -26,18 +39,28 @@ type Page = (node: LatticeNode, request: AdmittedRequest, words: readonly string
 const questions: Readonly<Record<string, Page>> = {
   status: (node) => json(node.status()),
   functions: (node) => json(node.functions()),
-  stats: (node, { query }) => {
-    const { function: functionName, keys } = Object.fromEntries(new URLSearchParams(query));
-    return json(node.stats({ function: functionName, keys: Number(keys ?? 0) }));
-  },
+  stats: (node, request) => json(statsFor(node, request)),
   where: (node, _, [functionName = "", ...key]) => json(node.where(functionName, key.join("/"))),
   events: (node) => eventLines(node.events(), node.parts.foundation.platform.timers),
   export: (node, request, [partition = ""]) => exportPartition(node, request, partition),
+  overview: async (node) => json(await overviewOf(node)),
+  nodes: async (node) => json(await nodesOf(node)),
+  ring: async (node) => json(await ringOf(node)),
+  timeline: async (node) => json(timelineOf(await survey(node, "history"))),
+  top: async (node, { principal }) => json(topOf(await survey(node, "load"), principal)),
+  doctor: async (node) => json(await doctorOf(node)),
+  copies: async (node, request, [functionName = "", ...key]) =>
+    json(await copiesOf(node, request, functionName, key.join("/"))),
 };
 
 const orders: Readonly<Record<string, Page>> = {
-  drain: (node) => {
-    void node.leave();
+  drain: async ({ parts, identity }, _, [id = identity.id]) => {
+    if (!parts.cluster.members.has(id)) {
+      throw new LatticeError("not_found", `there is no node '${id.slice(0, 128)}'`);
+    }
+    if ((await reportOf(parts, id, "drain")) === undefined) {
+      throw new LatticeError("unavailable", `${id} does not answer`);
+    }
     return json({ leaving: true }, 202);
   },
   forget: (node, _, [id = ""]) => {
@@ -62,6 +85,17 @@ export function answerAdmin(node: LatticeNode, request: AdmittedRequest): Answer
   }
   checkMethod(request, question === undefined ? "POST" : "GET");
   return found(node, request, words);
+}
+
+/** Keys are named only to whoever may list them. */
+function statsFor(node: LatticeNode, { query, principal }: AdmittedRequest): NodeStats {
+  const { function: functionName, keys } = Object.fromEntries(new URLSearchParams(query));
+  const stats = node.stats({ function: functionName, keys: Number(keys ?? 0) });
+  const functions = stats.functions.map((each) => {
+    const top = each.top?.filter(({ key }) => isGranted(principal, "list", each.name, key));
+    return top === undefined ? each : { ...each, top };
+  });
+  return { ...stats, functions };
 }
 
 function json(data: unknown, status = 200): HttpAnswer {

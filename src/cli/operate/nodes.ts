@@ -1,0 +1,12 @@
+/** `latticework nodes`: the figures of each node, and the round trips between them. */
+import { nodeRow, roundTripRows } from "../../views/rows.ts";
+import { givenNode } from "../given-node.ts";
+import { tablesOf } from "../table.ts";
+import type { RunVerb } from "../verb.ts";
+import { Operator } from "./operator.ts";
+
+export const run: RunVerb = async (invocation, terminal) => {
+  const view = await (await Operator.reach(invocation)).view("nodes");
+  terminal.result(view, () => tablesOf(view.nodes.map(nodeRow), roundTripRows(view)));
+  terminal.next(["ring", ...givenNode(invocation)]);
+};

@@ -1,0 +1,30 @@
+/** Do the copies of a key agree? They are read one beside the other, so a change under way shows. */
+import type { LatticeNode } from "../../node/lattice-node.ts";
+import { reportOf } from "../../node/reports/reports.ts";
+import { changesOf } from "../../views/changes.ts";
+import type { CopyView } from "../../views/views.ts";
+import { demand, type AdmittedRequest } from "../admission.ts";
+
+/** @throws LatticeError `permission_denied` for whoever may not watch the state */
+export async function copiesOf(
+  node: LatticeNode,
+  request: AdmittedRequest,
+  functionName: string,
+  key: string,
+): Promise<readonly CopyView[]> {
+  demand(request, "watch", functionName, key);
+  node.registry.checkStateForClients(functionName);
+  const { primary, owners } = node.where(functionName, key);
+  const ids = [...new Set([primary, ...owners])].filter((id) => id !== "");
+  const reports = await Promise.all(
+    ids.map((id) => reportOf(node.parts, id, "copy", [functionName, key])),
+  );
+  const first = reports.find((report) => report !== undefined);
+  return ids.map((id, index) => {
+    const role = id === primary ? "primary" : "copy";
+    const report = reports[index];
+    if (report === undefined) return { node: id, role };
+    const { state, ...figures } = report;
+    return { node: id, role, held: { ...figures, differences: changesOf(first!.state, state) } };
+  });
+}

@@ -1,0 +1,77 @@
+/** Is it set up right? Each finding that is not good has its remedy. */
+import type { LatticeNode } from "../../node/lattice-node.ts";
+import type { DoctorView, Finding } from "../../views/views.ts";
+import { membersOf, survey, type Survey } from "./survey.ts";
+import { troublesOf } from "./troubles.ts";
+
+/** Two of three owners are a majority: with fewer nodes, no crash is survived without a doubt. */
+const nodesForSafety = 3;
+
+export async function doctorOf(node: LatticeNode): Promise<DoctorView> {
+  const members = membersOf(node);
+  const [health, setup] = await Promise.all([survey(node, "health"), survey(node, "setup")]);
+  const troubles = troublesOf(members, health).map((trouble) => ({ isGood: false, ...trouble }));
+  const well = { isGood: true, what: "all nodes answer, and every key has its copies" };
+  const findings = [...(troubles.length === 0 ? [well] : troubles), ...setupFindingsOf(setup)];
+  return {
+    healthy: findings.every(({ isGood }) => isGood),
+    isCopying: [...health.values()].some(({ lackingCount }) => lackingCount > 0),
+    findings,
+  };
+}
+
+export function setupFindingsOf(setup: Survey<"setup">): readonly Finding[] {
+  return [numberOfNodes, sameFunctions, exposure, clocks].map((check) => check(setup));
+}
+
+function numberOfNodes({ size }: Survey<"setup">): Finding {
+  if (size >= nodesForSafety)
+    return { isGood: true, what: `${size} nodes: one may crash at any time` };
+  return {
+    isGood: false,
+    what: `nodes: ${size}; with ${nodesForSafety}, one may crash at any time`,
+    advice: "start another one",
+    command: ["start", "--help"],
+  };
+}
+
+function sameFunctions(setup: Survey<"setup">): Finding {
+  const [first, ...others] = [...setup].map(([id, { functions }]) => ({
+    id,
+    text: JSON.stringify(functions.toSorted((a, b) => (a.name < b.name ? -1 : 1))),
+  }));
+  const other = others.find(({ text }) => text !== first!.text);
+  if (other === undefined) return { isGood: true, what: "all nodes run the same functions" };
+  return {
+    isGood: false,
+    what: `${other.id} runs other functions than ${first!.id}`,
+    advice: "end the deploy, or restart one of them with the functions of the other",
+  };
+}
+
+function exposure(setup: Survey<"setup">): Finding {
+  const ids = [...setup].filter(([, { isExposed }]) => isExposed).map(([id]) => id);
+  if (ids.length === 0)
+    return { isGood: true, what: "no node listens to other machines without protection" };
+  return {
+    isGood: false,
+    what: `other machines may reach ${ids.join(", ")} without protection`,
+    advice: "replace the option insecure by auth, a certificate and a secret",
+    command: ["secret", "new"],
+  };
+}
+
+function clocks(setup: Survey<"setup">): Finding {
+  const wrong = [...setup]
+    .filter(([, { clockSkewMs }]) => clockSkewMs !== 0)
+    .map(
+      ([id, { clockSkewMs: ms }]) =>
+        `the clock of ${id} is ${Math.round(Math.abs(ms) / 1_000)} s ${ms > 0 ? "ahead" : "behind"}`,
+    );
+  if (wrong.length === 0) return { isGood: true, what: "all clocks agree with the cluster's" };
+  return {
+    isGood: false,
+    what: wrong.join(", "),
+    advice: "set it; if all are off alike, the first node started with a wrong one",
+  };
+}

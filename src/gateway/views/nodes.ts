@@ -1,0 +1,56 @@
+/** Which machine is the problem? */
+import type { LatticeNode } from "../../node/lattice-node.ts";
+import { reportOf } from "../../node/reports/reports.ts";
+import { sum } from "../../views/sum.ts";
+import type { NodesView, NodeView } from "../../views/views.ts";
+import type { MemberUpdate } from "../../wire/membership-messages.ts";
+import { membersOf, survey, type Survey } from "./survey.ts";
+
+/** Each of them asks all the others. */
+const roundTripNodesMax = 16;
+
+export async function nodesOf(node: LatticeNode): Promise<NodesView> {
+  const members = membersOf(node);
+  const [health, load] = await Promise.all([survey(node, "health"), survey(node, "load")]);
+  // Afterwards, or the round trips would measure the making of those reports.
+  const ids = [...health.keys()].slice(0, roundTripNodesMax);
+  const roundTrips = await Promise.all(
+    ids.map(async (from) => ({
+      from,
+      ms: (await reportOf(node.parts, from, "roundTrips", ids)) ?? ids.map(() => null),
+    })),
+  );
+  return { nodes: members.map((member) => nodeViewOf(member, health, load)), roundTrips };
+}
+
+export function nodeViewOf(
+  member: MemberUpdate,
+  health: Survey<"health">,
+  load: Survey<"load">,
+): NodeView {
+  const { id, address, boot, refutations } = member;
+  const report = health.get(id);
+  const state = stateOf(member, report !== undefined);
+  const known = { node: id, address, state, boot, incarnation: refutations };
+  if (report === undefined) return known;
+  const { status, upMs, loopDelayMs } = report;
+  return {
+    ...known,
+    upMs,
+    leads: status.primaries.length,
+    holds: status.copies,
+    keys: status.entities,
+    clients: status.clients,
+    callsPerS: sum(load.get(id)?.functions ?? [], ({ callsPerS }) => callsPerS),
+    callsInFlight: status.callsInFlight,
+    loopDelayMs,
+    memory: status.memory,
+  };
+}
+
+function stateOf({ status, leaving, damped }: MemberUpdate, hasAnswered: boolean): string {
+  if (status !== "alive") return status;
+  if (leaving) return "leaving";
+  if (!hasAnswered) return "silent";
+  return damped ? "resting" : "alive";
+}

@@ -1,0 +1,38 @@
+/** Is it fine? */
+import type { LatticeNode } from "../../node/lattice-node.ts";
+import { sum } from "../../views/sum.ts";
+import type { Overview } from "../../views/views.ts";
+import { counted } from "../../views/wording.ts";
+import { nodeViewOf } from "./nodes.ts";
+import { percentilesOf } from "./percentiles.ts";
+import { membersOf, survey } from "./survey.ts";
+import { troublesOf } from "./troubles.ts";
+import { undefinedFunctionsOf } from "./undefined-functions.ts";
+
+export async function overviewOf(node: LatticeNode): Promise<Overview> {
+  const members = membersOf(node);
+  const [health, load] = await Promise.all([survey(node, "health"), survey(node, "load")]);
+  const troubles = troublesOf(members, health);
+  const functions = [...load.values()].flatMap((report) => report.functions);
+  return {
+    cluster: node.parts.settings.cluster,
+    healthy: troubles.length === 0,
+    summary: summaryOf(members.length, health.size, troubles.length),
+    troubles,
+    undefinedFunctions: undefinedFunctionsOf(health),
+    callsPerS: sum(functions, ({ callsPerS }) => callsPerS),
+    failuresPerS: sum(functions, ({ failuresPerS }) => failuresPerS),
+    ...percentilesOf(functions),
+    unconfirmedCommits: sum([...health.values()], ({ status }) => status.unconfirmedCommits),
+    lackingCount: sum([...health.values()], ({ lackingCount }) => lackingCount),
+    nodes: members.map((member) => nodeViewOf(member, health, load)),
+  };
+}
+
+function summaryOf(nodeCount: number, answerCount: number, troubleCount: number): string {
+  if (troubleCount > 0) {
+    return `The cluster has ${counted(troubleCount, "problem")}; ${answerCount} of ${counted(nodeCount, "node")} answered.`;
+  }
+  if (nodeCount === 1) return "One node is alive, and holds the only copy of every key.";
+  return `${nodeCount} nodes are alive, and every key has its copies.`;
+}

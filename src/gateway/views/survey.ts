@@ -1,0 +1,22 @@
+/** Asks all nodes the same. */
+import type { LatticeNode } from "../../node/lattice-node.ts";
+import { reportOf, type Report, type Topic } from "../../node/reports/reports.ts";
+import type { MemberUpdate } from "../../wire/membership-messages.ts";
+
+/** By node, in the order of their ids; those that do not answer are missing. */
+export type Survey<T extends Topic> = ReadonlyMap<string, Report<T>>;
+
+/** Those that have not left, in the order of their ids. */
+export function membersOf({ parts }: LatticeNode): readonly MemberUpdate[] {
+  return [...parts.cluster.members.values()]
+    .filter(({ status }) => status !== "left" && status !== "gone")
+    .sort((a, b) => (a.id < b.id ? -1 : 1));
+}
+
+export async function survey<T extends Topic>(node: LatticeNode, topic: T): Promise<Survey<T>> {
+  const asked = membersOf(node).map(async ({ id }) => {
+    const report = await reportOf(node.parts, id, topic);
+    return report === undefined ? [] : [[id, report] as const];
+  });
+  return new Map((await Promise.all(asked)).flat());
+}

@@ -1,0 +1,73 @@
+/** What is wrong in a cluster, in words, each with the way out. */
+import type { Report } from "../../node/reports/reports.ts";
+import type { Remark } from "../../views/views.ts";
+import type { MemberUpdate } from "../../wire/membership-messages.ts";
+import type { Survey } from "./survey.ts";
+
+/** Lost nodes first, because they are often the reason for the rest. */
+export function troublesOf(
+  members: readonly MemberUpdate[],
+  health: Survey<"health">,
+): readonly Remark[] {
+  const lost = members.filter(({ id }) => !health.has(id));
+  const present = members.filter(({ id }) => health.has(id));
+  return [
+    ...lost.map(lossOf),
+    ...present.flatMap((member) => troublesOfNode(member, health.get(member.id)!)),
+  ];
+}
+
+function lossOf({ id, status }: MemberUpdate): Remark {
+  if (status !== "dead")
+    return { what: `${id} does not answer`, advice: "look at its log, and at the way to it" };
+  const advice = "start it again, or, if it will never return";
+  return { what: `${id} is dead`, advice, command: ["forget", id] };
+}
+
+function troublesOfNode(
+  { id, damped }: MemberUpdate,
+  { status, lackingCount }: Report<"health">,
+): readonly Remark[] {
+  const awaited = status.awaited.map(({ node, partitions }) => ({
+    what: `${id} holds ${String(partitions)} partitions that wait for the disk of ${node}`,
+    advice: `start ${node} again, or, if its disk is gone for good`,
+    command: ["forget", node],
+  }));
+  const troubles: readonly (readonly [boolean, string, string])[] = [
+    [
+      status.disk?.problem !== undefined,
+      `cannot write down what it holds: ${status.disk?.problem ?? ""}`,
+      "durable calls are refused while a majority cannot; it tries again every few seconds",
+    ],
+    [!status.ready && !status.leaving, "is not ready", "start as many nodes as its minNodes says"],
+    [
+      status.degraded.length > 0,
+      `serves ${String(status.degraded.length)} partitions without a majority`,
+      "start the missing nodes again, or forget those that will not return",
+    ],
+    [
+      lackingCount > 0,
+      `leads ${String(lackingCount)} partitions that lack a copy`,
+      "wait a moment; if that stays, start another node",
+    ],
+    [
+      status.full,
+      "is short of memory and takes no new keys",
+      "give it more memory, or start another node",
+    ],
+    [
+      status.counters.defects > 0,
+      `had ${String(status.counters.defects)} internal failures`,
+      "please report what its log says about them",
+    ],
+    [
+      damped,
+      "rests, because it crashed too often",
+      "find out in its log why; the rest ends by itself",
+    ],
+  ];
+  const others = troubles
+    .filter(([is]) => is)
+    .map(([, what, advice]) => ({ what: `${id} ${what}`, advice }));
+  return [...awaited, ...others];
+}

@@ -1,0 +1,15 @@
+/** Functions whose state the cluster keeps though the nodes that lead it do not define them. */
+import type { UndefinedFunctionView } from "../../views/views.ts";
+import type { Survey } from "./survey.ts";
+
+/** By name, over all nodes. */
+export function undefinedFunctionsOf(health: Survey<"health">): readonly UndefinedFunctionView[] {
+  const found = new Map<string, UndefinedFunctionView>();
+  for (const [id, { status }] of health) {
+    for (const { name, entities } of status.undefinedFunctions) {
+      const { entities: before = 0, nodes: others = [] } = found.get(name) ?? {};
+      found.set(name, { name, entities: before + entities, nodes: [...others, id] });
+    }
+  }
+  return [...found.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
+}
