@@ -9,7 +9,7 @@ import { repositoryRoot, sourceFiles } from "./checks/source-files.ts";
 
 const exempt = ["test/types/", "test/tools/", "scripts/checks/find-suppressions.ts"];
 
-const found = sourceFiles(repositoryRoot, [".ts", ".js", ".mjs", ".cjs"])
+const found = sourceFiles(repositoryRoot, [".ts", ".tsx", ".js", ".mjs", ".cjs"])
   .filter((file) => !exempt.some((start) => file.startsWith(start)))
   .flatMap((file) =>
     findSuppressions(readFileSync(path.join(repositoryRoot, file), "utf8")).map((suppression) => ({

@@ -31,7 +31,7 @@ function banBlock(name, syntaxEverywhere) {
   const isPure = rows.some((row) => row.pure);
   return {
     name: `latticework/room/${name}`,
-    files: [`src/${name}/**/*.ts`, `src/${name}.ts`],
+    files: [`src/${name}/**/*.{ts,tsx}`, `src/${name}.ts`],
     rules: {
       "no-restricted-globals": ["error", restrictedGlobals(allowedGlobals, isPure)],
       "no-restricted-properties": [

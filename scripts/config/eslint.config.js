@@ -150,10 +150,10 @@ export default defineConfig(
   },
   {
     name: "latticework/habits",
-    files: ["**/*.ts"],
+    files: ["**/*.{ts,tsx}"],
     rules: { "no-restricted-syntax": ["error", ...habits] },
   },
-  { name: "latticework/src", files: ["src/**/*.ts"], rules: { "no-console": "error" } },
+  { name: "latticework/src", files: ["src/**/*.{ts,tsx}"], rules: { "no-console": "error" } },
   { name: "latticework/console", files: ["src/platform/**/*.ts"], rules: { "no-console": "off" } },
   ...banBlocks(habits),
   {

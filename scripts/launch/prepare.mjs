@@ -42,9 +42,9 @@ async function install(root) {
 }
 
 async function build(root) {
-  say("building dist (tsc -p src)");
+  say("building dist (npm run build)");
   const beganAt = new Date();
-  const outcome = await run(process.execPath, [compilerOf(root), "-p", "src"], { cwd: root });
+  const outcome = await npm(["run", "build", "--silent"], root);
   const failed = hasFailed(outcome, "the build failed: see the compiler's messages above");
   if (failed !== undefined) return failed;
   const stamp = buildStamp(root);

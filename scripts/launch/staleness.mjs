@@ -36,7 +36,9 @@ export function needsBuild(root) {
   const stamp = buildStamp(root);
   if (!fs.existsSync(path.join(root, "dist", "entry", "main.js"))) return true;
   if (!fs.existsSync(stamp)) return true;
-  const sources = [path.join(root, "tsconfig.json"), path.join(root, "src")];
+  const sources = ["tsconfig.json", "src", "scripts/config/vite.config.js"]
+    .map((name) => path.join(root, name))
+    .filter(fs.existsSync);
   const newestAt = Math.max.apply(null, sources.map(newestChangeAt));
   return newestAt > fs.statSync(stamp).mtimeMs;
 }

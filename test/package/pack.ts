@@ -10,6 +10,7 @@ import { needsBuild } from "../../scripts/launch/staleness.mjs";
 import { runNode, runNpm } from "../support/run-command.ts";
 
 const compiler = path.join(repositoryRoot, "node_modules/typescript/bin/tsc");
+const vite = path.join(repositoryRoot, "node_modules/vite/bin/vite.js");
 /** What npm takes from the root; `files` in package.json decides about the rest. */
 export const packedRootFiles = ["package.json", "README.md", "CHANGELOG.md", "LICENSE"];
 
@@ -30,6 +31,8 @@ export async function pack(folder: string, anew: boolean): Promise<Tarball> {
   const outDir = path.join(folder, "dist");
   if (anew || needsBuild(repositoryRoot)) {
     await runNode([compiler, "-p", "src", "--outDir", outDir], { cwd: repositoryRoot });
+    const args = ["--config", "scripts/config/vite.config.js", "--outDir", `${outDir}/console`];
+    await runNode([vite, "build", ...args], { cwd: repositoryRoot });
   } else copyBuild(outDir);
   const printed = await runNpm(["pack", "--ignore-scripts", "--json"], { cwd: folder });
   const [packed] = JSON.parse(printed) as { filename: string; files: { path: string }[] }[];
@@ -40,8 +43,11 @@ export async function pack(folder: string, anew: boolean): Promise<Tarball> {
 
 /** Each file of `dist/` that has a source. */
 function copyBuild(outDir: string): void {
+  cpSync(path.join(repositoryRoot, "dist/console"), path.join(outDir, "console"), {
+    recursive: true,
+  });
   for (const source of sourceFiles(repositoryRoot, [".ts"])) {
-    if (!source.startsWith("src/")) continue;
+    if (!source.startsWith("src/") || source.startsWith("src/console/")) continue;
     const name = source.slice("src/".length, -".ts".length);
     for (const end of [".js", ".d.ts"]) {
       cpSync(path.join(repositoryRoot, "dist", name + end), path.join(outDir, name + end));

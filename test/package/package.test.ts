@@ -29,7 +29,14 @@ after(() => {
 test("the tarball holds what was built, its licence and its changes, and nothing else", () => {
   const { files } = project.packed;
   const others = files.filter((file) => !/^dist\/[\w/-]+\.(js|js\.map|d\.ts)$/.test(file));
-  assert.deepEqual(others.sort(), ["CHANGELOG.md", "LICENSE", "README.md", "package.json"]);
+  assert.deepEqual(others.sort(), [
+    "CHANGELOG.md",
+    "LICENSE",
+    "README.md",
+    "dist/console/latticework-console.css",
+    "dist/console/licenses.md",
+    "package.json",
+  ]);
   assert.ok(files.length > others.length);
 });
 

@@ -119,9 +119,11 @@ function removeOld(): void {
 function hashOfSources(): string {
   const files = [
     ...packedRootFiles,
-    ...["package-lock.json", "tsconfig.json", "src/tsconfig.json"],
+    ...["package-lock.json", "tsconfig.json", "src/tsconfig.json", "scripts/config/vite.config.js"],
     ...["test/package/pack.ts", "test/package/install.ts", "test/package/packed-project.ts"],
-    ...sourceFiles(repositoryRoot, [".ts"]).filter((file) => file.startsWith("src/")),
+    ...sourceFiles(repositoryRoot, [".ts", ".tsx", ".css"]).filter((file) =>
+      file.startsWith("src/"),
+    ),
   ];
   const hash = createHash("sha256");
   for (const file of files) {

@@ -1,9 +1,17 @@
 /**
  * What npm does with a checkout: it runs `prepare`, on the way from a git address into a project (of which
- * `npm pack` is the second half) and after an installation. The sources are one small file.
+ * `npm pack` is the second half) and after an installation. The sources are two small files.
  */
 import assert from "node:assert/strict";
-import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { after, test } from "node:test";
@@ -18,6 +26,8 @@ for (const name of ["package.json", "tsconfig.json", "src/tsconfig.json", "scrip
 }
 mkdirSync(path.join(root, "src/entry"));
 writeFileSync(path.join(root, "src/entry/main.ts"), "export const answer: number = 42;\n");
+mkdirSync(path.join(root, "src/console"));
+writeFileSync(path.join(root, "src/console/main.tsx"), "document.title = 'built';\n");
 
 test("a checkout without the compiler is installed as it is", async () => {
   assert.equal(await runNpm(["run", "prepare", "--silent"], { cwd: root }), "");
@@ -34,4 +44,6 @@ test("npm pack builds what it packs", async () => {
   await runNpm([...args, "--omit=peer", tarball], { cwd: user });
   const text = `console.log((await import("latticework")).answer)`;
   assert.equal(await runNode(["--input-type=module", "--eval", text], { cwd: user }), "42\n");
+  const script = path.join(user, "node_modules/latticework/dist/console/latticework-console.js");
+  assert.match(readFileSync(script, "utf8"), /built/);
 });

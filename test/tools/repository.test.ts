@@ -9,7 +9,19 @@ import {
 } from "../../scripts/checks/missing-optional-packages.ts";
 import { repositoryRoot, sourceFiles } from "../../scripts/checks/source-files.ts";
 
-const texts = [".ts", ".js", ".mjs", ".cjs", ".json", ".md", ".html", ".css", ".sh", ".yml"];
+const texts = [
+  ".ts",
+  ".tsx",
+  ".js",
+  ".mjs",
+  ".cjs",
+  ".json",
+  ".md",
+  ".html",
+  ".css",
+  ".sh",
+  ".yml",
+];
 
 /** Everything that people write, besides the code: the files at the root, `docs/` and `.ci/`. */
 function writtenFiles(): string[] {

@@ -1,0 +1,108 @@
+/** What is around every page: the menu, the health of the cluster, and who has signed in. */
+import { useEffect, useRef, useState } from "preact/hooks";
+import type { Overview } from "../views/views.ts";
+import { counted } from "../views/wording.ts";
+import type { KnownFunction, PageProps, Sample } from "./page.ts";
+import { DoctorPage } from "./pages/doctor.tsx";
+import { FunctionsPage } from "./pages/functions.tsx";
+import { NodesPage } from "./pages/nodes.tsx";
+import { OverviewPage } from "./pages/overview.tsx";
+import { PlaygroundPage } from "./pages/playground.tsx";
+import { RingPage } from "./pages/ring.tsx";
+import { StatePage } from "./pages/state.tsx";
+import { TimelinePage } from "./pages/timeline.tsx";
+import { usePlace } from "./place.ts";
+import { switchToken, token } from "./requests.ts";
+import { seldomMs, usePolled } from "./use-polled.ts";
+
+const pages = [
+  { title: "Overview", Page: OverviewPage },
+  { title: "Ring", Page: RingPage },
+  { title: "Nodes", Page: NodesPage },
+  { title: "Timeline", Page: TimelinePage },
+  { title: "Functions", Page: FunctionsPage },
+  { title: "State", Page: StatePage, isForAll: true },
+  { title: "Playground", Page: PlaygroundPage, isForAll: true },
+  { title: "Doctor", Page: DoctorPage },
+].map((page) => ({ ...page, name: page.title.toLowerCase() }));
+
+const samplesKeptMs = 300_000;
+
+export function Frame({ visitor }: Pick<PageProps, "visitor">) {
+  const { mayObserve } = visitor;
+  const { page, choices } = usePlace();
+  const overview = usePolled<Overview>(mayObserve ? "admin/overview" : undefined);
+  const { value: functions = [] } = usePolled<KnownFunction[]>(
+    mayObserve ? "admin/functions" : undefined,
+    seldomMs,
+  );
+  const samples = useSamples(overview.value);
+  const allowed = pages.filter(({ isForAll }) => mayObserve || isForAll === true);
+  const current = pages.find(({ name }) => name === page) ?? allowed[0]!;
+  const heading = useRef<HTMLHeadingElement>(null);
+  useEffect(() => {
+    document.title = `${current.title} · Latticework`;
+    scrollTo(0, 0);
+    // As after loading a page, the keyboard goes on in the new one.
+    if (page !== "") heading.current?.focus({ preventScroll: true });
+  }, [current]);
+  return (
+    <>
+      <header>
+        <strong class="brand">
+          <svg viewBox="0 0 16 16" aria-hidden="true">
+            <path d="M1 6l9 9M6 1l9 9M1 10l9-9M6 15l9-9" />
+          </svg>
+          Latticework
+        </strong>
+        <nav aria-label="Pages">
+          {allowed.map(({ name, title }) => (
+            <a key={name} href={`#${name}`} aria-current={name === current.name && "page"}>
+              {title}
+            </a>
+          ))}
+        </nav>
+        <div class="who">
+          <Health overview={overview} />
+          {visitor.id}
+          {token !== null && <button onClick={() => switchToken(null)}>Sign out</button>}
+        </div>
+      </header>
+      <main>
+        <h1 ref={heading} tabIndex={-1}>
+          {current.title}
+        </h1>
+        {allowed.includes(current) ? (
+          <current.Page {...{ visitor, choices, overview, samples, functions }} />
+        ) : (
+          <p class="notice warning" role="alert">
+            This page needs the grant <code>observe</code>.
+          </p>
+        )}
+      </main>
+    </>
+  );
+}
+
+function Health({ overview: { value, problem } }: Pick<PageProps, "overview">) {
+  if (problem !== undefined) return <span class="badge bad">no answer</span>;
+  if (value === undefined) return null;
+  return (
+    <a class={value.healthy ? "badge good" : "badge bad"} href="#overview">
+      {value.cluster}: {value.healthy ? "healthy" : counted(value.troubles.length, "problem")}
+    </a>
+  );
+}
+
+function useSamples(overview: Overview | undefined): readonly Sample[] {
+  const [samples, setSamples] = useState<readonly Sample[]>([]);
+  useEffect(() => {
+    if (overview === undefined) return;
+    const at = Date.now();
+    setSamples((old) => [
+      ...old.filter((each) => each.at > at - samplesKeptMs),
+      { ...overview, at },
+    ]);
+  }, [overview]);
+  return samples;
+}

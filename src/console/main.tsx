@@ -1,0 +1,24 @@
+/** The console: it finds out who visits, and shows the pages or asks for a token. */
+import { render } from "preact";
+import "uplot/dist/uPlot.min.css";
+import type { Visitor } from "../views/views.ts";
+import "./console.css";
+import { Frame } from "./frame.tsx";
+import { Shown } from "./parts/shown.tsx";
+import { SignIn } from "./sign-in.tsx";
+import { seldomMs, usePolled } from "./use-polled.ts";
+
+function Console() {
+  // Again and again, since credentials expire and grants change.
+  const asked = usePolled<Visitor>("console/visitor", seldomMs);
+  const visitor = asked.value;
+  if (visitor !== undefined && "id" in visitor) return <Frame key={visitor.id} visitor={visitor} />;
+  return (
+    <main class="door">
+      <h1>Latticework</h1>
+      <Shown asked={asked}>{() => <SignIn refusal={visitor?.refusal ?? ""} />}</Shown>
+    </main>
+  );
+}
+
+render(<Console />, document.body);

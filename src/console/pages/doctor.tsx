@@ -1,0 +1,24 @@
+/** Is it set up right? */
+import { counted } from "../../views/wording.ts";
+import { Elsewhere } from "../parts/elsewhere.tsx";
+import { Findings } from "../parts/findings.tsx";
+import { Shown } from "../parts/shown.tsx";
+import { useView } from "../use-polled.ts";
+
+export function DoctorPage() {
+  return (
+    <Shown asked={useView("doctor")}>
+      {({ healthy, findings }) => (
+        <>
+          <p class={`notice summary ${healthy ? "good" : "bad"}`} role="status">
+            {healthy
+              ? "All checks pass."
+              : `${counted(findings.filter(({ isGood }) => !isGood).length, "thing")} to mend.`}
+          </p>
+          <Findings findings={findings} />
+          <Elsewhere words={["doctor"]} path="admin/doctor" />
+        </>
+      )}
+    </Shown>
+  );
+}

@@ -1,0 +1,95 @@
+/** Is it fine? */
+import { briefNodeRow } from "../../views/rows.ts";
+import type { Moment, Overview } from "../../views/views.ts";
+import { rounded, undefinedFunctionText } from "../../views/wording.ts";
+import type { PageProps } from "../page.ts";
+import { Card } from "../parts/card.tsx";
+import { Chart } from "../parts/chart.tsx";
+import { Elsewhere } from "../parts/elsewhere.tsx";
+import { Findings } from "../parts/findings.tsx";
+import { stateCell } from "../parts/marks.tsx";
+import { Moments } from "../parts/moments.tsx";
+import { Shown } from "../parts/shown.tsx";
+import { Table } from "../parts/table.tsx";
+import { cellText } from "../texts.ts";
+import { useView } from "../use-polled.ts";
+
+const momentsShown = 5;
+
+export function OverviewPage({ overview, samples }: PageProps) {
+  const timeline = useView("timeline");
+  return (
+    <Shown asked={overview}>
+      {(view) => (
+        <>
+          <p class={`notice summary ${view.healthy ? "good" : "bad"}`} role="status">
+            {view.summary}
+          </p>
+          {!view.healthy && (
+            <Findings findings={view.troubles.map((each) => ({ ...each, isGood: false }))} />
+          )}
+          {view.undefinedFunctions.map((each) => (
+            <p key={each.name} class="notice warning">
+              {undefinedFunctionText(each)}
+            </p>
+          ))}
+          <Tiles view={view} />
+          <div class="columns">
+            <Chart
+              title="Calls a second"
+              samples={samples}
+              series={{
+                all: ({ callsPerS }) => callsPerS,
+                failed: ({ failuresPerS }) => failuresPerS,
+              }}
+            />
+            <Chart
+              title="Milliseconds a call"
+              samples={samples}
+              series={{ p50: ({ p50Ms }) => p50Ms, p99: ({ p99Ms }) => p99Ms }}
+            />
+          </div>
+          <div class="columns">
+            <Card title="Nodes">
+              <Table
+                label="Nodes"
+                rows={view.nodes.map(briefNodeRow)}
+                cells={{ state: stateCell }}
+              />
+            </Card>
+            <Card title="Last events">
+              <Shown asked={timeline}>{(moments) => <Moments moments={lastOf(moments)} />}</Shown>
+            </Card>
+          </div>
+          <Elsewhere words={["status"]} path="admin/overview" />
+        </>
+      )}
+    </Shown>
+  );
+}
+
+/** What one node gives up another takes: that is told once. */
+function lastOf(moments: readonly Moment[]): readonly Moment[] {
+  return moments.filter(({ type }) => type !== "primary.ended").slice(-momentsShown);
+}
+
+function Tiles({ view }: { readonly view: Overview }) {
+  const figures = {
+    "Calls/s": view.callsPerS,
+    "Failures/s": view.failuresPerS,
+    "p50 ms": view.p50Ms,
+    "p99 ms": view.p99Ms,
+    "Changes to confirm": view.unconfirmedCommits,
+    "Partitions to copy": view.lackingCount,
+  };
+  return (
+    <dl class="tiles">
+      {Object.entries(figures).map(([name, figure]) => (
+        <div key={name} class="card">
+          <dt>{name}</dt>
+          <dd>{cellText(rounded(figure))}</dd>
+        </div>
+      ))}
+    </dl>
+  );
+}

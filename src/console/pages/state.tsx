@@ -1,0 +1,127 @@
+/** What is in there, and do the copies agree? */
+import { copyDifferenceRows, copyRow } from "../../views/rows.ts";
+import type { KeysView } from "../../views/views.ts";
+import type { PageProps } from "../page.ts";
+import { Card } from "../parts/card.tsx";
+import { Choice, ChoiceForm } from "../parts/choice.tsx";
+import { Elsewhere } from "../parts/elsewhere.tsx";
+import { LiveValue } from "../parts/live-value.tsx";
+import { Shown } from "../parts/shown.tsx";
+import { Table } from "../parts/table.tsx";
+import { linkTo, type Choices } from "../place.ts";
+import { pathOf } from "../requests.ts";
+import { timeText } from "../texts.ts";
+import { useLive } from "../use-live.ts";
+import { seldomMs, usePolled, useView } from "../use-polled.ts";
+
+interface Target {
+  readonly function: string;
+  readonly key: string;
+}
+
+export function StatePage({ choices, functions, visitor }: PageProps) {
+  const names = functions.filter(({ isStateless }) => !isStateless).map(({ name }) => name);
+  const { function: name = names[0] ?? "", key = "", prefix = "" } = choices;
+  return (
+    <>
+      <div class="card">
+        <ChoiceForm page="state" action="Show">
+          <Choice label="Function" name="function" value={name} options={names} />
+          <Choice label="Key" name="key" value={key} />
+          <Choice label="Or keys that begin with" name="prefix" value={prefix} />
+        </ChoiceForm>
+      </div>
+      {name !== "" &&
+        (key === "" ? (
+          <Keys name={name} choices={choices} />
+        ) : (
+          <State target={{ ...choices, function: name, key }} visitor={visitor} />
+        ))}
+    </>
+  );
+}
+
+function Keys({ name, choices }: { readonly name: string; readonly choices: Choices }) {
+  const { prefix = "", after = "" } = choices;
+  const query = prefix + after === "" ? "" : `?${String(new URLSearchParams({ prefix, after }))}`;
+  const path = pathOf("fn", name) + query;
+  const link = (more: Choices): string => linkTo("state", { ...choices, function: name, ...more });
+  return (
+    <>
+      <Card title={`Keys of ${name}`}>
+        <Shown asked={usePolled<KeysView>(path, seldomMs)}>
+          {({ keys, hasMore }) => (
+            <>
+              {keys.length === 0 && <p class="quiet">No such key has state.</p>}
+              <p class="links">
+                {after !== "" && <a href={link({ after: "" })}>First keys</a>}
+                {hasMore && <a href={link({ after: keys.at(-1)! })}>Next keys</a>}
+              </p>
+              <ul class="keys">
+                {keys.map((key) => (
+                  <li key={key}>
+                    <a href={link({ key })}>{key}</a>
+                  </li>
+                ))}
+              </ul>
+            </>
+          )}
+        </Shown>
+      </Card>
+      <Elsewhere words={prefix === "" ? ["keys", name] : ["keys", name, prefix]} path={path} />
+    </>
+  );
+}
+
+function State({ target, visitor }: { readonly target: Target } & Pick<PageProps, "visitor">) {
+  const name = `${target.function}/${target.key}`;
+  const path = pathOf("fn", target.function, target.key);
+  return (
+    <>
+      <p class="links">
+        <a href={linkTo("state", { ...target, key: "" })}>Other keys</a>
+        <a href={linkTo("playground", target)}>Call it</a>
+        {visitor.mayObserve && <a href={linkTo("ring", target)}>Find it on the ring</a>}
+      </p>
+      <Shown asked={useLive(path)}>
+        {(live) => (
+          <>
+            <LiveValue title={name} live={live} />
+            <Elsewhere words={["state", "get", name]} path={path} />
+            {visitor.mayObserve && <Copies target={target} />}
+          </>
+        )}
+      </Shown>
+    </>
+  );
+}
+
+function Copies({ target: { function: name, key } }: { readonly target: Target }) {
+  return (
+    <>
+      <Card title="Copies">
+        <Shown asked={useView("copies", name, key)}>
+          {(copies) => (
+            <>
+              <Table
+                label="Copies"
+                rows={copies.map((copy) => copyRow(copy, timeText))}
+                cells={{
+                  differs: (text) => (
+                    <span class={text === "no" ? "badge good" : "badge warning"}>{text}</span>
+                  ),
+                }}
+              />
+              <p class="quiet">Copies of a key that is being changed may differ for a moment.</p>
+              <Table label="Differences" rows={copyDifferenceRows(copies)} />
+            </>
+          )}
+        </Shown>
+      </Card>
+      <Elsewhere
+        words={["state", "diff", `${name}/${key}`]}
+        path={pathOf("admin", "copies", name, key)}
+      />
+    </>
+  );
+}

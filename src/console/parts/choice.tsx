@@ -1,0 +1,58 @@
+/** Fields whose values become part of the address. */
+import type { ComponentChildren } from "preact";
+import { useId, useLayoutEffect, useRef } from "preact/hooks";
+import { linkTo, type Choices } from "../place.ts";
+
+interface ChoiceProps {
+  readonly label: string;
+  readonly name: keyof Choices;
+  readonly value: string;
+  /** Without any, it is typed. */
+  readonly options?: readonly string[];
+  readonly onChange?: (value: string) => void;
+}
+
+export function Choice({ label, name, value, options = [], onChange }: ChoiceProps) {
+  const id = useId();
+  const field = useRef<HTMLInputElement & HTMLSelectElement>(null);
+  // Not with every rendering: news of the cluster would wipe out what is being typed.
+  useLayoutEffect(() => {
+    field.current!.value = value;
+  }, [value, options.join()]);
+  const shared = { id, name, ref: field, onInput: () => onChange?.(field.current!.value) };
+  return (
+    <div class="field">
+      <label for={id}>{label}</label>
+      {options.length === 0 ? (
+        <input {...shared} autocomplete="off" autocapitalize="off" spellcheck={false} />
+      ) : (
+        <select {...shared}>
+          {options.map((option) => (
+            <option key={option}>{option}</option>
+          ))}
+        </select>
+      )}
+    </div>
+  );
+}
+
+interface ChoiceFormProps {
+  readonly page: string;
+  readonly action: string;
+  readonly children: ComponentChildren;
+}
+
+export function ChoiceForm({ page, action, children }: ChoiceFormProps) {
+  return (
+    <form
+      class="fields"
+      onSubmit={(event) => {
+        event.preventDefault();
+        location.hash = linkTo(page, Object.fromEntries(new FormData(event.currentTarget)));
+      }}
+    >
+      {children}
+      <button class="primary">{action}</button>
+    </form>
+  );
+}

@@ -1,0 +1,25 @@
+import type { Finding } from "../../views/views.ts";
+import { commandText } from "../texts.ts";
+
+/** What is well and what is not, with the way out. */
+export function Findings({ findings }: { readonly findings: readonly Finding[] }) {
+  return (
+    <ul class="card findings">
+      {findings.map(({ isGood, what, advice, command }) => (
+        <li key={what}>
+          <span class={isGood ? "badge good" : "badge bad"}>{isGood ? "good" : "to do"}</span>
+          <div>
+            {what}
+            {advice !== undefined && (
+              <p class="quiet">
+                {advice}
+                {command && ":"}
+              </p>
+            )}
+            {command && <pre>{commandText(command)}</pre>}
+          </div>
+        </li>
+      ))}
+    </ul>
+  );
+}

@@ -1,0 +1,52 @@
+/** Rows as the command line prints them; numbers stand to the right. */
+import type { ComponentChildren } from "preact";
+import type { Row } from "../../views/rows.ts";
+import { cellText } from "../texts.ts";
+
+interface TableProps {
+  readonly label: string;
+  readonly rows: readonly Row[];
+  /** Said in place of a table without rows. */
+  readonly empty?: string;
+  /** A column without repetitions: then the focus stays with its row when the order changes. */
+  readonly by?: string;
+  /** For columns that show more than their text. */
+  readonly cells?: Readonly<Record<string, (text: string, index: number) => ComponentChildren>>;
+}
+
+export function Table({ label, rows, empty, by = "", cells = {} }: TableProps) {
+  if (rows[0] === undefined) return empty === undefined ? null : <p class="quiet">{empty}</p>;
+  const columns = Object.keys(rows[0]).map((name) => ({
+    name,
+    kind: rows.every((row) => typeof row[name] === "number" || row[name] === "") ? "number" : "",
+  }));
+  return (
+    <div class="scroll" role="group" aria-label={label} tabIndex={0}>
+      <table>
+        <thead>
+          <tr>
+            {columns.map(({ name, kind }) => (
+              <th key={name} scope="col" class={kind}>
+                {name}
+              </th>
+            ))}
+          </tr>
+        </thead>
+        <tbody>
+          {rows.map((row, index) => (
+            <tr key={row[by] ?? index}>
+              {columns.map(({ name, kind }) => {
+                const text = cellText(row[name]!);
+                return (
+                  <td key={name} class={kind}>
+                    {cells[name]?.(text, index) ?? text}
+                  </td>
+                );
+              })}
+            </tr>
+          ))}
+        </tbody>
+      </table>
+    </div>
+  );
+}

@@ -1,0 +1,24 @@
+/** The address holds the view: `#state?function=cart&key=alice`. */
+import { useLayoutEffect, useState } from "preact/hooks";
+
+export type Choices = Readonly<
+  Partial<Record<"function" | "key" | "prefix" | "after" | "operation" | "node", string>>
+>;
+
+export function usePlace(): { readonly page: string; readonly choices: Choices } {
+  const [hash, setHash] = useState(location.hash);
+  useLayoutEffect(() => {
+    const moved = (): void => setHash(location.hash);
+    addEventListener("hashchange", moved);
+    return () => removeEventListener("hashchange", moved);
+  }, []);
+  const [page = "", query] = hash.slice(1).split("?");
+  return { page, choices: Object.fromEntries(new URLSearchParams(query)) };
+}
+
+export function linkTo(page: string, choices: Choices = {}): string {
+  const query = String(
+    new URLSearchParams(Object.entries(choices).filter(([, text]) => text !== "")),
+  );
+  return query === "" ? `#${page}` : `#${page}?${query}`;
+}

@@ -1,0 +1,46 @@
+/** Keeps a component supplied with the newest value of an address, through failures. */
+import { useEffect, useState } from "preact/hooks";
+import { isRefusal, problemOf, type Problem } from "./requests.ts";
+
+/** Neither before the first answer; both if the value is from before the problem. */
+export interface Asked<T> {
+  readonly value?: T | undefined;
+  readonly problem?: Problem;
+}
+
+/**
+ * @param path `undefined`: nothing is asked
+ * @param againMs the pause before a source that has ended or failed is opened again
+ */
+export function useSource<T>(
+  path: string | undefined,
+  open: (path: string, signal: AbortSignal) => AsyncIterable<T>,
+  againMs: number,
+): Asked<T> {
+  const [asked, setAsked] = useState<Asked<T> & { readonly path?: string }>({});
+  useEffect(() => {
+    if (path === undefined) return undefined;
+    const leaving = new AbortController();
+    const { signal } = leaving;
+    let value: T | undefined;
+    const read = async (): Promise<void> => {
+      try {
+        for await (value of open(path, signal)) setAsked({ path, value });
+      } catch (error) {
+        const problem = problemOf(error);
+        if (isRefusal(problem)) value = undefined;
+        if (!signal.aborted) setAsked({ path, value, problem });
+      }
+    };
+    void (async () => {
+      while (!signal.aborted) {
+        await read();
+        await new Promise((resolve) => setTimeout(resolve, againMs));
+        // A hidden tab gets no frames, and so asks for nothing.
+        await new Promise(requestAnimationFrame);
+      }
+    })();
+    return () => leaving.abort();
+  }, [path]);
+  return asked.path === path ? asked : {};
+}
