@@ -11,8 +11,10 @@ import type { RequestHandler } from "../transport/node/websocket-listener.ts";
 import { demand, principalOf, type AdmittedRequest } from "./admission.ts";
 import { answerAdmin } from "./admin/admin-route.ts";
 import { answerCall } from "./call-route.ts";
+import { ConsoleRoute } from "./console-route.ts";
 import { answeringPages } from "./cross-origin.ts";
 import { answerHealth } from "./health.ts";
+import { answerKeys } from "./keys-route.ts";
 import { MetricsPage } from "./metrics.ts";
 import { answerOpenApi } from "./openapi.ts";
 import { checkMethod, Router, type Route } from "./router.ts";
@@ -36,6 +38,8 @@ export class Gateway {
     const watches = new WatchRoute(platform);
     this.#add("fn", (node, request) => {
       const { length } = request.path;
+      const isPlainRead = request.http.method !== "POST" && !wantsEvents(request);
+      if (length === 1 && isPlainRead) return answerKeys(node, request);
       if (length !== 2 && length !== 3) {
         const form = "/fn/{function}/{key}/{handler}, with / in a key written as %2F";
         throw new LatticeError("not_found", `the path has not the form ${form}`);
@@ -62,6 +66,8 @@ export class Gateway {
       demand(request, "observe");
       return metrics.answer(node);
     });
+    const pages = new ConsoleRoute();
+    this.router.add("console", (request) => pages.answer(request, this.#started.access));
   }
 
   /** The node has started: requests reach it from now on. */
@@ -85,14 +91,18 @@ export class Gateway {
     return answerFetch(this.router.answer, request, `${this.router.routed(pathname)}${search}`);
   };
 
+  get #started(): LatticeNode {
+    if (this.#node === undefined) throw new LatticeError("unavailable", "this node is starting");
+    return this.#node;
+  }
+
   /** Adds a route for those whom the cluster admits. */
   #add(
     name: string,
     route: (node: LatticeNode, request: AdmittedRequest) => ReturnType<Route>,
   ): void {
     this.router.add(name, (request) => {
-      const node = this.#node;
-      if (node === undefined) throw new LatticeError("unavailable", "this node is starting");
+      const node = this.#started;
       const principal = principalOf(node.access, request.http);
       if (!(principal instanceof Promise)) return route(node, { ...request, principal });
       return principal.then((known) => route(node, { ...request, principal: known }));

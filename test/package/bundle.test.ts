@@ -31,6 +31,7 @@ startNode({ functions: { hits }, cluster: "bundled", listen: { port: 0 }, logger
     told.push(await home.hit());
     await home.double().catch(({ code, message }) => told.push(code, message));
     told.push(await home.hit());
+    told.push(await (await node.fetch(new Request("http://localhost/console"))).text());
     await node.leave();
     console.log(JSON.stringify(told));
   });
@@ -54,7 +55,7 @@ const layouts: Readonly<Record<string, BuildOptions>> = {
 };
 
 for (const [index, [layout, options]] of Object.entries(layouts).entries()) {
-  test(`a node runs as ${layout}, and says at once that it has no threads`, async () => {
+  test(`a node runs as ${layout}, and says at once that it has no threads and no console`, async () => {
     const folder = path.join(project.folder, "bundles", `out-${String(index)}`);
     await esbuild.build({
       absWorkingDir: path.join(project.folder, "bundles"),
@@ -67,13 +68,14 @@ for (const [index, [layout, options]] of Object.entries(layouts).entries()) {
     });
     const name = `main${options.outExtension?.[".js"] ?? ".js"}`;
     const told = JSON.parse(await runNode([name], { cwd: folder })) as unknown[];
-    const [first, code, message, last] = told;
+    const [first, code, message, last, page] = told;
     assert.deepEqual([first, code, last], [1, "failed_precondition", 2]);
     assert.match(String(message), /leave the package out of the bundle/);
+    assert.match(String(page), /has no console.*leave the package out of the bundle/);
   });
 }
 
-test("a node that its bundle leaves out has threads", async () => {
+test("a node that its bundle leaves out has threads and its console", async () => {
   const folder = project.write("external", {
     "double.mjs": "export default (n) => 2 * n;",
     "main.js": `
@@ -84,7 +86,8 @@ const sums = defineFunction({
 });
 startNode({ functions: { sums }, cluster: "bundled", listen: { port: 0 }, logger: "silent" })
   .then(async (node) => {
-    console.log(await node.get("sums", "a").double());
+    const page = await node.fetch(new Request("http://localhost/console"));
+    console.log(await node.get("sums", "a").double(), page.status);
     await node.leave();
   });
 `,
@@ -99,5 +102,5 @@ startNode({ functions: { sums }, cluster: "bundled", listen: { port: 0 }, logger
     external: ["latticework"],
     logLevel: "silent",
   });
-  assert.equal((await runNode(["--no-warnings", "main.cjs"], { cwd: folder })).trim(), "42");
+  assert.equal((await runNode(["--no-warnings", "main.cjs"], { cwd: folder })).trim(), "42 200");
 });

@@ -1,0 +1,116 @@
+/**
+ * `/console`: the page and its two files. They are the same for every cluster and tell nothing of
+ * this one, so anybody gets them; what the page then asks for is checked like any request.
+ */
+import { existsSync } from "node:fs";
+import { readFile } from "node:fs/promises";
+import { promisify } from "node:util";
+import { gzip } from "node:zlib";
+import { LatticeError } from "../model/error.ts";
+import { isGranted } from "../model/principal.ts";
+import type { Access } from "../node/access/access.ts";
+import type { HttpAnswer, HttpRequest } from "../transport/http.ts";
+import type { Visitor } from "../views/views.ts";
+import { principalOf } from "./admission.ts";
+import { checkMethod, type RoutedRequest } from "./router.ts";
+
+// No file of an application that has bundled this one is called so.
+const script = "latticework-console.js";
+const style = "latticework-console.css";
+
+/** Addresses are relative: an application may have mounted the node anywhere. */
+const page = `<!doctype html>
+<html lang="en">
+<meta charset="utf-8">
+<meta name="viewport" content="width=device-width, initial-scale=1">
+<title>Latticework</title>
+<link rel="icon" href="data:image/svg+xml,<svg xmlns='http://www.w3.org/2000/svg' viewBox='0 0 16 16'><path d='M1 6l9 9M6 1l9 9M1 10l9-9M6 15l9-9' stroke='royalblue' stroke-width='2'/></svg>">
+<link rel="stylesheet" href="console/${style}">
+<script type="module" src="console/${script}"></script>
+<body><noscript>The console needs JavaScript.</noscript></body>
+</html>
+`;
+
+const policy =
+  "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src data:; " +
+  "base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
+
+export class ConsoleRoute {
+  /** Read with the first request for each. */
+  readonly #files = new Map<string, { readonly plain: Uint8Array; readonly packed: Uint8Array }>();
+
+  /** @throws LatticeError `not_found`; `failed_precondition` if the files are not there */
+  async answer(request: RoutedRequest, access: Access): Promise<HttpAnswer> {
+    checkMethod(request, "GET");
+    const { path, http } = request;
+    if (path.length === 0) {
+      builtFile(script);
+      return answerOf("text/html", page);
+    }
+    switch (path.join("/")) {
+      case "":
+        return { status: 302, headers: { location: "../console" }, body: "" };
+      case script:
+        return this.#file(http, script, "text/javascript");
+      case style:
+        return this.#file(http, style, "text/css");
+      case "visitor":
+        return answerOf("application/json", JSON.stringify(await visitorOf(access, http)));
+      default:
+        throw new LatticeError("not_found", "pages of the console are written /console#ring");
+    }
+  }
+
+  async #file({ headers }: HttpRequest, name: string, type: string): Promise<HttpAnswer> {
+    let file = this.#files.get(name);
+    if (file === undefined) {
+      const plain = await readFile(builtFile(name));
+      file = { plain, packed: await promisify(gzip)(plain) };
+      this.#files.set(name, file);
+    }
+    return /\bgzip\s*(,|$)/.test(String(headers["accept-encoding"]))
+      ? answerOf(type, file.packed, { "content-encoding": "gzip" })
+      : answerOf(type, file.plain);
+  }
+}
+
+function answerOf(
+  type: string,
+  body: HttpAnswer["body"],
+  more: HttpAnswer["headers"] = {},
+): HttpAnswer {
+  const headers = {
+    "content-type": `${type}; charset=utf-8`,
+    "content-security-policy": policy,
+    "x-content-type-options": "nosniff",
+    "cache-control": "no-store",
+    ...more,
+  };
+  return { status: 200, headers, body };
+}
+
+/** To be unknown is an answer here and no failure: the page then asks for a token. */
+async function visitorOf(access: Access, http: HttpRequest): Promise<Visitor> {
+  try {
+    const principal = await principalOf(access, http);
+    const mayObserve = isGranted(principal, "observe");
+    return { id: principal.id, mayObserve, mayOperate: isGranted(principal, "operate") };
+  } catch (error) {
+    if (!(error instanceof LatticeError) || error.code !== "unauthenticated") throw error;
+    return { refusal: error.message };
+  }
+}
+
+/** @throws LatticeError `failed_precondition` if it is not there */
+function builtFile(name: string): URL {
+  // Undefined in bundles that are written as CommonJS.
+  const own = import.meta.url as string | undefined;
+  // The same way from `src` as from `dist`.
+  const file = own === undefined ? undefined : new URL(`../../dist/console/${name}`, own);
+  if (file !== undefined && existsSync(file)) return file;
+  throw new LatticeError(
+    "failed_precondition",
+    "this node has no console, whose files are not in a bundle: leave the package out of the " +
+      "bundle (esbuild: --external:latticework) and install it next to it; in a clone, npm run build",
+  );
+}
