@@ -121,6 +121,10 @@ export const promises = {
     "after 100,000 edits and a compaction, a document takes at most 3 times the memory and time to open of a new one",
   "slow-readers":
     "watchers and editors that stop reading for a minute cost the others no time, and the nodes little memory",
+  console:
+    "every page works by keyboard in Chromium, light, dark and 360 px wide, against processes under load of " +
+    "which one is killed: ≤ 70 KB compressed, nothing from other hosts, no errors, no fault that axe finds; " +
+    "who may not see a state sees nothing of it",
   totals:
     "sums over 100,000 keys, asked and watched, equal a plain count after kills and a healed split",
 } as const satisfies Readonly<Record<string, string>>;
@@ -201,6 +205,7 @@ export const targets = {
   follow: { events: 100_000, sources: 1_000, kills: 4 },
   longDocuments: { edits: 100_000, editors: 20, ratioMax: 3 },
   slowReaders: { readers: 100, stallMs: 60_000, runs: 5, p99RatioMax: 1.1, growthMibMax: 16 },
+  console: { gzipBytesMax: 70_000, width: 360 },
   totals: { keys: 100_000 },
   newcomerCli: { firstCallMsMax: 30_000 },
   benchW1: { shareOfBatchedReferenceMin: 0.3, concurrency: 256 },
