@@ -1,26 +1,30 @@
 /**
  * `npm start`: the whole story on real data. Three node processes, 20,000 flights through them, one
  * node killed in the middle, a fresh client that compares every airport and route with a plain
- * count of the file. On a terminal the cluster then keeps running; with `CI` set it ends.
+ * count of the file. On a terminal the cluster then keeps running and shows its console; with `CI`
+ * set it ends.
  */
 import { execFile } from "node:child_process";
 import { createWriteStream, existsSync, readdirSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import path from "node:path";
+import { setTimeout as pause } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { parseArgs, promisify } from "node:util";
 import { connect } from "latticework/client";
 import type { NodeStatus } from "latticework/node";
 import type { Comparison } from "../examples/flights/compare.ts";
 import { Board } from "../examples/flights/board.ts";
-import type { Functions } from "../examples/flights/functions.ts";
+import { routeKey, type Functions } from "../examples/flights/functions.ts";
 import { readFlights } from "../examples/flights/records.ts";
 import { Replay, type ReplayResult } from "../examples/flights/replay.ts";
 import { freePorts } from "./cluster/free-ports.ts";
 import { NodeProcess } from "./cluster/node-process.ts";
+import { openBrowser } from "./cluster/open-browser.ts";
 import { Progress } from "./cluster/progress.ts";
 import { unequalPartitions } from "./cluster/unequal-partitions.ts";
 import { until } from "./cluster/until.ts";
+import { consoleAddress } from "../src/cli/console-address.ts";
 import { defaultPartitionCount, isPartitionCount } from "../src/ring/partition.ts";
 import { bundle } from "./programs/bundle.ts";
 
@@ -48,6 +52,7 @@ const killAt = 0.5;
 /** No node may lead less than this part of its share when the replay begins. */
 const leastShare = 0.6;
 const settleTimeoutMs = 60_000;
+const askEveryMs = 10;
 const functionsFile = fileURLToPath(new URL("../examples/flights/functions.ts", import.meta.url));
 const verifyFile = fileURLToPath(new URL("../examples/flights/verify.ts", import.meta.url));
 
@@ -140,8 +145,9 @@ async function demonstrate(options: Options): Promise<number> {
     const counts = { ...countsOf(story), unequalCopies, exit };
     await writeFile(options.json, `${JSON.stringify(counts, null, 2)}\n`);
   }
-  if (!inCi && exit === exits.exact && process.stdout.isTTY) await keepRunning(alive);
-  await Promise.all(alive.map((node) => node.leave()));
+  const staysUp = !inCi && exit === exits.exact && process.stdout.isTTY;
+  const running = staysUp ? await keepRunning(story, options) : alive;
+  await Promise.all(running.map((node) => node.leave()));
   return exit;
 }
 
@@ -201,23 +207,29 @@ async function tell(nodes: readonly NodeProcess[], options: Options): Promise<St
   return { killed, alive, result, last, comparison, unequalCopies: await copiesAtRest(alive) };
 }
 
-async function startNodes({ partitions, dataDir }: Options): Promise<NodeProcess[]> {
+async function startNodes(options: Options): Promise<NodeProcess[]> {
   console.log(`Starting ${String(nodeCount)} nodes`);
   const ports = await freePorts(nodeCount, inCi ? 0 : firstPort);
   const nodes: NodeProcess[] = [];
-  for (const port of ports) {
-    const first = nodes[0];
-    const join = first === undefined ? [] : ["--join", first.address];
-    const folder = dataDir && path.resolve(dataDir, `node-${String(nodes.length + 1)}`);
-    const node = await NodeProcess.start([
-      ...["--port", String(port), "--functions", functionsFile, "--cluster", "flights"],
-      ...["--partitions", String(partitions), ...join],
-      ...(folder === undefined ? [] : ["--data-dir", folder, "--durable"]),
-    ]);
-    console.log(`  ● ${node.address}  pid ${String(node.pid)}`);
-    nodes.push(node);
-  }
+  for (const port of ports) nodes.push(await startNext(nodes, String(port), options));
   return nodes;
+}
+
+async function startNext(
+  nodes: readonly NodeProcess[],
+  port: string,
+  { partitions, dataDir }: Options,
+): Promise<NodeProcess> {
+  const first = nodes[0];
+  const join = first === undefined ? [] : ["--join", first.address];
+  const folder = dataDir && path.resolve(dataDir, `node-${String(nodes.length + 1)}`);
+  const node = await NodeProcess.start([
+    ...["--port", port, "--functions", functionsFile, "--cluster", "flights"],
+    ...["--partitions", String(partitions), ...join],
+    ...(folder === undefined ? [] : ["--data-dir", folder, "--durable"]),
+  ]);
+  console.log(`  ● ${node.address}  pid ${String(node.pid)}`);
+  return node;
 }
 
 /** Every partition has all its copies, and every node leads some. */
@@ -324,19 +336,41 @@ function printTable(story: Story): void {
   for (const [name, value] of rows) console.log(`  ${name.padEnd(32)} ${String(value)}`);
 }
 
-async function keepRunning(nodes: readonly NodeProcess[]): Promise<void> {
-  const [first] = nodes;
+/** Until Ctrl-C. Returns the nodes that it ran with. */
+async function keepRunning({ alive, killed }: Story, options: Options): Promise<NodeProcess[]> {
+  const ending = new AbortController();
+  for (const signal of ["SIGINT", "SIGTERM"] as const) process.once(signal, () => ending.abort());
+  const nodes = [...alive];
+  if (nodes.length < nodeCount) {
+    console.log("\nStarting the killed node again");
+    nodes.push(await startNext(nodes, killed.node.split(":").at(-1)!, options));
+  }
+  const addresses = nodes.map((node) => node.address);
+  const [first = ""] = addresses;
   console.log(
-    `\nThe cluster goes on: ${nodes.map((node) => node.address).join("  ")}\n` +
+    `\nThe cluster goes on: ${addresses.join("  ")}\n` +
+      `  Console: ${consoleAddress(first)}\n` +
       `  Next: npm run node -- --port 0 --cluster flights --functions examples/flights/functions.ts` +
-      ` --join ${first?.address ?? ""}\n  Ctrl-C ends it.`,
+      ` --join ${first}\n  Ctrl-C ends it.`,
   );
-  await new Promise<void>((resolve) => {
-    for (const signal of ["SIGINT", "SIGTERM"] as const)
-      process.once(signal, () => {
-        resolve();
-      });
-  });
+  openBrowser(consoleAddress(first));
+  await keepAsking(addresses, ending.signal);
+  return nodes;
+}
+
+/** Gives the console something to show. Only queries: the totals stay as they were counted. */
+async function keepAsking(nodes: readonly string[], signal: AbortSignal): Promise<void> {
+  const flights = await readFlights();
+  await using client = await connect<Functions>({ nodes });
+  for (let asked = 0; !signal.aborted; asked += 1) {
+    const flight = flights[asked % flights.length]!;
+    // They may fail: whoever looks is welcome to kill nodes.
+    await Promise.allSettled([
+      client.get("airport", flight.origin).with({ signal }).summary(),
+      client.get("route", routeKey(flight)).with({ signal }).summary(),
+      pause(askEveryMs),
+    ]);
+  }
 }
 
 process.exitCode = await main();
