@@ -47,7 +47,7 @@ const questions: Readonly<Record<string, Page>> = {
   nodes: async (node) => json(await nodesOf(node)),
   ring: async (node) => json(await ringOf(node)),
   timeline: async (node) => json(timelineOf(await survey(node, "history"))),
-  top: async (node, { principal }) => json(topOf(await survey(node, "load"), principal)),
+  top: async (node, { principal }) => json(topOf(await survey(node, "keyLoad"), principal)),
   doctor: async (node) => json(await doctorOf(node)),
   copies: async (node, request, [functionName = "", ...key]) =>
     json(await copiesOf(node, request, functionName, key.join("/"))),

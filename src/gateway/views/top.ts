@@ -8,7 +8,7 @@ import type { Survey } from "./survey.ts";
 const keysShown = 20;
 
 /** The busiest first. */
-export function topOf(load: Survey<"load">, principal: Principal): readonly FunctionLoad[] {
+export function topOf(load: Survey<"keyLoad">, principal: Principal): readonly FunctionLoad[] {
   return byName([...load.values()].flatMap(({ functions }) => functions))
     .map((reports) => {
       const listed = reports.flatMap(({ name, keys }) =>

@@ -35,11 +35,14 @@ const keysRead = 50;
 
 export class LoadGauge {
   readonly #parts: NodeParts;
+  readonly #withKeys: boolean;
   #last: Reading | undefined;
   #report: Promise<LoadReport> | undefined;
   #isWaiting = false;
 
-  constructor(parts: NodeParts) {
+  /** @param withKeys also the busiest keys and the sizes of states, which cost a look at each */
+  constructor(parts: NodeParts, { withKeys }: { readonly withKeys: boolean }) {
+    this.#withKeys = withKeys;
     this.#parts = parts;
   }
 
@@ -68,7 +71,9 @@ export class LoadGauge {
     turns.latencies.isWanted = true;
     return {
       at: foundation.platform.clock.now(),
-      functions: usageOf(this.#parts, registry.names, keysRead),
+      functions: this.#withKeys
+        ? usageOf(this.#parts, registry.names, keysRead)
+        : turns.meter.metering.read(registry.names, 0, () => 0),
       latencies: turns.latencies.read(),
       partitions: turns.meter.metering.callsByPartition(settings.partitionCount),
     };

@@ -62,7 +62,8 @@ export async function reportOf<T extends Topic>(
 }
 
 function reportersOf(parts: NodeParts, life: Life) {
-  const gauge = new LoadGauge(parts);
+  const gauge = new LoadGauge(parts, { withKeys: false });
+  const keyGauge = new LoadGauge(parts, { withKeys: true });
   const { history } = parts.foundation.feed;
   const { clock } = parts.foundation.platform;
   const startedAt = clock.now();
@@ -79,6 +80,7 @@ function reportersOf(parts: NodeParts, life: Life) {
       isExposed: parts.settings.insecure && !isLoopbackHost(parts.settings.host),
     }),
     load: () => gauge.report(),
+    keyLoad: () => keyGauge.report(),
     history: () => ({ startedAt: parts.turns.meter.metering.since, entries: history.entries }),
     leads: () =>
       [...parts.partitions.held()]
