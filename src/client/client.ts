@@ -24,8 +24,12 @@ import { partitionOf } from "../ring/partition.ts";
 import { RoutingTable } from "../routing/routing-table.ts";
 import type { Transport } from "../transport/transport.ts";
 import type { Message, TableMessage, WelcomeMessage } from "../wire/messages.ts";
+import { catalogueEntry, encodeInput } from "./call-preparation.ts";
 import { Caller } from "./caller.ts";
 import { ClusterTime } from "./cluster-time.ts";
+import type { LiveDocument } from "./documents/live-document.ts";
+import type { CopyStore } from "./documents/local-copy.ts";
+import type * as Documents from "./documents/open-document.ts";
 import { EventReader } from "./event-reader.ts";
 import { Presence, type ClientEvent, type ClientStatus } from "./presence.ts";
 import {
@@ -37,10 +41,6 @@ import type { LinkEnd, NodeLink } from "./node-link.ts";
 import { NodeLinks, type NodeLinksEvents } from "./node-links.ts";
 import { searcherOf } from "./searcher.ts";
 import { Watches } from "./watches.ts";
-import { catalogueEntry, encodeInput } from "./call-preparation.ts";
-import type { LiveDocument } from "./documents/live-document.ts";
-import type { CopyStore } from "./documents/local-copy.ts";
-import type * as Documents from "./documents/open-document.ts";
 
 /** How long `close` waits for nodes to answer the closing handshake. */
 const closeTimeoutMs = 1_000;

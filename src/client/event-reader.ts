@@ -6,8 +6,8 @@ import type { EntityEvent, EventPage } from "../definition/events.ts";
 import type { HandleCallee, HandleWatch } from "../definition/handle.ts";
 import { checkOptions } from "../definition/options.ts";
 import { LatticeError } from "../model/error.ts";
-import { eventsOperation } from "../model/readings.ts";
 import { limits } from "../model/limits.ts";
+import { eventsOperation } from "../model/readings.ts";
 
 const rules = {
   after: {

@@ -12,6 +12,12 @@ import type {
   StatelessContext,
   StatelessQueryContext,
 } from "./contexts.ts";
+import {
+  checkDocuments,
+  type DocumentOptions,
+  type DocumentSettings,
+  type OnEdit,
+} from "./documents.ts";
 import { gapEvent } from "./events.ts";
 import type {
   Emitter,
@@ -37,12 +43,6 @@ import type { reservedNames } from "./names.ts";
 import { checkFieldName, checkMemberName } from "./names.ts";
 import type { AnyIndex, Index } from "./search.ts";
 import { checkShape } from "./shape.ts";
-import {
-  checkDocuments,
-  type DocumentOptions,
-  type DocumentSettings,
-  type OnEdit,
-} from "./documents.ts";
 
 /** The `ctx` of handlers with the state `S` and the events `E`. */
 export type ContextOf<S, E> = [keyof E] extends [never]

@@ -2,12 +2,12 @@
  * Checks the `state` of a definition. Kinds are recognised by structure: they may have been made
  * by another copy of this package.
  */
+import { isSharedKind, type SharedKindName } from "../model/documents.ts";
 import { LatticeError } from "../model/error.ts";
 import { checkValue } from "../model/value-check.ts";
 import type { KindName, Shape } from "./kinds.ts";
 import { didYouMean, quote } from "./known-names.ts";
 import { checkFieldName } from "./names.ts";
-import { isSharedKind, type SharedKindName } from "../model/documents.ts";
 
 export const fieldsMax = 256;
 /** Most maps inside each other, `crdt.map(crdt.map(…))`. */

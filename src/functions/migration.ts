@@ -10,14 +10,14 @@ import type { MapKind, Shape } from "../definition/kinds.ts";
 import { notAtOnce } from "../definition/migration.ts";
 import { isThenable } from "../model/any-realm.ts";
 import { DataError } from "../model/data-error.ts";
+import { isSharedKind } from "../model/documents.ts";
 import type { Value } from "../model/value.ts";
+import { canonicalKey } from "../state/canonical-key.ts";
 import { Draft } from "../state/draft.ts";
 import type { AnyKind } from "../state/draft-node.ts";
 import type { Entity } from "../state/entity.ts";
 import { describedTag, fieldKey, tagOf } from "../state/field-tag.ts";
 import type { RegisteredFunction } from "./registry.ts";
-import { isSharedKind } from "../model/documents.ts";
-import { canonicalKey } from "../state/canonical-key.ts";
 
 type Migrated = Pick<RegisteredFunction, "shape" | "code" | "migrate">;
 

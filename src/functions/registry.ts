@@ -4,6 +4,7 @@
  * `ctx.get(shop)` to "shop".
  */
 import type { Connections } from "../definition/define-function.ts";
+import type { DocumentSettings } from "../definition/documents.ts";
 import type { Subscription } from "../definition/events.ts";
 import type { AnyIndex } from "../definition/search.ts";
 import type { Acks } from "../model/acks.ts";
@@ -30,7 +31,6 @@ import { describedTag, tagOf } from "../state/field-tag.ts";
 import type { FunctionListing, FunctionOfNode } from "./function-listing.ts";
 import { isInternalName } from "./internal-name.ts";
 import { OtherFunctions } from "./other-functions.ts";
-import type { DocumentSettings } from "../definition/documents.ts";
 
 export const functionsMax = 1_024;
 /** The name of `onExpire` among the operations; no handler's name can start like it. */

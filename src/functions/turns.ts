@@ -24,6 +24,7 @@ import type { EntityTimer } from "../state/timers.ts";
 import { adoptionOperation } from "./adopt-operation.ts";
 import { reentry, tooDeep } from "./ask.ts";
 import { callerOperation } from "./caller-operation.ts";
+import { editingOperation } from "./editing.ts";
 import { EntityQueue } from "./entity-queue.ts";
 import type { EntityAddress } from "./entity-address.ts";
 import { eventOperation } from "./events/operations.ts";
@@ -45,7 +46,6 @@ import { RecordedSpan, spanBelow } from "./turn-span.ts";
 import { TurnRunner } from "./turn-runner.ts";
 import type { TurnEnds } from "./turn-runner.ts";
 import type { TurnServices } from "./turn-services.ts";
-import { editingOperation } from "./editing.ts";
 
 export class Turns implements TurnWatcher, TurnEnds {
   readonly meter: TurnMeter;

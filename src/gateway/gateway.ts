@@ -8,6 +8,7 @@ import type { Platform } from "../platform/platform.ts";
 import type { HttpHandler } from "../transport/http.ts";
 import { answerExchange } from "../transport/node/http-exchange.ts";
 import type { RequestHandler } from "../transport/node/websocket-listener.ts";
+import type { SocketRoute } from "../transport/node/websocket-transport.ts";
 import { demand, principalOf, type AdmittedRequest } from "./admission.ts";
 import { answerAdmin } from "./admin/admin-route.ts";
 import { answerCall } from "./call-route.ts";
@@ -21,7 +22,6 @@ import { checkMethod, Router, type Route } from "./router.ts";
 import { wantsEvents, WatchRoute } from "./watch-route.ts";
 import { answerFetch } from "./web-fetch.ts";
 import { YjsRoute } from "./yjs/yjs-route.ts";
-import type { SocketRoute } from "../transport/node/websocket-transport.ts";
 
 export class Gateway {
   readonly router: Router;

@@ -18,10 +18,10 @@ import type { Doc } from "yjs";
 import { hash53 } from "../codec/hash53.ts";
 import { LatticeError } from "../model/error.ts";
 import type { Value } from "../model/value.ts";
+import { keepFormatting } from "./documents/text.ts";
 import { treeOf } from "./documents/tree.ts";
 import { plainOfPart } from "./documents/values.ts";
 import { fetchYjs, loadedYjs, requireYjs } from "./yjs.ts";
-import { keepFormatting } from "./documents/text.ts";
 
 /** Bytes of all texts, lists and documents of one entity. */
 export const documentBytesMax = 4 * 1024 * 1024;

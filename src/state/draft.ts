@@ -5,6 +5,7 @@
  * disables all handles that the handler may have kept.
  */
 import { crdt, type Live, type Plain, type Shape, type View } from "../definition/kinds.ts";
+import { editorLimits } from "../model/documents.ts";
 import type { WriterId } from "../model/ids.ts";
 import type { HybridTime } from "../model/time.ts";
 import type { Value } from "../model/value.ts";
@@ -13,6 +14,8 @@ import { versionIn, versionMark } from "./code-version.ts";
 import type { Code } from "./code-version.ts";
 import { StateCommit } from "./commit.ts";
 import type { DocumentChange } from "./document-draft.ts";
+import type { Step } from "./documents/step.ts";
+import { appendPlain } from "./documents/values.ts";
 import { Place } from "./draft-node.ts";
 import { ElementsDraft } from "./elements-draft.ts";
 import type { Entity } from "./entity.ts";
@@ -41,11 +44,9 @@ import { requestOf } from "./send.ts";
 import type { SendId, SendRequest } from "./send.ts";
 import { asCell } from "./dict-node.ts";
 import type { StateNode } from "./dict-node.ts";
+import { openDocument } from "./shared-draft.ts";
 import { FieldDrafts, stateShape } from "./state-shape.ts";
 import type { StateShape } from "./state-shape.ts";
-import { appendPlain, openDocument } from "./shared-draft.ts";
-import type { Step } from "./documents/step.ts";
-import { editorLimits } from "../model/documents.ts";
 import { isSameTimer, type EntityTimer } from "./timers.ts";
 import { TimersDraft } from "./timers-draft.ts";
 import { loadedYjs } from "./yjs.ts";

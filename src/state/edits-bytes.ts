@@ -8,8 +8,6 @@
 import { ByteReader } from "../codec/byte-reader.ts";
 import type { ByteWriter } from "../codec/byte-writer.ts";
 import { malformed } from "./damage.ts";
-import type { EditsOperation } from "./operation.ts";
-import * as scalars from "./scalar-bytes.ts";
 import {
   decodePatches,
   encodePatches,
@@ -17,6 +15,8 @@ import {
   type Patch,
   type Patches,
 } from "./documents/patch.ts";
+import type { EditsOperation } from "./operation.ts";
+import * as scalars from "./scalar-bytes.ts";
 
 export type Edits = Pick<EditsOperation, "texts" | "patches">;
 type FieldEdit = Edits["texts"][number];

@@ -5,9 +5,9 @@
  * after a change of its kind, commits of the old and the new definition do not mix.
  */
 import type { Kind, KindName, MapKind, RegisterKind } from "../definition/kinds.ts";
-import { LatticeError } from "../model/error.ts";
 import { notInMaps } from "../definition/shape.ts";
 import { isSharedKind } from "../model/documents.ts";
+import { LatticeError } from "../model/error.ts";
 import type { Value } from "../model/value.ts";
 
 /** The kind of node that the innermost letter of a tag stands for. */

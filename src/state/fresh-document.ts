@@ -14,9 +14,9 @@ import type { Doc } from "yjs";
 import { ByteWriter } from "../codec/byte-writer.ts";
 import { editorIdsEnd } from "../model/documents.ts";
 import type { WriterId } from "../model/ids.ts";
-import { requireYjs } from "./yjs.ts";
 import { treeOf, TreeWriter, type Past } from "./documents/tree.ts";
 import { bytesOf } from "./documents/values.ts";
+import { requireYjs } from "./yjs.ts";
 
 /** History that is kept of a short text. */
 export const historyBytesDefault = 24 * 1024;

@@ -5,7 +5,11 @@
  * like any other. Merging never refuses, so the text may become larger than a call could make it.
  */
 import type { Doc } from "yjs";
+import { editorIdsEnd } from "../model/documents.ts";
+import { hashText } from "../model/hash-text.ts";
 import type { WriterId } from "../model/ids.ts";
+import type { Value } from "../model/value.ts";
+import { canonicalKey } from "./canonical-key.ts";
 import { winner } from "./cell-entry.ts";
 import type { CommitLike } from "./commit-like.ts";
 import { StateCommit } from "./commit.ts";
@@ -15,20 +19,15 @@ import { asCell } from "./dict-node.ts";
 import type { StateNode } from "./dict-node.ts";
 import { DocumentDraft } from "./document-draft.ts";
 import { DocumentSection } from "./document-section.ts";
+import { applyPatches } from "./documents/apply-patch.ts";
+import { insertText } from "./documents/text.ts";
+import { appendPlain, plainOfRoot } from "./documents/values.ts";
+import { patchesIn } from "./edits-bytes.ts";
 import { readImage, writeImage } from "./entity-image.ts";
 import type { EntityParts } from "./entity-parts.ts";
 import { documentField } from "./field-tag.ts";
 import type { Operation } from "./operation.ts";
 import type { Seen } from "./seen.ts";
-import { editorIdsEnd } from "../model/documents.ts";
-import { hashText } from "../model/hash-text.ts";
-import type { Value } from "../model/value.ts";
-import { canonicalKey } from "./canonical-key.ts";
-import { applyPatches } from "./documents/apply-patch.ts";
-import { insertText } from "./documents/text.ts";
-import { plainOfRoot } from "./documents/values.ts";
-import { patchesIn } from "./edits-bytes.ts";
-import { appendPlain } from "./shared-draft.ts";
 import { loadedYjs, requireYjs } from "./yjs.ts";
 
 /** The name of an entity's document. @param field what is in `documentField` */

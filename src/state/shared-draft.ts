@@ -12,7 +12,7 @@ import { DocumentDraft } from "./document-draft.ts";
 import { DocumentSection } from "./document-section.ts";
 import { deleteText, insertText } from "./documents/text.ts";
 import { deleteAll, rootOf } from "./documents/tree.ts";
-import { plainOfElement, plainOfRoot, toShared, toStored } from "./documents/values.ts";
+import { isEmpty, plainOfElement, plainOfRoot, toShared, toStored } from "./documents/values.ts";
 import type { DraftNode, Place } from "./draft-node.ts";
 import type { Scope } from "./scope.ts";
 import { loadedYjs, requireYjs } from "./yjs.ts";
@@ -60,11 +60,6 @@ export class SharedDraft implements DraftNode {
   }
 }
 
-/** Of the plain value of such a field. */
-export function isEmpty(plain: Value): boolean {
-  return (typeof plain === "string" ? plain : Object.keys(plain as object)).length === 0;
-}
-
 /**
  * The document that a turn edits. That of an expired entity is emptied and not replaced, so that
  * copies which have not seen this can still merge with it.
@@ -76,18 +71,6 @@ export function openDocument(scope: Scope): DocumentDraft {
   scope.document = new DocumentDraft(entity.name, section, writer);
   if (isBlank && !isDeleted) scope.document.edit().transact(deleteAll);
   return scope.document;
-}
-
-/** Adds a plain value to a root: a string, an array or an object. */
-export function appendPlain(document: Yjs.Doc, name: string, plain: Value): void {
-  if (typeof plain === "string")
-    insertText(document.getText(name), document.getText(name).length, plain);
-  else if (Array.isArray(plain)) document.getArray(name).push(plain.map(toStored));
-  else {
-    for (const [key, value] of Object.entries(plain as Readonly<Record<string, Value>>)) {
-      document.getMap(name).set(key, toShared(value));
-    }
-  }
 }
 
 function readDocument({ document, isBlank, entity }: Scope): Yjs.Doc | undefined {

@@ -7,6 +7,7 @@ import { connectWith, type Client } from "../client/client.ts";
 import type { ConnectOptions } from "../client/connect-options.ts";
 import { connectToWatch } from "../client/watching-client.ts";
 import type { Functions } from "../definition/function-definition.ts";
+import { isSharedKind } from "../model/documents.ts";
 import { LatticeError } from "../model/error.ts";
 import type { Acks } from "../model/acks.ts";
 import type { NodeId } from "../model/ids.ts";
@@ -24,7 +25,6 @@ import { loadYjs } from "../state/yjs.ts";
 import type { LinkModel } from "../transport/memory-pipe.ts";
 import { InProcessCompute } from "./in-process-compute.ts";
 import { SimulatedNetwork } from "./simulated-network.ts";
-import { isSharedKind } from "../model/documents.ts";
 
 export interface SimulatedClusterOptions {
   readonly functions: Functions;

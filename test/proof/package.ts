@@ -51,7 +51,8 @@ const exportsOf: Readonly<Record<string, readonly string[]>> = {
     "transportConformance",
   ],
 };
-const barred = /\/node_modules\/(ws|hashring|pino|yjs|lib0)\/|\/dist\/(.*\/)?node\//;
+const barred =
+  /\/node_modules\/(ws|hashring|pino|yjs|lib0|idb)\/|\/dist\/(.*\/)?(node|documents|offline)\//;
 const barredNames = /["'`](node:[\w/]+|ws|hashring|pino|yjs)["'`]/g;
 const callCount = 1_000;
 

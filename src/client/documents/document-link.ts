@@ -61,12 +61,13 @@ export class DocumentLink {
   readonly #owner: LinkOwner;
   readonly #editor: string;
   readonly #end = new AbortController();
-  #queue: Outgoing[] = [];
+  readonly #queue: Outgoing[] = [];
   #document: number;
   #pushing: Promise<void> | undefined;
   #untold: AwarenessEntry | undefined;
   #isTelling = false;
   #mustJoin = false;
+  #isEnding = false;
   #stuckAt: number | undefined;
 
   /** @param document the id of the one that the editor has, or 0 */
@@ -81,7 +82,7 @@ export class DocumentLink {
   start(): void {
     this.#pull().catch(async (error: unknown) => {
       // The owner has to know what has become of its updates.
-      this.#queue = [];
+      this.#isEnding = true;
       await this.#pushing;
       this.#fail(error, false);
     });
@@ -148,7 +149,7 @@ export class DocumentLink {
   }
 
   async #push(): Promise<void> {
-    while (this.#queue.length > 0) {
+    while (this.#queue.length > 0 && !this.#isEnding) {
       const batch = batchOf(this.#queue);
       const refusals = await this.#retry((attempt) => this.#edit(batch, attempt)).catch(
         (error: unknown) => this.#wait(error as LatticeError, batch[0]!),

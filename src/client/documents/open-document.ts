@@ -135,6 +135,7 @@ class OpenDocument {
         if (next === undefined) this.#copy.add({ type: "head", head: headOf(joined) });
         // Stored before it is sent, or a reload would merge the edits again.
         else await this.#replace(joined, next);
+        if (this.#end !== undefined) return;
         this.#news(next === undefined ? joined : { ...joined, updates: [] });
         next = undefined;
         this.#joined(link, joined);

@@ -5,9 +5,9 @@ import { LatticeError } from "../../model/error.ts";
 import { denial, isGranted, type Principal } from "../../model/principal.ts";
 import { documentOperation, searchOperation } from "../../model/readings.ts";
 import type { CallMessage } from "../../wire/messages.ts";
+import { isWriting, readRequest } from "../documents/requests.ts";
 import { queryOf } from "../search/query-of.ts";
 import { ofNodes } from "./access.ts";
-import { isWriting, readRequest } from "../documents/requests.ts";
 
 /** @throws LatticeError `permission_denied`, `not_found`, `invalid_argument` */
 export function checkReading(

@@ -10,6 +10,7 @@ import { limits } from "../../model/limits.ts";
 import type { EntityAddress } from "../../functions/entity-address.ts";
 import type { Turns } from "../../functions/turns.ts";
 import type { Registry } from "../../functions/registry.ts";
+import { documentOperation } from "../../model/readings.ts";
 import type { Clock, Span, Timers, Tracer } from "../../platform/platform.ts";
 import { spanOf } from "../../platform/traced-call.ts";
 import { decideForward } from "../../routing/forward-decision.ts";
@@ -26,8 +27,6 @@ import { catchUp, emptyReply, NewestReads, withReadFrom, type Copies } from "./n
 import { checkStagesForClients, Pipes, stagesOf, type StageCaller } from "./piped-call.ts";
 import { Prefetch } from "./prefetch.ts";
 import { WaitingCalls, type WaitingCall } from "./waiting-calls.ts";
-import { documentOperation } from "../../model/readings.ts";
-import type { DocumentServer } from "../documents/document-server.ts";
 
 /** The node's role for a partition, as far as calls depend on it. */
 export interface Serving extends Copies {
@@ -56,7 +55,9 @@ export interface CallServerOptions {
   readonly links: Links;
   readonly attempts: Attempts;
   readonly requests: Pick<NodeRequests, "has" | "serve">;
-  readonly documents: Pick<DocumentServer, "serve">;
+  readonly documents: {
+    serve(call: CallMessage, address: EntityAddress, origin: Origin): CallUnderWay | undefined;
+  };
   /** Owners of a partition when there are enough nodes. */
   readonly replicas: number;
   readonly caller: StageCaller & {

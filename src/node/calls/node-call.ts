@@ -11,6 +11,7 @@ import type { Mark } from "../../model/mark.ts";
 import type { EntityAddress } from "../../functions/entity-address.ts";
 import type { TurnOutcome } from "../../functions/ports.ts";
 import type { SubmittedTurn, TurnRequest } from "../../functions/turn-request.ts";
+import { documentOperation } from "../../model/readings.ts";
 import { notInWheel, type WheelEntry } from "../../platform/deadline-wheel.ts";
 import type { Timer, Timers } from "../../platform/platform.ts";
 import type { AttemptFailure, Call, CallEngine } from "../../routing/call-engine.ts";
@@ -31,7 +32,6 @@ import { decodeValue } from "../../codec/value-bytes.ts";
 import type { Attempt } from "./attempts.ts";
 import type { NodeCallEnd, NodeCallRequest } from "./node-call-request.ts";
 import { timeToldBy, type CallUnderWay } from "./served-call.ts";
-import { documentOperation } from "../../model/readings.ts";
 
 /** What a call needs from its caller. */
 export interface NodeCallOwner {

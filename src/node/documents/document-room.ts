@@ -40,7 +40,7 @@ export interface Editor {
   readonly principal: string;
   /** It has the grant to. */
   writes: boolean;
-  /** When it last asked something, or was answered. */
+  /** When it last joined, polled or was answered. */
   seenAt: number;
   awareness: AwarenessEntry | undefined;
   parts: readonly Uint8Array[];

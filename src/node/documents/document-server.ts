@@ -110,23 +110,20 @@ export class DocumentServer {
     const { principal } = call.terms;
     const name = `${principal}\n${request.editor}`;
     const editor = room.editors.get(name);
-    const answer = (value: unknown): undefined => this.#answer(call, origin, value);
+    const answer = (value: unknown): void => this.#answer(call, origin, value);
     if (request.type === "edit") return this.#edit(call, room, origin, withParts(request, editor));
-    if (request.type === "join") {
+    if (request.type === "join")
       answer(this.#join(room, editor ?? newEditor(name, principal), request));
-      return;
-    }
-    if (editor === undefined) {
+    else if (editor === undefined) answer(null);
+    else if (request.type === "poll") return this.#poll(room, editor, { ...request, answer });
+    else {
+      this.#hold(call.input.length);
+      if (request.type === "part") addPart(editor, request);
+      else room.tell(editor, request.entry);
+      this.changed(room.address.name);
       answer(null);
-      return;
     }
-    editor.seenAt = this.#options.platform.clock.now();
-    if (request.type === "poll") return this.#poll(room, editor, { ...request, answer });
-    this.#hold(call.input.length);
-    if (request.type === "part") addPart(editor, request);
-    else room.tell(editor, request.entry);
-    this.changed(room.address.name);
-    answer(null);
+    return undefined;
   }
 
   #join(room: DocumentRoom, editor: Editor, request: RequestOf<"join">): Joined {
@@ -138,6 +135,7 @@ export class DocumentServer {
   #poll(room: DocumentRoom, editor: Editor, poll: Poll): CallUnderWay | undefined {
     editor.poll?.answer(null);
     editor.poll = poll;
+    editor.seenAt = this.#options.platform.clock.now();
     room.answer([editor]);
     const cancel = (): void => {
       if (editor.poll !== poll) return;

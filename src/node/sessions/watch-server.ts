@@ -3,6 +3,7 @@
  * ordinary query turns, and once per tick sends each watcher what it lacks.
  */
 import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
+import { isSharedKind } from "../../model/documents.ts";
 import { limits } from "../../model/limits.ts";
 import type { HandleCallee } from "../../definition/handle.ts";
 import type { Shape } from "../../definition/kinds.ts";
@@ -40,7 +41,6 @@ import type { LiveSearches } from "../search/live-searches.ts";
 import { ForwardedWatches } from "./forwarded-watches.ts";
 import { WatchedExpiry } from "./watched-expiry.ts";
 import { watcherTerms } from "./watcher-terms.ts";
-import { isSharedKind } from "../../model/documents.ts";
 
 /**
  * Messages sent in one go. When a node dies, its clients bring thousands of watches to the other

@@ -1,8 +1,10 @@
 /** Between the content of documents and plain values. Editors can store more than a `Value` can be. */
+import type { Doc } from "yjs";
 import { utf8Length } from "../../codec/utf8.ts";
 import { maxValueDepth, setProperty, type Value } from "../../model/value.ts";
 import { valueBytes } from "../stored-value.ts";
 import { requireYjs } from "../yjs.ts";
+import { insertText } from "./text.ts";
 import { isText, isTree, lengthOf, treeOf } from "./tree.ts";
 import type { Part, Past, SharedType, Tree, TypeName } from "./tree.ts";
 
@@ -54,6 +56,23 @@ export function charactersOf(part: Part): string {
 export function plainOfElement(element: unknown): Value {
   const isShared = element instanceof requireYjs().AbstractType;
   return isShared ? plainOfPart(treeOf(element)) : fromStored(element, 0);
+}
+
+/** Of the plain value of a root. */
+export function isEmpty(plain: Value): boolean {
+  return (typeof plain === "string" ? plain : Object.keys(plain as object)).length === 0;
+}
+
+/** Adds a plain value to a root: a string, an array or an object. */
+export function appendPlain(document: Doc, name: string, plain: Value): void {
+  if (typeof plain === "string")
+    insertText(document.getText(name), document.getText(name).length, plain);
+  else if (Array.isArray(plain)) document.getArray(name).push(plain.map(toStored));
+  else {
+    for (const [key, value] of Object.entries(plain as Readonly<Record<string, Value>>)) {
+      document.getMap(name).set(key, toShared(value));
+    }
+  }
 }
 
 /** Objects become maps and arrays become lists, whose parts merge one by one. */

@@ -2,6 +2,7 @@
 import type { IncomingMessage } from "node:http";
 import { WebSocket, WebSocketServer } from "ws";
 import type { Timers } from "../../platform/platform.ts";
+import type { HttpRequest } from "../http.ts";
 import {
   chunkBytesMin,
   closeTimeoutMs,
@@ -37,7 +38,6 @@ import { WebSocketConnection } from "./websocket-connection.ts";
 import { shareServer, type HttpServer } from "./shared-server.ts";
 import type { RequestHandler, UpgradeHandler, WebSocketListener } from "./websocket-listener.ts";
 import { listenHttp, refuseUpgrade } from "./websocket-listener.ts";
-import type { HttpRequest } from "../http.ts";
 
 const clientFrameBytesMax = linkRules["from-client"].frameBytesMax;
 
