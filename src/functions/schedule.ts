@@ -16,7 +16,7 @@ import { turnError } from "./turn-failures.ts";
 import type { Turn } from "./turn.ts";
 import type { TurnServices, ValueCodec } from "./turn-services.ts";
 
-/** Ends the caller id under which a node calls for those who have no connection: by HTTP. */
+/** Ends the caller id under which a node calls for those who name no client, as by HTTP. */
 export const unconnectedMark = ".http";
 
 export interface ScheduleRequest {

@@ -1,7 +1,7 @@
 /** `ctx.whileConnected` in whole clusters. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { crdt, defineFunction } from "../../src/entry/main.ts";
+import { crdt, defineFunction, type LatticeError } from "../../src/entry/main.ts";
 import { createTestCluster, type TestCluster } from "../../src/entry/testing.ts";
 
 const room = defineFunction({
@@ -17,7 +17,22 @@ const room = defineFunction({
   },
   queries: { left: ({ state }) => Object.fromEntries(state.left.entries()) },
 });
-const functions = { room };
+const porter = defineFunction({
+  state: { outcome: crdt.register("") },
+  handlers: {
+    async admit(ctx) {
+      const joining = ctx.get(room, "r").join("ann");
+      const outcome = await joining.then(
+        () => "joined",
+        (error: unknown) => (error as LatticeError).code,
+      );
+      ctx.state.outcome.set(outcome);
+    },
+    admitSoon: (ctx) => ctx.schedule("admit", { inMs: 100 }),
+  },
+  queries: { outcome: ({ state }) => state.outcome.value },
+});
+const functions = { room, porter };
 
 async function leftAfter(cluster: TestCluster<typeof functions>, ms: number): Promise<object> {
   await cluster.advance(ms);
@@ -73,6 +88,18 @@ describe("ctx.whileConnected", () => {
     assert.deepEqual(await leftAfter(cluster, 15_000), {});
     cluster.crash(id);
     assert.deepEqual(await leftAfter(cluster, 15_000), { server: 1 });
+  });
+
+  it("is refused behind ctx.get, too, if a timer or an unprotected call asks", async () => {
+    await using cluster = await createTestCluster({ functions });
+    const porterOf = (key: string) => cluster.client.get("porter", key);
+    await porterOf("client").admit();
+    await porterOf("timer").admitSoon();
+    await (await cluster.connect({ protection: false })).get("porter", "unprotected").admit();
+    await cluster.advance(1_000);
+    assert.equal(await porterOf("client").outcome(), "joined");
+    assert.equal(await porterOf("timer").outcome(), "failed_precondition");
+    assert.equal(await porterOf("unprotected").outcome(), "failed_precondition");
   });
 
   it("holds 4,096 clients beside the timers, and refuses a call that names none", async () => {

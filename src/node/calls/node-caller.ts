@@ -168,7 +168,7 @@ export class NodeCaller implements Calls, NodeCallOwner {
       operation: operation.name,
       isQuery,
       input,
-      terms: isNamed ? terms : { ...terms, ...this.#nextName(timeoutMs) },
+      terms: isNamed ? terms : { ...terms, ...this.#nextName(timeoutMs, true) },
       timeoutMs,
       numbers: isNamed ? request : this.engine,
       isRetry: false,
@@ -260,7 +260,8 @@ export class NodeCaller implements Calls, NodeCallOwner {
   /** The name of the stage after this one. */
   nextStage({ terms, settled }: CallMessage, timeoutMs: number): StageName {
     const { caller, number, path, endsAt } = terms;
-    if (caller === "") return { ...this.#nextName(timeoutMs), path: "", numbers: this.engine };
+    if (caller === "")
+      return { ...this.#nextName(timeoutMs, true), path: "", numbers: this.engine };
     return { caller, number, endsAt, path: `${path}>`, numbers: { settled } };
   }
 
@@ -369,7 +370,10 @@ export class NodeCaller implements Calls, NodeCallOwner {
     return call;
   }
 
-  /** Names the next call of this node itself. */
+  /**
+   * Names the next call of this node itself.
+   * @param isUnconnected it only lends its name to a caller that has none, for whom nobody can wait
+   */
   #nextName(timeoutMs: number, isUnconnected = false): CallName {
     const number = this.engine.nextNumber();
     const caller = isUnconnected ? this.id + unconnectedMark : this.id;
