@@ -21,6 +21,9 @@ const tally = defineFunction({
     remind(ctx, { inMs, key }: { inMs: number; key: string }) {
       ctx.schedule("ring", { inMs, id: "bell" }, key);
     },
+    crowd(ctx, count: number) {
+      for (let by = 1; by <= count; by++) ctx.whileConnected("add", by, { graceMs: 2_000 });
+    },
     expire(ctx, inMs: number | null) {
       ctx.state.count.add(1);
       ctx.expireIn(inMs ?? Infinity);
@@ -167,4 +170,37 @@ test("timers of imported keys wait until the keys that they reach are there, too
   const [early, later = 0] = await counts();
   assert.equal(early, 2);
   assert.ok(later > 105);
+});
+
+test("what waits for clients to leave goes on waiting after an import, however many", async () => {
+  const cluster = await started(1);
+  const { time } = cluster;
+  const [node, , guest] = cluster.running();
+  const count = () => time.settled(node!.get<typeof tally>("tally", "new").count());
+  await time.settled(guest!.get<typeof tally>("tally", "old").crowd(300));
+  const [entry] = await read(cluster, "values");
+  await time.settled(node!.writeState({ ...entry!, key: "new" }));
+  await time.sleep(15_000);
+  assert.equal(await count(), 0);
+  cluster.crash(guest!.identity.id);
+  await time.sleep(30_000);
+  assert.equal(await count(), (300 * 301) / 2);
+});
+
+test("what waits for clients is imported within the limits that a handler has", async () => {
+  const cluster = await started(1);
+  const writeLeases = (count: number, whileConnected: unknown, more = {}) => {
+    const timer = { handler: "add", at: 0, whileConnected: whileConnected as never, ...more };
+    const timers = Array.from({ length: count }, (_, id) => ({ ...timer, id: String(id) }));
+    const entry = { function: "tally", key: "k", state: {}, timers };
+    return cluster.time.settled(leaderOf(cluster, 0).writeState(entry));
+  };
+  const lease = { client: "c", graceMs: 5_000 };
+  for (const wrong of [null, { graceMs: 0 }, { ...lease, graceMs: -1 }, { ...lease, grace: 1 }]) {
+    await assert.rejects(writeLeases(1, wrong), { code: "invalid_argument" });
+  }
+  await assert.rejects(writeLeases(1, lease, { every: 60_000 }), { code: "invalid_argument" });
+  await assert.rejects(writeLeases(1, lease, { input: "x".repeat(70_000) }), { code: "too_large" });
+  await assert.rejects(writeLeases(4_097, lease), { code: "too_large" });
+  assert.equal(await writeLeases(4_096, lease), "written");
 });

@@ -123,12 +123,13 @@ function entryOf(entity: Entity, { registry, now }: Reading): StateEntry | undef
   };
 }
 
-function timerOf({ id, operation, at, every, input, principal }: EntityTimer): StateTimer {
+function timerOf({ id, operation, at, every, input, principal, lease }: EntityTimer): StateTimer {
   return {
     ...{ id, handler: operation, at },
     ...(every === undefined ? {} : { every }),
     ...(input.length === 0 ? {} : { input: decodeValue(input) }),
     ...(principal === undefined ? {} : { principal }),
+    ...(lease === undefined ? {} : { whileConnected: { client: lease[0], graceMs: lease[1] } }),
   };
 }
 

@@ -30,6 +30,8 @@ export interface StateTimer {
   readonly input?: Value;
   /** On whose behalf it was set. */
   readonly principal?: string;
+  /** Set by `ctx.whileConnected`: it waits until this client has been away for so long. */
+  readonly whileConnected?: { readonly client: string; readonly graceMs: number };
 }
 
 /** The same with all that a node knows of it, for backups. */

@@ -6,7 +6,7 @@ import { encodeValue } from "../../codec/value-bytes.ts";
 import { operationNotFound } from "../../definition/handle.ts";
 import { checkKnownNames } from "../../definition/known-names.ts";
 import { isRecord } from "../../definition/options.ts";
-import { checkTimerId, timerPeriodMsMin } from "../../definition/timers.ts";
+import { checkTimerId, graceOf, timerPeriodMsMin } from "../../definition/timers.ts";
 import { adoptOperation, type AdoptInput } from "../../functions/adopt-operation.ts";
 import type { RegisteredFunction, Registry } from "../../functions/registry.ts";
 import { DataError } from "../../model/data-error.ts";
@@ -21,7 +21,13 @@ import { expiryValue } from "../../state/expiry.ts";
 import { expiryField, timersField } from "../../state/field-tag.ts";
 import { fieldKeysOf, fieldsFromPlain } from "../../state/fields-from-plain.ts";
 import { stateShape, type StateShape } from "../../state/state-shape.ts";
-import { checkTimerRoom, timerValue } from "../../state/timers.ts";
+import {
+  checkTimerRoom,
+  leasesMax,
+  timerInputBytesMax,
+  timerValue,
+  type TimerSetting,
+} from "../../state/timers.ts";
 import { wholeStateOf, type Adoption, type WholeState } from "../../state/whole-state.ts";
 import type { NodeCaller } from "../calls/node-caller.ts";
 import type { AnyEntry, StateEntry, StateTimer } from "./state-entry.ts";
@@ -49,7 +55,7 @@ export interface Writing {
 const aheadMsMax = 24 * 3_600_000;
 
 const entryNames = ["function", "key", "state", "timers", "expiresAt", "changedAt"];
-const timerNames = ["id", "handler", "at", "every", "input", "principal"];
+const timerNames = ["id", "handler", "at", "every", "input", "principal", "whileConnected"];
 
 /**
  * @throws LatticeError `invalid_argument`, `not_found` or `too_large` for what cannot be written;
@@ -117,6 +123,7 @@ function stateOf(
 function timersFrom(definition: RegisteredFunction, timers: readonly StateTimer[]): Value {
   const all: Record<string, Value> = {};
   let inputBytes = 0;
+  let leaseCount = 0;
   for (const timer of timers) {
     checkKnownNames("a timer", "property", Object.keys(timer), timerNames);
     const { id, handler, at, every, input, principal } = timer;
@@ -128,11 +135,40 @@ function timersFrom(definition: RegisteredFunction, timers: readonly StateTimer[
     if (every !== undefined) demand(`every of the timer ${id}`, every, timerPeriodMsMin);
     const value = checkOptionalValue(input, `input of the timer ${id}`);
     const bytes = value === undefined ? noBytes : encodeValue(value).slice();
-    inputBytes += bytes.length;
-    all[id] = timerValue({ id, operation: handler, at, every, input: bytes, principal });
+    const lease = leaseOf(timer, bytes);
+    if (lease === undefined) inputBytes += bytes.length;
+    else leaseCount += 1;
+    all[id] = timerValue({ id, operation: handler, at, every, input: bytes, principal, lease });
   }
-  checkTimerRoom(timers.length, inputBytes);
+  checkTimerRoom(timers.length - leaseCount, inputBytes);
+  if (leaseCount > leasesMax) {
+    throw new DataError("too_large", "timers", `more than ${String(leasesMax)} wait for clients`);
+  }
   return all;
+}
+
+/** Timers with a lease have limits of their own, and do not count among the others. */
+function leaseOf(
+  { id, every, whileConnected }: StateTimer,
+  input: Uint8Array,
+): TimerSetting["lease"] {
+  if (whileConnected === undefined) return undefined;
+  const what = `the timer ${id}`;
+  const given: unknown = whileConnected;
+  if (!isRecord(given) || typeof given["client"] !== "string") {
+    throw refusal(what, "its whileConnected must be an object with the id of a client");
+  }
+  if (every !== undefined)
+    throw refusal(what, "with whileConnected it fires once: leave out every");
+  if (input.length > timerInputBytesMax) {
+    throw new DataError(
+      "too_large",
+      what,
+      `its input is above ${String(timerInputBytesMax)} bytes`,
+    );
+  }
+  const { client, ...options } = whileConnected;
+  return [client, graceOf(options)];
 }
 
 function demand(what: string, value: unknown, least: number): void {
