@@ -8,7 +8,7 @@ import type { Value } from "../model/value.ts";
 import type { Draft } from "../state/draft.ts";
 import { expiryField, followedField, timersField } from "../state/field-tag.ts";
 import type { Adoption, WholeState } from "../state/whole-state.ts";
-import { followCall, followOf } from "./events/messages.ts";
+import { followAgain } from "./events/pump.ts";
 import { internalOperation } from "./internal-operation.ts";
 import type { RegisteredOperation } from "./registry.ts";
 import type { Turn } from "./turn.ts";
@@ -30,10 +30,11 @@ export interface AdoptInput {
 
 /** The operation of a request that names it. */
 export function adoptionOperation(
-  { registry, values, holdTimers }: TurnServices,
+  services: TurnServices,
   { address, operation }: TurnRequest,
 ): RegisteredOperation | undefined {
   if (operation !== adoptOperation) return undefined;
+  const { registry, values, holdTimers } = services;
   const adopt = (draft: Draft, turn: Turn): Adoption => {
     // Its refusals depend on the state it sees, as with a handler.
     turn.hasRun = true;
@@ -45,11 +46,8 @@ export function adoptionOperation(
       const hasTimers = timersField in state.fields || expiryField in state.fields;
       if (isOneOfMany && hasTimers && adoption === "written") holdTimers?.(address.name);
       if (adoption === "written" && !input.isDryRun) {
-        // Feeds are in no backup, so its sources do not know it.
         const followed = (state.fields[followedField] ?? {}) as Readonly<Record<string, string>>;
-        for (const [source, token] of Object.entries(followed)) {
-          draft.send(followCall(source, followOf(address, token, true), values));
-        }
+        followAgain(turn, services, followed);
       }
       return adoption;
     } catch (error) {

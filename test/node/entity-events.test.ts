@@ -333,6 +333,34 @@ describe("ctx.follow", () => {
     assert.deepEqual(await fresh.get<typeof user>("user", "ann").heard(), ["again"]);
   });
 
+  it("is restored with more sources than its outbox holds calls", async () => {
+    const fan = defineFunction({
+      state: { heard: crdt.counter() },
+      follows: [on(room.events.rated, "hear")],
+      handlers: {
+        join: (ctx, key: string) => ctx.follow(room, key),
+        hear: ({ state }) => state.heard.add(1),
+      },
+      queries: { heard: ({ state }) => state.heard.value },
+    });
+    const options = { functions: { room, fan }, seed: 1, partitionCount: 1 };
+    const cluster = await SimulatedCluster.create(options);
+    const { time } = cluster;
+    for (const id of ["old", "fresh"]) cluster.start(id, { join: [] });
+    await time.sleep(500);
+    const [old, fresh] = [cluster.life("old").node!, cluster.life("fresh").node!];
+    const keys = numbers(1_500);
+    for (const key of keys) await time.settled(old.get<typeof fan>("fan", "ann").join(key));
+    const backup = old.readPartition(0, { functions: ["fan"], after: "", form: "images" });
+    const [entry] = (await time.settled(collect(backup))).flat();
+    assert.equal(await time.settled(fresh.writeState(entry!)), "written");
+    await time.sleep(5_000);
+    for (const key of keys) await time.settled(fresh.get<typeof room>("room", key).rate("1"));
+    await time.sleep(5_000);
+    assert.equal(await time.settled(fresh.get<typeof fan>("fan", "ann").heard()), keys.length);
+    assert.equal(unrest([fresh]), undefined);
+  });
+
   it("costs the source 32 calls an event for ten thousand keys that join at once", async () => {
     await using cluster = await createTestCluster({ functions, nodes: 1, partitions: 64 });
     await Promise.all(numbers(10_000).map((key) => cluster.client.get("user", key).join()));

@@ -47,6 +47,8 @@ export const tables = {
   gaps: "gaps",
   /** Of a relay: member → from. */
   members: "members",
+  /** Of a key that was restored: source → token, until its `Follow` is sent. */
+  untold: "untold",
 };
 
 /** A subscription in these tables. */

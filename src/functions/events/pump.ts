@@ -3,6 +3,8 @@
  * as far as each follower's window allows, and drops those that nobody needs.
  */
 import { gapEvent } from "../../definition/events.ts";
+import { LatticeError } from "../../model/error.ts";
+import type { EntityName } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
 import { hybridTicksPerMs } from "../../model/time.ts";
 import type { Draft } from "../../state/draft.ts";
@@ -13,9 +15,17 @@ import type { SendRequest } from "../../state/send.ts";
 import type { EntityAddress } from "../entity-address.ts";
 import type { Turn } from "../turn.ts";
 import type { TurnServices } from "../turn-services.ts";
-import { enrolOperation, relayFunction, tables, type Enrol } from "./messages.ts";
+import {
+  enrolOperation,
+  followCall,
+  followOf,
+  followOperation,
+  relayFunction,
+  tables,
+  type Enrol,
+} from "./messages.ts";
 import { gapOf } from "./read.ts";
-import { followerOf, routesOf, type Route } from "./routes.ts";
+import { routesOf, windowOf, type Route } from "./routes.ts";
 
 /** Events wait so long for a follower that this code does not know: a deploy may be under way. */
 const unknownFollowerMs = 24 * 3_600_000;
@@ -36,6 +46,7 @@ export function pump(turn: Turn, services: TurnServices): void {
   }
   if (draft.isFork) return;
   for (const route of routes) new Delivery(turn, services, route, routes.length).run();
+  tellSources(turn, services);
   forgetUnknown(draft, routes);
   trim(turn);
 }
@@ -45,12 +56,54 @@ export function needsPump(entity: Entity, address: EntityAddress, services: Turn
   const feed = new Feed(entity.feedIfAny);
   if (feed.hasUnplaced) return true;
   if (!feed.isNeeded) return false;
+  if (!feed.isEmpty(tables.untold) && windowToSources(entity, services).isHalfEmpty) return true;
   return routesOf(address, services).some(({ follower }, _, { length }) => {
     const isBehind =
       (feed.cursors.get(follower)?.next ?? feed.next) < feed.next ||
       !feed.isEmpty(tables.enrolments(follower));
     return isBehind && new Window(entity.outbox.entries, follower, length, services).isHalfEmpty;
   });
+}
+
+/**
+ * Tells the sources of a restored key that it follows them: feeds are in no backup. What the outbox
+ * cannot hold waits in the feed.
+ * @param followed the token for each source
+ * @throws LatticeError `unavailable` if a fork would have to write such a feed
+ */
+export function followAgain(
+  turn: Turn,
+  { values }: TurnServices,
+  followed: Readonly<Record<EntityName, string>>,
+): void {
+  const draft = turn.draft!;
+  for (const [source, token] of Object.entries(followed)) {
+    const call = followCall(source, followOf(turn.request.address, token, true), values);
+    if (draft.canSend(call)) draft.send(call);
+    else if (!draft.isFork) draft.feed.set(tables.untold, source, token);
+    else {
+      const message = `${turn.name} follows so many keys that it needs a majority of the owners: try again later`;
+      throw new LatticeError("unavailable", message);
+    }
+  }
+}
+
+function tellSources(turn: Turn, services: TurnServices): void {
+  const draft = turn.draft!;
+  const { feed } = draft;
+  if (feed.isEmpty(tables.untold)) return;
+  for (const source of feed.keys(tables.untold, windowToSources(draft, services).room)) {
+    const follow = followOf(turn.request.address, feed.get(tables.untold, source) as string, true);
+    const call = followCall(source, follow, services.values);
+    if (!draft.canSend(call)) return;
+    draft.send(call);
+    feed.remove(tables.untold, source);
+  }
+}
+
+/** As large as that of one of two followers, so that events and handlers have room beside it. */
+function windowToSources({ outbox }: Pick<Entity, "outbox">, services: TurnServices): Window {
+  return new Window(outbox.entries, followOperation, 2, services);
 }
 
 /** One follower's share of the half of an outbox that events may take. */
@@ -68,7 +121,7 @@ class Window {
   ) {
     this.#countMax = Math.min(settings.eventWindow, Math.ceil(sendsMax / 2 / followerCount));
     this.#bytesMax = outboxBytesMax / 2 / followerCount;
-    for (const call of outbox) if (followerOf(call) === follower) this.add(call);
+    for (const call of outbox) if (windowOf(call) === follower) this.add(call);
   }
 
   /** For so many calls. */

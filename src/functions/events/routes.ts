@@ -25,9 +25,13 @@ export function routesOf(address: EntityAddress, services: RouteServices): reado
   return [...followers].map((follower) => sourceRoute(address, follower, services));
 }
 
-/** The function that a call in an outbox takes events to; `undefined` for other calls. */
-export function followerOf({ functionName, key, operation }: SendRequest): string | undefined {
+/**
+ * In whose window a call in an outbox counts: the function that it takes events to, `followOperation`
+ * for those to sources, `undefined` for other calls.
+ */
+export function windowOf({ functionName, key, operation }: SendRequest): string | undefined {
   if (functionName === relayFunction) return messages.followerOfRelay(key);
+  if (operation === messages.followOperation) return operation;
   const isEvent = operation.startsWith(messages.onMark) || operation.startsWith(messages.heardMark);
   return isEvent ? functionName : undefined;
 }
