@@ -3,12 +3,16 @@ import assert from "node:assert/strict";
 import { cp, mkdtemp, readdir, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import path from "node:path";
-import { test } from "node:test";
+import { test, type TestContext } from "node:test";
+import { LatticeError, type Functions } from "latticework";
 import { launchInspectable } from "../../../scripts/cluster/launch-inspectable.ts";
 import { patienceMs } from "../../../scripts/cluster/patience.ts";
 import { until } from "../../../scripts/cluster/until.ts";
 import type { LatticeNode } from "../../../src/node/lattice-node.ts";
 import type { StateEntry } from "../../../src/node/transfer/state-entry.ts";
+import { collect } from "../../support/collect.ts";
+import { hasFreshDocument } from "./events-and-texts/fill.ts";
+import * as events from "./events-and-texts/functions.ts";
 import { functionsThat, partitionCount } from "./functions.ts";
 
 const formats = (await readdir(import.meta.dirname)).filter((name) => name.startsWith("format-"));
@@ -19,24 +23,9 @@ test("there is a data folder of a released format", () => {
 
 for (const format of formats) {
   test(`a cluster goes on with its data folders of ${format}`, async (t) => {
-    const folder = await mkdtemp(path.join(tmpdir(), "data-folders-"));
-    t.after(() => rm(folder, { recursive: true }));
-    await cp(path.join(import.meta.dirname, format), folder, { recursive: true });
-    const nodes: LatticeNode[] = [];
-    t.after(() => Promise.all(nodes.map((node) => node.leave())));
-    const start = async (id: string, join: readonly string[]): Promise<string> => {
-      const [functions, dataDir] = [functionsThat({ isOpen: true }), path.join(folder, id)];
-      const options = { functions, dataDir, join, listen: { port: 0 }, logger: "silent" } as const;
-      const node = await launchInspectable(options, { ways: new Map(), partitionCount });
-      assert.equal(node.identity.id, id);
-      nodes.push(node);
-      return node.identity.address;
-    };
-    await start("b", [await start("a", [])]);
-    await until("what was sent before has arrived", patienceMs, async () =>
-      (await keysOf(nodes)).has("box/one"),
-    );
-    const keys = await keysOf(nodes);
+    const nodes = await open(t, format, functionsThat({ isOpen: true }));
+    // The fifth is there once what was sent before has arrived.
+    const keys = await keysOf(nodes, 5);
     assert.deepEqual(keys.get("box/one"), { letters: 1 });
     assert.deepEqual(keys.get("sender/of-one"), { sent: 1 });
     for (const number of [1, 2, 3]) {
@@ -49,14 +38,67 @@ for (const format of formats) {
     const timers = nodes.reduce((sum, node) => sum + node.status().timers, 0);
     assert.equal(timers, 3);
   });
+
+  test(`events, followers and texts go on from data folders of ${format}`, async (t) => {
+    const nodes = await open(
+      t,
+      `events-and-texts/${format}`,
+      events.functionsThat({ isOpen: true }),
+    );
+    const node = nodes[0]!;
+    for (const key of events.keys) {
+      const page = node.get<events.Known["page"]>("page", key).with({ timeoutMs: patienceMs });
+      await page.append({ title: "c", body: " again" });
+      await page.remark("new");
+      for (const who of ["fan", "author"]) {
+        const reader = node.get<events.Known["reader"]>("reader", `${who} of ${key}`);
+        const heard = () => reader.with({ timeoutMs: patienceMs }).heard();
+        await until("all is heard", patienceMs, async () => (await heard()).endsWith("new;"));
+        assert.equal(await heard(), "early;late;new;");
+      }
+      const kept = (await collect(page.events(), 3)).map(({ data }) => data);
+      assert.deepEqual(kept, ["early", "late", "new"]);
+      assert.ok(nodes.every((each) => hasFreshDocument(each, key)));
+      const states = await keysOf(nodes, 4 * events.keys.length);
+      assert.deepEqual(states.get(`page/${key}`), { title: "abc", body: "before after again" });
+      assert.deepEqual(states.get(`page/copy of ${key}`), { title: "kurz", body: "größer" });
+    }
+  });
 }
 
-async function keysOf(nodes: readonly LatticeNode[]): Promise<Map<string, StateEntry["state"]>> {
+/** Starts both nodes on copies of their folders. */
+async function open(t: TestContext, from: string, functions: Functions): Promise<LatticeNode[]> {
+  const folder = await mkdtemp(path.join(tmpdir(), "data-folders-"));
+  t.after(() => rm(folder, { recursive: true }));
+  await cp(path.join(import.meta.dirname, from), folder, { recursive: true });
+  const nodes: LatticeNode[] = [];
+  t.after(() => Promise.all(nodes.map((node) => node.leave())));
+  const start = async (id: string, join: readonly string[]): Promise<string> => {
+    const dataDir = path.join(folder, id);
+    const options = { functions, dataDir, join, listen: { port: 0 }, logger: "silent" } as const;
+    const node = await launchInspectable(options, { ways: new Map(), partitionCount });
+    assert.equal(node.identity.id, id);
+    nodes.push(node);
+    return node.identity.address;
+  };
+  await start("b", [await start("a", [])]);
+  return nodes;
+}
+
+/** Reads until so many keys were seen: partitions are still changing hands. */
+async function keysOf(
+  nodes: readonly LatticeNode[],
+  count: number,
+): Promise<Map<string, StateEntry["state"]>> {
   const keys = new Map<string, StateEntry["state"]>();
-  for (const node of nodes) {
-    for await (const entry of node.exportState()) {
-      keys.set(`${entry.function}/${entry.key}`, entry.state);
+  await until(`there are ${String(count)} keys`, patienceMs, async () => {
+    try {
+      const entries = await Promise.all(nodes.map((node) => collect(node.exportState())));
+      for (const entry of entries.flat()) keys.set(`${entry.function}/${entry.key}`, entry.state);
+    } catch (error) {
+      if (!(error instanceof LatticeError) || error.code !== "not_owner") throw error;
     }
-  }
+    return keys.size >= count;
+  });
   return keys;
 }

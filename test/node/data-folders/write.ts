@@ -1,6 +1,7 @@
 /**
  * Writes what the disks of a cluster of two hold after a power cut:
- * `node --import tsx test/node/data-folders/write.ts format-2`. Every format that was released has its folder.
+ * `node --import tsx test/node/data-folders/write.ts format-2`, and the same with
+ * `events-and-texts/format-2`. Every format that was released has its folders.
  */
 import { cpSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -9,9 +10,12 @@ import { freePorts } from "../../../scripts/cluster/free-ports.ts";
 import { launchInspectable } from "../../../scripts/cluster/launch-inspectable.ts";
 import { until } from "../../../scripts/cluster/until.ts";
 import type { LatticeNode } from "../../../src/node/lattice-node.ts";
+import { fill } from "./events-and-texts/fill.ts";
+import { functionsThat as eventFunctionsThat } from "./events-and-texts/functions.ts";
 import { functionsThat, partitionCount, type Known } from "./functions.ts";
 
 const [format = "format-1"] = process.argv.slice(2);
+const isOfEvents = path.dirname(format) === "events-and-texts";
 const folder = mkdtempSync(path.join(tmpdir(), "data-folders-"));
 const ids = ["a", "b"];
 const ports = await freePorts(ids.length, 20_000);
@@ -23,7 +27,7 @@ const nodes: LatticeNode[] = [];
 for (const [index, nodeId] of ids.entries()) {
   const place = { listen: { port: ports[index]! }, advertise: addresses[index]! };
   const dataDir = path.join(folder, nodeId);
-  const functions = functionsThat({ isOpen: false });
+  const functions = (isOfEvents ? eventFunctionsThat : functionsThat)({ isOpen: false });
   const join = addresses.slice(0, index);
   const options = { ...place, functions, nodeId, dataDir, join, acks: "durable" } as const;
   nodes.push(await launchInspectable(options, { ways, partitionCount }));
@@ -31,10 +35,7 @@ for (const [index, nodeId] of ids.entries()) {
 await until("both have all copies", 30_000, () =>
   nodes.every((node) => node.status().copies === partitionCount),
 );
-for (const number of [1, 2, 3]) {
-  await nodes[0]!.get<Known["thing"]>("thing", `key-${String(number)}`).fill(number);
-}
-await nodes[0]!.get<Known["sender"]>("sender", "of-one").post("one");
+await (isOfEvents ? fill(nodes) : fillKinds(nodes[0]!));
 for (const id of ids) {
   const filter = (file: string): boolean => path.basename(file) !== "lock";
   const target = path.join(import.meta.dirname, format, id);
@@ -42,3 +43,10 @@ for (const id of ids) {
 }
 await Promise.all(nodes.map((node) => node.leave()));
 rmSync(folder, { recursive: true });
+
+async function fillKinds(node: LatticeNode): Promise<void> {
+  for (const number of [1, 2, 3]) {
+    await node.get<Known["thing"]>("thing", `key-${String(number)}`).fill(number);
+  }
+  await node.get<Known["sender"]>("sender", "of-one").post("one");
+}
