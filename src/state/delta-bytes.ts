@@ -5,7 +5,8 @@
  *
  * Version 1 is for a commit that follows its writer's previous one, version 2 for one that
  * `begins`. Writer, sequence and entity are sent separately. Reading checks everything that
- * applying relies on, so that a delta is applied completely or not at all.
+ * applying relies on, so that a delta is applied completely or not at all. `first-commit.ts` reads
+ * these bytes too.
  */
 import { ByteReader } from "../codec/byte-reader.ts";
 import { ByteWriter } from "../codec/byte-writer.ts";
@@ -24,9 +25,9 @@ import * as scalars from "./scalar-bytes.ts";
 import { readRequest, writeRequest } from "./request-bytes.ts";
 import type { TimedSend } from "./send.ts";
 
-const followingVersion = 1;
-const beginningVersion = 2;
-const codes = {
+export const followingVersion = 1;
+export const beginningVersion = 2;
+export const codes = {
   add: 1,
   write: 2,
   remove: 3,
