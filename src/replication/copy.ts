@@ -10,7 +10,7 @@
  */
 import { hashText } from "../model/hash-text.ts";
 import type { EntityName, ProcessId } from "../model/ids.ts";
-import { compareTerms, sameTerm } from "../model/term.ts";
+import { sameTerm } from "../model/term.ts";
 import type { Term } from "../model/term.ts";
 import type {
   Commit,
@@ -27,13 +27,17 @@ import { settledOwners, settledUpTo } from "./owner-sets.ts";
 import { CallMemory } from "./call-memory.ts";
 import type { AnyEntity, EntityFactory, ReplicatedEntity } from "./replicated-entity.ts";
 import { RestingEntities, RestingEntity } from "./resting.ts";
-import { Slot } from "./slot.ts";
+import { Slot, touchedAfter } from "./slot.ts";
+import { Slots } from "./slots.ts";
 import { limits } from "./timing.ts";
 
 /** An entry of the log with the place of its entity, so that it is looked up once. */
 export interface Logged<E> extends LogEntry {
   readonly slot: Slot<E>;
 }
+
+/** The digest of an entity that has only this commit, if it is sure that it may rest. */
+export type RestingDigest = (commit: Commit) => number | undefined;
 
 export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   readonly #factory: EntityFactory<E>;
@@ -44,7 +48,9 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   /** What has not been touched since may rest. */
   #restAfter: StreamPosition | undefined = undefined;
   #genesis: string;
-  #slots = new Map<EntityName, Slot<E>>();
+  #slots: Slots<E>;
+  /** Only during a replay. */
+  #restingDigest: RestingDigest | undefined = undefined;
   /** The one that was touched last. */
   #latest: Slot<E> | undefined = undefined;
   #log: Logged<E>[] = [];
@@ -60,6 +66,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   /** An empty copy at the start of a partition's first term (rule 19). */
   constructor(factory: EntityFactory<E>, genesis: string, term: Term, owner: ProcessId) {
     this.#factory = factory;
+    this.#slots = new Slots(factory);
     this.#resting = new RestingEntities(factory);
     this.#genesis = genesis;
     this.#synced = term;
@@ -122,7 +129,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   }
   /** Everything that has a commit, committed or not. */
   entityNames(): IterableIterator<EntityName> {
-    return this.#slots.keys();
+    return this.#slots.names();
   }
   /** The known-committed form; never to be written by others. */
   entity(name: EntityName): E | undefined {
@@ -130,8 +137,11 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   }
   /** Of its known-committed form; wakes nobody. */
   stateBytes(name: EntityName): number {
-    const slot = this.#slots.get(name);
-    return (slot?.awake ?? slot?.resting)?.stateBytes ?? 0;
+    return (this.#slots.peek(name)?.resting ?? this.glance(name))?.stateBytes ?? 0;
+  }
+  /** The known-committed form, to be read and let go; wakes nobody. */
+  glance(name: EntityName): E | undefined {
+    return this.#slots.glance(name);
   }
   /** The place of an entity that has a commit, committed or not. */
   slot(name: EntityName): Slot<E> | undefined {
@@ -146,12 +156,13 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     }
     return slot;
   }
-  slots(): ReadonlyMap<EntityName, Slot<E>> {
+  /** To be read without taking anything off the shelf. */
+  slots(): Pick<Slots<E>, "peek" | "shelfBytes" | typeof Symbol.iterator> {
     return this.#slots;
   }
   /** The known-committed form of every entity that is not at rest. */
   *awake(): IterableIterator<E> {
-    for (const { awake } of this.#slots.values()) if (awake !== undefined) yield awake;
+    for (const [, { awake }] of this.#slots) if (awake !== undefined) yield awake;
   }
   /** Not known to be committed, in stream order. */
   log(): readonly Logged<E>[] {
@@ -161,7 +172,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   /** Order-free sum over the known-committed entities; equal for equal sets of commits. */
   digest(): number {
     if (this.#digested?.committed === this.#committed) return this.#digested.sum;
-    let sum = this.#resting.digest;
+    let sum = addModulo(this.#resting.digest, this.#slots.shelfDigest);
     for (const [name, { awake }] of this.#slots) {
       if (awake !== undefined) sum = addModulo(sum, digestPart(name, awake.digest));
     }
@@ -172,9 +183,9 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   /** The same of what is in them, for those whose names fall into one of `contentShares` shares. */
   contentOf(share: number): number {
     let sum = 0;
-    for (const [name, { awake, resting }] of this.#slots) {
+    for (const name of this.#slots.names()) {
       if (hashText(name) % limits.contentShares !== share) continue;
-      const entity = awake ?? resting?.look();
+      const entity = this.glance(name);
       if (entity === undefined) continue;
       sum = addModulo(sum, digestPart(name, entity.stateHash(this.calls.committed)));
     }
@@ -188,6 +199,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
    * @param unite see `Tips`
    */
   rest(isBusy: (name: EntityName) => boolean, unite: (name: EntityName) => void): void {
+    this.#slots.tidy();
     const since = this.#restAfter;
     this.#restAfter = this.at;
     if (since === undefined) return;
@@ -201,11 +213,27 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     }
   }
 
-  /** Lays all entities to rest that can, in a copy that nobody uses yet. */
-  restAll(): void {
+  /** Until `endReplay` nobody uses this copy: new entities that may rest go onto its shelf. */
+  beginReplay(restingDigest: RestingDigest | undefined): void {
+    this.#restingDigest = restingDigest;
+  }
+
+  /** Lays the others to rest that can. */
+  endReplay(): void {
+    this.#restingDigest = undefined;
+    this.#slots.tidy();
     for (const [name, slot] of this.#slots) {
       if (slot.pending === 0 && slot.awake?.mayRest === true) this.#layToRest(name, slot);
     }
+  }
+
+  /** Whether the commit is all that its entity has, and has taken the place of this slot. */
+  #shelves(slot: Slot<E>, commit: Commit): boolean {
+    if (this.#restingDigest === undefined || commit.kind !== undefined) return false;
+    if (slot.pending > 1 || slot.committed !== undefined) return false;
+    const digest = this.#restingDigest(commit);
+    if (digest !== undefined) this.#slots.shelve(commit.entity, commit, digest, slot);
+    return digest !== undefined;
   }
 
   #layToRest(name: EntityName, slot: Slot<E>): void {
@@ -232,7 +260,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   appendCommitted(commit: Commit): void {
     const { entity: name } = commit;
     const known = this.#slots.get(name);
-    const slot = known ?? new Slot<E>(this.#synced, this.#position);
+    const slot = known ?? new Slot<E>(this.#synced, this.#position + 1);
     if (commit.kind === "reap") {
       this.#position++;
       this.#reap(name, slot, this.#position);
@@ -242,7 +270,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
       return;
     }
     this.appendCommittedTo(slot, commit);
-    if (known === undefined) this.#slots.set(name, slot);
+    if (known === undefined && !isEmpty(slot)) this.#slots.set(name, slot);
   }
 
   /** The same for an entity whose slot is known. */
@@ -348,14 +376,10 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   /** The image that brings a copy at `have` up to date; a full one when `have` is not known. */
   image(have: StreamPosition | undefined): CopyImage {
     const from = have && this.#lineage.sharedWith(have, this.#committed);
-    const entities = [];
-    for (const [name, slot] of this.#slotsSince(from)) {
-      const held = slot.awake ?? slot.resting;
-      if (held === undefined) continue;
-      if (from === undefined || touchedAfter(slot, from)) {
-        entities.push({ name, image: held.encode() });
-      }
-    }
+    const latest = this.#latest;
+    // Usually nothing was touched since, and then this costs no pass.
+    const hasNews = from === undefined || (latest !== undefined && touchedAfter(latest, from));
+    const entities = hasNews ? this.#slots.images(from) : [];
     return {
       genesis: this.#genesis,
       synced: this.#synced,
@@ -368,16 +392,6 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
       log: this.log().map(({ position, commit }) => ({ position, commit })),
       from,
     };
-  }
-
-  /**
-   * A superset of the slots touched after `from`. Usually there are none, and then this costs no
-   * pass.
-   */
-  #slotsSince(from: StreamPosition | undefined): Iterable<[EntityName, Slot<E>]> {
-    const latest = this.#latest;
-    if (from !== undefined && (latest === undefined || !touchedAfter(latest, from))) return [];
-    return this.#slots;
   }
 
   /** Whether the image can be applied on top of this copy. */
@@ -408,16 +422,14 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   install(image: CopyImage, touched: EntityName[] = [], promised?: Term): boolean {
     const { from } = image;
     // First what may throw: bytes that this version cannot read must not leave half a copy.
-    const decoded = image.entities.map(({ name, image: bytes }) => ({
-      name,
-      entity: this.#factory.decode(name, bytes),
-    }));
+    const slots = from === undefined ? new Slots(this.#factory) : this.#slots;
+    const decoded = this.#decode(image, slots);
     this.#digested = undefined;
     const mayHaveEmpty = this.logLength > 0;
     const goesOn = sameTerm(this.#synced, image.synced);
     const known = goesOn ? Math.max(this.#committed, image.committed) : image.committed;
     if (from === undefined) {
-      this.#slots = new Map();
+      this.#slots = slots;
       this.#resting = new RestingEntities(this.#factory);
       this.#restAfter = undefined;
       this.calls.clear();
@@ -454,6 +466,22 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     this.calls.advance(image.committed);
     this.advance(known, touched);
     return from === undefined;
+  }
+
+  /** The entities of an image, but for those of a whole one that may rest: they go onto this shelf. */
+  #decode(
+    { entities, from, synced, position }: CopyImage,
+    slots: Slots<E>,
+  ): { readonly name: EntityName; readonly entity: E }[] {
+    const decoded = [];
+    const touched = { touchedIn: synced, touchedAt: position };
+    for (const { name, image } of entities) {
+      const entity = this.#factory.decode(name, image);
+      if (from !== undefined || !entity.mayRest) decoded.push({ name, entity });
+      else slots.shelve(name, { writer: 0, sequence: 0, delta: image }, entity.digest, touched);
+    }
+    if (from === undefined) slots.tidy();
+    return decoded;
   }
 
   /** Drops entities whose only commits were discarded. */
@@ -494,6 +522,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   }
 
   #applyTo(slot: Slot<E>, commit: Commit): void {
+    if (this.#shelves(slot, commit)) return;
     slot.committed ??= this.#factory.create(commit.entity);
     addCommit(slot.committed, commit);
     this.calls.note(commit.entity, slot);
@@ -535,9 +564,4 @@ export function refitCommit<E extends ReplicatedEntity<E>>(
 /** It has no commit, committed or not. */
 function isEmpty<E>({ awake, resting, pending }: Slot<E>): boolean {
   return awake === undefined && resting === undefined && pending === 0;
-}
-
-function touchedAfter<E>(slot: Slot<E>, at: StreamPosition): boolean {
-  const order = compareTerms(slot.touchedIn, at.synced);
-  return order > 0 || (order === 0 && slot.touchedAt > at.position);
 }

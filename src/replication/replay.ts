@@ -1,7 +1,7 @@
 /** The replay of any beginning of a journal is a copy that this process once had (rule 22). */
 import { compareTerms } from "../model/term.ts";
 import type { Term } from "../model/term.ts";
-import { Copy } from "./copy.ts";
+import { Copy, type RestingDigest } from "./copy.ts";
 import type { JournalEntry } from "./journal.ts";
 import type { EntityFactory, ReplicatedEntity } from "./replicated-entity.ts";
 
@@ -14,11 +14,14 @@ export interface Restored<E extends ReplicatedEntity<E>> {
 /** Makes a copy of what was written. */
 export class Replay<E extends ReplicatedEntity<E>> implements Restored<E> {
   readonly #factory: EntityFactory<E>;
+  readonly #restingDigest: RestingDigest | undefined;
   copy: Copy<E> | undefined;
   promised: Term | undefined;
 
-  constructor(factory: EntityFactory<E>) {
+  /** @param restingDigest with it, call `Copy.endReplay` after the last entry */
+  constructor(factory: EntityFactory<E>, restingDigest?: RestingDigest) {
     this.#factory = factory;
+    this.#restingDigest = restingDigest;
   }
 
   take(entry: JournalEntry): void {
@@ -27,6 +30,7 @@ export class Replay<E extends ReplicatedEntity<E>> implements Restored<E> {
         this.#note(entry.promised);
         if (this.copy === undefined) this.copy = Copy.fromImage(this.#factory, entry.image);
         else this.copy.install(entry.image);
+        this.copy.beginReplay(this.#restingDigest);
         return;
       case "position":
         this.copy?.replay(entry);

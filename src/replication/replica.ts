@@ -255,13 +255,12 @@ export class Replica<E extends ReplicatedEntity<E>> {
 
   /** The same, unless it is at rest. */
   awakeEntity(name: EntityName): E | undefined {
-    return this.#state.copy?.slot(name)?.awake;
+    return this.#state.copy?.slots().peek(name)?.awake;
   }
 
   /** The same, to be read and let go: what rests goes on resting. */
   glance(name: EntityName): E | undefined {
-    const slot = this.#state.copy?.slot(name);
-    return slot?.awake ?? slot?.resting?.look();
+    return this.#state.copy?.glance(name);
   }
 
   /** Estimated bytes of what users keep in an entity that is served here. */

@@ -5,8 +5,8 @@
  * path from a key to its state is kept short.
  */
 import type { WriterId } from "../model/ids.ts";
-import type { Term } from "../model/term.ts";
-import type { Commit } from "../wire/replication-messages.ts";
+import { compareTerms, type Term } from "../model/term.ts";
+import type { Commit, StreamPosition } from "../wire/replication-messages.ts";
 
 /** What a slot needs of the leadership that serves its entity. */
 export interface Service<E> {
@@ -28,6 +28,17 @@ export interface Resting<E> {
   /** The entity, to be read and let go. */
   look(): E;
   encode(): Uint8Array;
+}
+
+/** In which stream and where an entity was touched last. */
+export interface Touched {
+  readonly touchedIn: Term;
+  readonly touchedAt: number;
+}
+
+export function touchedAfter({ touchedIn, touchedAt }: Touched, at: StreamPosition): boolean {
+  const order = compareTerms(touchedIn, at.synced);
+  return order > 0 || (order === 0 && touchedAt > at.position);
 }
 
 export class Slot<E> {

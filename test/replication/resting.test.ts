@@ -1,12 +1,16 @@
 /** Entities at rest: nobody can tell a copy that holds some from one that holds none. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import fc from "fast-check";
 import { crdt } from "../../src/definition/kinds.ts";
 import { Copy } from "../../src/replication/copy.ts";
+import { Replay } from "../../src/replication/replay.ts";
+import type { EntityFactory } from "../../src/replication/replicated-entity.ts";
 import { limits } from "../../src/replication/timing.ts";
 import type { StateCommit } from "../../src/state/commit.ts";
 import { Draft } from "../../src/state/draft.ts";
 import { Entity } from "../../src/state/entity.ts";
+import { restingDigestOf } from "../../src/state/first-commit.ts";
 
 const shape = { count: crdt.counter(), name: crdt.register("?"), text: crdt.text() };
 const names = ["a", "b", "c"].map((key) => `counter/${key}`);
@@ -90,3 +94,77 @@ test("a partition lays down a few at a time", () => {
   rest(copy);
   assert.equal(awakeCount(copy), 5);
 });
+
+test("a whole image goes onto the shelf, which shrinks as its entities are used", () => {
+  const other = copyOf(names);
+  const copy = Copy.fromImage(Entity, other.image(undefined));
+  assert.equal(copy.stateBytes("counter/a"), other.stateBytes("counter/a"));
+  assert.deepEqual([...copy.entityNames()], names);
+  assert.deepEqual([...copy.slots()], []);
+  for (const name of names) {
+    const { shelfBytes } = copy.slots();
+    for (const each of [copy, other]) {
+      each.appendCommitted(turn(each, name, ({ count }) => count.add(1)));
+    }
+    rest(copy);
+    assert.ok(copy.slots().shelfBytes < shelfBytes);
+    assert.deepEqual(
+      [copy.digest(), copy.image(undefined)],
+      [other.digest(), other.image(undefined)],
+    );
+  }
+  assert.equal(copy.slots().shelfBytes, 0);
+});
+
+/** An empty copy, and a replay of all that it is told. */
+function replayed(factory: EntityFactory<Entity> = Entity) {
+  const [copy, replay] = [copyOf([]), new Replay(factory, restingDigestOf)];
+  replay.take({ type: "image", image: copy.image(undefined), promised: undefined });
+  copy.keepIn({ write: (entry) => replay.take(entry), mark: () => 0 });
+  return { copy, again: replay.copy! };
+}
+
+test("a replay builds no entity that has one plain commit", () => {
+  const { copy, again } = replayed({ create: () => assert.fail(), decode: () => assert.fail() });
+  for (const name of names) copy.appendCommitted(turn(copy, name, ({ count }) => count.add(1)));
+  again.endReplay();
+  assert.equal(again.digest(), copy.digest());
+});
+
+test("a replay with a shelf sends the same images as the copy, from wherever it once stood", () => {
+  const kinds = fc.constantFrom("commit", "commit", "append", "append", "reap", "know", "term");
+  const steps = fc.array(fc.tuple(kinds, fc.nat(7)), { maxLength: 40, size: "max" });
+  fc.assert(
+    fc.property(steps, (all) => {
+      const { copy, again } = replayed();
+      const newest = copyOf([]);
+      const stands = [undefined, copy.at];
+      for (const [kind, key] of all) {
+        const entity = `counter/${String(key)}`;
+        if (kind === "term") copy.inherit({ number: stands.length, process: "a#1" }, copy.owners);
+        else if (kind === "know") copy.advance(copy.position + 1 - (key % 3), []);
+        else {
+          const commit =
+            kind === "reap"
+              ? { entity, writer: 7, sequence: 0, delta: new Uint8Array(0), kind }
+              : turn(newest, entity, ({ count }) => count.add(1));
+          newest.appendCommitted(commit);
+          if (kind !== "append" && copy.isSettled) copy.appendCommitted(commit);
+          else copy.append(commit);
+        }
+        stands.push(copy.at);
+      }
+      // It tells the replay what was known to be committed last.
+      copy.appendBarrier();
+      again.endReplay();
+      assert.equal(again.digest(), copy.digest());
+      for (const at of stands) assert.deepEqual(sortedImage(again, at), sortedImage(copy, at));
+    }),
+    { numRuns: 300 },
+  );
+});
+
+function sortedImage(copy: Copy<Entity>, have: Copy["at"] | undefined): object {
+  const image = copy.image(have);
+  return { ...image, entities: image.entities.toSorted((a, b) => (a.name < b.name ? -1 : 1)) };
+}

@@ -1,17 +1,18 @@
 /**
  * Makes copies of the records of a log. They are sorted by partition first, and replayed one partition
- * after the other: what a later image replaces is never decoded, the entities at hand fit into the
- * processor's cache, and most of them are laid to rest before the garbage collector has seen them.
+ * after the other: what a later image replaces is never decoded, and the entities at hand fit into the
+ * processor's cache. Those of one plain commit are not even built (`replication/shelf.ts`).
  */
 import { ByteReader } from "../../codec/byte-reader.ts";
 import { ByteWriter } from "../../codec/byte-writer.ts";
 import { Replay } from "../../replication/replay.ts";
 import { Entity } from "../../state/entity.ts";
+import { restingDigestOf } from "../../state/first-commit.ts";
 import type { RecordKind } from "../../storage/records.ts";
 import { decodeEntry } from "./entry-codec.ts";
 
-/** Longer runs of records are kept in several pieces. */
-const pieceBytes = 1024 * 1024;
+/** Records are kept in pieces of about this size: a writer that grows copies what was not taken. */
+const pieceBytes = 2 * 1024;
 
 /** Those of one partition, from its last whole image on. */
 export class PartitionRecords {
@@ -29,12 +30,12 @@ export class PartitionRecords {
 
   /** @throws if a record cannot be read */
   replay(): Replay<Entity> {
-    const replay = new Replay(Entity);
+    const replay = new Replay(Entity, restingDigestOf);
     for (const piece of [...this.#pieces, this.#writer.take()]) {
       const reader = new ByteReader(piece);
       while (reader.remaining > 0) replay.take(decodeEntry(reader.bytes()));
     }
-    replay.copy?.restAll();
+    replay.copy?.endReplay();
     return replay;
   }
 }

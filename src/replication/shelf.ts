@@ -1,0 +1,104 @@
+/**
+ * Entities that came in bulk, from a disk or in a whole image, and that nobody has used since. They stay
+ * the bytes that they came as, an image or their only commit, side by side in one buffer: objects for
+ * each would take most of the time of a start. An entity is known by its offset.
+ *
+ *     touched at f64 · writer f64 (0: an image) · sequence f64 · touched in u32 · length u32 · bytes
+ */
+import type { EntityName } from "../model/ids.ts";
+import type { Term } from "../model/term.ts";
+import type { Commit } from "../wire/replication-messages.ts";
+import type { EntityFactory, ReplicatedEntity } from "./replicated-entity.ts";
+import type { Touched } from "./slot.ts";
+
+/** A commit, or an image in place of the delta of writer 0. */
+export type Shelved = Pick<Commit, "writer" | "sequence" | "delta">;
+
+const writerAt = 8;
+const sequenceAt = 16;
+const termAt = 24;
+const lengthAt = 28;
+const headBytes = 32;
+
+export class Shelf<E extends ReplicatedEntity<E>> {
+  readonly #factory: EntityFactory<E>;
+  readonly #terms: Term[] = [];
+  #bytes = new Uint8Array(0);
+  #view = new DataView(this.#bytes.buffer);
+  #end = 0;
+  #freedBytes = 0;
+
+  constructor(factory: EntityFactory<E>) {
+    this.#factory = factory;
+  }
+
+  get byteCount(): number {
+    return this.#bytes.length;
+  }
+
+  /** A quarter of it is of no more use. */
+  get isSparse(): boolean {
+    return this.#freedBytes > this.#end / 4;
+  }
+
+  /** @returns its offset */
+  put({ writer, sequence, delta }: Shelved, { touchedIn, touchedAt }: Touched): number {
+    const offset = this.#end;
+    const end = offset + headBytes + delta.length;
+    if (end > this.#bytes.length) this.#resize(2 * end);
+    if (this.#terms.at(-1) !== touchedIn) this.#terms.push(touchedIn);
+    const view = this.#view;
+    view.setFloat64(offset, touchedAt);
+    view.setFloat64(offset + writerAt, writer);
+    view.setFloat64(offset + sequenceAt, sequence);
+    view.setUint32(offset + termAt, this.#terms.length - 1);
+    view.setUint32(offset + lengthAt, delta.length);
+    this.#bytes.set(delta, offset + headBytes);
+    this.#end = end;
+    return offset;
+  }
+
+  /** No more will come. */
+  trim(): void {
+    if (this.#end < this.#bytes.length) this.#resize(this.#end);
+  }
+
+  free(offset: number): void {
+    this.#freedBytes += headBytes + this.#view.getUint32(offset + lengthAt);
+  }
+
+  get(offset: number): Shelved {
+    const view = this.#view;
+    const start = offset + headBytes;
+    return {
+      writer: view.getFloat64(offset + writerAt),
+      sequence: view.getFloat64(offset + sequenceAt),
+      delta: this.#bytes.subarray(start, start + view.getUint32(offset + lengthAt)),
+    };
+  }
+
+  touched(offset: number): Touched {
+    const touchedIn = this.#terms[this.#view.getUint32(offset + termAt)]!;
+    return { touchedIn, touchedAt: this.#view.getFloat64(offset) };
+  }
+
+  entity(name: EntityName, offset: number): E {
+    const { writer, sequence, delta } = this.get(offset);
+    if (writer === 0) return this.#factory.decode(name, delta);
+    const entity = this.#factory.create(name);
+    entity.apply({ entity: name, writer, sequence, delta });
+    return entity;
+  }
+
+  image(name: EntityName, offset: number): Uint8Array {
+    const { writer, delta } = this.get(offset);
+    return writer === 0 ? delta : this.entity(name, offset).encode();
+  }
+
+  #resize(byteCount: number): void {
+    const bytes = new Uint8Array(byteCount);
+    bytes.set(this.#bytes.subarray(0, this.#end));
+    this.#bytes = bytes;
+    this.#view = new DataView(bytes.buffer);
+  }
+}

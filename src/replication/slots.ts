@@ -1,0 +1,114 @@
+/** The entities of a copy by name. Those on its shelf (`shelf.ts`) get their slot when it is asked for. */
+import type { EntityName } from "../model/ids.ts";
+import type { CopyImage, StreamPosition } from "../wire/replication-messages.ts";
+import { addModulo, digestPart, withoutModulo } from "./copy-digest.ts";
+import type { EntityFactory, ReplicatedEntity } from "./replicated-entity.ts";
+import { Shelf, type Shelved } from "./shelf.ts";
+import { Slot, touchedAfter, type Touched } from "./slot.ts";
+
+export class Slots<E extends ReplicatedEntity<E>> {
+  readonly #factory: EntityFactory<E>;
+  /** A number is an offset on the shelf. */
+  readonly #places = new Map<EntityName, Slot<E> | number>();
+  #shelf: Shelf<E> | undefined = undefined;
+  #shelfDigest = 0;
+
+  constructor(factory: EntityFactory<E>) {
+    this.#factory = factory;
+  }
+
+  get size(): number {
+    return this.#places.size;
+  }
+  /** What the entities on the shelf add to `Copy.digest`. */
+  get shelfDigest(): number {
+    return this.#shelfDigest;
+  }
+  get shelfBytes(): number {
+    return this.#shelf?.byteCount ?? 0;
+  }
+
+  names(): IterableIterator<EntityName> {
+    return this.#places.keys();
+  }
+
+  /** Without what is on the shelf. */
+  *[Symbol.iterator](): IterableIterator<readonly [EntityName, Slot<E>]> {
+    for (const [name, place] of this.#places) if (typeof place !== "number") yield [name, place];
+  }
+
+  /** Takes it off the shelf if it is there. */
+  get(name: EntityName): Slot<E> | undefined {
+    const place = this.#places.get(name);
+    return typeof place === "number" ? this.#takeOff(name, place) : place;
+  }
+
+  /** `undefined` also if it is on the shelf. */
+  peek(name: EntityName): Slot<E> | undefined {
+    const place = this.#places.get(name);
+    return typeof place === "number" ? undefined : place;
+  }
+
+  /** For a name that has no place. */
+  set(name: EntityName, slot: Slot<E>): void {
+    this.#places.set(name, slot);
+  }
+
+  /** Drops its slot; what has gone onto the shelf stays. */
+  delete(name: EntityName): void {
+    if (this.peek(name) !== undefined) this.#places.delete(name);
+  }
+
+  /** The known-committed form, to be read and let go: wakes nobody. */
+  glance(name: EntityName): E | undefined {
+    const place = this.#places.get(name);
+    if (typeof place === "number") return this.#shelf!.entity(name, place);
+    return place?.awake ?? place?.resting?.look();
+  }
+
+  /** The known-committed forms of those that were touched after `from`; without it, of all. */
+  images(from: StreamPosition | undefined): CopyImage["entities"] {
+    const images = [];
+    for (const [name, place] of this.#places) {
+      const isShelved = typeof place === "number";
+      if (from && !touchedAfter(isShelved ? this.#shelf!.touched(place) : place, from)) continue;
+      const image = isShelved
+        ? this.#shelf!.image(name, place)
+        : (place.awake ?? place.resting)?.encode();
+      if (image !== undefined) images.push({ name, image });
+    }
+    return images;
+  }
+
+  /** For an entity that may rest, and has no slot or an empty one. Call `tidy` after the last. */
+  shelve(name: EntityName, bytes: Shelved, digest: number, touched: Touched): void {
+    this.#shelf ??= new Shelf(this.#factory);
+    this.#places.set(name, this.#shelf.put(bytes, touched));
+    this.#shelfDigest = addModulo(this.#shelfDigest, digestPart(name, digest));
+  }
+
+  /** Gives back memory that the shelf does not need. */
+  tidy(): void {
+    const old = this.#shelf;
+    if (old?.isSparse === true) {
+      this.#shelf = undefined;
+      for (const [name, place] of this.#places) {
+        if (typeof place !== "number") continue;
+        this.#shelf ??= new Shelf(this.#factory);
+        this.#places.set(name, this.#shelf.put(old.get(place), old.touched(place)));
+      }
+    }
+    this.#shelf?.trim();
+  }
+
+  #takeOff(name: EntityName, offset: number): Slot<E> {
+    const shelf = this.#shelf!;
+    const { touchedIn, touchedAt } = shelf.touched(offset);
+    const slot = new Slot<E>(touchedIn, touchedAt);
+    slot.awake = shelf.entity(name, offset);
+    shelf.free(offset);
+    this.#shelfDigest = withoutModulo(this.#shelfDigest, digestPart(name, slot.awake.digest));
+    this.#places.set(name, slot);
+    return slot;
+  }
+}
