@@ -7,6 +7,12 @@ import { groupHeader, partEnding, segmentHeader, segmentNameOf } from "./format.
 
 /** A file that was deleted goes on taking writes: so often it is looked up by its name. */
 const lookEveryMs = 1_000;
+/**
+ * A look takes three turns of the event loop, for which all durable calls wait. Where writes are slow, it
+ * comes only once in the time of so many.
+ */
+const writesPerLook = 50;
+const lookEveryMsMax = 10_000;
 
 export interface SegmentWriterOptions {
   readonly folder: Folder;
@@ -41,7 +47,8 @@ export class SegmentWriter {
 
   /** Resolves when the group is on the disk. After a failure nothing more may be written. */
   async write({ number, records }: Group): Promise<void> {
-    const { marker, segmentBytes } = this.#options;
+    const { marker, segmentBytes, clock } = this.#options;
+    const startedAt = clock.now();
     const buffers = [groupHeader(marker, number, records), ...records];
     const last = this.#open;
     const goesOn = last !== undefined && last.segment.bytes < segmentBytes;
@@ -50,7 +57,7 @@ export class SegmentWriter {
     await file.write(buffers);
     await file.sync();
     for (const { length } of buffers) segment.bytes += length;
-    if (goesOn) await this.#look(segment);
+    if (goesOn) await this.#look(segment, clock.now() - startedAt);
     else await this.#name(segment);
   }
 
@@ -99,9 +106,10 @@ export class SegmentWriter {
     await folder.syncFolder(this.#path);
   }
 
-  async #look(segment: Segment): Promise<void> {
+  async #look(segment: Segment, writeMs: number): Promise<void> {
     const { clock, folder } = this.#options;
-    if (clock.now() < this.#lookedAt + lookEveryMs) return;
+    const pauseMs = Math.min(lookEveryMsMax, Math.max(lookEveryMs, writesPerLook * writeMs));
+    if (clock.now() < this.#lookedAt + pauseMs) return;
     this.#lookedAt = clock.now();
     await folder.syncFile(this.#pathOf(segment));
   }

@@ -297,6 +297,18 @@ test("a log that was deleted is noticed, although its file takes writes as befor
   assert.ok(registers.synced.get(1)! < 20);
 });
 
+test("where writes are slow, the log is looked up less often", async (t) => {
+  const stage = new Stage();
+  const registers = await stage.started();
+  stage.disk.callMsMax = 400;
+  const { mock } = t.mock.method(VirtualFolder.prototype, "syncFile");
+  for (let second = 0; second < 30; second++) {
+    registers.change(1);
+    await stage.time.sleep(1_000);
+  }
+  assert.ok(mock.callCount() >= 2 && mock.callCount() <= 8, String(mock.callCount()));
+});
+
 test("a disk that does not keep up is told before memory runs out", async () => {
   const stage = new Stage();
   const registers = await stage.started();
