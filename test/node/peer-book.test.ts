@@ -247,3 +247,11 @@ void test("the disk of a dead process is kept by whoever reads it, lost, or nobo
     assert.equal(book.diskOf(peer).type, expected === "kept" ? "kept" : "gone");
   }
 });
+
+test("it tells the lives of a node apart, however many it is asked about", () => {
+  const { book } = makeStage();
+  for (let boot = 1; boot < 10_000; boot++) {
+    assert.equal(book.provenDead(`a#${String(boot)}`), boot < bootOf(self));
+    assert.ok(book.provenDead("a#1"));
+  }
+});

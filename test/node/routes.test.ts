@@ -196,3 +196,13 @@ void test("what a node begins to lead is told at once, and what follows soon in 
   await time.sleep(1);
   assert.equal(told.length, 3);
 });
+
+test("a partition counts as led once, until its leader starts again", () => {
+  const { routes } = makeRoutes(["a", "b"]);
+  routes.learn(0, "a", 1);
+  routes.learn(0, "b", 2);
+  routes.learn(1, "a", 1);
+  assert.equal(routes.ledCount, 2);
+  routes.started("a");
+  assert.equal(routes.ledCount, 1);
+});

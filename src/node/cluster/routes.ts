@@ -41,6 +41,7 @@ export class Routes {
   #all = false;
   #placement: Placement | undefined;
   #version = 0;
+  #ledCount = 0;
   /** The whole table, cached until it changes. */
   #whole: TableMessage | undefined;
 
@@ -92,6 +93,7 @@ export class Routes {
   learn(partition: PartitionId, node: NodeId, term: number): void {
     if (partition >= this.partitionCount || !isNewer({ node, term }, this.#leads[partition]))
       return;
+    if (this.#leads[partition] === undefined) this.#ledCount += 1;
     this.#leads[partition] = { node, term };
     this.#changed.add(partition);
     this.#whole = undefined;
@@ -105,6 +107,7 @@ export class Routes {
     for (const [partition, lead] of this.#leads.entries()) {
       if (lead?.node !== node) continue;
       this.#leads[partition] = undefined;
+      this.#ledCount -= 1;
       this.#changed.add(partition);
       this.#whole = undefined;
     }
@@ -112,7 +115,7 @@ export class Routes {
 
   /** How many partitions have a primary, as far as this node knows. */
   get ledCount(): number {
-    return this.#leads.filter((lead) => lead !== undefined).length;
+    return this.#ledCount;
   }
 
   /** The primary as far as this node knows, or "". */

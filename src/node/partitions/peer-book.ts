@@ -19,6 +19,14 @@ export const silentSuspectMs = 2_000;
 /** Of how many processes of a node it is remembered whether they kept a disk. */
 const livesRemembered = 16;
 
+/** Ids of processes that are kept taken apart. */
+const splitsMax = 4_096;
+
+interface SplitProcess {
+  readonly node: NodeId;
+  readonly boot: BootId;
+}
+
 /** What the membership says of a node. */
 interface MemberNews {
   readonly id: NodeId;
@@ -50,6 +58,7 @@ export class PeerBook implements Peers {
   readonly #self: ProcessId;
   readonly #selfNode: NodeId;
   readonly #records = new Map<NodeId, PeerRecord>();
+  readonly #splits = new Map<ProcessId, SplitProcess>();
   readonly #now: () => number;
   readonly #dataHeardAt: (node: NodeId) => number | undefined;
   /** Whether this process itself is leaving. */
@@ -117,24 +126,26 @@ export class PeerBook implements Peers {
 
   reachable(process: ProcessId): boolean {
     if (process === this.#self) return true;
-    const record = this.#records.get(nodeOf(process));
+    const record = this.#records.get(this.#split(process).node);
     return record?.process === process && record.status !== "suspect" && record.status !== "dead";
   }
 
   linked(process: ProcessId): boolean {
-    return process === this.#self || this.#records.get(nodeOf(process))?.process === process;
+    return (
+      process === this.#self || this.#records.get(this.#split(process).node)?.process === process
+    );
   }
 
   lost(process: ProcessId): boolean {
     if (process === this.#self) return false;
-    const node = nodeOf(process);
+    const { node, boot } = this.#split(process);
     if (node === this.#selfNode) return true;
     const record = this.#record(node);
     // A leaving process is not lost while it is reachable: it hands over what it leads, and until
     // then would refuse every candidate.
     if (hasEnded(record.status)) return true;
     if (record.process === process) return this.#hasFallenSilent(node, record);
-    const hasLaterLife = record.process !== undefined || bootOf(process) < record.newestBoot;
+    const hasLaterLife = record.process !== undefined || boot < record.newestBoot;
     return hasLaterLife || this.#isGone(record);
   }
 
@@ -151,15 +162,15 @@ export class PeerBook implements Peers {
 
   provenDead(process: ProcessId): boolean {
     if (process === this.#self) return false;
-    const node = nodeOf(process);
-    if (node === this.#selfNode) return bootOf(process) < bootOf(this.#self);
+    const { node, boot } = this.#split(process);
+    if (node === this.#selfNode) return boot < this.#split(this.#self).boot;
     const record = this.#records.get(node);
     if (record === undefined) return false;
-    if (record.goneBoot > 0 && bootOf(process) <= record.goneBoot) return true;
+    if (record.goneBoot > 0 && boot <= record.goneBoot) return true;
     const present = record.process;
     // Not before it has said whose disk it has.
     if (present === undefined || record.lives === undefined) return false;
-    return present !== process && bootOf(present) > bootOf(process);
+    return present !== process && this.#split(present).boot > boot;
   }
 
   presentOf(node: NodeId): ProcessId | undefined {
@@ -179,12 +190,11 @@ export class PeerBook implements Peers {
 
   #diskStateOf(process: ProcessId): DiskState | undefined {
     if (process === this.#self) return this.selfDisk.state;
-    return this.#records.get(nodeOf(process))?.disks.get(bootOf(process));
+    return this.#records.get(this.#split(process).node)?.disks.get(this.#split(process).boot);
   }
 
   diskOf(dead: ProcessId): DiskFate {
-    const node = nodeOf(dead);
-    const boot = bootOf(dead);
+    const { node, boot } = this.#split(dead);
     const isOwn = node === this.#selfNode;
     const record = this.#records.get(node);
     const by = isOwn ? this.#self : record?.process;
@@ -217,6 +227,17 @@ export class PeerBook implements Peers {
     if (node === this.#selfNode) return this.selfLeaving;
     const record = this.#records.get(node);
     return record?.leaving === true || record?.status === "left";
+  }
+
+  /** While owner sets change, each message of each partition asks about the same few, dozens of times. */
+  #split(process: ProcessId): SplitProcess {
+    let split = this.#splits.get(process);
+    if (split === undefined) {
+      if (this.#splits.size === splitsMax) this.#splits.clear();
+      split = { node: nodeOf(process), boot: bootOf(process) };
+      this.#splits.set(process, split);
+    }
+    return split;
   }
 
   #record(node: NodeId): PeerRecord {
