@@ -340,7 +340,9 @@ function turnDelay(s: PartitionState): number {
   const before = present.filter(
     (process) => comesFirst(process) && !peers.isLeaving(nodeOf(process)),
   ).length;
-  s.awaitsDisks = present.length < others.length && !s.isOwner;
+  // Whoever is proven dead here has no voice: its disk is lost or given up, and will not turn up.
+  const mayCome = others.filter((process) => !peers.provenDead(process));
+  s.awaitsDisks = present.length < mayCome.length && !s.isOwner;
   const waitMs = s.awaitsDisks ? timing.missingDisksMs : 0;
   return before === 0 ? waitMs : waitMs + timing.rankDelayMs * (before + random() * 0.5);
 }
