@@ -226,7 +226,7 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
   invite(wanted: readonly ProcessId[], now: number): void {
     for (const process of wanted) {
       if (process === this.term.process || this.link(process) !== undefined) continue;
-      if (this.#flow?.mayInvite(process) === false) continue;
+      if (this.#flow?.mayInvite(process, !this.stands.has(process)) === false) continue;
       this.sendSnapshotByAck(this.follow(process), now);
     }
   }

@@ -33,13 +33,18 @@ export interface ReplicaOptions<E extends ReplicatedEntity<E>> {
   readonly shunsShortcut?: boolean;
 }
 
-/** How the driver paces snapshots; nothing but the pace depends on its answers. */
+/** How the driver paces snapshots and elections; nothing but the pace depends on its answers. */
 export interface Flow {
   /**
    * What was sent to this process is still leaving. Then its silence says nothing, and another
    * snapshot would only queue behind the first.
    */
   isSending(to: ProcessId): boolean;
-  /** A process that is to be an owner may be sent a copy now; if not, `peersChanged` tells when. */
-  mayInvite(to: ProcessId): boolean;
+  /**
+   * A process that is to be an owner may be sent a copy now; if not, `peersChanged` tells when.
+   * @param isWhole it is not known to have an older one
+   */
+  mayInvite(to: ProcessId, isWhole: boolean): boolean;
+  /** Its turn in an election may be fixed now; if not, `peersChanged` tells when. */
+  mayStand(): boolean;
 }

@@ -296,6 +296,7 @@ function tryToLead(s: PartitionState, now: number): void {
 function waitForTurn(s: PartitionState, now: number): void {
   // Another disk may have turned up.
   if (s.attemptAt < Infinity && !s.awaitsDisks) return;
+  if (s.options.flow?.mayStand() === false) return;
   s.attemptAt = Math.min(s.attemptAt, now + turnDelay(s));
   if (s.refusals > 0) s.attemptAt = Math.max(s.attemptAt, s.refusedUntil);
 }

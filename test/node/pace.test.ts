@@ -13,7 +13,7 @@ import { Entity } from "../../src/state/entity.ts";
 
 const newcomer = "b#1";
 
-function makeFlow(isHeld = () => false) {
+function makeFlow(isHeld: (isWhole: boolean) => boolean = () => false) {
   const time = new VirtualTime({ seed: 1 });
   const looked: number[] = [];
   const { clock, timers } = time;
@@ -43,6 +43,18 @@ test("no copy goes to a newcomer while elections are waited for, and none is for
   isHeld = false;
   await time.sleep(2_000);
   assert.deepEqual(looked, [0, 1, 2]);
+});
+
+test("what an older copy lacks passes whole copies that have to wait", async () => {
+  let held = [true, false];
+  const { time, flow, looked } = makeFlow((isWhole) => held.includes(isWhole));
+  assert.ok(!flow.mayInvite(newcomer, 0, true) && !flow.mayInvite(newcomer, 1, false));
+  held = [true];
+  await time.sleep(2_000);
+  assert.deepEqual(looked, [1]);
+  held = [];
+  await time.sleep(2_000);
+  assert.ok(looked.includes(0));
 });
 
 test("so many copies go to a newcomer, and the next one when one of them is answered", () => {

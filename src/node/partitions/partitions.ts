@@ -13,7 +13,7 @@ import {
 } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
 import { hybridTicksPerMs, type HybridTime } from "../../model/time.ts";
-import type { Platform } from "../../platform/platform.ts";
+import type { Platform, Timer } from "../../platform/platform.ts";
 import type { ReplicationEffect } from "../../replication/effect.ts";
 import type { Peers } from "../../replication/peers.ts";
 import type { ReplicaOptions } from "../../replication/options.ts";
@@ -25,6 +25,7 @@ import { Entity } from "../../state/entity.ts";
 import type { PartitionMessage, ReplicationMessage } from "../../wire/replication-messages.ts";
 import type { Buggify } from "../buggify.ts";
 import type { Serving } from "../calls/call-server.ts";
+import type { Comeback } from "../cluster/comeback.ts";
 import type { Defects } from "../defects.ts";
 import type { NodeDisk } from "../storage/node-disk.ts";
 import { SnapshotFlow } from "./snapshot-flow.ts";
@@ -53,8 +54,8 @@ export interface PartitionsOptions {
   readonly isBusy: (entity: EntityName) => boolean;
   /** Whether an owner of the partition wants room: then deleted entities are forgotten at once. */
   readonly isTight: (partition: PartitionId) => boolean;
-  /** Whether nodes are still settling who leads, after a crash of all. */
-  readonly isComingBack?: () => boolean;
+  /** What has to wait after a crash of all. */
+  readonly comeback?: () => Comeback | undefined;
   readonly buggify?: Buggify | undefined;
   /** Where to write down what the copies hold, and what earlier processes wrote. */
   readonly disk?: Pick<NodeDisk, "journalOf" | "restored"> | undefined;
@@ -69,6 +70,8 @@ const tombstoneMs = 60 * 60 * 1_000;
 const answers: ReadonlySet<PartitionMessage["type"]> = new Set(["ack", "need", "stale", "hello"]);
 /** Pause after a replica has failed, because the cause may persist. */
 const failedActPauseMs = 1_000;
+/** What waits for a comeback asks again so often. */
+const comebackPollMs = 100;
 const noNodes: readonly NodeId[] = Object.freeze([]);
 
 export class Partitions implements Serving {
@@ -87,6 +90,7 @@ export class Partitions implements Serving {
   /** The placement last passed to each replica. */
   readonly #told: (Placement | undefined)[];
   #placement: Placement | undefined;
+  #gatherTimer: Timer | undefined;
   #stopped = false;
 
   constructor(options: PartitionsOptions) {
@@ -99,7 +103,7 @@ export class Partitions implements Serving {
       timers: platform.timers,
       partitionCount,
       tick: (partition) => {
-        this.#act(partition, (replica, now) => replica.tick(now));
+        this.#tick(partition);
       },
     });
     this.#outgoing = new Outgoing({
@@ -119,7 +123,7 @@ export class Partitions implements Serving {
     this.#snapshots = new SnapshotFlow({
       clock: platform.clock,
       timers: platform.timers,
-      isHeld: options.isComingBack,
+      isHeld: (isWhole) => options.comeback?.()?.holdsCopies(isWhole) === true,
       underWayMax: buggify?.snapshotsUnderWayMax,
       look: (partition) => this.#look(partition),
     });
@@ -134,6 +138,7 @@ export class Partitions implements Serving {
       random: platform.random,
       partitionCount,
       compare: (partition, round) => {
+        if (options.comeback?.()?.isRush === true) return;
         if (round === undefined && this.#replicas[partition]?.role !== "primary") return;
         this.#act(partition, (replica) => replica.compareCopies(round));
         const isOften = buggify?.horizonLagMs !== undefined;
@@ -390,6 +395,7 @@ export class Partitions implements Serving {
   stop(): void {
     this.#stopped = true;
     this.documents.close();
+    this.#gatherTimer?.cancel();
     this.#ticks.stop();
     this.#rounds.close();
     this.#sweep.stop();
@@ -447,6 +453,31 @@ export class Partitions implements Serving {
     this.#act(partition, (replica) => replica.rest(isBusy));
   }
 
+  #tick(partition: PartitionId): void {
+    if (this.#options.comeback?.()?.holdsTicks(this.isPrimary(partition)) === true) {
+      // The same time for all, so that they share a timer.
+      this.#ticks.note(partition, (Math.floor(this.#now() / comebackPollMs) + 1) * comebackPollMs);
+    } else this.#act(partition, (replica, now) => replica.tick(now));
+  }
+
+  #mayStand(partition: PartitionId): boolean {
+    const comeback = this.#options.comeback?.();
+    if (comeback?.isGathering === true) {
+      this.#lookWhenGathered();
+      return false;
+    }
+    // Turns go by the table, and a sweep is about to tell the new one.
+    return comeback?.isRush !== true || this.#told[partition] === this.#placement;
+  }
+
+  #lookWhenGathered(): void {
+    this.#gatherTimer ??= this.#options.platform.timers.after(comebackPollMs, () => {
+      this.#gatherTimer = undefined;
+      if (this.#options.comeback?.()?.isGathering === true) this.#lookWhenGathered();
+      else this.#sweep.start();
+    });
+  }
+
   /** Tells a replica what has changed around it; false if there is none. */
   #look(partition: PartitionId): boolean {
     if (this.#replicas[partition] === undefined) return false;
@@ -474,7 +505,8 @@ export class Partitions implements Serving {
       flow: {
         isSending: (to) =>
           this.#outgoing.isSending(to, partition) || this.#snapshots.isMoving(to, partition),
-        mayInvite: (to) => this.#snapshots.mayInvite(to, partition),
+        mayInvite: (to, isWhole) => this.#snapshots.mayInvite(to, partition, isWhole),
+        mayStand: () => this.#mayStand(partition),
       },
     };
   }

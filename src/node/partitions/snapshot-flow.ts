@@ -26,8 +26,8 @@ export interface SnapshotFlowOptions {
   readonly timers: Timers;
   /** @default `snapshotsUnderWayMax` */
   readonly underWayMax?: number | undefined;
-  /** While it says so, nobody is invited: elections would wait behind the snapshots. */
-  readonly isHeld?: (() => boolean) | undefined;
+  /** While it says so, nobody is invited: elections and calls would wait behind the snapshots. */
+  readonly isHeld?: ((isWhole: boolean) => boolean) | undefined;
   /** A snapshot of this partition, which had to wait, may be sent now. */
   look(partition: PartitionId): void;
 }
@@ -36,7 +36,8 @@ export interface SnapshotFlowOptions {
 interface Flow {
   /** When each snapshot was sent. */
   readonly underWay: Map<PartitionId, number>;
-  readonly waiting: Set<PartitionId>;
+  /** And whether each is for a process that has nothing of it. */
+  readonly waiting: Map<PartitionId, boolean>;
   answeredAt: number;
 }
 
@@ -50,11 +51,11 @@ export class SnapshotFlow {
   }
 
   /** Whether a snapshot may be sent to a future owner; if not, `look` is called when it may. */
-  mayInvite(to: ProcessId, partition: PartitionId): boolean {
+  mayInvite(to: ProcessId, partition: PartitionId, isWhole = true): boolean {
     const { underWayMax = snapshotsUnderWayMax } = this.#options;
     const hasRoom = (this.#flows.get(to)?.underWay.size ?? 0) < underWayMax;
-    if (hasRoom && this.#options.isHeld?.() !== true) return true;
-    this.#flowTo(to).waiting.add(partition);
+    if (hasRoom && this.#options.isHeld?.(isWhole) !== true) return true;
+    this.#flowTo(to).waiting.set(partition, isWhole);
     this.#reviewLater();
     return false;
   }
@@ -68,7 +69,7 @@ export class SnapshotFlow {
   #flowTo(to: ProcessId): Flow {
     let flow = this.#flows.get(to);
     if (flow === undefined) {
-      flow = { underWay: new Map(), waiting: new Set(), answeredAt: -Infinity };
+      flow = { underWay: new Map(), waiting: new Map(), answeredAt: -Infinity };
       this.#flows.set(to, flow);
     }
     return flow;
@@ -104,15 +105,16 @@ export class SnapshotFlow {
 
   /** Lets as many waiting partitions go as there is room for. */
   #lookOn(process: ProcessId, flow: Flow): void {
-    if (this.#options.isHeld?.() === true) return;
     const { underWayMax = snapshotsUnderWayMax } = this.#options;
     let room = underWayMax - flow.underWay.size;
-    for (const partition of flow.waiting) {
+    for (const [partition, isWhole] of flow.waiting) {
+      if (this.#options.isHeld?.(isWhole) === true) continue;
       if (room-- <= 0) return;
       flow.waiting.delete(partition);
       this.#options.look(partition);
     }
-    if (flow.underWay.size === 0 && this.#flows.get(process) === flow) this.#flows.delete(process);
+    const isIdle = flow.underWay.size === 0 && flow.waiting.size === 0;
+    if (isIdle && this.#flows.get(process) === flow) this.#flows.delete(process);
   }
 
   #reviewLater(): void {

@@ -94,6 +94,7 @@ export class NodeDisk {
   #asking: PartitionJournal[] = [];
   #owner: DiskOwner | undefined;
   #events: DiskEvents | undefined;
+  #readMs = 0;
   #syncedMark = 0;
   #isTelling = false;
   #restartTimer: Timer | undefined;
@@ -123,7 +124,9 @@ export class NodeDisk {
   static async open(options: NodeDiskOptions): Promise<NodeDisk> {
     const disk = new NodeDisk(options);
     try {
+      const startedAt = options.platform.clock.now();
       await disk.#read();
+      disk.#readMs = options.platform.clock.now() - startedAt;
     } catch (error) {
       await disk.close();
       throw error;
@@ -136,9 +139,23 @@ export class NodeDisk {
     return this.#owner;
   }
 
-  /** What earlier processes held. */
+  /** What earlier processes held, until it is released. */
   get restored(): ReadonlyMap<PartitionId, Replay<Entity>> {
     return this.#replays;
+  }
+
+  get isRestored(): boolean {
+    return this.#replays.size > 0;
+  }
+
+  /** Their replicas have the copies: one that is dropped there must not live on here. */
+  releaseRestored(): void {
+    this.#replays.clear();
+  }
+
+  /** How long opening it took. */
+  get readMs(): number {
+    return this.#readMs;
   }
 
   /** Why nothing reaches the disk at present. */
