@@ -274,13 +274,15 @@ export class NodeParts {
 
   /** Starts to look for other nodes. */
   start(): void {
-    const { disk } = this.foundation;
-    if (disk !== undefined && disk.restored.size > 0) {
+    const { disk, platform } = this.foundation;
+    const { routes, bootstrap, peers, settings } = this;
+    this.#comeback =
+      disk && new Comeback({ clock: platform.clock, routes, bootstrap, peers, disk, settings });
+    if (disk?.isRestored === true) {
       this.bootstrap.found();
       // There is nobody to wait for.
       if (disk.owner?.members.length === 0) this.cluster.created();
       this.partitions.restore();
-      this.#comeback = new Comeback(this.foundation.platform.clock, this.routes);
     }
     this.cluster.start();
     this.bootstrap.start();
@@ -506,7 +508,7 @@ export class NodeParts {
       calls: this.calls,
       access: this.foundation.access,
       watches: () => this.watches,
-      isOpen: () => this.#comeback?.isOver ?? true,
+      isOpen: () => this.#comeback?.isOpen ?? true,
       welcome: (hello) => welcomeFor(this.#local(), hello),
     });
   }
@@ -522,7 +524,7 @@ export class NodeParts {
       retryBytesMax: platform.heapBytesMax * limits.retryHeapShare,
       isBusy: (entity) => this.turns.queuedCount(entity) > 0,
       isTight: (partition) => this.memory.isTight(partition),
-      isComingBack: () => this.#comeback?.isOver === false,
+      comeback: () => this.#comeback,
       events: partitionEvents(this),
       disk: foundation.disk,
     });
@@ -587,6 +589,8 @@ function linkEvents(parts: NodeParts): LinkEvents {
   return {
     linkUp: (peer) => {
       parts.wasLinked = true;
+      // From now on these parts are not built anew (`LatticeNode`, boot ids).
+      parts.foundation.disk?.releaseRestored();
       const isNew = parts.peers.linkUp(processId(peer.id, peer.boot));
       parts.cluster.linkUp(peer);
       if (isNew) parts.routes.started(peer.id);

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import type { Client } from "../../src/client/client.ts";
 import { crdt, defineFunction } from "../../src/entry/main.ts";
 import type { LatticeError } from "../../src/model/error.ts";
+import { timing } from "../../src/replication/timing.ts";
 import { SimulatedCluster } from "../../src/testing/simulated-cluster.ts";
 
 const log = defineFunction({
@@ -205,5 +206,49 @@ test("all nodes stop in order, at once, and go on with what they held", async ()
   );
   for (const id of nodes.slice(1)) cluster.start(id, { join: [] });
   assert.deepEqual(await time.settled(client.get("log", "x").read()), ["one"]);
+  await time.settled(client.close());
+});
+
+test("a node lets go of what it has read once its replicas have it", async () => {
+  const { cluster, client } = await start();
+  cluster.powerOff("b");
+  cluster.start("b", { join: [] });
+  await cluster.time.sleep(10_000);
+  await isWhole(cluster, 3);
+  assert.equal(cluster.life("b").node?.parts.foundation.disk?.restored.size, 0);
+  await cluster.time.settled(client.close());
+});
+
+test("nobody waits for a disk that is known to be lost", async () => {
+  const { cluster, client } = await start();
+  for (const id of nodes) cluster.powerOff(id);
+  cluster.disks.delete("a");
+  for (const id of nodes) cluster.start(id, { join: nodes });
+  await cluster.time.sleep(timing.missingDisksMs);
+  assert.equal(cluster.life("b").node?.parts.routes.ledCount, cluster.partitionCount);
+  await cluster.time.settled(client.close());
+});
+
+test("nodes that have read for long wait for the last one, which then leads its share", async () => {
+  const { cluster, client } = await start();
+  const { time } = cluster;
+  await time.settled(client.get("account", "alice").deposit(5));
+  await time.sleep(1_000);
+  for (const id of nodes) cluster.powerOff(id);
+  const startSlowly = async (ids: readonly string[]): Promise<void> => {
+    for (const id of ids) cluster.start(id, { join: [] });
+    await time.sleep(1);
+    for (const id of ids) cluster.pause(id);
+    await time.sleep(3_000);
+    for (const id of ids) cluster.resume(id);
+  };
+  await startSlowly(["a", "b"]);
+  await time.sleep(1_000);
+  await startSlowly(["c"]);
+  const ledCounts = () => cluster.running().map(({ parts }) => parts.partitions.ledCount);
+  assert.deepEqual(ledCounts(), [0, 0]);
+  assert.equal(await time.settled(client.get("account", "alice").balance()), 5);
+  assert.ok(ledCounts().every((count) => count > 0));
+  await isWhole(cluster, 3);
   await time.settled(client.close());
 });
