@@ -55,6 +55,8 @@ type Round = Comeback & {
   readonly says: string;
   /** The next cut comes when this share of the partitions answers again. @default all */
   readonly servedShare?: number;
+  /** Its cut waits until the node that has lost its disk holds all its copies again. */
+  readonly isFromWhole?: boolean;
 };
 
 /** One after the other, and again from the first. */
@@ -64,9 +66,9 @@ const rounds: readonly Round[] = [
     ...{ elsewhere: true, servedShare: 0.05 },
   },
   { says: "one by one, one without its disk", oneByOne: true, disk: "lost" },
-  { says: "all at once, one with a damaged disk", disk: "damaged" },
+  { says: "all at once, one with a damaged disk", disk: "damaged", isFromWhole: true },
   { says: "one by one, each at another's address", oneByOne: true, elsewhere: true },
-  { says: "all at once" },
+  { says: "all at once", isFromWhole: true },
 ];
 
 /** Between two cuts there are at most so many calls by the clock alone. */
@@ -148,6 +150,8 @@ interface CutOptions {
 
 async function cutOnce(options: CutOptions): Promise<Cut> {
   const { powered, load, round, calls, answers, say } = options;
+  if (round.isFromWhole === true)
+    await until("it is whole", patienceMs, () => powered.cluster.isWhole());
   // A node that has ended by itself would be missed: this tells what it said.
   await powered.cluster.statuses();
   const { pids } = powered;
