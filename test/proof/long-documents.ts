@@ -106,7 +106,7 @@ async function compare({ client, smoke }: Stage<Functions>) {
   const both = ["long", "new"].map((key) => ({
     key,
     times: [] as number[],
-    update: new Uint8Array(0),
+    update: Y.encodeStateAsUpdate(new Y.Doc()),
   }));
   for (let round = 0; round < (smoke ? 1 : 21); round++) {
     for (const one of both) {

@@ -200,6 +200,7 @@ export class TreeWriter {
       right?.id ?? null,
       parent,
       key,
+      // eslint-disable-next-line @typescript-eslint/no-unsafe-class-instance-assignment -- Yjs uses that class as an interface
       contentOf(run),
     );
     item.integrate(this.#transaction, 0);
