@@ -28,6 +28,7 @@ import type { TurnRequest } from "./turn-request.ts";
 /** Its input is an `EditRequest`; its result says why updates were refused. */
 export const editOperation = "(edit)";
 const reasonLengthMax = 1_024;
+const notAllowed = "you may not edit this document";
 
 /** @throws LatticeError `permission_denied` */
 export function documentsOf({ name, documents }: RegisteredFunction): DocumentSettings {
@@ -97,15 +98,21 @@ function edit(context: TurnContext, { document, updates }: EditRequest): readonl
   const subject = { key: context.key, state: draft.view, log };
   try {
     const { read, write } = documentsOf(turn.operation.function);
-    if (!allows(read, principal, subject) || !allows(write, principal, subject)) {
-      throw new LatticeError("permission_denied", "you may not edit this document");
-    }
+    const mayEdit = (): boolean =>
+      allows(read, principal, subject) && allows(write, principal, subject);
+    if (!mayEdit()) throw new LatticeError("permission_denied", notAllowed);
     if (document !== 0 && (draft.hasExpired || document !== documentIdOf(draft.entity)))
       throw rejection("stale");
-    // Copied: Yjs can be made to read past the end of a view.
-    return updates.flatMap(
-      (update) => draft.receive(update.slice(), principal, (step) => judge(context, step)) ?? [],
-    );
+    return updates.flatMap((update, at) => {
+      // The one before may have changed what the rules say.
+      const isAllowed = at === 0 || mayEdit();
+      // Copied: Yjs can be made to read past the end of a view.
+      return (
+        draft.receive(update.slice(), principal, (step) =>
+          isAllowed ? judge(context, step) : notAllowed,
+        ) ?? []
+      );
+    });
   } catch (error) {
     throw error instanceof LatticeError
       ? turn.refuse(draft.isFork ? undecided(error) : error)

@@ -85,7 +85,7 @@ function partitionStatus(
   for (const [partition, replica] of parts.partitions.held()) {
     if (replica.role !== "absent") copies += 1;
     forkedCommits += replica.forkCommits;
-    for (const _ of replica.entityNames()) entities += 1;
+    entities += replica.entityCount;
     if (replica.serving === "degraded") degraded.push(partition);
     for (const node of replica.awaitedNodes) awaited.set(node, (awaited.get(node) ?? 0) + 1);
     if (replica.role !== "primary" || replica.term === undefined) continue;

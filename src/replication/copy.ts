@@ -127,6 +127,9 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   get isSettled(): boolean {
     return this.#committed > this.#position && this.#owners.previous.length === 0;
   }
+  get entityCount(): number {
+    return this.#slots.size;
+  }
   /** Everything that has a commit, committed or not. */
   entityNames(): IterableIterator<EntityName> {
     return this.#slots.names();

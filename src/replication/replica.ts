@@ -275,6 +275,10 @@ export class Replica<E extends ReplicatedEntity<E>> {
     return this.#state.copy?.awake() ?? [];
   }
 
+  get entityCount(): number {
+    return this.#state.copy?.entityCount ?? 0;
+  }
+
   /** Entities that have a commit here, committed or not. */
   entityNames(): Iterable<EntityName> {
     return this.#state.copy?.entityNames() ?? [];

@@ -10,7 +10,7 @@ import type { WriterId } from "../model/ids.ts";
 import { isTermWriter } from "../model/writer.ts";
 import { documentBytesMax } from "./document-section.ts";
 import type { DocumentSection, WorkingDocument } from "./document-section.ts";
-import { applyChecked, checkUpdate, type Author } from "./documents/editor-update.ts";
+import { applyChecked, checkUpdate, newItemsOf, type Author } from "./documents/editor-update.ts";
 import { patchesOf, type Patches } from "./documents/patch.ts";
 import { Step } from "./documents/step.ts";
 import { editsOf, type Edits } from "./edits-bytes.ts";
@@ -94,7 +94,7 @@ export class DocumentDraft {
     this.#isSpent = false;
     const refusal =
       step.roots.size === 0 ? undefined : (this.#excess(step)?.message ?? judge(step));
-    if (refusal === undefined) {
+    if (refusal === undefined || isTidying(step)) {
       this.#endStep();
       return undefined;
     }
@@ -198,4 +198,10 @@ export class DocumentDraft {
       `${this.#name}: ${problem}; spread the text over more keys`,
     );
   }
+}
+
+/** Yjs deletes formatting that has no effect by itself, and would do so again after each refusal. */
+function isTidying(step: Step): boolean {
+  const [inserted] = newItemsOf(step);
+  return inserted === undefined && patchesOf(step).length === 0;
 }

@@ -19,7 +19,7 @@ const note = defineFunction({
   state,
   documents: {
     read: (_, { state }) => state.mode.value !== "hidden",
-    write: (_, { state }) => state.mode.value === "open",
+    write: (_, { state }) => state.mode.value === "open" && state.data.get("isFinal") !== true,
     compactAfterMs: 2_000,
   },
   onEdit: (change) => onEdit(change),
@@ -256,6 +256,36 @@ test("rules follow the state: a writer becomes a reader, and then sees nothing m
   assert.equal(ann.body.toJSON(), "kept");
   assert.match(ann.told.join(), /may not edit this document,replaced,permission_denied$/);
   await assert.rejects(s.open(), { code: "permission_denied" });
+});
+
+test("an edit behind the one that ends writing is refused, and a reader's observer causes no flood", async () => {
+  await using s = await stage();
+  const ann = await s.open();
+  ann.body.insert(0, "early");
+  ann.data.set("isFinal", true);
+  ann.body.insert(0, "late");
+  await ann.saved();
+  assert.deepEqual(
+    [await s.body(), ann.told.splice(0)],
+    ["early", ["you may not edit this document"]],
+  );
+  ann.data.observe(() => ann.data.has("colour") || ann.data.set("colour", "red"));
+  ann.data.set("size", 1);
+  await s.cluster.advance(2_500);
+  assert.equal(ann.told.filter((told) => told === "replaced").length, 2);
+});
+
+test("formatting that Yjs tidies away by itself is not brought back by a refusal", async () => {
+  await using s = await stage();
+  const [ann, bob] = [await s.open(), await s.open()];
+  ann.body.insert(0, "bold", { bold: true });
+  await s.cluster.advance(100);
+  let idleCount = 0;
+  onEdit = ({ before, after }) => before.body !== after.body || ++idleCount < 0;
+  ann.body.delete(0, 2);
+  bob.body.delete(2, 2);
+  await s.cluster.advance(200);
+  assert.deepEqual([idleCount, ann.told, bob.told], [1, [], []]);
 });
 
 test("a document is compacted only without editors, and one that was away merges its edits", async () => {

@@ -17,10 +17,17 @@ import { readMessage, stampsIn, writeMessage } from "../../src/gateway/yjs/messa
 import { yjsClient } from "../support/yjs-client.ts";
 
 const note = defineFunction({
-  state: { body: crdt.text(), page: crdt.list() },
-  documents: { read: ({ principal }) => principal !== "eve", write: true, compactAfterMs: 1 },
+  state: { body: crdt.text(), page: crdt.list(), isLocked: crdt.register(false) },
+  documents: {
+    read: ({ principal }) => principal !== "eve",
+    write: (_, { state }) => !state.isLocked.value,
+    compactAfterMs: 1,
+  },
   onEdit: ({ after }, { principal }) => !after.body.includes(`not by ${principal!}`),
-  handlers: { append: ({ state: { body } }, text: string) => body.insert(body.length, text) },
+  handlers: {
+    lock: ({ state }, is: boolean) => state.isLocked.set(is),
+    append: ({ state: { body } }, text: string) => body.insert(body.length, text),
+  },
   queries: {
     body: ({ state }) => state.body.toString(),
     page: ({ state }) => state.page.toArray(),
@@ -166,6 +173,28 @@ test("an update under another principal's id, or bytes that are none, close the 
   }
   ann.body.insert(1, "b");
   await soon(async () => (await stored("ids")) === "ab");
+});
+
+test("a client goes on reading while a document is locked, and saves when it is open again", async (t) => {
+  t.mock.method(console, "warn", () => undefined);
+  using ann = editor("ann", "lock");
+  await ann.synced;
+  const handle = node.get("note", "lock");
+  ann.body.insert(0, "a");
+  await handle.lock(true);
+  await handle.append("b");
+  await soon(() => ann.body.length === 2);
+  assert.equal(await stored("lock"), "b");
+  await handle.lock(false);
+  await soon(async () => (await stored("lock")) === ann.body.toJSON());
+});
+
+test("what a client holds without its predecessor does not keep its own edits back", async () => {
+  using ann = editor("ann", "gap");
+  Y.applyUpdate(ann.doc, Uint8Array.of(1, 1, 7, 5, 0, 1, 0), ann.provider);
+  await ann.synced;
+  ann.body.insert(0, "mine");
+  await soon(async () => (await stored("gap")) === "mine");
 });
 
 test("a large paste arrives with the next connection", async () => {

@@ -171,13 +171,13 @@ test("a patch finds the element that it changes where others have moved or chang
   cards(doc).push(["a", "b", "c"].map((id) => new Y.Map([["id", id]])));
   const fresh = docOf(2, freshDocument(doc, writer, true));
   cards(fresh).get(1).set("theirs", 1);
-  cards(fresh).unshift([new Y.Map([["id", "new"]])]);
+  cards(fresh).insert(1, [new Y.Map([["id", "new"]])]);
   const step = new Step(doc);
   for (const at of [1, 2]) cards(doc).get(at).set("mine", at);
   applyPatches(fresh, patchesOf(step));
   assert.deepEqual(cards(fresh).toJSON(), [
-    { id: "new" },
     { id: "a" },
+    { id: "new" },
     { id: "b", theirs: 1, mine: 1 },
     { id: "c", mine: 2 },
   ]);

@@ -79,8 +79,8 @@ export class DocumentLink {
     this.#editor = platform.ids.unique();
   }
 
-  start(): void {
-    this.#pull().catch(async (error: unknown) => {
+  start(delayMs = 0): void {
+    this.#pull(delayMs).catch(async (error: unknown) => {
       // The owner has to know what has become of its updates.
       this.#isEnding = true;
       await this.#pushing;
@@ -112,7 +112,8 @@ export class DocumentLink {
     this.#end.abort();
   }
 
-  async #pull(): Promise<never> {
+  async #pull(delayMs: number): Promise<never> {
+    if (delayMs > 0) await pause(this.#platform.timers, delayMs, this.#end.signal);
     for (;;) {
       const joined = await this.#join(true).catch((error: unknown) => {
         if ((error as LatticeError).code === "permission_denied") return this.#join(false);
@@ -155,8 +156,9 @@ export class DocumentLink {
         (error: unknown) => this.#wait(error as LatticeError, batch[0]!),
       );
       if (refusals === undefined) continue;
-      this.#stuckAt = undefined;
       this.#queue.splice(0, batch.length);
+      if (this.#stuckAt !== undefined && !this.#queue.some(({ isRepair }) => isRepair))
+        this.#stuckAt = undefined;
       for (const { update } of batch) this.queuedBytes -= update.length;
       for (const reason of refusals) this.#owner.refused(reason);
       this.#owner.saved(batch[0]!.isRepair ? 0 : batch.length);
@@ -186,10 +188,12 @@ export class DocumentLink {
     const waitedMs = now - (this.#stuckAt ??= now);
     if (why !== "early" && !(why === "foreign" && isRepair)) throw error;
     if (waitedMs > mergePatienceMs) throw rejection("stale");
+    await pause(this.#platform.timers, Math.min(pauseMsMax, 50 + waitedMs), this.#end.signal);
+    // The repair and the updates take turns: either may get through without the other.
     const at = this.#queue.findLastIndex((outgoing) => outgoing.isRepair);
     if (at < 0) this.#mustJoin = true;
+    else if (isRepair) this.#queue.push(this.#queue.shift()!);
     else this.#queue.unshift(...this.#queue.splice(at, 1));
-    await pause(this.#platform.timers, Math.min(pauseMsMax, 50 + waitedMs), this.#end.signal);
     return undefined;
   }
 

@@ -37,7 +37,7 @@ export interface DocumentEvents {
   refused: [reason: string];
   /**
    * The content was loaded anew, since it has been compacted or deleted, and your unsaved edits were merged
-   * into it. The shared types are the same; clear what refers to ids, such as a `Y.UndoManager`.
+   * into it. Those of `state` are the same types. Get nested ones again, and clear a `Y.UndoManager`.
    */
   replaced: [];
   /** It follows the cluster no more; with an error unless you have closed it. */

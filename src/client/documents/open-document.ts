@@ -28,6 +28,8 @@ export interface DocumentHost extends Pick<HandleCallee, "call"> {
 
 const openMsMax = 30_000;
 const closeMsMax = 5_000;
+/** Before edits that cannot be saved are dropped: an observer may make them again at once. */
+const dropMs = 1_000;
 
 /** @throws LatticeError as `Client.open` says */
 export async function openDocument<F>(
@@ -155,7 +157,7 @@ class OpenDocument {
     this.#link?.close();
     this.#link = link;
     this.#isSending = false;
-    if (this.#end === undefined) link.start();
+    if (this.#end === undefined) link.start(replacing === "drop" ? dropMs : 0);
   }
 
   #joined(link: DocumentLink, { vector, canWrite }: Joined): void {

@@ -126,8 +126,10 @@ export class CallQueue {
         if (kept === undefined) return true;
         const outcome = await this.#send(kept);
         if (outcome === undefined) break;
-        this.#tell(kept, outcome);
+        this.#report(kept, outcome);
         await this.#database.delete("calls", kept.number!);
+        // Only now: whoever awaits it may leave the page.
+        this.#settle(kept, outcome);
       }
       return false;
     } finally {
@@ -194,12 +196,16 @@ export class CallQueue {
     }
   }
 
-  #tell({ id, call: { functionName, key, operation, input } }: KeptCall, outcome: Outcome): void {
-    const { logger } = this.#sender.platform;
+  #settle({ id }: KeptCall, outcome: Outcome): void {
     const { value, error } = outcome;
-    const told = error && (Object.assign({ message: error.message }, error) as Notice["error"]);
+    const told = error && Object.assign({ message: error.message }, error);
     this.#tabs.postMessage({ id, value, error: told } satisfies Notice);
     this.#waiting.get(id)?.(outcome);
+  }
+
+  #report({ id, call: { functionName, key, operation, input } }: KeptCall, outcome: Outcome): void {
+    const { logger } = this.#sender.platform;
+    const { error } = outcome;
     const isHeard = this.#waiting.has(id) || this.#onSettled !== undefined;
     if (error !== undefined && !isHeard) logger.warn("a kept call failed", { error });
     try {

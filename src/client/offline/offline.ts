@@ -8,7 +8,7 @@ import type { LiveDocument } from "../documents/live-document.ts";
 import type { CopyStore } from "../documents/local-copy.ts";
 import type { DocumentHost } from "../documents/open-document.ts";
 import { CallQueue, type Sender } from "./call-queue.ts";
-import { openDatabase, storageFailed, type Database } from "./database.ts";
+import { openDatabase, storageFailed, type Database, type KeptCopy } from "./database.ts";
 import type { OfflineOptions } from "./offline-options.ts";
 import { StoredCopies } from "./stored-copies.ts";
 
@@ -27,6 +27,8 @@ export interface OfflineHost extends Sender, DocumentHost {
 const startMs = 1_000;
 const startLookMs = 20;
 const upkeepMs = 2_000;
+/** Then other copies get their turn. Longer than a link waits for a merge. */
+const saveMsMax = 120_000;
 
 export class Offline {
   /** The same, but it tells the queue before it dials. */
@@ -38,7 +40,7 @@ export class Offline {
   #copies!: StoredCopies;
   #calls: CallQueue | undefined;
   #storedFunctions: unknown;
-  /** Copies that could not be opened; they are tried again by the next page. */
+  /** Copies that may not be opened; they are tried again by the next page. */
   readonly #givenUp = new Set<string>();
 
   /** @throws LatticeError `invalid_argument` */
@@ -158,16 +160,32 @@ export class Offline {
     for (const copy of await this.#copies.unsaved()) {
       const store = this.#givenUp.has(copy.id) ? undefined : await this.#copies.tryTake(copy);
       if (store === undefined) continue;
-      this.#givenUp.add(copy.id);
-      const document = await this.#host.open(copy.functionName, copy.key, store);
-      const saved = document.saved();
-      saved.catch(() => undefined);
-      // Without a connection the copy is left to the page.
-      while (!document.isSaved && this.#host.links.isConnected && !this.#end.signal.aborted) {
-        await Promise.race([saved, pause(this.#host.platform.timers, upkeepMs, this.#end.signal)]);
-      }
-      await document.close();
-      this.#givenUp.delete(copy.id);
+      await this.#save(copy, store).catch((error: unknown) => {
+        if (!(error as LatticeError).retryable) this.#givenUp.add(copy.id);
+        throw error;
+      });
     }
+  }
+
+  async #save({ functionName, key }: KeptCopy, store: CopyStore): Promise<void> {
+    const { platform, links } = this.#host;
+    const { signal } = this.#end;
+    const document = await this.#host.open(functionName, key, store);
+    document.on("refused", (reason) =>
+      platform.logger.warn("a kept edit was refused", { functionName, key, reason }),
+    );
+    const saved = document.saved();
+    saved.catch(() => undefined);
+    const until = platform.clock.now() + saveMsMax;
+    // Without a connection the copy is left to the page.
+    while (
+      !document.isSaved &&
+      links.isConnected &&
+      !signal.aborted &&
+      platform.clock.now() < until
+    ) {
+      await Promise.race([saved, pause(platform.timers, upkeepMs, signal)]);
+    }
+    await document.close();
   }
 }

@@ -113,8 +113,8 @@ export class YjsSession implements ConnectionHandlers, LinkOwner {
     const { document, vector, updates } = joined;
     if (document !== 0) this.#send({ type: "update", bytes: stampOf(document) });
     this.#vector = vector;
-    this.#askedCount += 1;
-    this.#send({ type: "vector", bytes: vector });
+    this.#canWrite = joined.canWrite;
+    this.#askForMissing();
     this.#send({ type: "missing", bytes: updates[0]! });
     this.#hasJoined = true;
     if (this.#own !== undefined) this.#renew(this.#own);
@@ -122,6 +122,8 @@ export class YjsSession implements ConnectionHandlers, LinkOwner {
   }
 
   news({ updates, awareness, canWrite }: DocumentNews): Promise<void> | undefined {
+    // What it writes next builds on what it could not save.
+    if (canWrite && !this.#canWrite) this.#askForMissing();
     this.#canWrite = canWrite;
     for (const bytes of updates) this.#send({ type: "update", bytes });
     if (this.#own === undefined) for (const [client] of awareness) this.#others.add(client);
@@ -142,9 +144,17 @@ export class YjsSession implements ConnectionHandlers, LinkOwner {
     if (this.#connection.bufferedBytes <= highWaterBytes) this.#connection.send(denialOf(reason));
   }
 
-  ended(error: LatticeError): void {
-    closeWith(this.#connection, error);
+  ended(error: LatticeError, isOfEdit = false): void {
+    // It may come back to read.
+    if (isOfEdit && error.code === "permission_denied")
+      this.#connection.close(closeCodes.tryLater, error.message);
+    else closeWith(this.#connection, error);
     this.stop();
+  }
+
+  #askForMissing(): void {
+    this.#askedCount += 1;
+    this.#send({ type: "vector", bytes: this.#vector });
   }
 
   #receive(message: YjsMessage): void {

@@ -40,6 +40,8 @@ export interface Editor {
   readonly principal: string;
   /** It has the grant to. */
   writes: boolean;
+  /** What it was told last. */
+  canWrite: boolean;
   /** When it last joined, polled or was answered. */
   seenAt: number;
   awareness: AwarenessEntry | undefined;
@@ -92,6 +94,7 @@ export class DocumentRoom {
         ? clients.some((client) => isRetired(document, client))
         : known !== id || shown.hasExpired;
     if (isStale) throw shown.degraded ? undecided(rejection("stale")) : rejection("stale");
+    editor.canWrite = canWrite;
     this.editors.set(editor.name, editor);
     return {
       ...{ log: log.id, position: log.end, canWrite },
@@ -111,11 +114,14 @@ export class DocumentRoom {
     for (const editor of editors) {
       const { poll } = editor;
       if (poll === undefined) continue;
-      if (poll.log === log.id && poll.position === log.end && editor.seenAt > dueAt) continue;
+      const canWrite = this.#canWrite(editor, subject);
+      const isCurrent =
+        poll.log === log.id && poll.position === log.end && canWrite === editor.canWrite;
+      if (isCurrent && editor.seenAt > dueAt) continue;
       editor.poll = undefined;
       editor.seenAt = now;
+      editor.canWrite = canWrite === true;
       const news = poll.log === log.id ? log.since(poll.position) : undefined;
-      const canWrite = this.#canWrite(editor, subject);
       if (canWrite instanceof LatticeError) {
         this.remove(editor);
         poll.answer(canWrite);
@@ -136,7 +142,7 @@ export class DocumentRoom {
       this.#aware.set(client, editor);
     }
     editor.awareness = entry;
-    this.#log?.append(entry);
+    this.#log?.tell(entry);
   }
 
   remove(editor: Editor): void {
@@ -158,7 +164,7 @@ export class DocumentRoom {
     const [client, clock] = editor.awareness;
     editor.awareness = undefined;
     this.#aware.delete(client);
-    this.#log?.append([client, clock, "null"]);
+    this.#log?.tell([client, clock, "null"]);
   }
 
   /** Comes before every answer: a section that is no longer the shown one may have run ahead of it. */

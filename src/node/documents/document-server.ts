@@ -261,6 +261,7 @@ function newEditor(name: string, principal: string): Editor {
     name,
     principal,
     writes: false,
+    canWrite: false,
     seenAt: 0,
     awareness: undefined,
     parts: [],

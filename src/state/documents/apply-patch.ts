@@ -3,11 +3,11 @@
  * unless the type that held it is gone; what was removed goes where it is still as it was.
  */
 import type { Array as SharedArray, Doc, Text, Transaction } from "yjs";
+import { hashText } from "../../model/hash-text.ts";
 import { requireYjs } from "../yjs.ts";
-import { cellsOf, fingerprintOf, isElement } from "./patch.ts";
-import type { Cell, ListEdit, Patch, Patches, Place, RichEdit } from "./patch.ts";
-import { placeEdit } from "./text-edit.ts";
-import { deleteText, edgeBefore, insertText } from "./text.ts";
+import { cellsOf, isElement, jsonOf } from "./patch.ts";
+import type { Cell, ElementPlace, ListEdit, Patch, Patches, Place, RichEdit } from "./patch.ts";
+import { cutsPair, placeEdit } from "./text-edit.ts";
 import { entryOf, isTree, nestedIn, rootOf, shellOf, TreeWriter, typeNameOf } from "./tree.ts";
 import type { Part, SharedType } from "./tree.ts";
 import { charactersOf, stringOf } from "./values.ts";
@@ -24,10 +24,13 @@ function apply(transaction: Transaction, type: SharedType, patch: Patch): void {
   const isLookedUp = patch.nested.length + patch.list.length > 0;
   const elements = isLookedUp ? cellsOf(type).filter(isElement) : [];
   // Taken first: the patch knows the elements as they were before it.
-  const prints = elements.map((cell) => fingerprintOf(cell));
+  const jsons = elements.map((cell) => jsonOf(cell));
+  const prints = jsons.map(hashText);
   for (const [at, inner] of patch.nested) {
     const nested =
-      typeof at === "string" ? nestedIn(entryOf(type, at)) : sharedIn(elements[find(prints, at)]);
+      typeof at === "string"
+        ? nestedIn(entryOf(type, at))
+        : sharedIn(elements[find(prints, jsons, at)]);
     if (nested !== undefined && typeNameOf(nested) === inner.type)
       apply(transaction, nested, inner);
   }
@@ -44,27 +47,35 @@ function sharedIn(cell: Cell | undefined): SharedType | undefined {
 }
 
 function editText(writer: TreeWriter, text: Text, edits: readonly RichEdit[]): void {
+  let string = stringOf(text);
   // "+" for each character that earlier edits have inserted: a misplaced one must not touch these.
-  let marks = "-".repeat(text.length);
+  let marks = "-".repeat(string.length);
+  const note = (from: number, to: number, inserted: string): void => {
+    string = string.slice(0, from) + inserted + string.slice(to);
+    marks = marks.slice(0, from) + "+".repeat(inserted.length) + marks.slice(to);
+  };
+  const edgeOf = (at: number): number =>
+    cutsPair(string, at) ? at - 1 : Math.min(at, string.length);
   for (const edit of edits) {
-    const { index, removed } = placeEdit(stringOf(text), edit);
-    for (const [from, to] of removed) {
+    const { index, removed } = placeEdit(string, edit);
+    for (const range of removed) {
+      const [from, to] = [edgeOf(range[0]), edgeOf(range[1])];
       if (marks.slice(from, to).includes("+")) continue;
-      const start = edgeBefore(text, from);
-      if (edit.format === undefined) deleteText(text, from, to - from);
-      else text.format(from, to - from, edit.format);
-      marks = marks.slice(0, start) + marks.slice(start + marks.length - text.length);
+      if (edit.format === undefined) {
+        text.delete(from, to - from);
+        note(from, to, "");
+      } else text.format(from, to - from, edit.format);
     }
-    let at = edgeBefore(text, Math.min(index, text.length));
+    let at = edgeOf(index);
     while (marks[at] === "+") at += 1;
     insertRuns(writer, text, at, edit);
-    marks = marks.slice(0, at) + "+".repeat(text.length - marks.length) + marks.slice(at);
+    note(at, at, edit.inserted);
   }
 }
 
 function insertRuns(writer: TreeWriter, text: Text, index: number, edit: RichEdit): void {
   let at = index;
-  if (edit.runs === undefined) insertText(text, at, edit.inserted);
+  if (edit.runs === undefined) text.insert(at, edit.inserted);
   for (const [part, attributes] of edit.runs ?? []) {
     const element = elementOf(part);
     if (part.type === "string") text.insert(at, part.value, { ...attributes });
@@ -113,12 +124,24 @@ function startOf(prints: readonly number[], { index, before, elements, after }: 
   return next < 0 ? Math.min(index, prints.length) : Math.max(0, next - elements.length);
 }
 
-/** The element of a place: by its content, or by its neighbours if that has changed; else −1. */
-function find(prints: readonly number[], place: Place): number {
+/** The element of a place: the same one, else the most similar between its neighbours; or −1. */
+function find(prints: readonly number[], jsons: readonly string[], place: ElementPlace): number {
+  const { index, before, after, traits } = place;
   const start = startOf(prints, place);
   const same = nearest(prints, place.elements[0]!, start);
   if (same >= 0) return same;
-  return prints[start] === place.after || prints[start] === place.before ? -1 : start;
+  const from = before === null ? 0 : nearest(prints, before, index - 1) + 1;
+  const next = after === null ? -1 : prints.indexOf(after, from);
+  const candidates = jsons.slice(from, next < 0 ? undefined : next).map((json, at) => ({
+    at: from + at,
+    score: traits.filter((word) => json.includes(word)).length,
+  }));
+  const [best, second] = candidates.sort(
+    (a, b) => b.score - a.score || Math.abs(a.at - start) - Math.abs(b.at - start),
+  );
+  return best !== undefined && (second === undefined || best.score >= traits.length / 3)
+    ? best.at
+    : -1;
 }
 
 function nearest(prints: readonly number[], print: number, near: number): number {

@@ -100,7 +100,7 @@ export function applyChecked(step: Step, update: Uint8Array, documentId: number)
   for (const item of newItemsOf(step)) checkPlace(item);
 }
 
-function* newItemsOf({ document, past }: Step): Generator<Item> {
+export function* newItemsOf({ document, past }: Step): Generator<Item> {
   const yjs = requireYjs();
   for (const [client, structs] of document.store.clients) {
     const known = past.get(client) ?? 0;

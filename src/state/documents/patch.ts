@@ -26,7 +26,7 @@ export type Patches = readonly (readonly [string, Patch])[];
 export interface Patch {
   readonly type: TypeName;
   /** Of types inside it, by their keys or places. */
-  readonly nested: readonly (readonly [string | Place, Patch])[];
+  readonly nested: readonly (readonly [string | ElementPlace, Patch])[];
   /** `null`: deleted. */
   readonly entries: readonly (readonly [string, Part | null])[];
   readonly text: readonly RichEdit[];
@@ -50,6 +50,11 @@ export interface Place {
   readonly after: number | null;
 }
 
+export interface ElementPlace extends Place {
+  /** Words of its one element that its neighbours lack: they tell it when others have changed it too. */
+  readonly traits: readonly string[];
+}
+
 /** Replaces the elements of its place. */
 export interface ListEdit extends Place {
   readonly inserted: readonly Part[];
@@ -61,6 +66,7 @@ export interface Cell {
   readonly content: Part | { readonly type: "shared"; readonly shared: SharedType };
 }
 
+const traitsMax = 64;
 export const noChanges = { nested: [], entries: [], text: [], list: [] } as const;
 
 export function patchesOf({ document, roots, past }: Step): Patches {
@@ -72,7 +78,6 @@ export function patchesOf({ document, roots, past }: Step): Patches {
 
 function patchOf(shared: SharedType | undefined, past: Past): Patch | undefined {
   if (shared === undefined) return undefined;
-  const type = typeNameOf(shared);
   const cells = cellsOf(shared, past);
   const nested = nestedPatches(cells, past);
   const entries: [string, Part | null][] = [];
@@ -82,12 +87,19 @@ function patchOf(shared: SharedType | undefined, past: Past): Patch | undefined 
     if (patch !== undefined) nested.push([key, patch]);
     if (was !== is) entries.push([key, is === undefined ? null : valueOf(is)]);
   }
-  const patch = { ...noChanges, type, nested, entries };
-  if (cells.every(({ change }) => change === "kept")) {
-    return nested.length + entries.length > 0 ? patch : undefined;
-  }
-  if (!isText(type)) return { ...patch, list: listEdits(cells, past) };
-  return { ...patch, text: textEdits(spansOf(cells), stringOf(shared, past), stringOf(shared)) };
+  const { text, list } = editsOf(shared, cells, past);
+  const isChanged = nested.length + entries.length + text.length + list.length > 0;
+  return isChanged ? { type: typeNameOf(shared), nested, entries, text, list } : undefined;
+}
+
+function editsOf(
+  shared: SharedType,
+  cells: readonly Cell[],
+  past: Past,
+): Pick<Patch, "text" | "list"> {
+  if (cells.every(({ change }) => change === "kept")) return noChanges;
+  if (!isText(typeNameOf(shared))) return { text: [], list: listEdits(cells, past) };
+  return { text: textEdits(spansOf(cells), stringOf(shared, past), stringOf(shared)), list: [] };
 }
 
 export function cellsOf(type: SharedType, past?: Past): readonly Cell[] {
@@ -113,8 +125,19 @@ export function isElement({ change, content: { type } }: Cell): boolean {
   return change !== "inserted" && type !== "string" && type !== "format";
 }
 
-export function fingerprintOf(cell: Cell, past?: Past): number {
-  return hashText(JSON.stringify(plainOfPart(partOf(cell, past))));
+function fingerprintOf(cell: Cell, past: Past): number {
+  return hashText(jsonOf(cell, past));
+}
+
+export function jsonOf(cell: Cell | undefined, past?: Past): string {
+  return cell === undefined ? "" : JSON.stringify(plainOfPart(partOf(cell, past)));
+}
+
+function traitsOf(elements: readonly Cell[], at: number, past: Past): readonly string[] {
+  const wordsAt = (index: number): readonly string[] =>
+    jsonOf(elements[index], past).match(/[\p{L}\p{N}]{1,8}/gu) ?? [];
+  const common = new Set([...wordsAt(at - 1), ...wordsAt(at + 1)]);
+  return [...new Set(wordsAt(at))].filter((word) => !common.has(word)).slice(0, traitsMax);
 }
 
 function partOf({ content }: Cell, past?: Past): Part {
@@ -136,7 +159,13 @@ function nestedPatches(cells: readonly Cell[], past: Past): Patch["nested"][numb
   return elements.flatMap(({ change, content }, at) => {
     if (change !== "kept" || content.type !== "shared") return [];
     const patch = patchOf(content.shared, past);
-    return patch === undefined ? [] : [[placeOf(elements, [at, at + 1], past), patch] as const];
+    if (patch === undefined) return [];
+    return [
+      [
+        { ...placeOf(elements, [at, at + 1], past), traits: traitsOf(elements, at, past) },
+        patch,
+      ] as const,
+    ];
   });
 }
 

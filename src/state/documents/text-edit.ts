@@ -69,7 +69,7 @@ function removeWhatIsLeft(
   return { index: from, removed: pieces([to - tail, to], [from, from + head]) };
 }
 
-function cutsPair(text: string, at: number): boolean {
+export function cutsPair(text: string, at: number): boolean {
   return at > 0 && (text.codePointAt(at - 1) ?? 0) > 0xffff;
 }
 

@@ -16,7 +16,7 @@ export function deleteText(text: Text, index: number, length: number): void {
   text.delete(from, to - from);
 }
 
-export function edgeBefore(text: Text, index: number): number {
+function edgeBefore(text: Text, index: number): number {
   return isInPair(text, index) ? index - 1 : index;
 }
 
