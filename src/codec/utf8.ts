@@ -1,7 +1,6 @@
 /**
  * UTF-8 with the functions that browsers and Node share. Short ASCII strings, such as keys and
- * names, are decoded in a loop: that is faster than `TextDecoder` (48
- * against 103 ns for 8 characters on Node 20).
+ * names, are decoded in a loop: that is faster than `TextDecoder`.
  */
 export const textEncoder = new TextEncoder();
 
@@ -39,27 +38,20 @@ function shortLength(text: string): number {
   return bytes;
 }
 
-/** From this length on V8 keeps a sum of strings in its parts, which is slower to read and to keep. */
-const shortBytes = 13;
+/** Up to here ASCII is decoded in a loop. */
+const shortBytes = 32;
+/** Room for the characters of a short string, by its length. */
+const units: number[][] = [];
 
 /** The string in `bytes[start, end)`, which must lie inside `bytes`. */
 export function decodeUtf8(bytes: Uint8Array, start: number, end: number): string {
-  if (end - start >= shortBytes) return textDecoder.decode(bytes.subarray(start, end));
-  let text = "";
-  let seen = 0;
-  let at = start;
-  for (; at + 4 <= end; at += 4) {
-    const a = bytes[at]!;
-    const b = bytes[at + 1]!;
-    const c = bytes[at + 2]!;
-    const d = bytes[at + 3]!;
-    seen |= a | b | c | d;
-    text += String.fromCharCode(a, b, c, d);
+  const length = end - start;
+  if (length <= shortBytes) {
+    const codes = (units[length] ??= new Array<number>(length).fill(0));
+    let seen = 0;
+    for (let index = 0; index < length; index += 1) seen |= codes[index] = bytes[start + index]!;
+    // In one step: V8 keeps a sum of strings in its parts, which is slower to read and to keep.
+    if (seen < 0x80) return String.fromCharCode(...codes);
   }
-  for (; at < end; at += 1) {
-    const a = bytes[at]!;
-    seen |= a;
-    text += String.fromCharCode(a);
-  }
-  return seen < 0x80 ? text : textDecoder.decode(bytes.subarray(start, end));
+  return textDecoder.decode(bytes.subarray(start, end));
 }

@@ -4,7 +4,9 @@ import type { EntityName } from "../model/ids.ts";
 
 /** What an entity adds to the sum: with its name, so that swapped contents show. */
 export function digestPart(name: EntityName, digest: number): number {
-  return (hashText(name) * 2_097_151 + digest) % Number.MAX_SAFE_INTEGER;
+  const sum = hashText(name) * 2_097_151 + digest;
+  // `%` on such numbers is a slow call, and this one is below twice the modulus.
+  return sum < Number.MAX_SAFE_INTEGER ? sum : sum - Number.MAX_SAFE_INTEGER;
 }
 
 /** Sum modulo 2^53 − 1 that never leaves the exact integers: rounding would depend on the order. */

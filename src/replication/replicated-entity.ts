@@ -8,7 +8,7 @@ import type { Commit } from "../wire/replication-messages.ts";
 
 /** One entity's state. All methods are synchronous and deterministic. */
 export interface ReplicatedEntity<Self> {
-  /** Equal for equal sets of commits; any number. */
+  /** Equal for equal sets of commits; a whole number of 53 bits at most. */
   readonly digest: number;
   /**
    * A hash of the contents: equal wherever `digest` is, unless there is a defect.
