@@ -130,6 +130,10 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   get entityCount(): number {
     return this.#slots.size;
   }
+  /** See `Slot.fetch`: of its first, middle and last fields. */
+  fetch(): number {
+    return this.calls.retryBytes + this.#logHead + this.#synced.number + this.#committed;
+  }
   /** Everything that has a commit, committed or not. */
   entityNames(): IterableIterator<EntityName> {
     return this.#slots.names();

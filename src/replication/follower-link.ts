@@ -18,7 +18,7 @@ export class FollowerLink {
   /** Where its copy stood before this term, as far as known. */
   before: StreamPosition | undefined;
   /** When something was last sent to it after silence, or acknowledged by it. */
-  progressAt = 0;
+  progressAt = -Infinity;
   /** Snapshots sent since it last acknowledged anything. */
   #repeats = 0;
   #unackedBytes = 0;
@@ -54,7 +54,8 @@ export class FollowerLink {
     if (position <= this.acked) return false;
     const open = this.sent - this.acked;
     // Estimated by the share of positions, which is exact at both ends and needs no list of sizes.
-    if (open > 0) this.#unackedBytes *= Math.max(0, this.sent - position) / open;
+    const left = Math.max(0, this.sent - position);
+    if (open > 0) this.#unackedBytes = Math.floor((this.#unackedBytes * left) / open);
     this.acked = position;
     if (position > this.sent) this.sent = position;
     this.progressAt = now;

@@ -49,7 +49,7 @@ export function onSnapshot(
     return;
   }
   if (!canInstall(copy, image)) {
-    s.needAt = 0;
+    s.needAt = -Infinity;
     need(s, from, { term, have: copy?.basisFor(image) }, now);
     return;
   }
@@ -72,7 +72,7 @@ function install(s: PartitionState, image: CopyImage): void {
   s.excluded = false;
   s.remembered = undefined;
   s.dropAt = Infinity;
-  s.needAt = 0;
+  s.needAt = -Infinity;
   s.infers = twoAreEnough(copy.owners, s.self, copy.synced.process);
   if (s.infers) copy.advance(copy.position + 1, touched);
   if (replaced) s.outlet.emit({ type: "replaced" });

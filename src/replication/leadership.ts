@@ -69,7 +69,7 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
    */
   isCalm = false;
   /** Before it no call runs; kept likewise. */
-  horizon = 0;
+  horizon: number;
   /** Disks decide, so that no degraded service is due; kept likewise. */
   awaitsDisks = false;
   /** The highest number of `writer` that was used on entities which have been reaped since. */
@@ -91,8 +91,8 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
   /** Since when nothing more was committed; `Infinity` while nothing is uncommitted. */
   stuckSince = Infinity;
   /** When more was last committed, or on enough disks. */
-  committedAt = 0;
-  durableAt = 0;
+  committedAt = -Infinity;
+  durableAt = -Infinity;
   /** When to tell followers what is committed, if they cannot conclude it themselves. */
   tellAt = Infinity;
   #told = 0;
@@ -113,6 +113,7 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
   constructor({ term, writer, copy, peers, outlet, entities, flow, disk }: LeadershipOptions<E>) {
     this.term = term;
     this.writer = writer;
+    this.horizon = copy.calls.time;
     this.#copy = copy;
     this.#peers = peers;
     this.#outlet = outlet;
@@ -270,8 +271,7 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
 
   /** See `Slot.fetch`. */
   fetch(): number {
-    const { position, calls } = this.#copy;
-    return this.writer + this.horizon + position + calls.retryBytes;
+    return this.writer + this.horizon + this.#copy.fetch();
   }
 
   /** Rule 4: gives a change of the owner set the next position. */

@@ -11,7 +11,7 @@ interface Stretch {
   readonly synced: Term;
   /** From here on it is known where entities were touched. */
   readonly since: number;
-  /** Last position of this stream that the next one inherited; open for the newest. */
+  /** Last position of this stream that the next one inherited; meaningless for the newest. */
   end: number;
   /** Positions below it are known to be committed. Of the newest, the copy itself knows. */
   committed: number;
@@ -21,12 +21,12 @@ export class Lineage {
   #stretches: Stretch[];
 
   constructor(synced: Term, since: number) {
-    this.#stretches = [{ synced, since, end: Infinity, committed: 0 }];
+    this.#stretches = [{ synced, since, end: 0, committed: 0 }];
   }
 
   /** Forgets the history before this point. */
   restart(synced: Term, since: number): void {
-    this.#stretches = [{ synced, since, end: Infinity, committed: 0 }];
+    this.#stretches = [{ synced, since, end: 0, committed: 0 }];
   }
 
   /** A new term goes on from `end` of the newest stream, of which `committed` positions are safe. */
@@ -34,7 +34,7 @@ export class Lineage {
     const newest = this.#stretches[this.#stretches.length - 1]!;
     newest.end = end;
     newest.committed = committed;
-    this.#stretches.push({ synced, since: 0, end: Infinity, committed: 0 });
+    this.#stretches.push({ synced, since: 0, end: 0, committed: 0 });
     if (this.#stretches.length > limits.lineage) this.#stretches.shift();
   }
 
@@ -55,7 +55,7 @@ export class Lineage {
     const isNewest = index === this.#stretches.length - 1;
     return {
       synced: at.synced,
-      position: Math.min(at.position, stretch.end),
+      position: isNewest ? at.position : Math.min(at.position, stretch.end),
       committed: isNewest ? newestCommitted : stretch.committed,
     };
   }

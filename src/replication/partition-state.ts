@@ -72,7 +72,7 @@ export class PartitionState<E extends ReplicatedEntity<E> = AnyEntity> {
   attempts = 0;
   refusals = 0;
   /** While there are `refusals`: no new election before this time. */
-  refusedUntil = 0;
+  refusedUntil = -Infinity;
   /** Only a leap can win the next election (rule 28). */
   needsLeap = false;
   /** When this process last handed over. */
@@ -80,9 +80,9 @@ export class PartitionState<E extends ReplicatedEntity<E> = AnyEntity> {
   /** Who refused last. */
   refusedBy: ProcessId = "";
   /** When a snapshot may be asked for again. */
-  needAt = 0;
+  needAt = -Infinity;
   /** When it may ask again for what somebody else has seen. */
-  catchUpAt = 0;
+  catchUpAt = -Infinity;
 
   fork: Fork<E> | undefined;
   /** Identity of the present degraded service; `undefined` when there is none (rule 15). */

@@ -39,7 +39,8 @@ export class UnsettledCalls<Call extends UnsettledCall<Call>> {
 
   /** Adds a call whose number is higher than all others. */
   begin(call: Call): void {
-    call.keyHash = hashText(call.key);
+    // With a sign, V8 keeps it in the field itself.
+    call.keyHash = hashText(call.key) | 0;
     const oldest = this.#oldest(call);
     if (oldest === undefined) {
       const bucket = bucketOf(call);

@@ -44,7 +44,7 @@ export class Contents {
 
   /** See `Entity.fetch`. */
   fetch(): number {
-    return this.#node?.type === "counter" ? this.#node.last : 0;
+    return this.#bytes + (this.#node?.type === "counter" ? this.#node.last + this.#node.owner : 0);
   }
 
   get fieldCount(): number {

@@ -109,7 +109,8 @@ export class Entity implements EntityParts {
    * meaning.
    */
   fetch(): number {
-    return this.contents.fetch() + this.context.get(0) + (this.dedupeIfAny?.fetch() ?? 0);
+    const parts = this.contents.fetch() + this.context.get(0) + (this.dedupeIfAny?.fetch() ?? 0);
+    return parts + this.name.length + (this.#timeLow & 1);
   }
 
   /** An independent copy. Cheap, because both sides copy only what they change. */

@@ -63,16 +63,11 @@ export function settleDeferred(parts: EntityParts, postponed: Postponed): void {
 type ContentOperation =
   AddOperation | WriteOperation | RemoveOperation | TextOperation | EditsOperation;
 
-const contentTypes: ReadonlySet<Operation["type"]> = new Set<ContentOperation["type"]>([
-  "add",
-  "write",
-  "remove",
-  "text",
-  "edits",
-]);
-
 function isContentOperation(operation: Operation): operation is ContentOperation {
-  return contentTypes.has(operation.type);
+  const { type } = operation;
+  return (
+    type === "add" || type === "write" || type === "remove" || type === "text" || type === "edits"
+  );
 }
 
 type FeedOperation = (WriteOperation | RemoveOperation) & {

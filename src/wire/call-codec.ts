@@ -138,8 +138,14 @@ export function readCall(from: Incoming): CallMessage {
   if (keySlot !== noSlot) bytes.skip(keyLength);
   const operation = names.read(bytes);
   const timeoutMs = bytes.varint();
-  const protection =
-    (present & parts.protection) === 0 ? unprotected : readProtection(from, names.read(bytes));
+  const isProtected = (present & parts.protection) !== 0;
+  const caller = isProtected ? names.read(bytes) : "";
+  const number = isProtected ? bytes.varint() : 0;
+  const received = isProtected ? bytes.varint() : 0;
+  const hasEnd = isProtected && from.agreed.protocol >= 8;
+  const settled = hasEnd ? bytes.varint() : 0;
+  const endsAt = hasEnd ? bytes.varint() : 0;
+  const pathText = hasEnd ? bytes.string(pathBytesMax) : "";
   const acks = (present & parts.acks) === 0 ? undefined : acksOf(bytes.u8());
   const hasAge = (present & parts.age) !== 0;
   const ageTime = hasAge ? bytes.varint() : 0;
@@ -156,10 +162,10 @@ export function readCall(from: Incoming): CallMessage {
     keySlot,
     operation,
     terms: {
-      caller: protection.caller,
-      number: protection.number,
-      path: protection.path,
-      endsAt: protection.endsAt,
+      caller,
+      number,
+      path: pathText,
+      endsAt,
       principal: from.principal ?? rare.principal,
       outbox: (flags & callFlags.outbox) !== 0,
       acks,
@@ -172,31 +178,14 @@ export function readCall(from: Incoming): CallMessage {
       trace: rare.trace,
     },
     timeoutMs,
-    received: protection.received,
-    settled: protection.settled,
+    received,
+    settled,
     retry: (flags & callFlags.retry) !== 0,
     degradedAllowed: (flags & callFlags.degradedAllowed) !== 0,
     piped: (flags & callFlags.piped) !== 0,
     seen: rare.seen,
     input: bytes.remaining === 0 ? emptyBytes : bytes.raw(bytes.remaining),
   };
-}
-
-type Protection = Pick<CallTerms, "caller" | "number" | "path" | "endsAt"> &
-  Pick<CallMessage, "received" | "settled">;
-
-const unprotected: Protection = Object.freeze({
-  ...{ caller: "", number: 0, path: "", received: 0, settled: 0, endsAt: 0 },
-});
-
-function readProtection(from: Incoming, caller: string): Protection {
-  const { agreed, bytes } = from;
-  const number = bytes.varint();
-  const received = bytes.varint();
-  if (agreed.protocol < 8) return { caller, number, path: "", received, settled: 0, endsAt: 0 };
-  const settled = bytes.varint();
-  const endsAt = bytes.varint();
-  return { caller, number, path: path.read(from), received, settled, endsAt };
 }
 
 type Rare = Pick<CallTerms, "chain" | "trace" | "principal"> & Pick<CallMessage, "seen">;
