@@ -4,7 +4,7 @@
  * is loaded when it is wanted: `--help` needs none of it.
  */
 import { writeFileSync } from "node:fs";
-import { benchesAgainst, clusterBenches, w1 } from "./cluster/benches.ts";
+import { benchesAgainst, clusterBenches, profiledWorks, w1 } from "./cluster/benches.ts";
 import { parseBenchArguments, usage, type BenchArguments } from "./lib/arguments.ts";
 import type { ClusterBench } from "./lib/cluster-bench.ts";
 import { loadName, smallLoad } from "./lib/load.ts";
@@ -29,7 +29,7 @@ const microBenches: Readonly<Record<string, () => Promise<MicroBench>>> = {
 };
 const microMs = 500;
 const microSmokeMs = 20;
-const partsMs = 5_000;
+const partsMs = 3_000;
 
 /** Not a comparison: see `lib/parts.ts`. */
 const partsName = "parts";
@@ -126,7 +126,10 @@ async function runMicroBenches(options: BenchArguments): Promise<MicroResult[]> 
 async function runParts(options: BenchArguments): Promise<PartTime[]> {
   if (options.functionsFile !== undefined || !isWanted(partsName, options)) return [];
   const { measureParts } = await import("./lib/parts.ts");
-  return measureParts(options.smoke ? options.measureMs : partsMs);
+  if (options.smoke) return measureParts(profiledWorks[0]!, options.measureMs);
+  const parts: PartTime[] = [];
+  for (const work of profiledWorks) parts.push(...(await measureParts(work, partsMs)));
+  return parts;
 }
 
 async function runCluster(bench: ClusterBench, options: BenchArguments): Promise<ClusterReport> {

@@ -4,6 +4,7 @@
  */
 import type { ClusterBench } from "../lib/cluster-bench.ts";
 import { closed, open } from "../lib/load.ts";
+import type { Work } from "../lib/parts.ts";
 
 const one = closed(1);
 const many = closed(64);
@@ -74,11 +75,47 @@ export function benchesAgainst(commit: string): readonly ClusterBench[] {
     ["1 node", "tree", "baseline"],
     ["3 nodes", "tree-replicated", "baseline-replicated"],
   ] as const;
-  return pairs.map(([where, own, other]) => ({
+  const calls = pairs.map(([where, own, other]): ClusterBench => ({
     ...{ name: other, title: `W1 on ${where}, beside ${commit}`, loads: [saturating] },
     ...{ subjects: [own, other], references: [other] },
+    targets: [
+      {
+        name: where,
+        says: `calls/s beside ${commit}`,
+        measured: "callsPerS",
+        of: [own, saturating],
+        to: [other, saturating],
+        atLeast: 1,
+      },
+    ],
   }));
+  const start: ClusterBench = {
+    ...{ name: "start", title: `W1 on a new node, beside ${commit}`, loads: [firstSecond] },
+    ...{ subjects: ["tree", "baseline"], references: ["baseline"] },
+    targets: [
+      {
+        name: "start",
+        says: `ms that a node is ready later than at ${commit}`,
+        measured: "startMs",
+        of: ["tree", firstSecond],
+        less: ["baseline", firstSecond],
+        atMost: 500,
+      },
+    ],
+  };
+  return [...calls, start];
 }
+
+/** The works whose time is looked into: those of the targets that are hardest to reach. */
+export const profiledWorks: readonly Work[] = [
+  { name: "one", subject: "latticework", load: saturating },
+  { name: "single", subject: "latticework", load: one },
+  { name: "many-keys", subject: "latticework", load: millionKeys },
+  { name: "majority", subject: "latticework-replicated", load: saturating },
+  { name: "majority-single", subject: "latticework-replicated", load: one },
+  { name: "births", subject: "latticework-replicated", load: newKeys },
+  { name: "first-second", subject: "latticework-replicated", load: firstSecond },
+];
 
 export const clusterBenches: readonly ClusterBench[] = [
   w1,

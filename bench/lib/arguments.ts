@@ -42,7 +42,7 @@ Measures the product beside reference programs in one interleaved run. Without a
                      left out
   --functions FILE   measures your own functions instead: every handler and query of the file that can
                      be called without an input, on 10,000 keys at random, with 1 and 64 calls at once
-  --against COMMIT   measures W1 on one and on three nodes instead, beside the same of that commit
+  --against COMMIT   measures W1 on one and on three nodes, and the start of a node, beside that commit
   --profile FOLDER   every measured process writes a profile of its processor time there
   --help             prints this
 `;

@@ -27,6 +27,8 @@ export type Target = {
   readonly of: Place;
   /** What `of` is divided by, within each repetition; without it the figure itself is judged. */
   readonly to?: Place;
+  /** What is taken from `of` instead. */
+  readonly less?: Place;
   /** With fewer processors it says nothing. */
   readonly coresMin?: number;
 } & Limit;
@@ -38,7 +40,7 @@ export type Place = readonly [subject: SubjectName, load: Load];
 /** What can be judged of a measurement. */
 export type Measured = keyof Pick<
   Measurement,
-  "callsPerS" | "p50Us" | "maxUs" | "serverUsPerCall" | "lost" | "bytesPerKey"
+  "callsPerS" | "p50Us" | "maxUs" | "serverUsPerCall" | "lost" | "bytesPerKey" | "startMs"
 >;
 
 /** The median ratio of the throughput of two subjects under a load; `undefined` when not measured. */

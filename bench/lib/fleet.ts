@@ -26,6 +26,7 @@ export class Fleet {
   #servers: readonly HostProcess[] = [];
   #client: HostProcess | undefined;
   #readyAt = 0;
+  #startMs = 0;
 
   private constructor(subject: SubjectName, options: FleetOptions) {
     this.#subject = subject;
@@ -80,6 +81,11 @@ export class Fleet {
     return measurement;
   }
 
+  /** The processes of one role. */
+  pids(role: HostArguments["role"]): readonly number[] {
+    return (role === "client" ? [this.#caller] : this.#servers).map(({ pid }) => pid);
+  }
+
   async end(): Promise<void> {
     await this.#client?.end();
     await this.#endServers();
@@ -97,6 +103,7 @@ export class Fleet {
       ...result,
       clientUsPerCall: clientUs / calls,
       serverUsPerCall: serverUs / calls,
+      startMs: this.#startMs,
     };
   }
 
@@ -110,12 +117,14 @@ export class Fleet {
   }
 
   async #startServers(): Promise<void> {
+    const begunAt = performance.now();
     this.#servers = [];
     for (let started = 0; started < serverCountOf(this.#subject); started++) {
       const server = await this.#startProcess("server", this.#addresses);
       this.#servers = [...this.#servers, server];
     }
     this.#readyAt = performance.now();
+    this.#startMs = this.#readyAt - begunAt;
   }
 
   async #endServers(): Promise<void> {

@@ -65,6 +65,10 @@ export class HostProcess {
     return this.#address;
   }
 
+  get pid(): number {
+    return this.#child.pid ?? 0;
+  }
+
   /** Asks for something; resolves with the report of that type. */
   ask<T extends HostReport["type"]>(
     request: HostRequest,

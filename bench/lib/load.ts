@@ -38,7 +38,7 @@ export type Load = ClosedLoad | OpenLoad;
 export function closed(
   concurrency: number,
   special: Omit<ClosedLoad, "type" | "concurrency"> = {},
-): Load {
+): ClosedLoad {
   return { type: "closed", concurrency, ...special };
 }
 

@@ -6,6 +6,8 @@ export interface Measurement extends LoadResult {
   readonly clientUsPerCall: number;
   /** Of all servers together. */
   readonly serverUsPerCall: number;
+  /** From the start of the first server's process until the last was ready. */
+  readonly startMs?: number;
   /** What all servers together keep for every new key, beyond key and value, if that was weighed. */
   readonly bytesPerKey?: number;
 }

@@ -1,17 +1,26 @@
 /**
- * Where the time of a call goes: the processor time of a client and its node under steady load, by
+ * Where the time of a call goes: the processor time of a client and its nodes, by
  * part of the source, from a profile of each.
  */
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { SourceMap, type SourceMapPayload } from "node:module";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { Fleet } from "./fleet.ts";
-import type { Load } from "./load.ts";
+import type { ClosedLoad } from "./load.ts";
 import { warmUp } from "./measure.ts";
+import type { SubjectName } from "./subjects.ts";
+
+export interface Work {
+  /** Of the target that is measured by it. */
+  readonly name: string;
+  readonly subject: SubjectName;
+  readonly load: ClosedLoad;
+}
 
 export interface PartTime {
+  readonly work: string;
   /** Such as `src/wire` or `ws`. */
   readonly part: string;
   /** Microseconds of a call. */
@@ -19,31 +28,72 @@ export interface PartTime {
   readonly serverUs: number;
 }
 
-const load: Load = { type: "closed", concurrency: 256 };
+/** V8 compiles and collects there. Profiles show the main thread only. */
+const otherThreads = "threads of V8";
+const youngMs = 1_000;
+const roles = ["client", "server"] as const;
 
-export async function measureParts(measureMs: number): Promise<PartTime[]> {
+export async function measureParts(work: Work, measureMs: number): Promise<PartTime[]> {
   const profileFolder = mkdtempSync(path.join(tmpdir(), "latticework-bench-"));
   try {
-    const fleet = await Fleet.start("latticework", { profileFolder, functionsFile: undefined });
-    const measurement = await warmUp(fleet, measureMs)
-      .then(() => fleet.run(load, { warmUpMs: 0, measureMs }))
-      .finally(() => fleet.end());
-    const sharesOf = (role: string): Map<string, number> => {
-      const file = readdirSync(profileFolder).find((name) => name.includes(role)) ?? "";
-      return partShares(readFileSync(path.join(profileFolder, file), "utf8"), measureMs);
-    };
-    const client = sharesOf("client");
-    const server = sharesOf("server");
+    const fleet = await Fleet.start(work.subject, { profileFolder, functionsFile: undefined });
+    const { calls, spent } = await run(fleet, work.load, measureMs).finally(() => fleet.end());
+    const [client, server] = roles.map((role, index) => {
+      const { us, mainUs } = spent[index]!;
+      const files = readdirSync(profileFolder).filter((name) => name.includes(`-${role}-`));
+      const times = new Map([[otherThreads, (us - mainUs) / calls]]);
+      for (const file of files) {
+        const profile = readFileSync(path.join(profileFolder, file), "utf8");
+        const ownUs = mainUs / files.length;
+        for (const [part, share] of partShares(profile, ownUs))
+          times.set(part, (times.get(part) ?? 0) + (share * ownUs) / calls);
+      }
+      return times;
+    }) as [Map<string, number>, Map<string, number>];
     return [...new Set([...client.keys(), ...server.keys()])]
       .map((part) => ({
-        part,
-        clientUs: (client.get(part) ?? 0) * measurement.clientUsPerCall,
-        serverUs: (server.get(part) ?? 0) * measurement.serverUsPerCall,
+        ...{ work: work.name, part },
+        ...{ clientUs: client.get(part) ?? 0, serverUs: server.get(part) ?? 0 },
       }))
       .sort((a, b) => b.clientUs + b.serverUs - a.clientUs - a.serverUs);
   } finally {
     rmSync(profileFolder, { recursive: true, force: true });
   }
+}
+
+/** Processor time of all processes of a role, and of their main threads. */
+interface Spent {
+  readonly us: number;
+  readonly mainUs: number;
+}
+
+async function run(
+  fleet: Fleet,
+  load: ClosedLoad,
+  measureMs: number,
+): Promise<{ readonly calls: number; readonly spent: readonly Spent[] }> {
+  await warmUp(fleet, measureMs);
+  const isYoung = load.ageMs === 0;
+  if (isYoung) await fleet.renewServers();
+  else {
+    await fleet.prepare(load);
+    await fleet.run(load, { warmUpMs: 0, measureMs });
+  }
+  const before = roles.map((role) => mainThreadsUs(fleet.pids(role)));
+  const measured = await fleet.run(load, { warmUpMs: 0, measureMs: isYoung ? youngMs : measureMs });
+  const calls = Math.max(1, measured.callsInAll);
+  const spent = roles.map((role, index) => {
+    const us = calls * measured[`${role}UsPerCall`];
+    const mainUs = mainThreadsUs(fleet.pids(role)) - before[index]!;
+    return { us, mainUs: mainUs > 0 ? Math.min(us, mainUs) : us };
+  });
+  return { calls, spent };
+}
+
+/** 0 where the system does not tell: only Linux does. */
+function mainThreadsUs(pids: readonly number[]): number {
+  const files = pids.map((pid) => `/proc/${String(pid)}/schedstat`).filter(existsSync);
+  return files.reduce((us, file) => us + parseInt(readFileSync(file, "utf8"), 10) / 1_000, 0);
 }
 
 /** What `node --cpu-prof` writes, as far as it is used here. */
@@ -63,15 +113,15 @@ interface CallFrame {
 }
 
 /**
- * The share of each part in the last `lastMs` of work in a profile. Idle time does not count: a server
+ * The share of each part in the last `lastUs` of work in a profile. Idle time does not count: a server
  * waits for its client to end, however long that takes.
  */
-function partShares(text: string, lastMs: number): Map<string, number> {
+function partShares(text: string, lastUs: number): Map<string, number> {
   const { nodes, samples, timeDeltas } = JSON.parse(text) as Profile;
   const frames = new Map(nodes.map(({ id, callFrame }) => [id, callFrame]));
   const timeOf = new Map<string, number>();
   let busyUs = 0;
-  for (let index = samples.length - 1; index >= 0 && busyUs < lastMs * 1_000; index--) {
+  for (let index = samples.length - 1; index >= 0 && busyUs < lastUs; index--) {
     const us = timeDeltas[index]!;
     const frame = frames.get(samples[index]!)!;
     if (frame.functionName === "(idle)") continue;

@@ -17,7 +17,7 @@ export interface Report {
   readonly peers: readonly string[];
   readonly clusters: readonly ClusterReport[];
   readonly micro: readonly MicroResult[];
-  /** The most expensive first; empty when not measured. */
+  /** Of each work the most expensive first; empty when not measured. */
   readonly parts: readonly PartTime[];
 }
 

@@ -89,17 +89,29 @@ export function microTable(results: readonly MicroResult[]): Table {
   };
 }
 
-export const partTitle = "Where the processor time of a call goes: 1 node, c = 256";
+export const partTitle = "Where the processor time of a call goes: µs of client + nodes";
 
-/** Parts that take less than a hundredth are left out. */
+/** A column for each work. Parts that nowhere take a fiftieth are left out, but for the sum. */
 export function partTable(parts: readonly PartTime[]): Table {
-  const all = parts.reduce((sum, { clientUs, serverUs }) => sum + clientUs + serverUs, 0);
-  return {
-    head: ["part", "client, µs", "node, µs"],
-    rows: parts
-      .filter(({ clientUs, serverUs }) => clientUs + serverUs >= all / 100)
-      .map(({ part, clientUs, serverUs }) => [part, clientUs.toFixed(2), serverUs.toFixed(2)]),
-  };
+  const works = [...new Set(parts.map(({ work }) => work))];
+  const sum = (work: string, part?: string): readonly [client: number, servers: number] =>
+    parts
+      .filter((one) => one.work === work && (part ?? one.part) === one.part)
+      .reduce(([client, servers], one) => [client + one.clientUs, servers + one.serverUs], [0, 0]);
+  const large = parts.filter(({ work, clientUs, serverUs }) => {
+    const [client, servers] = sum(work);
+    return clientUs + serverUs >= (client + servers) / 50;
+  });
+  const row = (part?: string): readonly string[] => [
+    part ?? "in all",
+    ...works.map((work) => sum(work, part).map(briefly).join(" + ")),
+  ];
+  const names = [...new Set(large.map(({ part }) => part))];
+  return { head: ["part", ...works], rows: [...names.map((name) => row(name)), row()] };
+}
+
+function briefly(us: number): string {
+  return us.toFixed(us < 10 ? 1 : 0);
 }
 
 function rate({ callsPerS }: ClusterRow): string {

@@ -24,7 +24,7 @@ const judgedByWorst: readonly Measured[] = ["lost"];
 
 /** @param cores processors of the machine */
 export function judge(target: Target, cells: readonly Cell[], cores: number): JudgedTarget {
-  const { name, says, measured, of, to, coresMin = 1 } = target;
+  const { name, says, measured, of, to, less, coresMin = 1 } = target;
   const [sign, limit] = "atLeast" in target ? ["≥", target.atLeast] : ["≤", target.atMost];
   const wanted = `${sign} ${number(limit)}${to === undefined ? "" : " ×"}`;
   const notJudged = (reason: string): JudgedTarget => {
@@ -33,9 +33,12 @@ export function judge(target: Target, cells: readonly Cell[], cores: number): Ju
   if (cores < coresMin) return notJudged(`needs ${String(coresMin)} processors`);
   const values = valuesAt(of, measured, cells);
   if (values === undefined) return notJudged("not measured");
-  const references = to === undefined ? values.map(() => 1) : valuesAt(to, measured, cells);
+  const other = to ?? less;
+  const references = other === undefined ? values.map(() => 1) : valuesAt(other, measured, cells);
   if (references === undefined) return notJudged("not measured");
-  const results = values.map((value, index) => value / references[index]!);
+  const results = values.map((value, index) =>
+    less === undefined ? value / references[index]! : value - references[index]!,
+  );
   if (!results.every(Number.isFinite)) return notJudged("without an answer");
   const spread = [Math.min(...results), Math.max(...results)] as const;
   const value = judgedByWorst.includes(measured) ? spread[1] : median(results);

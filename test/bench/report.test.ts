@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { check } from "prettier";
-import { clusterBenches, w1 } from "../../bench/cluster/benches.ts";
+import { benchesAgainst, clusterBenches, w1 } from "../../bench/cluster/benches.ts";
 import type { Target } from "../../bench/lib/cluster-bench.ts";
 import { Latencies } from "../../bench/lib/latencies.ts";
 import type { Load } from "../../bench/lib/load.ts";
@@ -14,6 +14,7 @@ import { htmlPage } from "../../bench/lib/page.ts";
 import { clusterReport, type ClusterReport, type Report } from "../../bench/lib/report.ts";
 import { median, medianRatio } from "../../bench/lib/statistics.ts";
 import type { SubjectName } from "../../bench/lib/subjects.ts";
+import { partTable } from "../../bench/lib/tables.ts";
 import { judge } from "../../bench/lib/verdicts.ts";
 import { withoutMissing } from "../../bench/peers/needs.ts";
 
@@ -32,7 +33,7 @@ function cell(subject: SubjectName, rates: readonly number[], special = {}): Cel
 }
 
 function reportOf(...clusters: ClusterReport[]): Report {
-  const parts = [{ part: "src/wire", clientUs: 1, serverUs: 2 }];
+  const parts = [{ work: "one", part: "src/wire", clientUs: 1, serverUs: 2 }];
   const machine = describeMachine();
   return { machine, repetitions: 2, peers: ["redis-server 8.8.0"], clusters, micro: [], parts };
 }
@@ -74,6 +75,33 @@ test("a run in which a subject answered nothing is invalid, and has no ratio to 
     w1.subjects.map((subject) => cell(subject, [0])),
   );
   assert.doesNotMatch(htmlPage(reportOf(report, silent)), /NaN|Infinity|undefined/);
+});
+
+test("a start is judged by how much later it is ready than that of a commit", () => {
+  const [target] = benchesAgainst("HEAD").at(-1)!.targets!;
+  const verdict = (startMs: number) => {
+    const cells = [cell("tree", [1], { startMs }), cell("baseline", [1], { startMs: 300 })];
+    const load = target!.of[1];
+    const young = cells.map((one) => ({ ...one, load }));
+    const { value, verdict: said } = judge(target!, young, 2);
+    return [value, said];
+  };
+  assert.deepEqual(verdict(700), [400, "met"]);
+  assert.deepEqual(verdict(900), [600, "missed"]);
+});
+
+test("the time of a call has a column for each work, and small parts count in the sum only", () => {
+  const { head, rows } = partTable([
+    { work: "one", part: "src/wire", clientUs: 1, serverUs: 20 },
+    { work: "one", part: "src/ring", clientUs: 0.2, serverUs: 0 },
+    { work: "single", part: "ws", clientUs: 3, serverUs: 4 },
+  ]);
+  assert.deepEqual(head, ["part", "one", "single"]);
+  assert.deepEqual(rows, [
+    ["src/wire", "1.0 + 20", "0.0 + 0.0"],
+    ["ws", "0.0 + 0.0", "3.0 + 4.0"],
+    ["in all", "1.2 + 20", "3.0 + 4.0"],
+  ]);
 });
 
 test("a target is judged by the median of its ratios, and lost updates by the worst repetition", () => {
