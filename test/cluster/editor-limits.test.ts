@@ -103,3 +103,22 @@ test("while a node holds too much for its editors, others wait", async () => {
   await s.pass(20_000);
   await s.editor("late", "b").join();
 });
+
+test("a node holds no parts of an update for somebody who may not write", async () => {
+  await using s = await stage();
+  const ann = s.editor("ann", "locked");
+  await ann.join();
+  await assert.rejects(ann.part(0), { code: "permission_denied" });
+});
+
+test("parts that no edit follows are dropped, although their editor stays", async () => {
+  await using s = await stage();
+  const ann = s.editor("ann");
+  const { log, position } = await ann.join();
+  await ann.part(0);
+  // Each takes some seconds of virtual time.
+  for (let n = 0; n < 60; n++) assert.ok(await ann.ask({ type: "poll", log, position }));
+  await assert.rejects(ann.ask({ type: "edit", document: 0, updates: [], partCount: 1 }), {
+    message: /send the parts again/,
+  });
+});

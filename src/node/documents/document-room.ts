@@ -46,6 +46,8 @@ export interface Editor {
   seenAt: number;
   awareness: AwarenessEntry | undefined;
   parts: readonly Uint8Array[];
+  /** When the last of them came. */
+  partAt: number;
   poll: Poll | undefined;
 }
 
@@ -127,6 +129,11 @@ export class DocumentRoom {
         poll.answer(canWrite);
       } else poll.answer(news === undefined ? null : { ...news, canWrite });
     }
+  }
+
+  /** As the rules say now, whatever it was told last. */
+  mayWrite(editor: Editor): boolean {
+    return this.#canWrite(editor, this.#look().subject) === true;
   }
 
   /** An editor has one client id at a time, and cannot take that of another principal. */

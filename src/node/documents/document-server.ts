@@ -55,6 +55,8 @@ const roundMs = 1_000;
 const pollMs = 4_000;
 /** An editor that has not asked for so long is gone. */
 const silenceMs = 15_000;
+/** Parts wait so long for the next: longer than an editor on a slow network tries to send one. */
+const partsMs = 180_000;
 /** While nodes are missing, compaction waits so many times as long. */
 const splitPatience = 12;
 /** What an editor, or a part of an update, takes in memory beside its content. */
@@ -117,9 +119,11 @@ export class DocumentServer {
     else if (editor === undefined) answer(null);
     else if (request.type === "poll") return this.#poll(room, editor, { ...request, answer });
     else {
-      this.#hold(call.input.length);
-      if (request.type === "part") addPart(editor, request);
-      else room.tell(editor, request.entry);
+      if (request.type === "part") this.#part(room, editor, request);
+      else {
+        this.#hold(request.entry[2].length);
+        room.tell(editor, request.entry);
+      }
       this.changed(room.address.name);
       answer(null);
     }
@@ -143,6 +147,14 @@ export class DocumentServer {
       this.changed(room.address.name);
     };
     return editor.poll === poll ? { cancel } : undefined;
+  }
+
+  #part(room: DocumentRoom, editor: Editor, request: RequestOf<"part">): void {
+    if (!room.mayWrite(editor))
+      throw new LatticeError("permission_denied", "you may not edit this document");
+    this.#hold(request.bytes.length);
+    addPart(editor, request);
+    editor.partAt = this.#options.platform.clock.now();
   }
 
   /** Unprotected, since Yjs applies an update once; and as safe as the function asks for. */
@@ -223,6 +235,7 @@ export class DocumentServer {
     this.#heldBytes = 0;
     for (const room of this.#rooms.values()) {
       for (const editor of room.editors.values()) {
+        if (now - editor.partAt > partsMs) editor.parts = [];
         if (editor.poll === undefined && now - editor.seenAt > silenceMs) room.remove(editor);
         else
           this.#heldBytes +=
@@ -265,6 +278,7 @@ function newEditor(name: string, principal: string): Editor {
     seenAt: 0,
     awareness: undefined,
     parts: [],
+    partAt: 0,
     poll: undefined,
   };
 }
