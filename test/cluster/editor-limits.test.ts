@@ -122,3 +122,31 @@ test("parts that no edit follows are dropped, although their editor stays", asyn
     message: /send the parts again/,
   });
 });
+
+const nested = (depth: number) => "[".repeat(depth) + "]".repeat(depth);
+
+test("an awareness state that is nested too deeply is not passed on", async () => {
+  await using s = await stage();
+  const ann = s.editor("ann", "locked");
+  await ann.join();
+  await ann.tell(1, nested(64));
+  for (const depth of [65, 8_000])
+    await assert.rejects(ann.tell(1, nested(depth)), { code: "invalid_argument" });
+  assert.deepEqual((await s.editor("bob", "locked").join()).awareness, [[1, 1, nested(64)]]);
+});
+
+test("a bad awareness state that a node passes on neither ends a document nor hides others", async () => {
+  await using s = await stage();
+  const { platform, presence, dependants } = s.host;
+  const awareness = [nested(100_000), "{", '{"name":"Bob"}'].map((state, n) => [n, 1, state]);
+  const call: DocumentHost["call"] = async (request) => {
+    const answer = await s.host.call(request);
+    return (request.input as DocumentRequest).type === "join"
+      ? { ...(answer as Joined), awareness }
+      : answer;
+  };
+  const ann = await s.open({ platform, presence, dependants, isClosing: false, call });
+  ann.doc.getText("body").insert(0, "x");
+  await s.time.settled(ann.saved());
+  assert.deepEqual(ann.awareness.getStates().get(2), { name: "Bob" });
+});

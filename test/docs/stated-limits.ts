@@ -72,6 +72,7 @@ export const statedLimits: Readonly<Record<string, string>> = {
   "a document with its history": bytes(historyBytesMax),
   "a state vector": bytes(editorLimits.vectorBytesMax),
   "awareness state of one editor": bytes(editorLimits.awarenessBytesMax),
+  "levels of nesting in it": count(maxValueDepth),
   "editors of a document with an awareness state": count(editorLimits.awareEditorsMax),
   "what a node holds for its editors": bytes(editorLimits.heldBytesMax),
   connections: count(limits.connectionsMax),

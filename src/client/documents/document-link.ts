@@ -11,6 +11,7 @@ import type {
   Joined,
 } from "../../model/documents.ts";
 import type { LatticeError } from "../../model/error.ts";
+import { maxValueDepth } from "../../model/value.ts";
 import type { Platform } from "../../platform/platform.ts";
 import { pause } from "../../platform/pause.ts";
 
@@ -204,7 +205,7 @@ export class DocumentLink {
       await this.#ask({ type: "awareness", entry }).catch((error: unknown) => {
         if ((error as LatticeError).code !== "invalid_argument") return;
         this.#owner.refused(
-          `an awareness state is an object of at most ${String(editorLimits.awarenessBytesMax)} bytes`,
+          `an awareness state is an object of at most ${String(editorLimits.awarenessBytesMax)} bytes and ${String(maxValueDepth)} levels`,
         );
       });
     }

@@ -3,7 +3,7 @@ import { applyAwarenessUpdate, Awareness, encodeAwarenessUpdate } from "y-protoc
 import * as Y from "yjs";
 import type { HandleCallee } from "../../definition/handle.ts";
 import { editorIdsEnd, rejectionOf, sharedTypes } from "../../model/documents.ts";
-import type { DocumentNews, Joined } from "../../model/documents.ts";
+import type { AwarenessEntry, DocumentNews, Joined } from "../../model/documents.ts";
 import { LatticeError } from "../../model/error.ts";
 import { documentOperation } from "../../model/readings.ts";
 import { asyncDisposable } from "../../platform/async-disposable.ts";
@@ -186,14 +186,9 @@ class OpenDocument {
       this.#copy.add({ type: "received", updates: updates.map((update) => update.slice()) });
     this.#apply(updates);
     this.#shorten();
-    if (entries.length === 0) return;
-    const meta = new Map(entries.map(([client, clock]) => [client, { clock }]));
-    const states = new Map(
-      entries.map(([client, , state]) => [client, JSON.parse(state) as unknown]),
-    );
-    // eslint-disable-next-line @typescript-eslint/no-unsafe-class-instance-assignment -- it reads only these two
-    const update = encodeAwarenessUpdate({ meta, states } as Awareness, [...meta.keys()]);
-    this.#guard(() => applyAwarenessUpdate(this.awareness, update, this));
+    const readable = entries.filter(isReadable);
+    if (readable.length > 0)
+      this.#guard(() => applyAwarenessUpdate(this.awareness, awarenessUpdateOf(readable), this));
   }
 
   #shorten(): void {
@@ -319,4 +314,23 @@ class OpenDocument {
 
 function headOf({ document, fields, canWrite }: Joined): NonNullable<LocalCopy["head"]> {
   return { document, fields, canWrite };
+}
+
+/** A bad state must not hide those that came with it. */
+function isReadable([, , state]: AwarenessEntry): boolean {
+  try {
+    JSON.stringify(JSON.parse(state));
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+function awarenessUpdateOf(entries: readonly AwarenessEntry[]): Uint8Array {
+  const meta = new Map(entries.map(([client, clock]) => [client, { clock }]));
+  const states = new Map(
+    entries.map(([client, , state]) => [client, JSON.parse(state) as unknown]),
+  );
+  // eslint-disable-next-line @typescript-eslint/no-unsafe-class-instance-assignment -- it reads only these two
+  return encodeAwarenessUpdate({ meta, states } as Awareness, [...meta.keys()]);
 }

@@ -5,6 +5,7 @@ import { isRecord } from "../../definition/options.ts";
 import type { DocumentRequest } from "../../model/documents.ts";
 import { LatticeError } from "../../model/error.ts";
 import { editorLimits } from "../../model/documents.ts";
+import { maxValueDepth } from "../../model/value.ts";
 
 /** With the id that the editor has given itself. */
 export type EditorRequest = DocumentRequest & { readonly editor: string };
@@ -59,16 +60,21 @@ export function isWriting(request: DocumentRequest): boolean {
     : request.type === "edit" || request.type === "part";
 }
 
-/** Other editors parse its state without a guard. */
+/** Other editors parse, compare and write its state without a guard. */
 function isAwareness(entry: unknown): boolean {
   if (!Array.isArray(entry) || entry.length !== 3) return false;
   const [client, clock, state] = entry as readonly unknown[];
   if (!isCount(client) || !isCount(clock) || typeof state !== "string") return false;
   try {
-    return (
-      utf8Length(state) <= editorLimits.awarenessBytesMax && typeof JSON.parse(state) === "object"
-    );
+    if (utf8Length(state) > editorLimits.awarenessBytesMax) return false;
+    const parsed: unknown = JSON.parse(state);
+    return typeof parsed === "object" && nestsAtMost(parsed, maxValueDepth);
   } catch {
     return false;
   }
+}
+
+function nestsAtMost(value: unknown, depth: number): boolean {
+  if (typeof value !== "object" || value === null) return true;
+  return depth > 0 && Object.values(value).every((inner) => nestsAtMost(inner, depth - 1));
 }
