@@ -15,6 +15,9 @@ export function isSharedKind(kind: string): kind is SharedKindName {
 /** Yjs draws client ids below this. The ids of documents follow, and then those of nodes. */
 export const editorIdsEnd = 2 ** 32;
 
+/** Primaries restore keys under ids below this, since of two writes to a key the higher id wins. */
+export const restoringIdsEnd = 2 ** 16;
+
 export function isDocumentId(id: number): boolean {
   return id >= editorIdsEnd && id < 2 * editorIdsEnd;
 }

@@ -5,6 +5,7 @@
  */
 import type { Doc } from "yjs";
 import { utf8Length } from "../codec/utf8.ts";
+import { restoringIdsEnd } from "../model/documents.ts";
 import { LatticeError } from "../model/error.ts";
 import type { WriterId } from "../model/ids.ts";
 import { isTermWriter } from "../model/writer.ts";
@@ -98,7 +99,7 @@ export class DocumentDraft {
       this.#endStep();
       return undefined;
     }
-    step.undo(this.#writer);
+    step.undo(this.#writer, () => this.#restoringId(author));
     step.end();
     this.#step = undefined;
     // Encoded anew, so that nobody is sent what was refused.
@@ -143,6 +144,20 @@ export class DocumentDraft {
     this.#isSpent = true;
     this.end();
     this.working.section.takeBack(this.working);
+  }
+
+  /**
+   * An id so low that a restored key loses to what its editor has written there since. Terms follow one
+   * another, so they can share such ids; each begins elsewhere, in case editors have seen a commit that was
+   * lost. A fork cannot know which ids the other side uses, and keeps its own.
+   */
+  #restoringId({ nodes }: Author): number {
+    if (!isTermWriter(this.#writer)) return this.#writer;
+    const { clients } = this.working.document.store;
+    let id = 1 + ((this.#writer / 2) % (restoringIdsEnd - 1));
+    while (clients.has(id) && !nodes.owns(id)) id += 1;
+    if (!nodes.owns(id)) nodes.claim(id);
+    return id;
   }
 
   #endStep(): void {

@@ -263,6 +263,10 @@ export class Draft<S extends Shape = Shape> {
       documentId: documentIdOf(this.#scope.entity),
       owns: (client: number) => authors.has(`${String(client)} ${principal}`),
       claim: (client: number) => authors.write(`${String(client)} ${principal}`, true),
+      nodes: {
+        owns: (client: number) => authors.has(String(client)),
+        claim: (client: number) => authors.write(String(client), true),
+      },
     };
     const refusal = document.receive(update, author, judge);
     if (authors.size > editorLimits.idsMax) document.compacts = "always";

@@ -213,6 +213,32 @@ test("a refused edit is undone and seen by nobody, and the next one stays", asyn
   assert.ok(!Buffer.from(Y.encodeStateAsUpdate(bob.doc)).includes("secret"));
 });
 
+test("what an editor writes to a key right after a refused edit of it stays", async () => {
+  await using s = await stage();
+  const [ann, bob] = [await s.open(), await s.open()];
+  const [paragraph, inner] = [new Y.XmlElement("p"), new Y.Map()];
+  ann.items.push([paragraph]);
+  paragraph.setAttribute("id", "old");
+  for (const key of ["set", "deleted", "nested", "undone"]) ann.data.set(key, "old");
+  await ann.saved();
+  onEdit = ({ after }) => !JSON.stringify(after).includes("bad") && "deleted" in after.data;
+  for (const value of ["bad", "good"]) paragraph.setAttribute("id", value);
+  for (const value of ["bad", "bad too", "better", "good"]) ann.data.set("set", value);
+  ann.data.delete("deleted");
+  ann.data.set("deleted", "good");
+  ann.data.set("nested", "bad");
+  ann.data.set("nested", inner);
+  inner.set("is", "good");
+  ann.data.set("undone", "bad");
+  await ann.saved();
+  await s.cluster.advance(100);
+  assert.deepEqual(
+    [ann.data.toJSON(), bob.data.toJSON(), await s.run(({ data }) => data.value)],
+    Array(3).fill({ set: "good", deleted: "good", nested: { is: "good" }, undone: "old" }),
+  );
+  assert.deepEqual([paragraph.getAttribute("id"), ann.told.length], ["good", 6]);
+});
+
 test("an onEdit that throws or is async refuses, and so do unknown fields and wrong types", async () => {
   await using s = await stage();
   const ann = await s.open();

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import * as Y from "yjs";
 import { crdt } from "../../src/definition/kinds.ts";
+import { restoringIdsEnd } from "../../src/model/documents.ts";
 import { LatticeError } from "../../src/model/error.ts";
 import { randomBelow, type Random } from "../../src/model/random.ts";
 import { checkValue } from "../../src/model/value-check.ts";
@@ -183,8 +184,13 @@ test("a patch finds the element that it changes where others have moved or chang
   ]);
 });
 
-function receive(entity: Entity, update: Uint8Array, principal = "ann", refusal?: string): void {
-  const draft = new Draft({ entity, shape, writer, hybridTime: 1 });
+function receive(
+  entity: Entity,
+  update: Uint8Array,
+  principal = "ann",
+  { refusal, by = writer }: { refusal?: string | undefined; by?: number } = {},
+): void {
+  const draft = new Draft({ entity, shape, writer: by, hybridTime: 1 });
   draft.receive(update, principal, () => refusal);
   const commit = draft.finish({ retireAt: 32, historyBytes: 0, hasEditors: true });
   if (commit !== undefined) entity.apply(commit);
@@ -231,6 +237,28 @@ for (const [name, [update, message]] of Object.entries(refusals)) {
     assert.deepEqual(plainOf(entity, shape), { text: "hello", list: [], map: {}, xml: [] });
   });
 }
+
+test("both sides of a split restore keys under ids of their own, which no editor has or gets", () => {
+  const entity = Entity.create("note/a");
+  // The id that this writer would take first.
+  const doc = docOf(1 + ((writer / 2) % (restoringIdsEnd - 1)));
+  for (const key of ["a", "b"]) doc.getMap("map").set(key, key);
+  const start = Y.encodeStateAsUpdate(doc);
+  receive(entity, start);
+  const fork = entity.clone();
+  const deleted = (key: string) =>
+    updateOf(9, (other) => {
+      Y.applyUpdate(other, start);
+      other.getMap("map").delete(key);
+    });
+  receive(entity, deleted("a"), "ann", { refusal: "no" });
+  receive(fork, deleted("b"), "ann", { refusal: "no", by: writer + 1 });
+  const merged = docOf(9, ...entity.documents.updates, ...fork.documents.updates);
+  assert.deepEqual(merged.getMap("map").toJSON(), { a: "a", b: "b" });
+  const { client } = merged.getMap("map")._map.get("a")!.id;
+  assert.notEqual(client, doc.clientID);
+  assert.throws(() => receive(entity, typed(client)), /somebody else/);
+});
 
 test("anybody may send again what the document has of others", () => {
   const entity = Entity.create("note/a");
@@ -280,7 +308,7 @@ test("a damaged update is rejected, or leaves a document that every copy reads a
       update[randomBelow(random, update.length)] = randomBelow(random, round < 4 ? 16 : 256);
       const copy = entity.clone();
       try {
-        receive(copy, update, "ann", round % 2 === 0 ? undefined : "no");
+        receive(copy, update, "ann", { refusal: round % 2 === 0 ? undefined : "no" });
       } catch (error) {
         assert.ok(error instanceof LatticeError, `${seed}: ${String(error)}`);
         rejectedCount += 1;

@@ -2,7 +2,7 @@
 import { applyAwarenessUpdate, Awareness, encodeAwarenessUpdate } from "y-protocols/awareness";
 import * as Y from "yjs";
 import type { HandleCallee } from "../../definition/handle.ts";
-import { editorIdsEnd, rejectionOf, sharedTypes } from "../../model/documents.ts";
+import { editorIdsEnd, rejectionOf, restoringIdsEnd, sharedTypes } from "../../model/documents.ts";
 import type { AwarenessEntry, DocumentNews, Joined } from "../../model/documents.ts";
 import { LatticeError } from "../../model/error.ts";
 import { documentOperation } from "../../model/readings.ts";
@@ -308,7 +308,9 @@ class OpenDocument {
   }
 
   #newClientId(): number {
-    return 1 + Math.floor(this.#host.platform.random() * (editorIdsEnd - 1));
+    // Also above those that a primary takes because the ones before them are in use.
+    const first = 2 * restoringIdsEnd;
+    return first + Math.floor(this.#host.platform.random() * (editorIdsEnd - first));
   }
 }
 

@@ -18,6 +18,8 @@ export interface Author {
   readonly documentId: number;
   owns(client: number): boolean;
   claim(client: number): void;
+  /** The same two for the nodes. */
+  readonly nodes: Pick<Author, "owns" | "claim">;
 }
 
 /**

@@ -28,11 +28,16 @@ export class Step {
   /**
    * Deletes what was inserted, and writes again what was deleted. (Yjs's `UndoManager` would keep what it
    * restores from ever being collected.)
+   *
+   * @param keyClient the client that restores the values of keys; asked only if there is one
    */
-  undo(client: number): void {
+  undo(client: number, keyClient = (): number => client): void {
     const { document, past } = this;
     const undoAll = (transaction: Transaction): void => {
-      const undoing = { transaction, past, writer: new TreeWriter(transaction, client) };
+      const writer = new TreeWriter(transaction, client);
+      let ofKeys: TreeWriter | undefined;
+      const keyWriter = (): TreeWriter => (ofKeys ??= new TreeWriter(transaction, keyClient()));
+      const undoing = { transaction, past, writer, keyWriter };
       for (const name of this.roots) undoIn(document.share.get(name), undoing);
     };
     // As if it came from elsewhere: then Yjs drops its cached positions.
@@ -64,17 +69,18 @@ interface Undoing {
   readonly transaction: Transaction;
   readonly past: Past;
   readonly writer: TreeWriter;
+  readonly keyWriter: () => TreeWriter;
 }
 
 function undoIn(type: SharedType | undefined, undoing: Undoing): void {
   if (type === undefined) return;
-  const { transaction, past, writer } = undoing;
+  const { transaction, past, keyWriter } = undoing;
   for (let item = type._start; item !== null; item = item.right) item = undoItem(item, undoing);
   for (const key of type._map.keys()) {
     const [was, is] = [entryOf(type, key, past), entryOf(type, key)];
     if (was === is) undoIn(nestedIn(is), undoing);
     else if (was === undefined) is!.delete(transaction);
-    else writer.set(type, key, valueOf(was, past));
+    else keyWriter().set(type, key, valueOf(was, past));
   }
 }
 
