@@ -360,6 +360,23 @@ test("a document is compacted only without editors, and one that was away merges
   }
 });
 
+test("a deletion whose answer was lost before a compaction does not take an equal element too", async () => {
+  await using s = await stage();
+  await s.run(({ items }) => items.push("x", "a", "x"));
+  const ann = await s.open();
+  onEdit = () => {
+    onEdit = () => true;
+    ann.cutOff();
+  };
+  ann.items.delete(0);
+  await s.cluster.advance(100);
+  await s.churn();
+  await s.cluster.advance(40_000);
+  s.cluster.heal();
+  await ann.saved();
+  assert.deepEqual([ann.told, ann.items.toJSON()], [["replaced"], ["a", "x"]]);
+});
+
 for (const isCompacted of [false, true]) {
   test(`both sides of a split edit a document${isCompacted ? " that one of them compacts" : ""}`, async () => {
     await using s = await stage();

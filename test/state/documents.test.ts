@@ -184,6 +184,29 @@ test("a patch finds the element that it changes where others have moved or chang
   ]);
 });
 
+for (const [old, at, present, expected] of [
+  ["xax", 0, "ax", "ax"],
+  ["xax", 2, "xa", "xa"],
+  ["xxx", 0, "xx", "xx"],
+  ["axaxa", 1, "aaxa", "aaxa"],
+  ["xax", 0, "axx", "axx"],
+  ["xax", 0, "bax", "bax"],
+  ["xax", 0, "xa", "a"],
+  ["xax", 0, "bxax", "bax"],
+  ["xxx", 1, "xxx", "xx"],
+  ["xa", 0, "ax", "a"],
+] as const) {
+  test(`a patch that deletes element ${at} of the list ${old} makes ${expected} of ${present}`, () => {
+    const [doc, fresh] = [docOf(1), docOf(2)];
+    doc.getArray("list").push(Array.from(old));
+    fresh.getArray("list").push(Array.from(present));
+    const step = new Step(doc);
+    doc.getArray("list").delete(at);
+    applyPatches(fresh, decodePatches(encodePatches(patchesOf(step))));
+    assert.deepEqual(fresh.getArray("list").toJSON(), Array.from(expected));
+  });
+}
+
 function receive(
   entity: Entity,
   update: Uint8Array,

@@ -94,9 +94,9 @@ function editList(
   let prints = [...fingerprints];
   for (const edit of edits) {
     let index = startOf(prints, edit);
-    for (const print of edit.elements) {
+    for (const [nth, print] of edit.elements.entries()) {
       const at = nearest(prints, print, index);
-      if (at < 0) continue;
+      if (at < 0 || hasGone(prints, index, edit, nth)) continue;
       list.delete(at);
       prints.splice(at, 1);
       if (at < index) index -= 1;
@@ -108,6 +108,21 @@ function editList(
     });
     prints = [...prints.slice(0, index), ...elements.map(() => NaN), ...prints.slice(index)];
   }
+}
+
+/**
+ * Whether an element that an edit removes has gone already, so that what looks like it is a twin that is to
+ * stay. @param index where its place begins now
+ */
+function hasGone(prints: readonly number[], index: number, edit: ListEdit, nth: number): boolean {
+  const { before, elements, after, twinCounts } = edit;
+  const [print, twinCount] = [elements[nth], twinCounts?.[nth] ?? 0];
+  if (twinCount === 0) return false;
+  const found = prints[index] ?? null;
+  if (found !== print && found === after) return true;
+  if (found === print && print !== before && print !== after) return false;
+  // Its place does not tell.
+  return prints.filter((other) => other === print).length <= twinCount;
 }
 
 function elementOf(part: Part): unknown {

@@ -58,6 +58,8 @@ export interface ElementPlace extends Place {
 /** Replaces the elements of its place. */
 export interface ListEdit extends Place {
   readonly inserted: readonly Part[];
+  /** For each of its elements, how many equal ones stay in the list. Stored patches may lack it. */
+  readonly twinCounts?: readonly number[];
 }
 
 /** A part of a sequence. Types are only read where that is needed. */
@@ -172,6 +174,9 @@ function nestedPatches(cells: readonly Cell[], past: Past): Patch["nested"][numb
 function listEdits(cells: readonly Cell[], past: Past): readonly ListEdit[] {
   const edits: ListEdit[] = [];
   let removedCount = 0;
+  let keptCounts: ReadonlyMap<number, number> | undefined;
+  const twinCountOf = (print: number): number =>
+    (keptCounts ??= keptCountsOf(cells, past)).get(print) ?? 0;
   for (const [from, to] of changedRanges(cells)) {
     const place = placeOf(cells, [from, to], past);
     const inserted = cells.slice(from, to).filter(({ change }) => change === "inserted");
@@ -179,10 +184,22 @@ function listEdits(cells: readonly Cell[], past: Past): readonly ListEdit[] {
       ...place,
       index: from - removedCount,
       inserted: inserted.map((cell) => partOf(cell)),
+      twinCounts: place.elements.map(twinCountOf),
     });
     removedCount += place.elements.length;
   }
   return edits;
+}
+
+/** By fingerprint. */
+function keptCountsOf(cells: readonly Cell[], past: Past): ReadonlyMap<number, number> {
+  const counts = new Map<number, number>();
+  for (const cell of cells) {
+    if (cell.change !== "kept") continue;
+    const print = fingerprintOf(cell, past);
+    counts.set(print, (counts.get(print) ?? 0) + 1);
+  }
+  return counts;
 }
 
 function* changedRanges(cells: readonly Cell[]): Generator<readonly [number, number]> {
