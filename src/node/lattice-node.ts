@@ -81,7 +81,15 @@ export class LatticeNode {
     return this.#parts;
   }
 
-  /** What the listener does with every connection that comes. */
+  /**
+   * Whether it may take connections: not while its disk does not know its boot id (rule 25) and its
+   * copies are not restored, which is so again after the boot id was raised.
+   */
+  get isStarted(): boolean {
+    return this.#parts.isStarted;
+  }
+
+  /** What the listener does with every connection that comes once it is started. */
   accept(connection: Connection): ConnectionHandlers {
     return this.#parts.links.accept(connection);
   }

@@ -70,12 +70,11 @@ export async function beginNode(
   const defects = new Defects(world.platform.clock, world.platform.logger);
   const platform = { ...world.platform, timers: defects.timers(world.platform.timers) };
   const transport = defects.transport(world.transport);
-  // Connections that arrive before the node is built wait for it here.
-  let accept: ((connection: Connection) => ConnectionHandlers) | undefined;
+  let node: LatticeNode | undefined;
   const { host, port } = settings;
   const listener = await transport.listen(
     { host, port, maxFirstFrameBytes: limits.helloFrameBytesMax },
-    (incoming) => (accept === undefined ? refuseEarly(incoming) : accept(incoming)),
+    (incoming) => (node?.isStarted === true ? node.accept(incoming) : refuseEarly(incoming)),
   );
   let fail!: (error: LatticeError) => void;
   const failed = new Promise<LatticeError>((resolve) => (fail = resolve));
@@ -85,7 +84,7 @@ export async function beginNode(
     const access = new Access(settings.auth, platform);
     const identity = identityOf(settings, listener.address, platform, disk?.owner);
     checkOwner(settings, identity, disk?.owner, world.folder);
-    const node = new LatticeNode(settings, {
+    node = new LatticeNode(settings, {
       platform,
       transport,
       compute: world.compute,
@@ -101,7 +100,6 @@ export async function beginNode(
       },
     });
     if (disk !== undefined) await node.beginDisk();
-    accept = (connection) => node.accept(connection);
     node.start();
     return { node, failed };
   } catch (error) {
@@ -162,6 +160,7 @@ function newBootId({ clock, random }: NodePlatform): BootId {
   return Math.floor(clock.wallNow()) * bootsPerMs + randomBelow(random, bootsPerMs);
 }
 
+/** Whoever dials tries again. */
 function refuseEarly(connection: Connection): ConnectionHandlers {
   connection.terminate();
   return {

@@ -132,6 +132,7 @@ export class NodeParts {
   readonly #sweep: ExpirySweep;
   readonly #acksDefault: Acks;
   #comeback: Comeback | undefined;
+  #isStarted = false;
   #isStopped = false;
   /** The addresses of the others will be written down. */
   #isNoting = false;
@@ -236,6 +237,10 @@ export class NodeParts {
     this.bootstrap = this.#makeBootstrap();
   }
 
+  get isStarted(): boolean {
+    return this.#isStarted;
+  }
+
   get isStopped(): boolean {
     return this.#isStopped;
   }
@@ -274,6 +279,7 @@ export class NodeParts {
 
   /** Starts to look for other nodes. */
   start(): void {
+    this.#isStarted = true;
     const { disk, platform } = this.foundation;
     const { routes, bootstrap, peers, settings } = this;
     this.#comeback =

@@ -252,3 +252,33 @@ test("nodes that have read for long wait for the last one, which then leads its 
   await isWhole(cluster, 3);
   await time.settled(client.close());
 });
+
+test("a node that raises its boot id is linked to nobody before it has restored its copies", async () => {
+  const { cluster, client } = await start();
+  const { time } = cluster;
+  const until = async (condition: () => boolean): Promise<void> => {
+    await time.run({ untilAt: time.now + 120_000, condition });
+    assert.ok(condition(), String(condition));
+  };
+  await time.sleep(1_000);
+  // The others get to know a life of which this disk knows nothing.
+  const disk = cluster.disks.get("b")!;
+  cluster.crash("b");
+  cluster.disks.delete("b");
+  cluster.start("b", { join: ["a"] });
+  await time.sleep(5_000);
+  cluster.crash("b");
+  await time.sleep(5_000);
+  cluster.disks.set("b", disk);
+  const life = cluster.start("b", { join: ["a"] });
+  life.platform.jumpWallClock(-3_600_000);
+  await until(() => life.node !== undefined);
+  const refused = life.node!.parts;
+  disk.callMsMax = 5_000;
+  await until(() => life.node!.parts !== refused);
+  const { parts } = life.node!;
+  cluster.start("d", { join: ["b"] });
+  await until(() => parts.wasLinked);
+  assert.equal([...parts.partitions.held()].length, cluster.partitionCount);
+  await time.settled(client.close());
+});
