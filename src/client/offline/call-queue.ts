@@ -34,7 +34,11 @@ interface Notice {
 
 /** Nodes remember an idempotency key for ten minutes at least; the rest is for the way there. */
 export const resendMsMax = 9 * 60 * 1_000;
+/** A refusal may last, as that of a key with all its timers set, and later calls wait behind it. */
+export const refusedMsMax = 60_000;
 const lookMs = 250;
+/** Not `unavailable`: calls wait for a majority as they do for a connection. */
+const refusalCodes: readonly ErrorCode[] = ["overloaded", "aborted"];
 const passingCodes: readonly ErrorCode[] = ["deadline_exceeded", "indeterminate", "cancelled"];
 
 export class CallQueue {
@@ -147,13 +151,19 @@ export class CallQueue {
       return undefined;
     }
     if (kept.sentAt === undefined) await this.#store({ ...kept, sentAt });
+    const begunAt = platform.clock.now();
     try {
       return { value: await this.#attemptOf(kept, sentAt) };
     } catch (thrown) {
       const error = thrown as LatticeError;
       if (!isPassing(error)) return { error };
-      // It has not run, so it can wait for any time.
-      if (!error.indeterminate) await this.#store(kept);
+      // It may have run, now or earlier: the mark stays, and ends the repeats.
+      if (error.indeterminate || kept.sentAt !== undefined) return undefined;
+      let { refusedMs = 0 } = kept;
+      if (refusalCodes.includes(error.code)) refusedMs += platform.clock.now() - begunAt + lookMs;
+      if (refusedMs >= refusedMsMax) return { error };
+      // It has not run, so it needs no mark.
+      await this.#store({ ...kept, refusedMs });
       return undefined;
     }
   }

@@ -12,6 +12,8 @@ export interface KeptCall {
   readonly call: HandleCall;
   /** Set before it first leaves, by the wall clock. */
   readonly sentAt?: number | undefined;
+  /** The time of all attempts that were refused, with the pauses after them. */
+  readonly refusedMs?: number;
 }
 
 export interface KeptCopy {
