@@ -55,7 +55,8 @@ export function whileConnected(
   if (number === 0 || outboxSender(caller) !== undefined || caller.endsWith(unconnectedMark)) {
     const message =
       "ctx.whileConnected needs the call of a connected client: not one by HTTP, a send or a " +
-      "timer, with an idempotency key or without protection";
+      "timer, with an idempotency key or without protection; a client with `offline` gives a key " +
+      "to each call that it keeps: call with .with({ timeoutMs }), which is not kept";
     throw turn.refuse(turnError(turn, "failed_precondition", message));
   }
   const input = inputOf(request.input, services.values);

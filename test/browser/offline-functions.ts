@@ -9,6 +9,7 @@ const log = defineFunction({
       entries.push(entry);
       return entries.length;
     },
+    join: (ctx) => ctx.whileConnected("churn"),
     churn({ state: { body } }) {
       for (let n = 0; n < 3_000; n++) body.insert(0, "x");
       body.delete(0, 3_000);

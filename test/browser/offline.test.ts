@@ -160,6 +160,17 @@ test(
   },
 );
 
+test(
+  "ctx.whileConnected refuses a kept call, and takes one with a time limit",
+  chromium,
+  async () => {
+    await using s = await stage();
+    assert.match(await s.first.evaluate(({ log }) => log.join().catch(String)), /`offline`/);
+    const id = await s.first.evaluate(({ log }) => log.with({ timeoutMs: 60_000 }).join());
+    assert.match(id, /^connected:/);
+  },
+);
+
 test("a call is sent again only while nodes remember it", () => {
   assert.ok(resendMsMax < idempotencyKeyMs);
 });

@@ -108,6 +108,9 @@ describe("ctx.whileConnected", () => {
     await handle.crowd(4_096);
     await assert.rejects(handle.with({ timeoutMs: 200 }).join("ann"), { code: "overloaded" });
     const keyed = handle.with({ idempotencyKey: "k" });
-    await assert.rejects(keyed.join("ann"), { code: "failed_precondition" });
+    await assert.rejects(keyed.join("ann"), {
+      code: "failed_precondition",
+      message: /`offline`.*\.with\(\{ timeoutMs \}\)/,
+    });
   });
 });
