@@ -118,6 +118,8 @@ export class NodeParts {
     /** Changes by forks to entities that had been reaped. */
     lateCommits: 0,
   };
+  /** The last term in which each partition was led here: one goes on after a handover that is given up. */
+  readonly ledTerms = new Map<PartitionId, number>();
   /** Timers of the node itself, which end with it. */
   readonly timers: TimerSet;
   readonly events: Announcer;
@@ -920,7 +922,9 @@ function roleChanged(parts: NodeParts, partition: PartitionId, change: RoleChang
   parts.news.roleChanged(partition, change);
   parts.indexes.reset(partition);
   if (serving === "primary" && term !== undefined) {
-    if (term.number > 1) parts.counts.takeovers += 1;
+    const isNew = parts.ledTerms.get(partition) !== term.number;
+    if (isNew && term.number > 1) parts.counts.takeovers += 1;
+    parts.ledTerms.set(partition, term.number);
     parts.primaries.lead(partition, term.number);
     parts.inheritance.began(partition);
   } else {
