@@ -5,7 +5,7 @@
  * wrong one is revoked as soon as the next message is read.
  */
 import type { NodeId } from "../../src/model/ids.ts";
-import type { SimulatedCluster } from "../../src/testing/simulated-cluster.ts";
+import type { Life, SimulatedCluster } from "../../src/testing/simulated-cluster.ts";
 import type { FaultLedger } from "./fault-ledger.ts";
 import type { Violations } from "./invariants.ts";
 
@@ -44,15 +44,26 @@ export class VerdictWatch {
     const stalled = lives.filter(({ state }) => state === "paused").length;
     const most = Math.max(stalledMin, lives.length * stalledShareMax);
     if (stalled > most) this.#manyStalledAt = this.#cluster.time.now;
-    for (const { by, about, at } of verdicts) {
-      for (const id of about) {
-        const isWrong = this.#isHealthy(id, by, at) && this.#isBeyondDoubt(by, at);
-        this.#violations.check("M3", !isWrong, () => {
-          return `${by} declared ${id} dead at ${at.toFixed(0)}`;
-        });
-      }
-    }
-    this.#violations.check("M3", true, () => "");
+    const wrong = verdicts.flatMap(({ by, about, at }) =>
+      about
+        .filter((id) => this.#isWrong(id, by, at))
+        .map((id) => `${by} declared ${id} dead at ${at.toFixed(0)}`),
+    );
+    // That nobody was declared dead proves something only while no fault would have excused it.
+    if (wrong.length === 0 && !this.#couldBeWrong(lives)) return;
+    this.#violations.check("M3", wrong.length === 0, () => wrong.join("; "));
+  }
+
+  #isWrong(id: NodeId, by: NodeId, at: number): boolean {
+    return this.#isBeyondDoubt(by, at) && this.#isHealthy(id, by, at);
+  }
+
+  #couldBeWrong(lives: readonly Life[]): boolean {
+    const { now } = this.#cluster.time;
+    const sound = lives.filter(({ id, state }) => state === "up" && this.#isBeyondDoubt(id, now));
+    return sound.some(({ id }) =>
+      sound.some((by) => by.id !== id && this.#isWrong(id, by.id, now)),
+    );
   }
 
   /** Whoever accuses may have stalled for as long as it likes: that is no excuse. */

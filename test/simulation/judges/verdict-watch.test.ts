@@ -82,3 +82,17 @@ test("who came after the accuser had fallen silent could not pass the suspicion 
   assert.equal(await verdictAfter(story(true)), 0);
   assert.equal(await verdictAfter(story(false)), 1, "n3 was there all the time");
 });
+
+test("a look counts as a check only while some verdict would be wrong", async () => {
+  const cluster = await SimulatedCluster.create({ functions: simulatedFunctions(), seed: 1 });
+  for (const id of ["n1", "n2"]) cluster.start(id, { join: id === "n1" ? [] : ["n1"] });
+  const ledger = new FaultLedger(cluster, false, () => undefined);
+  await cluster.time.sleep(1_000);
+  const violations = new Violations();
+  const watch = new VerdictWatch(cluster, ledger, violations);
+  watch.look([]);
+  assert.equal(violations.checked.get("M3"), 1);
+  ledger.networkTrouble();
+  watch.look([{ by: "n1", about: ["n2"], at: cluster.time.now }]);
+  assert.equal(violations.checked.get("M3"), 1);
+});
