@@ -157,7 +157,7 @@ export class ClientSessions {
       return undefined;
     }
     if (!this.#options.isOpen()) {
-      const message = `${self} has read its disk, and finds out who leads: try again`;
+      const message = `${self} has just started, and finds out who leads: try again`;
       channel.send({ type: "refused", code: "not_ready", message });
       channel.close(closeCodes.refused, "not ready");
       return undefined;
