@@ -196,6 +196,34 @@ test("a backup founds a new cluster; one that is damaged changes nothing", async
   assert.deepEqual(sorted(back.stdout), sorted(await readFile(all, "utf8")));
 });
 
+test("a backup to standard output can be restored; sends that wait are counted and left out", async (t) => {
+  let open!: () => void;
+  const opened = new Promise<void>((resolve) => (open = resolve));
+  const gate = defineFunction({ state: { n: crdt.counter() }, handlers: { pass: () => opened } });
+  const sender = defineFunction({
+    state: { sent: crdt.counter() },
+    handlers: {
+      send(ctx) {
+        ctx.state.sent.add(1);
+        ctx.send(gate, "g").pass();
+      },
+    },
+    queries: { sent: (ctx) => ctx.state.sent.value },
+  });
+  const [from, to] = [await start([], { gate, sender }), await start([], { gate, sender })];
+  t.after(() => (open(), Promise.all([from.stop(), to.stop()])));
+  for (const key of ["a", "a", "b"]) await from.get<typeof sender>("sender", key).send();
+  const { how, stdout, stderr } = await run(from, "backup", "-");
+  assert.equal(how, 0, stderr);
+  assert.match(stdout, /"pendingSends":3,.*"sha256":"\w+"\}\n$/);
+  assert.match(stderr, /3 calls that were still to be sent will not be restored/);
+  await writeFile(path.join(folder, "piped"), stdout);
+  await resultOf(to, "restore", "piped");
+  assert.equal(await to.get<typeof sender>("sender", "a").sent(), 2);
+  const again = (await resultOf(to, "backup", "again")) as { readonly pendingSends: number };
+  assert.equal(again.pendingSends, 0);
+});
+
 test("backups of every released format can be restored", async (t) => {
   const backups = path.join(import.meta.dirname, "backups");
   const formats = readdirSync(backups).filter((name) => name.startsWith("format-"));

@@ -28,7 +28,21 @@ const account = defineFunction({
   },
   queries: { balance: (ctx) => ctx.state.cents.value },
 });
-const functions = { account, log };
+const note = defineFunction({
+  ttlMs: 60_000,
+  state: { text: crdt.register("") },
+  handlers: {
+    post(ctx, text: string) {
+      ctx.state.text.set(text);
+      ctx.send(log, ctx.key).write(text);
+    },
+  },
+  queries: { text: (ctx) => ctx.state.text.value },
+  onExpire(ctx) {
+    ctx.send(log, ctx.key).write("expired");
+  },
+});
+const functions = { account, log, note };
 type Functions = typeof functions;
 
 const nodes = ["a", "b", "c"];
@@ -280,5 +294,34 @@ test("a node that raises its boot id is linked to nobody before it has restored 
   cluster.start("d", { join: ["b"] });
   await until(() => parts.wasLinked);
   assert.equal([...parts.partitions.held()].length, cluster.partitionCount);
+  await time.settled(client.close());
+});
+
+test("what is sent waits while a majority cannot write, and leaves when it can", async () => {
+  const { cluster, client } = await start();
+  const { time } = cluster;
+  const full = [...cluster.disks.values()].slice(1);
+  for (const disk of full) disk.problem = "ENOSPC";
+  await time.settled(client.get("note", "x").post("hello"));
+  await time.sleep(10_000);
+  assert.deepEqual(await time.settled(client.get("log", "x").read()), []);
+  for (const disk of full) disk.problem = undefined;
+  await time.sleep(20_000);
+  assert.deepEqual(await time.settled(client.get("log", "x").read()), ["hello"]);
+  await time.settled(client.close());
+});
+
+test("a key expires at its time although all nodes have started again from their disks", async () => {
+  const { cluster, client } = await start();
+  const { time } = cluster;
+  await time.settled(client.get("note", "x").post("hello"));
+  await time.sleep(30_000);
+  for (const id of nodes) cluster.powerOff(id);
+  for (const id of nodes) cluster.start(id, { join: [] });
+  await time.sleep(20_000);
+  assert.equal(await time.settled(client.get("note", "x").text()), "hello");
+  await time.sleep(15_000);
+  assert.deepEqual(await time.settled(client.get("log", "x").read()), ["expired", "hello"]);
+  assert.equal(await time.settled(client.get("note", "x").text()), "");
   await time.settled(client.close());
 });

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { encodeEntry } from "../../src/node/storage/entry-codec.ts";
 import { NodeDisk } from "../../src/node/storage/node-disk.ts";
 import { PartitionRecords } from "../../src/node/storage/partition-records.ts";
+import { silentLogger } from "../../src/platform/silent-logger.ts";
 import { StoredFile, VirtualDisk } from "../../src/platform/virtual/virtual-disk.ts";
 import { VirtualFolder } from "../../src/platform/virtual/virtual-folder.ts";
 import { VirtualTime } from "../../src/platform/virtual/virtual-time.ts";
@@ -35,6 +36,39 @@ test("a damaged disk speaks for nobody, and is still that of its node", async ()
   const second = await open();
   assert.deepEqual(second.owner, { ...owner, lives: [] });
   await time.settled(second.close());
+});
+
+test("a start that takes long says how far it is, and how long the rest will take", async () => {
+  const time = new VirtualTime({ seed: 3 });
+  const disk = new VirtualDisk(time.random);
+  const said: { message: string; at: number }[] = [];
+  const node = time.node("a", {
+    ...silentLogger,
+    info: (message) => void said.push({ message, at: time.now }),
+  });
+  const open = (): Promise<NodeDisk> =>
+    time.settled(NodeDisk.open({ folder: new VirtualFolder(disk, node), platform: node }));
+  const owner = { node: "cellar", cluster: "default", partitionCount: 32, lives: [7], members: [] };
+  // Progress is told file by file, and each process begins one.
+  for (let life = 0; life < 4; life++) {
+    const written = await open();
+    const nothing = { synced: () => {}, writeImage: () => {}, changed: () => {} };
+    await time.settled(written.begin(owner, nothing));
+    await time.settled(written.close());
+  }
+  assert.equal(said.length, 0);
+
+  const folder = new VirtualFolder(disk, node);
+  const read = folder.read.bind(folder);
+  folder.read = (...what) => time.sleep(3_000).then(() => read(...what));
+  const begunAt = time.now;
+  const slow = await time.settled(NodeDisk.open({ folder, platform: node }));
+  const [{ message, at } = assert.fail("nothing was said")] = said;
+  const [, percent, leftS] =
+    /^reading the data folder: (\d+) %, about (\d+) s left$/.exec(message) ?? [];
+  const expectedS = ((at - begunAt) / 1_000) * (100 / Number(percent) - 1);
+  assert.ok(expectedS > 2 && Math.abs(Number(leftS) - expectedS) <= 1, message);
+  await time.settled(slow.close());
 });
 
 test("a whole image replaces all records before it, but not what was promised", () => {
