@@ -70,7 +70,7 @@ export class Dialler {
     if (this.#closed || this.#underWay.has(name)) return;
     this.#later.get(address)?.cancel();
     this.#later.delete(address);
-    new Attempt(this.#options, address, kind, {
+    new DialAttempt(this.#options, address, kind, {
       started: (channel) => this.#underWay.set(name, channel),
       done: (outcome) => {
         this.#underWay.delete(name);
@@ -128,7 +128,7 @@ interface AttemptReport {
 }
 
 /** One attempt: connect, hello, then exactly one outcome. */
-class Attempt {
+class DialAttempt {
   readonly #options: DiallerOptions;
   readonly #address: string;
   readonly #kind: LinkChannel;

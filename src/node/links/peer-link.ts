@@ -15,7 +15,7 @@ export type LinkChannel = "control" | "data";
 /** Longer than any dial takes. */
 const oldLinkMs = 5_000;
 
-interface Slot {
+interface ChannelSlot {
   readonly channel: MessageChannel;
   readonly dialledByUs: boolean;
 }
@@ -31,7 +31,7 @@ export class PeerLink {
   goodbye = false;
   /** Whether `linkUp` was reported, and `linkDown` not yet. */
   announced = false;
-  readonly #slots = new Map<LinkChannel, Slot>();
+  readonly #slots = new Map<LinkChannel, ChannelSlot>();
   readonly #lingering = new Set<MessageChannel>();
 
   constructor(identity: NodeIdentity, now: number) {
@@ -53,7 +53,7 @@ export class PeerLink {
     return this.#slots.get("data")?.channel;
   }
 
-  slot(kind: LinkChannel): Slot | undefined {
+  slot(kind: LinkChannel): ChannelSlot | undefined {
     return this.#slots.get(kind);
   }
 
