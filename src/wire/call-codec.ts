@@ -138,14 +138,7 @@ export function readCall(from: Incoming): CallMessage {
   if (keySlot !== noSlot) bytes.skip(keyLength);
   const operation = names.read(bytes);
   const timeoutMs = bytes.varint();
-  const isProtected = (present & parts.protection) !== 0;
-  const caller = isProtected ? names.read(bytes) : "";
-  const number = isProtected ? bytes.varint() : 0;
-  const received = isProtected ? bytes.varint() : 0;
-  const hasEnd = isProtected && from.agreed.protocol >= 8;
-  const settled = hasEnd ? bytes.varint() : 0;
-  const endsAt = hasEnd ? bytes.varint() : 0;
-  const pathText = hasEnd ? bytes.string(pathBytesMax) : "";
+  const protection = readProtection(from, (present & parts.protection) !== 0);
   const acks = (present & parts.acks) === 0 ? undefined : acksOf(bytes.u8());
   const hasAge = (present & parts.age) !== 0;
   const ageTime = hasAge ? bytes.varint() : 0;
@@ -162,10 +155,10 @@ export function readCall(from: Incoming): CallMessage {
     keySlot,
     operation,
     terms: {
-      caller,
-      number,
-      path: pathText,
-      endsAt,
+      caller: protection.caller,
+      number: protection.number,
+      path: protection.path,
+      endsAt: protection.endsAt,
       principal: from.principal ?? rare.principal,
       outbox: (flags & callFlags.outbox) !== 0,
       acks,
@@ -178,13 +171,29 @@ export function readCall(from: Incoming): CallMessage {
       trace: rare.trace,
     },
     timeoutMs,
-    received,
-    settled,
+    received: protection.received,
+    settled: protection.settled,
     retry: (flags & callFlags.retry) !== 0,
     degradedAllowed: (flags & callFlags.degradedAllowed) !== 0,
     piped: (flags & callFlags.piped) !== 0,
     seen: rare.seen,
     input: bytes.remaining === 0 ? emptyBytes : bytes.raw(bytes.remaining),
+  };
+}
+
+type Protection = Pick<CallTerms, "caller" | "number" | "path" | "endsAt"> &
+  Pick<CallMessage, "received" | "settled">;
+
+/** One literal for all cases, which V8 then need not allocate. */
+function readProtection({ agreed, bytes, names }: Incoming, isProtected: boolean): Protection {
+  const hasEnd = isProtected && agreed.protocol >= 8;
+  return {
+    caller: isProtected ? names.read(bytes) : "",
+    number: isProtected ? bytes.varint() : 0,
+    received: isProtected ? bytes.varint() : 0,
+    settled: hasEnd ? bytes.varint() : 0,
+    endsAt: hasEnd ? bytes.varint() : 0,
+    path: hasEnd ? bytes.string(pathBytesMax) : "",
   };
 }
 

@@ -168,7 +168,7 @@ test("Markdown can be pasted into a page as it is", async () => {
     /\| one +\| calls\/s beside batches .* \| 0\.5 +\| 0\.5 – 0\.5 +\| ≥ 0\.6 × +\| missed/,
   );
   assert.match(text, /\| batched-counter +\| 6,000\/s, 167 µs, 10 % lost +\|/);
-  assert.match(text, /\| src\/wire +\| 1\.00 +\| 2\.00 +\|/);
+  assert.match(text, /\| src\/wire +\| 1\.0 \+ 2\.0 +\|/);
 });
 
 test("latencies are summed up exactly", () => {
