@@ -217,7 +217,7 @@ test("what an editor writes to a key right after a refused edit of it stays", as
   await using s = await stage();
   const [ann, bob] = [await s.open(), await s.open()];
   const [paragraph, inner] = [new Y.XmlElement("p"), new Y.Map()];
-  ann.items.push([paragraph]);
+  ann.items.push([paragraph as never]);
   paragraph.setAttribute("id", "old");
   for (const key of ["set", "deleted", "nested", "undone"]) ann.data.set(key, "old");
   await ann.saved();
