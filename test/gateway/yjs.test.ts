@@ -251,3 +251,8 @@ test("messages are read as they were written, and any bytes are read or called m
   });
   fc.assert(property, { seed: 1, numRuns: 500 });
 });
+
+test("a frame that waits for a slow editor keeps no memory but its own", () => {
+  const frame = writeMessage({ type: "update", bytes: new Uint8Array(4_096) });
+  assert.equal(frame.buffer.byteLength, frame.length);
+});

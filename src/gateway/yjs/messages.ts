@@ -78,5 +78,6 @@ export function stampsIn(vector: Uint8Array): readonly number[] {
 function frameOf(header: readonly number[], bytes: Uint8Array): Uint8Array {
   for (const number of header) writer.varint(number);
   writer.bytes(bytes);
-  return writer.take();
+  // A view that waits for a slow reader would keep the frames of all others around it.
+  return writer.take().slice();
 }
