@@ -57,5 +57,8 @@ function lateness(sampleNs = 0): number {
 
 function collectGarbage(): void {
   setFlagsFromString("--expose-gc");
-  (runInNewContext("gc") as () => void)();
+  const collect = runInNewContext("gc") as () => void;
+  // Dead buffers are freed on another thread, and are counted until the next collection begins.
+  collect();
+  collect();
 }

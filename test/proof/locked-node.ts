@@ -1,6 +1,7 @@
 /** The node of `locked`: it has a secret, knows its clients, and tells its memory when asked. */
 import { crdt, defineFunction } from "../../src/entry/main.ts";
 import { startNode, type Credentials, type Principal } from "../../src/entry/node.ts";
+import { LoadMeter } from "../../scripts/cluster/load-report.ts";
 
 export interface LockedNodeReport {
   readonly address?: string;
@@ -42,11 +43,8 @@ if (secret !== undefined) {
     ...{ listen: { port: 0 }, logger: "silent" },
   });
   const tell = (report: LockedNodeReport): void => void process.send?.(report);
-  process.on("message", () => {
-    globalThis.gc?.();
-    const { heapUsed, external } = process.memoryUsage();
-    tell({ liveBytes: heapUsed + external });
-  });
+  const meter = new LoadMeter();
+  process.on("message", () => tell({ liveBytes: meter.take().liveBytes }));
   process.on("disconnect", () => {
     process.exit(0);
   });

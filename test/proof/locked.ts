@@ -36,9 +36,7 @@ const wave = 250;
 
 async function run({ control, smoke, say }: ProofOptions): Promise<Verdict> {
   const [program = ""] = await bundle(["test/proof/locked-node.ts"]);
-  const child = fork(program, [secret, control ? "open" : "locked"], {
-    execArgv: ["--expose-gc"],
-  });
+  const child = fork(program, [secret, control ? "open" : "locked"], { execArgv: [] });
   try {
     const [{ address = "" }] = (await once(child, "message")) as [LockedNodeReport];
     say("trying the doors");
