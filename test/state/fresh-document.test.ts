@@ -127,6 +127,22 @@ test("a text that a fork has written anew keeps what was written meanwhile", () 
   stream.check();
 });
 
+for (const [name, now, expected] of [
+  ["the last four characters before it", "meanwhile: b cd", "meanwhile: b cd!"],
+  ["nothing of its surroundings", "something else", "something! else"],
+] as const) {
+  test(`an edit of a fork cuts no word in two where ${name} can be found`, () => {
+    const stream = new Stream(Infinity);
+    stream.turn(insert(0, "ab cd ef"));
+    const fork = stream.fork();
+    stream.turnOf(fork, insert(5, "!"));
+    refresh(stream);
+    stream.turn(rewrite(now));
+    stream.merge(fork);
+    assert.equal(textOf(stream.primary), expected);
+  });
+}
+
 test("a merge refuses nothing: two sides may each have filled a text", () => {
   const stream = new Stream(Infinity);
   stream.turn(insert(0, "start"));
@@ -178,9 +194,11 @@ test("whatever is done, owners hold the same and no text of a fork is lost", () 
     fc.property(fc.array(deed, { minLength: 5, maxLength: 40 }), fc.nat(), (deeds, order) => {
       const stream = new Stream(3);
       const forks: Fork[] = [];
-      let expected = 0;
+      let expected = "";
       for (const [index, { type, at, length }] of deeds.entries()) {
-        const word = `<${String(index)}>`;
+        // One letter: where a merge has to guess, it may put text between any two.
+        const letter = String.fromCharCode(0x430 + index);
+        const word = `<${letter}>`;
         const fork = forks.at(at % Math.max(1, forks.length));
         // Only what nobody else has written is deleted, so every word has to be there.
         const run = ({ live }: TurnDraft): void => {
@@ -198,13 +216,13 @@ test("whatever is done, owners hold the same and no text of a fork is lost", () 
         else if (type === "term") stream.term(run);
         else if (type === "turn") stream.turn(run);
         else continue;
-        if (type.endsWith("turn") || type === "term") expected += 1;
+        if (type.endsWith("turn") || type === "term") expected += letter;
         stream.check();
       }
       for (const fork of shuffled(forks, order)) stream.merge(fork);
       stream.check();
-      const words = textOf(stream.primary).replaceAll("~", "").match(/\d+/g) ?? [];
-      assert.equal(new Set(words).size, expected);
+      const letters = textOf(stream.primary).match(/\p{L}/gu) ?? [];
+      assert.equal(letters.sort().join(""), expected);
     }),
     { numRuns: 200 },
   );

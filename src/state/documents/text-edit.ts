@@ -38,13 +38,19 @@ export function placeEdit(text: string, edit: TextEdit): Replacement {
   const from = endOfBefore(text, before, index);
   if (removed === "") {
     const to = from ?? startOfAfter(text, after, index, 0);
-    return { index: to ?? Math.min(index, text.length), removed: [] };
+    return { index: to ?? guess(text, index), removed: [] };
   }
   const to = startOfAfter(text, after, (from ?? index) + removed.length, from ?? 0);
   // Nothing says where it was: whatever looks like it now is the text of others.
-  if (from === undefined && to === undefined)
-    return { index: Math.min(index, text.length), removed: [] };
+  if (from === undefined && to === undefined) return { index: guess(text, index), removed: [] };
   return removeWhatIsLeft(text, edit, from, to);
+}
+
+/** For an edit whose surroundings are gone: where it was, but behind the word that is there now. */
+function guess(text: string, index: number): number {
+  if (index === 0 || index >= text.length) return Math.min(index, text.length);
+  const word = /^[\p{L}\p{M}\p{N}]+/u.exec(text.slice(index - 1, index + contextLength));
+  return word === null ? index : index - 1 + word[0].length;
 }
 
 /**
@@ -100,9 +106,8 @@ function startOfAfter(text: string, after: string, near: number, min: number): n
 
 function lengthsOf(context: string): readonly number[] {
   const lengths = [context.length];
-  for (let length = context.length >> 1; length >= contextLengthMin; length >>= 1) {
-    lengths.push(length);
-  }
+  for (let length = context.length; length > contextLengthMin; lengths.push(length))
+    length = Math.max(contextLengthMin, length >> 1);
   return lengths;
 }
 
