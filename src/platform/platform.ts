@@ -31,6 +31,8 @@ export interface Clock {
   now(): number;
   /** Milliseconds since the epoch. May jump, so use it only for dates. */
   wallNow(): number;
+  /** How long the event loop has had work so far, in milliseconds. Absent where that is unknown. */
+  busyMs?(): number;
 }
 
 export interface Timer {

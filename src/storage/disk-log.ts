@@ -60,6 +60,13 @@ export const logSizes: LogSizes = {
   waitingBytesMax: 256 * mebibyte,
 };
 
+/**
+ * A sync and the messages that follow it cost the processor more than the calls in a small group do. So a
+ * group waits for as long as the process was busy while the one before was written, up to this. Where the
+ * processor is idle or the disk is quick, that is no time.
+ */
+const commitDelayMsMax = 5;
+
 /** For status and metrics. */
 export interface LogFigures {
   /** On the disk, without what was put aside. */
@@ -100,6 +107,8 @@ export class DiskLog {
   /** Up to here records do not linger, and up to here they have left the backlog. */
   #urgentMark = 0;
   #takenMark = 0;
+  /** See `commitDelayMsMax`. */
+  #delayedUntil = -Infinity;
   #endLinger: (() => void) | undefined;
   /** Ends when nothing waits. */
   #writing: Promise<void> | undefined;
@@ -283,19 +292,24 @@ export class DiskLog {
     else await this.#abandon(writer);
   }
 
-  /** Lets the next group grow: by what arrives at the same time, and longer if nobody waits. */
+  /** Lets the next group grow: by what arrives at the same time, and longer if nobody waits or the process is busy. */
   #gather(): Promise<void> {
     const { platform, lingerMs = 0 } = this.#options;
-    const { timers } = platform;
+    const { clock, timers } = platform;
     return new Promise((resolve) => {
-      if (lingerMs === 0 || this.#urgentMark > this.#takenMark) {
+      const end = (): void => {
         timers.afterPoll(resolve);
+      };
+      if (lingerMs === 0 || this.#urgentMark > this.#takenMark) {
+        const delayMs = this.#delayedUntil - clock.now();
+        if (delayMs >= 1 && this.#backlog.bytes < this.#sizes.groupBytes) timers.after(delayMs, end);
+        else end();
         return;
       }
       this.#endLinger = () => {
         this.#endLinger = undefined;
         timer.cancel();
-        timers.afterPoll(resolve);
+        end();
       };
       const timer = timers.after(lingerMs, this.#endLinger);
     });
@@ -304,8 +318,11 @@ export class DiskLog {
   async #writeGroup(writer: SegmentWriter, group: Group): Promise<void> {
     const { clock } = this.#options.platform;
     const startedAt = clock.now();
+    const busyBefore = clock.busyMs?.() ?? 0;
     this.#writingBytes = group.bytes;
     await writer.write(group);
+    const busyMs = (clock.busyMs?.() ?? 0) - busyBefore;
+    this.#delayedUntil = clock.now() + Math.min(busyMs, commitDelayMsMax);
     this.#writingBytes = 0;
     this.#groupCount += 1;
     this.#syncedBytes += group.bytes;

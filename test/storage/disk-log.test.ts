@@ -6,7 +6,7 @@ import { StoredFile, StoredFolder, VirtualDisk } from "../../src/platform/virtua
 import { VirtualFolder } from "../../src/platform/virtual/virtual-folder.ts";
 import type { VirtualNode } from "../../src/platform/virtual/virtual-node.ts";
 import { VirtualTime } from "../../src/platform/virtual/virtual-time.ts";
-import { DiskLog } from "../../src/storage/disk-log.ts";
+import { DiskLog, logSizes } from "../../src/storage/disk-log.ts";
 import { ofNode, type RecordKind } from "../../src/storage/records.ts";
 import { Registers, smallSizes } from "./registers.ts";
 
@@ -71,6 +71,41 @@ test("changes that nobody waits for share a sync, and whoever waits does not lin
   await change();
   await time.settled(log.close(), 1_000);
   assert.deepEqual(marks, [2, 3, 4]);
+});
+
+test("a busy process delays a small group by 5 ms at most, an idle one not at all", async () => {
+  const delayOf = async (busyMsPerWrite: number, bytes = 1, idleMs = 0): Promise<number> => {
+    const { time, disk } = new Stage();
+    const node = time.node("a");
+    let looks = 0;
+    const clock = { ...node.clock, busyMs: () => busyMsPerWrite * looks++ };
+    let synced = (): void => {};
+    const log = new DiskLog({
+      folder: new VirtualFolder(disk, node),
+      platform: { clock, timers: node.timers, random: node.random },
+      onSynced: () => synced(),
+      onFailed: assert.ifError,
+    });
+    await time.settled(log.read(() => assert.fail("there is nothing")));
+    const write = (length: number): Promise<void> =>
+      new Promise((resolve) => {
+        synced = resolve;
+        log.append(0, new Uint8Array(length));
+      });
+    const measure = async (): Promise<number> => {
+      await write(1);
+      if (idleMs > 0) await time.sleep(idleMs);
+      const before = time.now - log.figures.syncMs;
+      await write(bytes);
+      return Math.round(time.now - log.figures.syncMs - before);
+    };
+    return time.settled(measure());
+  };
+  assert.equal(await delayOf(0.5), 0);
+  assert.equal(await delayOf(3), 3);
+  assert.equal(await delayOf(400), 5);
+  assert.equal(await delayOf(400, logSizes.groupBytes), 0, "a full group has nothing to gain");
+  assert.equal(await delayOf(400, 1, 10), 0, "that was a while ago");
 });
 
 test("records come back in order, as they were, whatever their size", async () => {

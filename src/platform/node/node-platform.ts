@@ -48,6 +48,7 @@ export function nodePlatform(options: NodePlatformOptions = {}): RealPlatform {
 const nodeClock: Clock = {
   now: () => performance.now(),
   wallNow: () => Date.now(),
+  busyMs: () => performance.eventLoopUtilization().active,
 };
 
 function randomFromSystem(): ReturnType<typeof randomFrom> {
