@@ -78,12 +78,12 @@ function hashBytes(bytes: Uint8Array, seed: number): number {
   return finish(hash, length);
 }
 
-function scramble(block: number): number {
+export function scramble(block: number): number {
   const product = Math.imul(block, 0xcc9e2d51);
   return Math.imul((product << 15) | (product >>> 17), 0x1b873593);
 }
 
-function mix(hash: number, block: number): number {
+export function mix(hash: number, block: number): number {
   const mixed = hash ^ scramble(block);
   return (Math.imul((mixed << 13) | (mixed >>> 19), 5) + 0xe6546b64) | 0;
 }

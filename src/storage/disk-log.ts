@@ -302,7 +302,8 @@ export class DiskLog {
       };
       if (lingerMs === 0 || this.#urgentMark > this.#takenMark) {
         const delayMs = this.#delayedUntil - clock.now();
-        if (delayMs >= 1 && this.#backlog.bytes < this.#sizes.groupBytes) timers.after(delayMs, end);
+        if (delayMs >= 1 && this.#backlog.bytes < this.#sizes.groupBytes)
+          timers.after(delayMs, end);
         else end();
         return;
       }
