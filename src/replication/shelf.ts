@@ -19,6 +19,8 @@ const sequenceAt = 16;
 const termAt = 24;
 const lengthAt = 28;
 const headBytes = 32;
+/** Large, because buffers are slow to make, and `trim` follows at once. */
+const growth = 4;
 
 export class Shelf<E extends ReplicatedEntity<E>> {
   readonly #factory: EntityFactory<E>;
@@ -45,7 +47,7 @@ export class Shelf<E extends ReplicatedEntity<E>> {
   put({ writer, sequence, delta }: Shelved, { touchedIn, touchedAt }: Touched): number {
     const offset = this.#end;
     const end = offset + headBytes + delta.length;
-    if (end > this.#bytes.length) this.#resize(2 * end);
+    if (end > this.#bytes.length) this.#resize(growth * end);
     if (this.#terms.at(-1) !== touchedIn) this.#terms.push(touchedIn);
     const view = this.#view;
     view.setFloat64(offset, touchedAt);

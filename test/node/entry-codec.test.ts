@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { decodeEntry, encodeEntry } from "../../src/node/storage/entry-codec.ts";
+import { decodeEntries, encodeEntry } from "../../src/node/storage/entry-codec.ts";
 import { Copy } from "../../src/replication/copy.ts";
 import type { JournalEntry } from "../../src/replication/journal.ts";
 import { Replay } from "../../src/replication/replay.ts";
@@ -56,7 +56,7 @@ test("the replay of a journal is the copy that wrote it, whatever had happened",
         } else write({ type: "image", image: copy.image(undefined), promised: first });
       }
       const replay = new Replay(commitSets);
-      for (const entry of bytes) replay.take(decodeEntry(entry));
+      decodeEntries(new Uint8Array(Buffer.concat(bytes)), (entry) => replay.take(entry));
       const again = replay.copy!;
       assert.deepEqual([again.at, again.owners], [copy.at, copy.owners]);
       // What was known to be committed last is told by what comes next.
@@ -71,5 +71,8 @@ test("the replay of a journal is the copy that wrote it, whatever had happened",
 });
 
 test("an entry of another format is refused with both numbers", () => {
-  assert.throws(() => decodeEntry(Uint8Array.of(9, 1)), /format 9, and this version reads 1/);
+  assert.throws(
+    () => decodeEntries(Uint8Array.of(9, 1), () => assert.fail()),
+    /format 9, and this version reads 1/,
+  );
 });

@@ -62,14 +62,21 @@ export function encodeEntry(value: JournalEntry): Uint8Array {
   return bytes.take();
 }
 
-/** @param from its memory is kept by what is read. @throws MalformedBytes */
-export function decodeEntry(from: Uint8Array): JournalEntry {
+/**
+ * Reads entries that were written one behind the other.
+ * @param from its memory is kept by what is read
+ * @throws MalformedBytes
+ */
+export function decodeEntries(from: Uint8Array, take: (entry: JournalEntry) => void): void {
   const reader = new ByteReader(from);
-  const version = reader.u8();
-  if (version !== format) {
-    throw new MalformedBytes(
-      `is in format ${String(version)}, and this version reads ${String(format)}`,
-    );
+  const incoming = { agreed, bytes: reader, names, keys: undefined, principal: undefined };
+  while (reader.remaining > 0) {
+    const version = reader.u8();
+    if (version !== format) {
+      throw new MalformedBytes(
+        `is in format ${String(version)}, and this version reads ${String(format)}`,
+      );
+    }
+    take(entry.read(incoming));
   }
-  return entry.read({ agreed, bytes: reader, names, keys: undefined, principal: undefined });
 }

@@ -3,13 +3,12 @@
  * after the other: what a later image replaces is never decoded, and the entities at hand fit into the
  * processor's cache. Those of one plain commit are not even built (`replication/shelf.ts`).
  */
-import { ByteReader } from "../../codec/byte-reader.ts";
 import { ByteWriter } from "../../codec/byte-writer.ts";
 import { Replay } from "../../replication/replay.ts";
 import { Entity } from "../../state/entity.ts";
 import { restingDigestOf } from "../../state/first-commit.ts";
 import type { RecordKind } from "../../storage/records.ts";
-import { decodeEntry } from "./entry-codec.ts";
+import { decodeEntries } from "./entry-codec.ts";
 
 /** Records are kept in pieces of about this size: a writer that grows copies what was not taken. */
 const pieceBytes = 2 * 1024;
@@ -24,17 +23,15 @@ export class PartitionRecords {
       this.#pieces = [];
       this.#writer.truncate(0);
     }
-    this.#writer.bytes(bytes);
+    this.#writer.raw(bytes);
     if (this.#writer.length > pieceBytes) this.#pieces.push(this.#writer.take());
   }
 
   /** @throws if a record cannot be read */
   replay(): Replay<Entity> {
     const replay = new Replay(Entity, restingDigestOf);
-    for (const piece of [...this.#pieces, this.#writer.take()]) {
-      const reader = new ByteReader(piece);
-      while (reader.remaining > 0) replay.take(decodeEntry(reader.bytes()));
-    }
+    const take = replay.take.bind(replay);
+    for (const piece of [...this.#pieces, this.#writer.take()]) decodeEntries(piece, take);
     replay.copy?.endReplay();
     return replay;
   }
