@@ -2,8 +2,9 @@
  * The program of every process that a bench starts: one server of a subject, or the client that
  * makes the calls. Told by its argument which; then it does what its parent asks, and ends with it.
  */
+import { setTimeout as pause } from "node:timers/promises";
+import { liveBytes } from "../../scripts/cluster/live-bytes.ts";
 import { closedLoop } from "./closed-loop.ts";
-import { collectedBytes } from "./collected-bytes.ts";
 import type { HostArguments, HostReport, HostRequest } from "./host-messages.ts";
 import { keyCount, keyOf, type Load, type LoadResult } from "./load.ts";
 import { Latencies } from "./latencies.ts";
@@ -24,6 +25,7 @@ let touchedCount = 0;
 /** Kept: to make room for samples anew would set off a collection in what is measured. */
 let latencies: Latencies | undefined;
 const touchersAtOnce = 256;
+const finalizersMs = 50;
 
 process.on("disconnect", () => {
   process.exit(0);
@@ -53,7 +55,10 @@ async function answer(request: HostRequest): Promise<HostReport> {
       return { type: "processor-time", us: user + system + (programUs ?? 0) };
     }
     case "memory":
-      return { type: "memory", bytes: await collectedBytes() };
+      // Finalizers run after a collection, and free more for the next.
+      liveBytes();
+      await pause(finalizersMs);
+      return { type: "memory", bytes: liveBytes() };
     case "leads":
       return { type: "leads", leads: subject.leads?.(request.key) ?? false };
     case "connect":

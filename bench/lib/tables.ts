@@ -11,13 +11,16 @@ export interface Table {
 }
 
 /** On what it was measured, and how. */
-export function origin({ machine, repetitions, peers }: Report): string {
+export function origin({ machine, repetitions, peers, clusters, micro }: Report): string {
   const { processor, cores, memoryGiB, system, node, commit, date, loadAverage } = machine;
   const beside = peers.length === 0 ? "" : `, beside ${peers.join(", ")}`;
+  const isRepeated = clusters.length + micro.length > 0;
+  const method = isRepeated
+    ? `medians of ${String(repetitions)} interleaved repetitions`
+    : "one run";
   return (
     `${processor}, ${String(cores)} cores, ${String(memoryGiB)} GiB, ${system}, Node.js ${node}, ` +
-    `commit ${commit}, ${date.slice(0, 10)}, load ${String(loadAverage)}${beside}; ` +
-    `medians of ${String(repetitions)} interleaved repetitions`
+    `commit ${commit}, ${date.slice(0, 10)}, load ${String(loadAverage)}${beside}; ${method}`
   );
 }
 

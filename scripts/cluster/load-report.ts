@@ -3,8 +3,7 @@
  * It begins to measure with the first question, and each answer is about the time since the last one.
  */
 import { monitorEventLoopDelay, type IntervalHistogram } from "node:perf_hooks";
-import { setFlagsFromString } from "node:v8";
-import { runInNewContext } from "node:vm";
+import { liveBytes } from "./live-bytes.ts";
 
 export interface LoadReport {
   /** Of how late callbacks ran since the last report, in milliseconds. */
@@ -32,8 +31,7 @@ export class LoadMeter {
     const loopDelayP99Ms = lateness(histogram?.percentile(99));
     const loopDelayMaxMs = lateness(histogram?.max);
     const { user, system } = process.cpuUsage(this.#cpu);
-    collectGarbage();
-    const { rss, heapUsed, external } = process.memoryUsage();
+    const live = liveBytes();
     // Begun anew, so that the collection counts nowhere.
     histogram?.disable();
     this.#histogram = monitorEventLoopDelay({ resolution: resolutionMs });
@@ -43,9 +41,9 @@ export class LoadMeter {
       loopDelayP99Ms,
       loopDelayMaxMs,
       cpuMs: (user + system) / 1_000,
-      residentBytes: rss,
+      residentBytes: process.memoryUsage.rss(),
       residentPeakBytes: process.resourceUsage().maxRSS * 1_024,
-      liveBytes: heapUsed + external,
+      liveBytes: live,
     };
   }
 }
@@ -53,12 +51,4 @@ export class LoadMeter {
 /** A sample is the time between two firings of a timer that fires every `resolutionMs`. */
 function lateness(sampleNs = 0): number {
   return Math.max(0, sampleNs / nanosecondsPerMs - resolutionMs);
-}
-
-function collectGarbage(): void {
-  setFlagsFromString("--expose-gc");
-  const collect = runInNewContext("gc") as () => void;
-  // Dead buffers are freed on another thread, and are counted until the next collection begins.
-  collect();
-  collect();
 }
