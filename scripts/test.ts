@@ -44,6 +44,7 @@ function inputProblem(): string | undefined {
   }
   if (budgetMs !== undefined && !(budgetMs > 0))
     return "TEST_BUDGET_S must be a number of seconds above 0";
+  if (!/^-?\d+$/.test(process.env["TEST_SEED"] ?? "1")) return "TEST_SEED must be a whole number";
   const unknown = required.filter((need) => !knownNeeds.includes(need));
   if (unknown.length === 0) return undefined;
   return `CI_REQUIRE names ${unknown.join(", ")}; it knows ${knownNeeds.join(", ")}`;

@@ -5,6 +5,7 @@
 import { rmSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { after, afterEach, before, describe } from "node:test";
+import fc from "fast-check";
 
 /** Test files by their path from the root, each to be imported at most once. */
 export type TestFiles = Readonly<Record<string, () => Promise<unknown>>>;
@@ -22,6 +23,7 @@ export function runTestFiles(files: TestFiles, noteName: string): void {
   const note = (text: string): void => {
     writeFileSync(noteFile, text);
   };
+  fc.configureGlobal({ seed: Number(process.env["TEST_SEED"] ?? 1) });
   const imports: Promise<void>[] = [];
   // No test runs beside an import: that blocks the process, and some tests measure time.
   before(() => Promise.allSettled(imports));

@@ -29,6 +29,8 @@ const tests: Readonly<Record<string, string>> = {
   failing,
   crashing,
   empty: "",
+  drawing: `import fc from "fast-check";
+    test("draws", () => console.log("drawn", fc.sample(fc.integer(), 5).join()));`,
   skipping: 'test("paints", { skip: "needs chromium: none here" }, () => assert.fail());',
   "ring/failing": failing,
   "ring/crashing": crashing,
@@ -124,4 +126,13 @@ test("fails on a need that it does not know, and on a run over the budget that i
   const late = runTests(["good"], { TEST_BUDGET_S: "0.01" });
   assert.equal(late.status, 1, late.output);
   assert.match(late.output, /TEST_BUDGET_S allows/);
+});
+
+test("property tests draw the same cases in every run, unless TEST_SEED asks for others", () => {
+  const drawn = (TEST_SEED: string): string =>
+    /drawn \S+/.exec(runTests(["drawing"], { TEST_SEED }).output)?.[0] ?? assert.fail("no cases");
+  const first = drawn("1");
+  assert.equal(drawn("1"), first);
+  assert.notEqual(drawn("2"), first);
+  assert.match(runTests(["drawing"], { TEST_SEED: "two" }).output, /must be a whole number/);
 });
