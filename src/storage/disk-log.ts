@@ -276,13 +276,17 @@ export class DiskLog {
 
   /** Writes until nothing waits, or nothing more can be written. */
   async #write(writer: SegmentWriter): Promise<void> {
+    const { clock } = this.#options.platform;
     try {
       do {
         await this.#gather();
         const group = this.#backlog.take();
         if (group === undefined) break;
         this.#takenMark = group.mark;
+        const busyBefore = clock.busyMs?.() ?? 0;
         await this.#writeGroup(writer, group);
+        const busyMs = (clock.busyMs?.() ?? 0) - busyBefore;
+        this.#delayedUntil = clock.now() + Math.min(busyMs, commitDelayMsMax);
       } while (this.#writer === writer && this.#backlog.bytes > 0);
     } catch (error) {
       if (this.#writer === writer) this.#fail(error);
@@ -319,11 +323,8 @@ export class DiskLog {
   async #writeGroup(writer: SegmentWriter, group: Group): Promise<void> {
     const { clock } = this.#options.platform;
     const startedAt = clock.now();
-    const busyBefore = clock.busyMs?.() ?? 0;
     this.#writingBytes = group.bytes;
     await writer.write(group);
-    const busyMs = (clock.busyMs?.() ?? 0) - busyBefore;
-    this.#delayedUntil = clock.now() + Math.min(busyMs, commitDelayMsMax);
     this.#writingBytes = 0;
     this.#groupCount += 1;
     this.#syncedBytes += group.bytes;
