@@ -10,6 +10,7 @@ import { patienceMs } from "../../scripts/cluster/patience.ts";
 import { reportsByNode, unequalPartitions } from "../../scripts/cluster/unequal-partitions.ts";
 import { until } from "../../scripts/cluster/until.ts";
 import { defaultPartitionCount, partitionOf } from "../../src/ring/partition.ts";
+import { comparableCopies } from "./comparable-copies.ts";
 import { pickPorts } from "./pick-ports.ts";
 import { ProxiedNetwork } from "./proxied-network.ts";
 
@@ -184,14 +185,10 @@ export class RealCluster {
     of: readonly T[],
   ): AsyncGenerator<readonly [T, ReadonlyMap<string, CopyReport | undefined>]> {
     const owners = await this.#ownersByPartition();
+    const ownersOf = (wanted: T) => owners.get(this.#partitionFor(wanted)) ?? [];
     for (let from = 0; from < of.length; from += copiesPerQuestion) {
       const some = of.slice(from, from + copiesPerQuestion);
-      const held = new Map<string, readonly (CopyReport | undefined)[]>();
-      for (const node of this.#nodes) held.set(node.id, await node.copies(some));
-      for (const [index, wanted] of some.entries()) {
-        const ids = owners.get(this.#partitionFor(wanted)) ?? [];
-        yield [wanted, new Map(ids.map((id) => [id, held.get(id)?.[index]] as const))];
-      }
+      yield* await comparableCopies(this.#nodes, some, ownersOf);
     }
   }
 
