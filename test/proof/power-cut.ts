@@ -226,8 +226,10 @@ function verdictOf({ judgement, cuts, wanted, isAtRest, isSmoke, records }: Ran)
         sum(({ silent }) => silent),
       ),
       none("clusters that did not come to rest", isAtRest ? 0 : 1),
-      // Smokes run beside other tests.
-      ...(isSmoke ? [] : [atMost("served again, worst", Math.max(...served), servedMsMax, "ms")]),
+      // Smokes run beside other tests, and the only cut of the control waits for no more than first answers.
+      ...(isSmoke || served.length === 0
+        ? []
+        : [atMost("served again, worst", Math.max(...served), servedMsMax, "ms")]),
     ],
     provedNothing: missing([
       ["no call was in flight at a cut", isSmoke || sum(({ inFlight }) => inFlight) > 0],
