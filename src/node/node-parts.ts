@@ -834,7 +834,8 @@ function diskEvents(parts: NodeParts): DiskEvents {
       if (!parts.isStopped) parts.partitions.synced(partition, mark);
     },
     writeImage: (partition) => {
-      if (!parts.isStopped) parts.partitions.writeImage(partition);
+      // Before the start no replica has its copy yet, and the image would say that there is none.
+      if (parts.isStarted && !parts.isStopped) parts.partitions.writeImage(partition);
     },
     changed: (failure) => {
       if (parts.isStopped) return;

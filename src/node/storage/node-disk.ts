@@ -44,7 +44,7 @@ export interface DiskOwner {
 export interface DiskEvents {
   /** All that this partition wrote up to this mark is on disk. */
   synced(partition: PartitionId, mark: number): void;
-  /** Writes the whole copy of this partition down, or that there is none. */
+  /** Writes the whole copy of this partition down, or that there is none. If it cannot yet, it is asked again. */
   writeImage(partition: PartitionId): void;
   /** It works again, or not any more. */
   changed(failure: LatticeError | undefined): void;
