@@ -82,3 +82,14 @@ test("a whole image replaces all records before it, but not what was promised", 
   const restored = records.replay();
   assert.deepEqual([restored.copy?.genesis, restored.promised], ["genesis", promised]);
 });
+
+test("an image of differences makes no copy where there is nothing that it could build upon", () => {
+  const term = { number: 3, process: "a#1" };
+  const copy = new Copy(Entity, "genesis", term, "a#1");
+  const records = new PartitionRecords();
+  records.add(encodeEntry({ type: "dropped", promised: undefined }), "image");
+  const image = copy.image(copy.at);
+  records.add(encodeEntry({ type: "image", image, promised: undefined }), "plain");
+  const restored = records.replay();
+  assert.deepEqual([restored.copy, restored.promised], [undefined, term]);
+});

@@ -183,3 +183,26 @@ test("a follower that refuses a leap asks its primary, which may have promised i
     [`refuse ${candidate}`, `hello ${primary}`],
   );
 });
+
+test("a node that starts with a log that is due for cleaning does not write its copies off", async () => {
+  const options = { functions: { tally }, seed: 1, hasDisks: true, partitionCount: 16 };
+  const cluster = await SimulatedCluster.create(options);
+  const start = async () => {
+    cluster.start("n1", { join: [] });
+    await cluster.time.sleep(5_000);
+    const [node = assert.fail("it has not started")] = cluster.running();
+    const keys = Array.from({ length: 64 }, (_, n) => `k${String(n)}`);
+    return keys.map((key) => node.get("tally", key).with({ acks: "durable" }));
+  };
+  for (const one of await start()) await cluster.time.settled(one.add(1));
+  cluster.powerOff("n1");
+  const isStarted = (): boolean => cluster.running().some(({ parts }) => parts.isStarted);
+  // Each life adds a segment, until they are too many. It is short, or later images would mend it.
+  for (let life = 0; life < 220; life++) {
+    cluster.start("n1", { join: [] });
+    await cluster.time.run({ untilAt: cluster.time.now + 60_000, condition: isStarted });
+    await cluster.time.sleep(life % 10);
+    cluster.powerOff("n1");
+  }
+  for (const one of await start()) assert.equal(await cluster.time.settled(one.sum()), 1);
+});
