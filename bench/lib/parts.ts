@@ -10,6 +10,7 @@ import { fileURLToPath } from "node:url";
 import { Fleet } from "./fleet.ts";
 import type { ClosedLoad } from "./load.ts";
 import { warmUp } from "./measure.ts";
+import type { Measurement } from "./measurement.ts";
 import type { SubjectName } from "./subjects.ts";
 
 export interface Work {
@@ -31,6 +32,11 @@ export interface PartTime {
 /** V8 compiles and collects there. Profiles show the main thread only. */
 const otherThreads = "threads of V8";
 const youngMs = 1_000;
+/** With fewer, as on a busy machine, the profile would show little but how its process ends. */
+const callsMin = 10_000;
+const roundsMax = 100;
+/** Samples are a millisecond apart. In a longer gap the process has waited for a processor. */
+const sampleUsMax = 2_000;
 const roles = ["client", "server"] as const;
 
 export async function measureParts(work: Work, measureMs: number): Promise<PartTime[]> {
@@ -80,14 +86,20 @@ async function run(
     await fleet.run(load, { warmUpMs: 0, measureMs });
   }
   const before = roles.map((role) => mainThreadsUs(fleet.pids(role)));
-  const measured = await fleet.run(load, { warmUpMs: 0, measureMs: isYoung ? youngMs : measureMs });
-  const calls = Math.max(1, measured.callsInAll);
+  const timing = { warmUpMs: 0, measureMs: isYoung ? youngMs : measureMs };
+  const rounds: Measurement[] = [];
+  let calls = 0;
+  do {
+    const measured = await fleet.run(load, timing);
+    rounds.push(measured);
+    calls += measured.callsInAll;
+  } while (!isYoung && calls < callsMin && rounds.length < roundsMax);
   const spent = roles.map((role, index) => {
-    const us = calls * measured[`${role}UsPerCall`];
+    const us = rounds.reduce((sum, one) => sum + one.callsInAll * one[`${role}UsPerCall`], 0);
     const mainUs = mainThreadsUs(fleet.pids(role)) - before[index]!;
     return { us, mainUs: mainUs > 0 ? Math.min(us, mainUs) : us };
   });
-  return { calls, spent };
+  return { calls: Math.max(1, calls), spent };
 }
 
 /** 0 where the system does not tell: only Linux does. */
@@ -122,7 +134,7 @@ function partShares(text: string, lastUs: number): Map<string, number> {
   const timeOf = new Map<string, number>();
   let busyUs = 0;
   for (let index = samples.length - 1; index >= 0 && busyUs < lastUs; index--) {
-    const us = timeDeltas[index]!;
+    const us = Math.min(timeDeltas[index]!, sampleUsMax);
     const frame = frames.get(samples[index]!)!;
     if (frame.functionName === "(idle)") continue;
     const part = partOf(frame);
