@@ -78,7 +78,7 @@ function hashBytes(bytes: Uint8Array, seed: number): number {
   return finish(hash, length);
 }
 
-export function scramble(block: number): number {
+function scramble(block: number): number {
   const product = Math.imul(block, 0xcc9e2d51);
   return Math.imul((product << 15) | (product >>> 17), 0x1b873593);
 }

@@ -28,12 +28,14 @@ export class Replay<E extends ReplicatedEntity<E>> implements Restored<E> {
     switch (entry.type) {
       case "image":
         this.#note(entry.promised);
-        if (this.copy !== undefined) this.copy.install(entry.image);
-        else if (entry.image.from === undefined)
-          this.copy = Copy.fromImage(this.#factory, entry.image);
-        // A difference alone would pass for a whole copy, and might win an election.
-        else this.#note(entry.image.synced);
-        this.copy?.beginReplay(this.#restingDigest);
+        if (this.copy === undefined && entry.image.from !== undefined) {
+          // A difference alone would pass for a whole copy, and might win an election.
+          this.#note(entry.image.synced);
+          return;
+        }
+        if (this.copy === undefined) this.copy = Copy.fromImage(this.#factory, entry.image);
+        else this.copy.install(entry.image);
+        this.copy.beginReplay(this.#restingDigest);
         return;
       case "position":
         this.copy?.replay(entry);
