@@ -1,7 +1,6 @@
 /** Moves an editor from a document that is no more to the present one. */
 import * as Y from "yjs";
 import { patchesOf, type Patches } from "../../state/documents/patch.ts";
-import { Step } from "../../state/documents/step.ts";
 import { keepFormatting } from "../../state/documents/text.ts";
 import { deleteAll } from "../../state/documents/tree.ts";
 import type { LocalCopy } from "./local-copy.ts";
@@ -20,13 +19,30 @@ export function unsavedPatches({ saved, unsaved }: LocalCopy, vector: Uint8Array
       const { to } = Y.parseUpdateMeta(update);
       return to.size > 0 && !isAhead(to, clocks);
     });
-  if (arrivedCount === unsaved.length) return [];
-  const old = new Y.Doc();
-  old.on("afterTransaction", keepFormatting);
-  applyAll(old, [...saved, ...unsaved.slice(0, arrivedCount)]);
-  const step = new Step(old);
-  applyAll(old, unsaved.slice(arrivedCount));
-  return patchesOf(step);
+  const missing = unsaved.slice(arrivedCount);
+  return missing.length === 0 ? [] : patchesAmong([...saved, ...unsaved], missing);
+}
+
+/**
+ * What `some` of the updates have changed. The others may repeat them: a node shows an edit before it is on
+ * disk, and may lose it afterwards. So the state before them is found by their ids, not by leaving them out.
+ */
+function patchesAmong(all: readonly Uint8Array[], some: readonly Uint8Array[]): Patches {
+  const document = new Y.Doc();
+  document.on("afterTransaction", keepFormatting);
+  const build = (transaction: Y.Transaction): void => {
+    applyAll(document, all);
+    for (const update of some) {
+      Y.iterateDeletedStructs(transaction, Y.decodeUpdate(update).ds, (struct) => {
+        if (struct instanceof Y.Item) struct.keep = true;
+      });
+    }
+  };
+  Y.transact(document, build, null, false);
+  const past = Y.decodeStateVector(Y.encodeStateVector(document));
+  for (const update of some.toReversed())
+    for (const [client, clock] of Y.parseUpdateMeta(update).from) past.set(client, clock);
+  return patchesOf({ document, past, roots: new Set(document.share.keys()) });
 }
 
 export function isAhead(

@@ -71,7 +71,8 @@ export interface Cell {
 const traitsMax = 64;
 export const noChanges = { nested: [], entries: [], text: [], list: [] } as const;
 
-export function patchesOf({ document, roots, past }: Step): Patches {
+export function patchesOf(step: Pick<Step, "document" | "roots" | "past">): Patches {
+  const { document, roots, past } = step;
   return [...roots].flatMap((name) => {
     const patch = patchOf(document.share.get(name), past);
     return patch === undefined ? [] : [[name, patch] as const];
