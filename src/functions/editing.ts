@@ -90,7 +90,8 @@ export function editingOperation(
   };
 }
 
-function edit(context: TurnContext, { document, updates }: EditRequest): readonly string[] {
+function edit(context: TurnContext, request: EditRequest): readonly string[] {
+  const { document, updates, holdsSaved } = request;
   const turn = TurnContext.turnOf(context);
   const draft = turn.draft!;
   const { principal } = turn.request.terms;
@@ -103,7 +104,7 @@ function edit(context: TurnContext, { document, updates }: EditRequest): readonl
     if (!mayEdit()) throw new LatticeError("permission_denied", notAllowed);
     if (document !== 0 && (draft.hasExpired || document !== documentIdOf(draft.entity)))
       throw rejection("stale");
-    return updates.flatMap((update, at) => {
+    const refusals = updates.flatMap((update, at) => {
       // The one before may have changed what the rules say.
       const isAllowed = at === 0 || mayEdit();
       // Copied: Yjs can be made to read past the end of a view.
@@ -113,6 +114,8 @@ function edit(context: TurnContext, { document, updates }: EditRequest): readonl
         ) ?? []
       );
     });
+    if (holdsSaved === true && refusals.length > 0) throw rejection("early");
+    return refusals;
   } catch (error) {
     throw error instanceof LatticeError
       ? turn.refuse(draft.isFork ? undecided(error) : error)

@@ -46,6 +46,8 @@ export interface EditRequest {
   readonly updates: readonly Uint8Array[];
   /** So many pieces stand in place of `updates`. */
   readonly partCount: number;
+  /** It holds edits that were saved elsewhere. A refusal would undo those too, so it is `early` instead. */
+  readonly holdsSaved?: boolean;
 }
 
 /** The answer to a poll; `null` instead tells the editor to join again. */

@@ -412,6 +412,31 @@ for (const isCompacted of [false, true]) {
   });
 }
 
+test("a refused edit does not take along what the other side of a split has saved", async () => {
+  await using s = await stage();
+  await s.run(({ body }) => body.insert(0, "middle"));
+  onEdit = ({ after }) => !after.body.includes("!");
+  const ann = await s.open();
+  await s.cluster.advance(3_000);
+  const [lone, ...others] = s.cluster.ownersOf("note", "a");
+  s.cluster.network.split([lone!, ann.host], [...others, "client-1"]);
+  await s.cluster.advance(40_000);
+  ann.body.insert(0, "left ");
+  await ann.saved();
+  await s.cluster.advance(1_000);
+  s.cluster.heal();
+  s.cluster.network.split([lone!], [...others, "client-1", ann.host]);
+  ann.body.insert(11, "!");
+  await s.cluster.advance(40_000);
+  s.cluster.heal();
+  await s.cluster.settled();
+  await s.cluster.advance(15_000);
+  assert.deepEqual(
+    [await s.body(), ann.body.toJSON(), ann.told],
+    ["left middle", "left middle", ["the edit was refused"]],
+  );
+});
+
 test("editors do not bring back a document that was deleted or has expired", async () => {
   await using s = await stage();
   const ann = await s.open();

@@ -37,6 +37,7 @@ export interface LinkOwner {
 interface Outgoing {
   readonly update: Uint8Array;
   readonly isRepair: boolean;
+  readonly holdsSaved?: boolean;
 }
 
 /** Of a first attempt. It doubles, for large documents on slow networks. */
@@ -97,10 +98,11 @@ export class DocumentLink {
   /**
    * Sends all that the editor has and the node lacked when it joined. That goes last, so that the updates
    * in it are judged one by one, unless they cannot do without it.
+   * @param holdsSaved all that is new in it has also been given to `send`, so it is never refused
    */
-  repair(update: Uint8Array): void {
+  repair(update: Uint8Array, { holdsSaved = false } = {}): void {
     // No items, no deletes.
-    if (update.length > 2) this.#enqueue({ update, isRepair: true });
+    if (update.length > 2) this.#enqueue({ update, isRepair: true, holdsSaved });
   }
 
   /** Only the newest is sent, and only once: editors repeat theirs. */
@@ -176,8 +178,9 @@ export class DocumentLink {
       await this.#ask({ type: "part", index, bytes }, attempt);
     }
     const document = this.#document;
+    const holdsSaved = batch[0]?.holdsSaved === true;
     return this.#ask(
-      { type: "edit", document, updates: partCount > 0 ? [] : updates, partCount },
+      { type: "edit", document, updates: partCount > 0 ? [] : updates, partCount, holdsSaved },
       attempt,
     );
   }

@@ -169,7 +169,8 @@ class OpenDocument {
     if (!this.#isSending) for (const update of this.#copy.unsaved) link.send(update);
     // With one update, all that it has is what it has just been sent.
     const hadContent = this.#isSending || this.#copy.saved.length > 1;
-    if (canWrite && hadContent) link.repair(Y.encodeStateAsUpdate(this.doc, vector));
+    if (canWrite && hadContent)
+      link.repair(Y.encodeStateAsUpdate(this.doc, vector), { holdsSaved: true });
     this.#isSending = true;
     this.#showFields();
     // Under a new clock, since the others may have been told that it has gone.
