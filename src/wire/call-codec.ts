@@ -61,6 +61,7 @@ const seenPartitions: Field<readonly SeenPartition[]> = list(
   limits.seenMarksMax,
 );
 
+/** One byte. Its last bit is kept free, so that it can become a varint when more are needed. */
 const parts = {
   protection: 1,
   acks: 2,

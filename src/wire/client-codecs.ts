@@ -3,13 +3,13 @@ import { assert } from "../model/assert.ts";
 import { limits } from "../model/limits.ts";
 import { readFailure, readReply, writeCall } from "./call-codec.ts";
 import type { FrameLimits } from "./link-codec.ts";
-import { byHand, sharedCodecs, tableOf } from "./message-codecs.ts";
+import { sharedLayouts, tableOf } from "./message-codecs.ts";
 
 const clientCodecs = tableOf({
-  ...sharedCodecs,
-  call: byHand<"call">("call", writeCall, notOfClients),
-  reply: byHand<"reply">("reply", notOfClients, readReply),
-  failure: byHand<"failure">("failure", notOfClients, readFailure),
+  ...sharedLayouts,
+  call: { write: writeCall, read: notOfClients },
+  reply: { write: notOfClients, read: readReply },
+  failure: { write: notOfClients, read: readFailure },
 });
 
 export const clientFrameLimits: FrameLimits = {

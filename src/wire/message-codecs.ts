@@ -1,5 +1,5 @@
 /**
- * The codecs of messages that both clients and nodes use. The others are in `client-codecs.ts` and
+ * The layouts of messages that both clients and nodes use. The others are in `client-codecs.ts` and
  * `node-codecs.ts`, so that clients carry no unnecessary code.
  */
 import { limits } from "../model/limits.ts";
@@ -22,11 +22,19 @@ import {
 
 type MessageOf<T extends MessageType> = Extract<Message, { readonly type: T }>;
 
-export interface MessageCodec {
-  readonly code: number;
-  write(to: Outgoing, message: Message): void;
+interface ByHand<M> {
+  readonly write: (to: Outgoing, message: M) => void;
   /** @throws MalformedBytes */
-  read(from: Incoming): Message;
+  readonly read: (from: Incoming) => M;
+}
+
+/** Of every message: its fields in their order, or functions of its own. */
+export type Layouts = {
+  readonly [T in MessageType]: FieldsOf<Omit<MessageOf<T>, "type">> | ByHand<MessageOf<T>>;
+};
+
+export interface MessageCodec extends ByHand<Message> {
+  readonly code: number;
 }
 
 type CodecsByType = Readonly<
@@ -40,43 +48,36 @@ export interface Codecs {
   readonly byCode: readonly (MessageCodec | undefined)[];
 }
 
-export const sharedCodecs = {
-  hello: described<"hello">("hello", helloFields),
-  welcome: described<"welcome">("welcome", welcomeFields),
-  refused: described<"refused">("refused", refusedFields),
-  goodbye: described<"goodbye">("goodbye", goodbyeFields),
-  echo: described<"echo">("echo", { reply: bool }),
-  cancel: described<"cancel">("cancel", cancelFields),
-  time: described<"time">("time", { time: varint }),
-  credentials: described<"credentials">("credentials", { token: text(limits.helloFrameBytesMax) }),
-  renew: described<"renew">("renew", {}),
-  table: described<"table">("table", tableFields),
-  primaries: described<"primaries">("primaries", primariesFields),
-  watch: described<"watch">("watch", watchFields),
-  unwatch: described<"unwatch">("unwatch", unwatchFields),
-  snapshot: described<"snapshot">("snapshot", snapshotFields),
-  change: described<"change">("change", changeFields),
-  "watch-end": described<"watch-end">("watch-end", watchEndFields),
-};
+export const sharedLayouts = {
+  hello: helloFields,
+  welcome: welcomeFields,
+  refused: refusedFields,
+  goodbye: goodbyeFields,
+  echo: { reply: bool },
+  cancel: cancelFields,
+  time: { time: varint },
+  credentials: { token: text(limits.helloFrameBytesMax) },
+  renew: {},
+  table: tableFields,
+  primaries: primariesFields,
+  watch: watchFields,
+  unwatch: unwatchFields,
+  snapshot: snapshotFields,
+  change: changeFields,
+  "watch-end": watchEndFields,
+} satisfies Partial<Layouts>;
 
-export function tableOf(byType: CodecsByType): Codecs {
+export function tableOf(layouts: Partial<Layouts> & Pick<Layouts, "call" | "reply">): Codecs {
+  const byType: Partial<Record<MessageType, MessageCodec>> = {};
   const byCode: (MessageCodec | undefined)[] = new Array<undefined>(256).fill(undefined);
-  for (const codec of Object.values(byType)) byCode[codec.code] = codec;
-  return { byType, byCode };
+  for (const [type, layout] of Object.entries(layouts) as [MessageType, object][]) {
+    const code = messageCodes[type];
+    const codec = { code, ...(isByHand(layout) ? layout : compile<Message>(layout, type)) };
+    byType[type] = byCode[code] = codec;
+  }
+  return { byType: byType as CodecsByType, byCode };
 }
 
-export function described<T extends MessageType>(
-  type: T,
-  fields: FieldsOf<Omit<MessageOf<T>, "type">>,
-): MessageCodec {
-  return { code: messageCodes[type], ...compile<Message>(fields, type) };
-}
-
-/** The tables pair every type with its own functions, which the type of a codec cannot express. */
-export function byHand<T extends MessageType>(
-  type: T,
-  write: (to: Outgoing, message: MessageOf<T>) => void,
-  read: (from: Incoming) => MessageOf<T>,
-): MessageCodec {
-  return { code: messageCodes[type], write, read };
+function isByHand(layout: object): layout is ByHand<Message> {
+  return "write" in layout && typeof layout.write === "function";
 }
