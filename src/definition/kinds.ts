@@ -12,18 +12,20 @@ export interface Kind<Live, View, Plain> {
   readonly "~plain"?: Plain;
 }
 
-export type KindName =
-  | "counter"
-  | "max"
-  | "min"
-  | "register"
-  | "flag"
-  | "set"
-  | "map"
-  | "value-map"
-  | "text"
-  | "list"
-  | "document";
+export const kindNames = [
+  "counter",
+  "max",
+  "min",
+  "register",
+  "flag",
+  "set",
+  "map",
+  "value-map",
+  "text",
+  "list",
+  "document",
+] as const;
+export type KindName = (typeof kindNames)[number];
 
 export interface CounterView {
   readonly value: number;

@@ -5,27 +5,13 @@
 import { isSharedKind, type SharedKindName } from "../model/documents.ts";
 import { LatticeError } from "../model/error.ts";
 import { checkValue } from "../model/value-check.ts";
-import type { KindName, Shape } from "./kinds.ts";
+import { kindNames, type Shape } from "./kinds.ts";
 import { didYouMean, quote } from "./known-names.ts";
 import { checkFieldName } from "./names.ts";
 
 export const fieldsMax = 256;
 /** Most maps inside each other, `crdt.map(crdt.map(…))`. */
 export const kindDepthMax = 8;
-
-const kindNames: readonly KindName[] = [
-  "counter",
-  "max",
-  "min",
-  "register",
-  "flag",
-  "set",
-  "map",
-  "value-map",
-  "text",
-  "list",
-  "document",
-];
 
 /** @throws LatticeError `invalid_argument` that names the field. */
 export function checkShape(state: unknown): void {

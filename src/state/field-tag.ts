@@ -4,8 +4,9 @@
  * `mmc` is a map of maps of counters. A field is identified by tag and name (`mmc/lines`), so that
  * after a change of its kind, commits of the old and the new definition do not mix.
  */
+import { kindNames } from "../definition/kinds.ts";
 import type { Kind, KindName, MapKind, RegisterKind } from "../definition/kinds.ts";
-import { notInMaps } from "../definition/shape.ts";
+import { kindDepthMax, notInMaps } from "../definition/shape.ts";
 import { isSharedKind } from "../model/documents.ts";
 import { LatticeError } from "../model/error.ts";
 import type { Value } from "../model/value.ts";
@@ -42,7 +43,10 @@ const letters: Readonly<Record<KindName, string>> = {
   document: "d",
 };
 
-const tagPattern = /^m{0,8}[cxnrfsv]$/;
+const innermost = kindNames.filter((kind) => kind !== "map" && !isSharedKind(kind));
+const tagPattern = new RegExp(
+  `^m{0,${String(kindDepthMax)}}[${innermost.map((kind) => letters[kind]).join("")}]$`,
+);
 
 /** The tag of a kind. @throws LatticeError `invalid_argument` */
 export function tagOf(kind: Kind<unknown, unknown, unknown>, path: string): string {
@@ -69,8 +73,7 @@ export function describedTag(tag: string): string {
  * concurrent changes of a flag wins, only the definition knows.
  */
 export function kindOf(tag: string): Kind<unknown, unknown, unknown> {
-  const names = Object.keys(letters) as KindName[];
-  const kind = names.find((name) => letters[name] === tag.charAt(0)) ?? "register";
+  const kind = kindNames.find((name) => letters[name] === tag.charAt(0)) ?? "register";
   if (kind === "map") return { kind, of: kindOf(tag.slice(1)) } as MapKind<unknown, unknown>;
   return { kind, wins: "enable", default: null } as RegisterKind<null>;
 }

@@ -110,7 +110,10 @@ function makeDraft(place: Place): DraftNode {
     case "list":
     case "document":
       return new SharedDraft(place);
-    default:
+    case "register":
+    case "flag":
+    case "max":
+    case "min":
       return new CellDraft(place);
   }
 }
