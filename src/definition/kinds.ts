@@ -25,6 +25,7 @@ export const kindNames = [
   "list",
   "document",
 ] as const;
+/** @useDeclaredType */
 export type KindName = (typeof kindNames)[number];
 
 export interface CounterView {
