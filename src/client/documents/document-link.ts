@@ -98,7 +98,7 @@ export class DocumentLink {
   /**
    * Sends all that the editor has and the node lacked when it joined. That goes last, so that the updates
    * in it are judged one by one, unless they cannot do without it.
-   * @param holdsSaved all that is new in it has also been given to `send`, so it is never refused
+   * @param holdsSaved as in `EditRequest`; only if its unsaved edits are also given to `send`
    */
   repair(update: Uint8Array, { holdsSaved = false } = {}): void {
     // No items, no deletes.
