@@ -6,12 +6,7 @@ import { textEncoder } from "./utf8.ts";
 
 /** The hash of the UTF-8 bytes of `text`, or of bytes, as an unsigned 32-bit integer. */
 export function murmur3(input: string | Uint8Array, seed: number): number {
-  if (typeof input !== "string") return hashBytes(input, seed);
-  // ASCII text is its own UTF-8, so it can be hashed without a copy.
-  for (let index = 0; index < input.length; index += 1) {
-    if (input.charCodeAt(index) > 0x7f) return hashBytes(textEncoder.encode(input), seed);
-  }
-  return hashAscii(input, seed);
+  return typeof input === "string" ? hashText(input, seed) : hashBytes(input, seed);
 }
 
 /** `murmur3` of `first`, a NUL and `second`, without building that string. */
@@ -46,20 +41,20 @@ function unitAt(first: string, second: string, split: number, at: number): numbe
   return at === split ? 0 : first.charCodeAt(at);
 }
 
-function hashAscii(text: string, seed: number): number {
+/** ASCII text is its own UTF-8, so it can be hashed without a copy. */
+function hashText(text: string, seed: number): number {
   const length = text.length;
-  const blocks = length & ~3;
   let hash = seed | 0;
-  let at = 0;
-  for (; at < blocks; at += 4) {
-    const low = text.charCodeAt(at) | (text.charCodeAt(at + 1) << 8);
-    hash = mix(hash, low | (text.charCodeAt(at + 2) << 16) | (text.charCodeAt(at + 3) << 24));
+  let block = 0;
+  for (let at = 0; at < length; at += 1) {
+    const unit = text.charCodeAt(at);
+    if (unit > 0x7f) return hashBytes(textEncoder.encode(text), seed);
+    block |= unit << (8 * (at & 3));
+    if ((at & 3) < 3) continue;
+    hash = mix(hash, block);
+    block = 0;
   }
-  let tail = 0;
-  if (length - at === 3) tail = text.charCodeAt(at + 2) << 16;
-  if (length - at >= 2) tail |= text.charCodeAt(at + 1) << 8;
-  if (length - at >= 1) hash ^= scramble(tail | text.charCodeAt(at));
-  return finish(hash, length);
+  return finish(hash ^ scramble(block), length);
 }
 
 function hashBytes(bytes: Uint8Array, seed: number): number {
