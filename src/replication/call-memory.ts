@@ -69,6 +69,13 @@ export class CallMemory<E extends ReplicatedEntity<E>> {
     } else this.#remembering.delete(name);
   }
 
+  /** An entity was bytes while the horizon moved: it forgets what it would have. */
+  catchUp(name: EntityName, slot: Slot<E>): void {
+    if (slot.committed!.retryBytes === 0) return;
+    slot.committed!.expireCalls(this.#committed);
+    this.note(name, slot);
+  }
+
   /** Positions below `count` are committed: forgets calls that can no longer run. */
   advance(count: number): void {
     const { time, reach, position } = this.#mark;

@@ -27,17 +27,14 @@ import { settledOwners, settledUpTo } from "./owner-sets.ts";
 import { CallMemory } from "./call-memory.ts";
 import type { AnyEntity, EntityFactory, ReplicatedEntity } from "./replicated-entity.ts";
 import { RestingEntities, RestingEntity } from "./resting.ts";
-import { Slot, touchedAfter } from "./slot.ts";
-import { Slots } from "./slots.ts";
+import { Slot, touchedAfter, type Touched } from "./slot.ts";
+import { Slots, type RestingDigest } from "./slots.ts";
 import { limits } from "./timing.ts";
 
 /** An entry of the log with the place of its entity, so that it is looked up once. */
 export interface Logged<E> extends LogEntry {
   readonly slot: Slot<E>;
 }
-
-/** The digest of an entity that has only this commit, if it is sure that it may rest. */
-export type RestingDigest = (commit: Commit) => number | undefined;
 
 export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   readonly #factory: EntityFactory<E>;
@@ -49,10 +46,11 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   #restAfter: StreamPosition | undefined = undefined;
   #genesis: string;
   #slots: Slots<E>;
-  /** Only during a replay. */
+  /** Only if it comes from a disk. */
   #restingDigest: RestingDigest | undefined = undefined;
+  #isReplaying = false;
   /** The one that was touched last. */
-  #latest: Slot<E> | undefined = undefined;
+  #latest: Touched | undefined = undefined;
   #log: Logged<E>[] = [];
   #logHead = 0;
   #synced: Term;
@@ -66,7 +64,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   /** An empty copy at the start of a partition's first term (rule 19). */
   constructor(factory: EntityFactory<E>, genesis: string, term: Term, owner: ProcessId) {
     this.#factory = factory;
-    this.#slots = new Slots(factory);
+    this.#slots = new Slots(factory, this.calls);
     this.#resting = new RestingEntities(factory);
     this.#genesis = genesis;
     this.#synced = term;
@@ -74,11 +72,15 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     this.#lineage = new Lineage(term, 0);
   }
 
+  /** @param restingDigest with it, a replay goes on until `endReplay`, and leaves the shelf unread */
   static fromImage<E extends ReplicatedEntity<E>>(
     factory: EntityFactory<E>,
     image: CopyImage,
+    restingDigest?: RestingDigest,
   ): Copy<E> {
     const copy = new Copy(factory, image.genesis, image.synced, image.synced.process);
+    copy.#restingDigest = restingDigest;
+    copy.#isReplaying = restingDigest !== undefined;
     copy.install(image);
     return copy;
   }
@@ -165,11 +167,12 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   }
   /** To be read without taking anything off the shelf. */
   slots(): Pick<Slots<E>, "peek" | "shelfBytes" | typeof Symbol.iterator> {
+    this.readShelf();
     return this.#slots;
   }
   /** The known-committed form of every entity that is not at rest. */
   *awake(): IterableIterator<E> {
-    for (const [, { awake }] of this.#slots) if (awake !== undefined) yield awake;
+    for (const [, { awake }] of this.slots()) if (awake !== undefined) yield awake;
   }
   /** Not known to be committed, in stream order. */
   log(): readonly Logged<E>[] {
@@ -179,6 +182,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   /** Order-free sum over the known-committed entities; equal for equal sets of commits. */
   digest(): number {
     if (this.#digested?.committed === this.#committed) return this.#digested.sum;
+    this.readShelf();
     let sum = addModulo(this.#resting.digest, this.#slots.shelfDigest);
     for (const [name, { awake }] of this.#slots) {
       if (awake !== undefined) sum = addModulo(sum, digestPart(name, awake.digest));
@@ -206,6 +210,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
    * @param unite see `Tips`
    */
   rest(isBusy: (name: EntityName) => boolean, unite: (name: EntityName) => void): void {
+    this.readShelf();
     this.#slots.tidy();
     const since = this.#restAfter;
     this.#restAfter = this.at;
@@ -220,27 +225,30 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     }
   }
 
-  /** Until `endReplay` nobody uses this copy: new entities that may rest go onto its shelf. */
-  beginReplay(restingDigest: RestingDigest | undefined): void {
-    this.#restingDigest = restingDigest;
-  }
-
-  /** Lays the others to rest that can. */
+  /** Lays to rest what the replay has had to build. */
   endReplay(): void {
-    this.#restingDigest = undefined;
+    this.#isReplaying = false;
     this.#slots.tidy();
     for (const [name, slot] of this.#slots) {
       if (slot.pending === 0 && slot.awake?.mayRest === true) this.#layToRest(name, slot);
     }
   }
 
-  /** Whether the commit is all that its entity has, and has taken the place of this slot. */
-  #shelves(slot: Slot<E>, commit: Commit): boolean {
-    if (this.#restingDigest === undefined || commit.kind !== undefined) return false;
-    if (slot.pending > 1 || slot.committed !== undefined) return false;
-    const digest = this.#restingDigest(commit);
-    if (digest !== undefined) this.#slots.shelve(commit.entity, commit, digest, slot);
-    return digest !== undefined;
+  /**
+   * Looks into what a replay has left unread, as whoever asks about all entities does first. Costs one
+   * pass, once.
+   */
+  readShelf(): void {
+    if (this.#restingDigest === undefined) return;
+    this.#slots.read(this.#restingDigest, (name, slot) => {
+      if (slot.awake!.mayRest) this.#layToRest(name, slot);
+    });
+  }
+
+  /** Whether a replay has put this commit onto the shelf, so that it need not be applied. */
+  #stacks(commit: Commit, touched: Touched): boolean {
+    if (!this.#isReplaying || commit.kind !== undefined) return false;
+    return this.#slots.stack(commit.entity, commit, touched);
   }
 
   #layToRest(name: EntityName, slot: Slot<E>): void {
@@ -277,7 +285,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
       return;
     }
     this.appendCommittedTo(slot, commit);
-    if (known === undefined && !isEmpty(slot)) this.#slots.set(name, slot);
+    if (known === undefined) this.#slots.set(name, slot);
   }
 
   /** The same for an entity whose slot is known. */
@@ -329,7 +337,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   }: Extract<JournalEntry, { type: "position" }>): void {
     if (commit !== undefined) {
       if (committed > this.#position + 1 && this.#committed > this.#position) {
-        this.appendCommitted(commit);
+        this.#replayCommitted(commit);
         return;
       }
       this.append(commit);
@@ -337,6 +345,17 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     else if (horizon !== undefined) this.appendHorizon(horizon);
     else this.appendBarrier();
     this.advance(committed, []);
+  }
+
+  #replayCommitted(commit: Commit): void {
+    const touched = { touchedIn: this.#synced, touchedAt: this.#position + 1 };
+    if (!this.#stacks(commit, touched)) {
+      this.appendCommitted(commit);
+      return;
+    }
+    this.#latest = touched;
+    this.#position++;
+    this.#committed = this.#position + 1;
   }
 
   #note(
@@ -429,7 +448,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   install(image: CopyImage, touched: EntityName[] = [], promised?: Term): boolean {
     const { from } = image;
     // First what may throw: bytes that this version cannot read must not leave half a copy.
-    const slots = from === undefined ? new Slots(this.#factory) : this.#slots;
+    const slots = from === undefined ? new Slots(this.#factory, this.calls) : this.#slots;
     const decoded = this.#decode(image, slots);
     this.#digested = undefined;
     const mayHaveEmpty = this.logLength > 0;
@@ -483,9 +502,11 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     const decoded = [];
     const touched = { touchedIn: synced, touchedAt: position };
     for (const { name, image } of entities) {
+      const bytes = { writer: 0, sequence: 0, delta: image };
+      if (from === undefined && this.#isReplaying && slots.stack(name, bytes, touched)) continue;
       const entity = this.#factory.decode(name, image);
       if (from !== undefined || !entity.mayRest) decoded.push({ name, entity });
-      else slots.shelve(name, { writer: 0, sequence: 0, delta: image }, entity.digest, touched);
+      else slots.shelve(name, bytes, entity.digest, touched);
     }
     if (from === undefined) slots.tidy();
     return decoded;
@@ -511,7 +532,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
       const { position, commit, slot } = log[end]!;
       if (position >= count) break;
       if (commit.kind === "reap") this.#reap(commit.entity, slot, position);
-      else this.#applyTo(slot, commit);
+      else if (!this.#stacks(commit, slot)) this.#applyTo(slot, commit);
       touched.push(commit.entity);
     }
     for (; this.#logHead < end; this.#logHead++) {
@@ -529,7 +550,6 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   }
 
   #applyTo(slot: Slot<E>, commit: Commit): void {
-    if (this.#shelves(slot, commit)) return;
     slot.committed ??= this.#factory.create(commit.entity);
     addCommit(slot.committed, commit);
     this.calls.note(commit.entity, slot);

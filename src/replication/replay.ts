@@ -1,9 +1,10 @@
 /** The replay of any beginning of a journal is a copy that this process once had (rule 22). */
 import { compareTerms } from "../model/term.ts";
 import type { Term } from "../model/term.ts";
-import { Copy, type RestingDigest } from "./copy.ts";
+import { Copy } from "./copy.ts";
 import type { JournalEntry } from "./journal.ts";
 import type { EntityFactory, ReplicatedEntity } from "./replicated-entity.ts";
+import type { RestingDigest } from "./slots.ts";
 
 /** What a disk says of one partition. */
 export interface Restored<E extends ReplicatedEntity<E>> {
@@ -33,9 +34,8 @@ export class Replay<E extends ReplicatedEntity<E>> implements Restored<E> {
           this.#note(entry.image.synced);
           return;
         }
-        if (this.copy === undefined) this.copy = Copy.fromImage(this.#factory, entry.image);
-        else this.copy.install(entry.image);
-        this.copy.beginReplay(this.#restingDigest);
+        if (this.copy !== undefined) this.copy.install(entry.image);
+        else this.copy = Copy.fromImage(this.#factory, entry.image, this.#restingDigest);
         return;
       case "position":
         this.copy?.replay(entry);

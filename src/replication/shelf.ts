@@ -1,9 +1,10 @@
 /**
  * Entities that came in bulk, from a disk or in a whole image, and that nobody has used since. They stay
- * the bytes that they came as, an image or their only commit, side by side in one buffer: objects for
- * each would take most of the time of a start. An entity is known by its offset.
+ * the bytes that they came as, an image or a commit, side by side in one buffer: objects for each would
+ * take most of the time of a start. A commit may lie on top of earlier bytes of its entity, which is
+ * known by the offset of its latest.
  *
- *     touched at f64 · writer f64 (0: an image) · sequence f64 · touched in u32 · length u32 · bytes
+ *     touched at f64 · writer f64 (0: an image) · sequence f64 · touched in u32 · below u32 · length u32 · bytes
  */
 import type { EntityName } from "../model/ids.ts";
 import type { Term } from "../model/term.ts";
@@ -17,8 +18,9 @@ export type Shelved = Pick<Commit, "writer" | "sequence" | "delta">;
 const writerAt = 8;
 const sequenceAt = 16;
 const termAt = 24;
-const lengthAt = 28;
-const headBytes = 32;
+const belowAt = 28;
+const lengthAt = 32;
+const headBytes = 36;
 /** Large, because buffers are slow to make, and `trim` follows at once. */
 const growth = 4;
 
@@ -43,8 +45,15 @@ export class Shelf<E extends ReplicatedEntity<E>> {
     return this.#freedBytes > this.#end / 4;
   }
 
-  /** @returns its offset */
-  put({ writer, sequence, delta }: Shelved, { touchedIn, touchedAt }: Touched): number {
+  /**
+   * @param below the offset of what this commit is applied to
+   * @returns its offset
+   */
+  put(
+    { writer, sequence, delta }: Shelved,
+    { touchedIn, touchedAt }: Touched,
+    below?: number,
+  ): number {
     const offset = this.#end;
     const end = offset + headBytes + delta.length;
     if (end > this.#bytes.length) this.#resize(growth * end);
@@ -54,6 +63,7 @@ export class Shelf<E extends ReplicatedEntity<E>> {
     view.setFloat64(offset + writerAt, writer);
     view.setFloat64(offset + sequenceAt, sequence);
     view.setUint32(offset + termAt, this.#terms.length - 1);
+    view.setUint32(offset + belowAt, below ?? offset);
     view.setUint32(offset + lengthAt, delta.length);
     this.#bytes.set(delta, offset + headBytes);
     this.#end = end;
@@ -67,6 +77,14 @@ export class Shelf<E extends ReplicatedEntity<E>> {
 
   free(offset: number): void {
     this.#freedBytes += headBytes + this.#view.getUint32(offset + lengthAt);
+    const below = this.#below(offset);
+    if (below !== undefined) this.free(below);
+  }
+
+  /** Of how many parts this entity is made. */
+  height(offset: number): number {
+    const below = this.#below(offset);
+    return below === undefined ? 1 : 1 + this.height(below);
   }
 
   get(offset: number): Shelved {
@@ -87,7 +105,8 @@ export class Shelf<E extends ReplicatedEntity<E>> {
   entity(name: EntityName, offset: number): E {
     const { writer, sequence, delta } = this.get(offset);
     if (writer === 0) return this.#factory.decode(name, delta);
-    const entity = this.#factory.create(name);
+    const below = this.#below(offset);
+    const entity = below === undefined ? this.#factory.create(name) : this.entity(name, below);
     entity.apply({ entity: name, writer, sequence, delta });
     return entity;
   }
@@ -95,6 +114,11 @@ export class Shelf<E extends ReplicatedEntity<E>> {
   image(name: EntityName, offset: number): Uint8Array {
     const { writer, delta } = this.get(offset);
     return writer === 0 ? delta : this.entity(name, offset).encode();
+  }
+
+  #below(offset: number): number | undefined {
+    const below = this.#view.getUint32(offset + belowAt);
+    return below === offset ? undefined : below;
   }
 
   #resize(byteCount: number): void {

@@ -1,26 +1,42 @@
-/** The entities of a copy by name. Those on its shelf (`shelf.ts`) get their slot when it is asked for. */
+/**
+ * The entities of a copy by name. Those on its shelf (`shelf.ts`) get their slot when it is asked for.
+ *
+ * A shelf holds only entities that may rest, except while it is *unread*: a replay stacks there what the
+ * disk says without looking into it, since a follower serves sooner that way and needs few of them at first.
+ */
 import type { EntityName } from "../model/ids.ts";
-import type { CopyImage, StreamPosition } from "../wire/replication-messages.ts";
+import type { Commit, CopyImage, StreamPosition } from "../wire/replication-messages.ts";
+import type { CallMemory } from "./call-memory.ts";
 import { addModulo, digestPart, withoutModulo } from "./copy-digest.ts";
 import type { EntityFactory, ReplicatedEntity } from "./replicated-entity.ts";
 import { Shelf, type Shelved } from "./shelf.ts";
 import { Slot, touchedAfter, type Touched } from "./slot.ts";
 
+/** The digest of an entity that has only this commit, if it is sure that it may rest. */
+export type RestingDigest = (commit: Commit) => number | undefined;
+
+/** What is stacked of one entity is applied in microseconds, and takes little memory until then. */
+const stackedPartsMax = 16;
+const stackedPartBytesMax = 1024;
+
 export class Slots<E extends ReplicatedEntity<E>> {
   readonly #factory: EntityFactory<E>;
+  readonly #calls: CallMemory<E>;
   /** A number is an offset on the shelf. */
   readonly #places = new Map<EntityName, Slot<E> | number>();
   #shelf: Shelf<E> | undefined = undefined;
   #shelfDigest = 0;
+  #isUnread = false;
 
-  constructor(factory: EntityFactory<E>) {
+  constructor(factory: EntityFactory<E>, calls: CallMemory<E>) {
     this.#factory = factory;
+    this.#calls = calls;
   }
 
   get size(): number {
     return this.#places.size;
   }
-  /** What the entities on the shelf add to `Copy.digest`. */
+  /** What the entities on the shelf add to `Copy.digest`, once it is read. */
   get shelfDigest(): number {
     return this.#shelfDigest;
   }
@@ -87,10 +103,52 @@ export class Slots<E extends ReplicatedEntity<E>> {
     this.#shelfDigest = addModulo(this.#shelfDigest, digestPart(name, digest));
   }
 
+  /**
+   * Puts an entity's next bytes onto the shelf unread, in place of a slot that waits for nothing else.
+   * False if they have to be applied instead. Call `tidy` after the last.
+   */
+  stack(name: EntityName, bytes: Shelved, touched: Touched): boolean {
+    if (bytes.delta.length > stackedPartBytesMax) return false;
+    const place = this.#places.get(name);
+    if (typeof place === "object" && (place.pending > 1 || place.committed !== undefined)) {
+      return false;
+    }
+    const shelf = (this.#shelf ??= new Shelf(this.#factory));
+    const below = typeof place === "number" ? place : undefined;
+    if (below !== undefined && shelf.height(below) === stackedPartsMax) return false;
+    this.#places.set(name, shelf.put(bytes, touched, below));
+    this.#isUnread = true;
+    return true;
+  }
+
+  /** Takes off an unread shelf all but the single parts that may rest, and hands each to `take`. */
+  read(restingDigest: RestingDigest, take: (name: EntityName, slot: Slot<E>) => void): void {
+    if (!this.#isUnread) return;
+    let sum = 0;
+    for (const [name, place] of this.#places) {
+      if (typeof place !== "number") continue;
+      const digest = this.#digestAtRest(name, place, restingDigest);
+      if (digest === undefined) take(name, this.#takeOff(name, place));
+      else sum = addModulo(sum, digestPart(name, digest));
+    }
+    this.#shelfDigest = sum;
+    this.#isUnread = false;
+    this.tidy();
+  }
+
+  #digestAtRest(name: EntityName, offset: number, ofCommit: RestingDigest): number | undefined {
+    const shelf = this.#shelf!;
+    if (shelf.height(offset) > 1) return undefined;
+    const { writer, sequence, delta } = shelf.get(offset);
+    if (writer !== 0) return ofCommit({ entity: name, writer, sequence, delta });
+    const entity = this.#factory.decode(name, delta);
+    return entity.mayRest ? entity.digest : undefined;
+  }
+
   /** Gives back memory that the shelf does not need. */
   tidy(): void {
     const old = this.#shelf;
-    if (old?.isSparse === true) {
+    if (old?.isSparse === true && !this.#isUnread) {
       this.#shelf = undefined;
       for (const [name, place] of this.#places) {
         if (typeof place !== "number") continue;
@@ -109,6 +167,7 @@ export class Slots<E extends ReplicatedEntity<E>> {
     shelf.free(offset);
     this.#shelfDigest = withoutModulo(this.#shelfDigest, digestPart(name, slot.awake.digest));
     this.#places.set(name, slot);
+    this.#calls.catchUp(name, slot);
     return slot;
   }
 }

@@ -1,6 +1,6 @@
 /** Entities at rest: nobody can tell a copy that holds some from one that holds none. */
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { mock, test } from "node:test";
 import fc from "fast-check";
 import { crdt } from "../../src/definition/kinds.ts";
 import { Copy } from "../../src/replication/copy.ts";
@@ -131,6 +131,63 @@ test("a replay builds no entity that has one plain commit", () => {
   assert.equal(again.digest(), copy.digest());
 });
 
+test("a replay leaves all to the first who asks about all, and then misses nothing that waits", () => {
+  const built: string[] = [];
+  const { copy, again } = replayed({
+    create: (name) => (built.push(name), Entity.create(name)),
+    decode: (name, image) => (built.push(name), Entity.decode(name, image)),
+  });
+  const other = copyOf(names);
+  other.appendCommitted(turn(other, "counter/a", ({ name }) => name.set("x".repeat(600))));
+  copy.install(other.image(undefined));
+  copy.appendCommitted(turn(copy, "counter/b", ({ count }) => count.add(1)));
+  copy.appendCommitted(turn(copy, "counter/c", ({ name }) => name.set("x".repeat(600))));
+  again.endReplay();
+  assert.deepEqual(built, []);
+  assert.deepEqual(
+    [...again.awake()].map(({ name }) => name),
+    ["counter/a", "counter/c"],
+  );
+  assert.equal(again.digest(), copy.digest());
+});
+
+test("a replay applies the commits of a busy entity, so that no later call has to", () => {
+  const { copy, again } = replayed();
+  for (let count = 0; count < 100; count++) {
+    copy.appendCommitted(turn(copy, "counter/a", (state) => state.count.add(1)));
+  }
+  again.endReplay();
+  const apply = mock.method(Entity.prototype, "apply");
+  assert.equal(again.entity("counter/a")?.digest, copy.entity("counter/a")?.digest);
+  assert.equal(apply.mock.callCount(), 0);
+  apply.mock.restore();
+});
+
+test("what a replay has left unread forgets calls as the copy did meanwhile", () => {
+  const { copy, again } = replayed();
+  const remember = (name: string, caller: string, until: number): void => {
+    const entity = copy.entity(name) ?? Entity.create(name);
+    const draft = new Draft({ entity, shape, writer: 7, hybridTime: entity.hybridTime + 1 });
+    const call = { caller, until, number: 1, path: "", received: 0, settled: 0, digest: 0 };
+    draft.recordResult({ ...call, outcome: { type: "ok", value: new Uint8Array(0) } });
+    copy.appendCommitted(draft.finish()!);
+  };
+  for (const caller of ["x", "y"]) {
+    remember("counter/over", caller, 10);
+    remember("counter/open", caller, 30);
+  }
+  copy.appendHorizon({ time: 20, reach: 0 });
+  copy.advance(copy.position + 1, []);
+  copy.appendBarrier();
+  again.endReplay();
+  assert.deepEqual(
+    [...again.awake()].map(({ name }) => name),
+    ["counter/open"],
+  );
+  assert.ok(copy.calls.retryBytes > 0);
+  assert.equal(again.calls.retryBytes, copy.calls.retryBytes);
+});
+
 test("a replay with a shelf sends the same images as the copy, from wherever it once stood", () => {
   const kinds = fc.constantFrom("commit", "commit", "append", "append", "reap", "know", "term");
   const steps = fc.array(fc.tuple(kinds, fc.nat(7)), { maxLength: 40, size: "max" });
@@ -157,8 +214,11 @@ test("a replay with a shelf sends the same images as the copy, from wherever it 
       // It tells the replay what was known to be committed last.
       copy.appendBarrier();
       again.endReplay();
-      assert.equal(again.digest(), copy.digest());
-      for (const at of stands) assert.deepEqual(sortedImage(again, at), sortedImage(copy, at));
+      // Before its shelf is read, and after.
+      for (let pass = 0; pass < 2; pass++) {
+        for (const at of stands) assert.deepEqual(sortedImage(again, at), sortedImage(copy, at));
+        assert.equal(again.digest(), copy.digest());
+      }
     }),
     { numRuns: 300 },
   );

@@ -4,7 +4,7 @@
  */
 import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
 import { LatticeError } from "../../model/error.ts";
-import { bootOf, type BootId, type NodeId, type PartitionId } from "../../model/ids.ts";
+import { bootOf, nodeOf, type BootId, type NodeId, type PartitionId } from "../../model/ids.ts";
 import type { Value } from "../../model/value.ts";
 import type { Folder } from "../../platform/folder.ts";
 import type { Platform, Timer } from "../../platform/platform.ts";
@@ -276,7 +276,11 @@ export class NodeDisk {
 
   #replay(partition: PartitionId, records: PartitionRecords): void {
     try {
-      this.#replays.set(partition, records.replay());
+      const replay = records.replay();
+      // What it led it is likely to lead again, and then a pass would hold up calls and heartbeats.
+      const { copy } = replay;
+      if (copy !== undefined && nodeOf(copy.synced.process) === this.#owner?.node) copy.readShelf();
+      this.#replays.set(partition, replay);
     } catch (cause) {
       const { path } = this.#options.folder;
       throw new LatticeError(

@@ -1,7 +1,7 @@
 /**
  * Makes copies of the records of a log. They are sorted by partition first, and replayed one partition
  * after the other: what a later image replaces is never decoded, and the entities at hand fit into the
- * processor's cache. Those of one plain commit are not even built (`replication/shelf.ts`).
+ * processor's cache. Most are not even built (`replication/slots.ts`).
  */
 import { ByteWriter } from "../../codec/byte-writer.ts";
 import { Replay } from "../../replication/replay.ts";
