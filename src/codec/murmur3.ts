@@ -6,7 +6,7 @@ import { textEncoder } from "./utf8.ts";
 
 /** The hash of the UTF-8 bytes of `text`, or of bytes, as an unsigned 32-bit integer. */
 export function murmur3(input: string | Uint8Array, seed: number): number {
-  return typeof input === "string" ? hashText(input, seed) : hashBytes(input, seed);
+  return typeof input === "string" ? hashString(input, seed) : hashBytes(input, seed);
 }
 
 /** `murmur3` of `first`, a NUL and `second`, without building that string. */
@@ -42,7 +42,7 @@ function unitAt(first: string, second: string, split: number, at: number): numbe
 }
 
 /** ASCII text is its own UTF-8, so it can be hashed without a copy. */
-function hashText(text: string, seed: number): number {
+function hashString(text: string, seed: number): number {
   const length = text.length;
   let hash = seed | 0;
   let block = 0;

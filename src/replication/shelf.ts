@@ -1,8 +1,8 @@
 /**
  * Entities that came in bulk, from a disk or in a whole image, and that nobody has used since. They stay
  * the bytes that they came as, an image or a commit, side by side in one buffer: objects for each would
- * take most of the time of a start. A commit may lie on top of earlier bytes of its entity, which is
- * known by the offset of its latest.
+ * take most of the time of a start. A commit may lie on top of earlier bytes of the same entity. An
+ * entity is known by the offset of its topmost part; in the lowest, `below` is the part's own offset.
  *
  *     touched at f64 · writer f64 (0: an image) · sequence f64 · touched in u32 · below u32 · length u32 · bytes
  */

@@ -1,6 +1,6 @@
 /** Entities at rest: nobody can tell a copy that holds some from one that holds none. */
 import assert from "node:assert/strict";
-import { mock, test } from "node:test";
+import { test } from "node:test";
 import fc from "fast-check";
 import { crdt } from "../../src/definition/kinds.ts";
 import { Copy } from "../../src/replication/copy.ts";
@@ -151,16 +151,15 @@ test("a replay leaves all to the first who asks about all, and then misses nothi
   assert.equal(again.digest(), copy.digest());
 });
 
-test("a replay applies the commits of a busy entity, so that no later call has to", () => {
+test("a replay applies the commits of a busy entity, so that no later call has to", (t) => {
   const { copy, again } = replayed();
   for (let count = 0; count < 100; count++) {
     copy.appendCommitted(turn(copy, "counter/a", (state) => state.count.add(1)));
   }
   again.endReplay();
-  const apply = mock.method(Entity.prototype, "apply");
+  const apply = t.mock.method(Entity.prototype, "apply");
   assert.equal(again.entity("counter/a")?.digest, copy.entity("counter/a")?.digest);
   assert.equal(apply.mock.callCount(), 0);
-  apply.mock.restore();
 });
 
 test("what a replay has left unread forgets calls as the copy did meanwhile", () => {
