@@ -2,6 +2,7 @@
  * Assigns calls to links in the order in which they were made: sends them at once if the link has
  * room, otherwise queues them for that link, or, while no node can be reached, for any link.
  */
+import { termsOfCall, type CallTerms } from "../model/call-terms.ts";
 import { nextHybridTime } from "../model/time.ts";
 import type { PartitionId } from "../model/ids.ts";
 import type { Random } from "../model/random.ts";
@@ -13,7 +14,6 @@ import { CallLine } from "./call-line.ts";
 import type { ClusterTime } from "./cluster-time.ts";
 import type { NodeLink } from "./node-link.ts";
 import type { NodeLinks } from "./node-links.ts";
-import { OutgoingCall } from "./outgoing-call.ts";
 import type { PendingCall } from "./pending-call.ts";
 
 export interface CallDispatchOptions {
@@ -37,7 +37,7 @@ export class CallDispatch {
   readonly #caller: string;
   readonly #session: SessionMarks | undefined;
   readonly #random: Random;
-  #outgoing: OutgoingCall | undefined;
+  readonly #behalf: Pick<CallTerms, "principal" | "inSession">;
   /** Calls that wait for one link: for its handshake, or for room. */
   readonly #lines = new Map<NodeLink, CallLine>();
   /** Calls for which no node can be reached now. */
@@ -53,6 +53,8 @@ export class CallDispatch {
     this.#caller = caller;
     this.#session = session;
     this.#random = random;
+    // The node knows who the client is.
+    this.#behalf = { principal: "", inSession: session !== undefined };
   }
 
   /** Sends a call to the best node there is, or lets it wait for one. */
@@ -149,24 +151,43 @@ export class CallDispatch {
   }
 
   #write(call: PendingCall, link: NodeLink, now: number): void {
+    const { request, attempts } = call;
+    call.isSent = true;
+    call.wasSent = true;
+    link.send({
+      type: "call",
+      id: call.id,
+      partition: call.partition,
+      tableId: this.#table.tableId >>> 0,
+      hop: 1,
+      functionName: request.functionName,
+      key: request.key,
+      operation: request.operation,
+      terms: this.#termsOf(call, now),
+      timeoutMs: Math.max(1, Math.ceil(call.deadlineAt - now)),
+      received: call.number === 0 ? 0 : this.#engine.received(call),
+      settled: call.number === 0 ? 0 : this.#engine.settled,
+      retry: attempts?.mayHaveRun === true,
+      degradedAllowed: call.degradedAllowed,
+      piped: request.isPiped === true,
+      seen: this.#session?.seenOf(call.partition),
+      input: call.input,
+    });
+    link.noteSent(call.input.length);
+  }
+
+  #termsOf(call: PendingCall, now: number): CallTerms {
+    if (call.endsAt === 0 && call.isProtected) call.endsAt = this.#clusterTime.at(call.deadlineAt);
+    const { number, endsAt } = call;
+    const caller = number > 0 ? this.#caller : call.idempotencyKey;
+    const name = { caller, number, path: "", endsAt };
+    const terms = termsOfCall(name, this.#behalf, call.request.options, call.isQuery);
     if (call.attempts?.keepsAge === true && call.ageTime === 0) {
       // Wait–die needs the same age for all attempts of a call: that of its start.
       call.ageTime = nextHybridTime(0, this.#clock.wallNow() - (now - call.startedAt));
     }
-    this.#outgoing ??= new OutgoingCall(this.#caller, call, this.#session);
-    const outgoing = this.#outgoing;
-    outgoing.call = call;
-    outgoing.tableId = this.#table.tableId >>> 0;
-    outgoing.timeoutMs = Math.max(1, Math.ceil(call.deadlineAt - now));
-    outgoing.received = call.number === 0 ? 0 : this.#engine.received(call);
-    outgoing.settled = call.number === 0 ? 0 : this.#engine.settled;
-    if (call.endsAt === 0 && call.isProtected) {
-      call.endsAt = this.#clusterTime.at(call.deadlineAt);
-    }
-    call.isSent = true;
-    call.wasSent = true;
-    link.send(outgoing);
-    link.noteSent(call.input.length);
+    if (call.ageTime === 0) return terms;
+    return { ...terms, ageTime: call.ageTime, ageId: `${this.#caller}.${String(call.sequence)}` };
   }
 }
 

@@ -4,7 +4,7 @@
  * collections and cache misses: whatever follows from the user's request is read from there.
  */
 import type { HandleCall } from "../definition/handle.ts";
-import type { ReadFrom, WhenSplit } from "../model/acks.ts";
+import type { WhenSplit } from "../model/acks.ts";
 import { callId, entityName } from "../model/ids.ts";
 import { notInWheel, type WheelEntry } from "../platform/deadline-wheel.ts";
 import type { Call } from "../routing/call-engine.ts";
@@ -138,13 +138,9 @@ export class PendingCall implements Call<PendingCall, number>, WheelEntry {
     return this.request.options.whenSplit ?? this.#entry.whenSplit;
   }
 
-  get readFrom(): ReadFrom {
-    return this.isQuery ? (this.request.options.readFrom ?? "primary") : "primary";
-  }
-
   get readsAny(): boolean {
-    const { readFrom } = this;
-    return readFrom === "any" || typeof readFrom === "number";
+    const { readFrom } = this.request.options;
+    return this.isQuery && (readFrom === "any" || typeof readFrom === "number");
   }
 
   /** By number or by idempotency key. Meaningless for queries. */

@@ -4,7 +4,7 @@
  * possible deadlocks. It ends when this turn is aborted.
  */
 import type { AskOptions } from "../definition/call-options.ts";
-import type { CallTerms } from "../model/call-terms.ts";
+import { plainTerms, termsOfAsk, type CallName } from "../model/call-terms.ts";
 import { LatticeError } from "../model/error.ts";
 import { entityName } from "../model/ids.ts";
 import { limits } from "../model/limits.ts";
@@ -59,13 +59,16 @@ function requestOf(turn: Turn, services: TurnServices, call: TurnAsk): AskReques
   const chain = chainFrom(turn);
   checkChain(turn, call, chain);
   giveAge(turn, services);
+  const name = nameOfAsk(turn, services, call);
+  const { acks, ageTime, ageId, trace } = turn;
+  const below = { acks, ageTime, ageId, chain, trace: trace.traceparent };
   const remainingMs = Math.max(0, turn.deadlineAt - services.platform.clock.now());
   return {
     functionName,
     key,
     operation,
     input: input === undefined ? noBytes : services.values.encode(input),
-    terms: termsOfAsk(turn, services, call, chain),
+    terms: termsOfAsk(name, turn.request.terms, below),
     settled: turn.request.settled,
     timeoutMs: Math.min(options.timeoutMs ?? remainingMs, remainingMs),
     signal: options.signal,
@@ -83,35 +86,16 @@ function noteSeenBy(turn: Turn): AskRequest["noteSeen"] {
  * Under the name of the asking call: `2` is its second ask, `2.1` the first ask made by that one. So
  * a turn that runs again after a crash repeats its asks under the same names.
  */
-function termsOfAsk(
-  turn: Turn,
-  { registry }: TurnServices,
-  { functionName, operation }: TurnAsk,
-  chain: readonly string[],
-): CallTerms {
-  const { caller, number, path, endsAt, principal, inSession } = turn.request.terms;
-  const { isStateless, settings } = registry.find(functionName);
+function nameOfAsk(turn: Turn, { registry }: TurnServices, call: TurnAsk): CallName {
+  const { caller, number, path, endsAt } = turn.request.terms;
+  const { isStateless } = registry.find(call.functionName);
   const askNumber = String(turn.nextAskNumber());
   // Nothing is remembered about runs without state, so a retry cannot be matched with an earlier
   // run. What the system asks differs from run to run.
-  const isNamed = caller !== "" && !turn.isStateless && !isStateless && !isInternalName(operation);
-  return {
-    caller: isNamed ? caller : "",
-    number: isNamed ? number : 0,
-    path: !isNamed ? "" : path === "" ? askNumber : `${path}.${askNumber}`,
-    endsAt: isNamed ? endsAt : 0,
-    principal,
-    outbox: false,
-    // What a durable call has awaited must not be lost either.
-    acks: turn.acks === "durable" ? "durable" : undefined,
-    whenSplit: settings.whenSplit,
-    readFrom: "primary",
-    inSession,
-    ageTime: turn.ageTime,
-    ageId: turn.ageId,
-    chain,
-    trace: turn.trace.traceparent,
-  };
+  if (caller === "" || turn.isStateless || isStateless || isInternalName(call.operation)) {
+    return plainTerms;
+  }
+  return { caller, number, path: path === "" ? askNumber : `${path}.${askNumber}`, endsAt };
 }
 
 /** A query may run any number of times, on several owners: what it calls must change nothing. */

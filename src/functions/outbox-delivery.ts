@@ -10,18 +10,24 @@
  */
 import type { LatticeError } from "../model/error.ts";
 import { entityName } from "../model/ids.ts";
-import type { EntityName } from "../model/ids.ts";
+import type { EntityName, PartitionId } from "../model/ids.ts";
 import type { Platform } from "../platform/platform.ts";
 import { TransientMap } from "../platform/transient-map.ts";
 import type { OutboxEntry } from "../state/outbox.ts";
 import { compareSends } from "../state/send.ts";
 import { backOffMs, backOffMsMin, isFinal } from "./redelivery.ts";
 
+/** An entity with an outbox. */
+export interface SendingEntity {
+  readonly name: EntityName;
+  readonly partition: PartitionId;
+}
+
 /** Makes the calls, and removes them from the outbox. */
 export interface OutboxPort {
   /** Makes the call once; `done` is called once. `attempt` counts from 1. */
   deliver(
-    sender: EntityName,
+    sender: SendingEntity,
     entry: OutboxEntry,
     attempt: number,
     done: (end: DeliveryEnd) => void,
@@ -32,15 +38,15 @@ export interface OutboxPort {
    * have to be kept for inspection.
    */
   confirm(
-    sender: EntityName,
+    sender: SendingEntity,
     over: readonly OutboxEntry[],
     refused: readonly RefusedSend[],
     done: (copies: number | undefined) => void,
   ): void;
   /** These calls are over, as so many copies know, and none of them was repeated meanwhile. */
-  settled(sender: EntityName, over: readonly OutboxEntry[], copies: number): void;
+  settled(sender: SendingEntity, over: readonly OutboxEntry[], copies: number): void;
   /** A target refused for good: the event `outbox.failed`. */
-  refused(sender: EntityName, refused: RefusedSend): void;
+  refused(sender: SendingEntity, refused: RefusedSend): void;
 }
 
 /** `undefined`: it has taken effect. */
@@ -62,7 +68,8 @@ export const deliveriesMax = 256;
 export class OutboxDelivery {
   readonly #platform: Pick<Platform, "timers" | "random">;
   readonly #port: OutboxPort;
-  readonly #senders = new TransientMap<EntityName, Sender>();
+  /** By partition. Maps stay when they become empty: the next sender mostly comes soon. */
+  readonly #senders: (Map<EntityName, Sender> | undefined)[] = [];
   /** Lanes whose next call can be made. */
   #ready: Lane[] = [];
   #underWayCount = 0;
@@ -103,12 +110,12 @@ export class OutboxDelivery {
    *
    * @param entries in the order of `Outbox.entries`
    */
-  update(name: EntityName, entries: readonly OutboxEntry[]): void {
-    let sender = this.#senders.get(name);
+  update(partition: PartitionId, name: EntityName, entries: readonly OutboxEntry[]): void {
+    let sender = this.#senders[partition]?.get(name);
     if (sender === undefined) {
       if (entries.length === 0) return;
-      sender = new Sender(name);
-      this.#senders.set(name, sender);
+      sender = new Sender(name, partition);
+      (this.#senders[partition] ??= new Map()).set(name, sender);
     }
     const { told } = sender;
     const next: Sent[] = [];
@@ -125,23 +132,23 @@ export class OutboxDelivery {
     this.#goOn();
   }
 
-  /** This node no longer leads the entity: its new primary goes on. */
-  drop(name: EntityName): void {
-    const sender = this.#senders.get(name);
-    if (sender === undefined) return;
-    this.#depth -= sender.told.length;
-    this.#forget(sender);
+  /** This node no longer leads the partition: its new primary goes on. */
+  drop(partition: PartitionId): void {
+    for (const sender of this.#senders[partition]?.values() ?? []) {
+      this.#depth -= sender.told.length;
+      this.#forget(sender);
+    }
   }
 
   /** Results of calls in flight are ignored, because the entity may be led here again soon. */
   #forget(sender: Sender): void {
-    this.#senders.delete(sender.name);
+    this.#senders[sender.partition]?.delete(sender.name);
     sender.isDropped = true;
   }
 
   /** Drops everything. */
   stop(): void {
-    for (const { name } of this.#senders.values()) this.drop(name);
+    for (const partition of this.#senders.keys()) this.drop(partition);
   }
 
   #add(sender: Sender, entry: OutboxEntry): Sent {
@@ -200,7 +207,7 @@ export class OutboxDelivery {
     lane.attempt += 1;
     if (lane.attempt > 1) this.#redeliveredCount += 1;
     this.#underWayCount += 1;
-    this.#port.deliver(sender.name, sent.entry, lane.attempt, (end) => {
+    this.#port.deliver(sender, sent.entry, lane.attempt, (end) => {
       this.#underWayCount -= 1;
       if (!sender.isDropped) this.#delivered(lane, sent, end);
       this.#goOn();
@@ -231,7 +238,7 @@ export class OutboxDelivery {
   #refuse(sender: Sender, refused: RefusedSend): void {
     this.#refusedCount += 1;
     sender.refused.push(refused);
-    this.#port.refused(sender.name, refused);
+    this.#port.refused(sender, refused);
   }
 
   /** One commit for all calls that end in the same turn of the event loop. */
@@ -249,12 +256,12 @@ export class OutboxDelivery {
     sender.over = [];
     sender.refused = [];
     const entries = over.map(({ entry }) => entry);
-    this.#port.confirm(sender.name, entries, refused, (copies) => {
+    this.#port.confirm(sender, entries, refused, (copies) => {
       // If this node leads it again, its calls may already be in flight once more.
       if (sender.isDropped) return;
       sender.isConfirming = false;
       if (copies !== undefined) {
-        this.#port.settled(sender.name, entries, copies);
+        this.#port.settled(sender, entries, copies);
         sender.confirmAttempt = 0;
         if (sender.over.length > 0) this.#confirmSoon(sender);
         else if (sender.told.length === 0) this.#forget(sender);
@@ -284,9 +291,9 @@ interface Sent {
   isGone: boolean;
 }
 
-/** An entity with an outbox. */
-class Sender {
+class Sender implements SendingEntity {
   readonly name: EntityName;
+  readonly partition: PartitionId;
   /** The committed outbox as last updated, in order. */
   told: readonly Sent[] = [];
   readonly lanes = new TransientMap<EntityName, Lane>();
@@ -297,8 +304,9 @@ class Sender {
   confirmAttempt = 0;
   isDropped = false;
 
-  constructor(name: EntityName) {
+  constructor(name: EntityName, partition: PartitionId) {
     this.name = name;
+    this.partition = partition;
   }
 }
 

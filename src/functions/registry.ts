@@ -7,7 +7,7 @@ import type { Connections } from "../definition/define-function.ts";
 import type { DocumentSettings } from "../definition/documents.ts";
 import type { Subscription } from "../definition/events.ts";
 import type { AnyIndex } from "../definition/search.ts";
-import type { Acks } from "../model/acks.ts";
+import type { Acks, WhenSplit } from "../model/acks.ts";
 import { LatticeError } from "../model/error.ts";
 import type { NodeId } from "../model/ids.ts";
 import { checkFunctionName } from "../model/names.ts";
@@ -118,6 +118,11 @@ export class Registry {
   /** Whether that of this one may. */
   isCache(functionName: string): boolean {
     return this.#functions.get(functionName)?.settings.cache === true;
+  }
+
+  /** Of a function that only other nodes have: "serve", since these offer that only if it is so. */
+  whenSplitOf(functionName: string): WhenSplit {
+    return this.#functions.get(functionName)?.settings.whenSplit ?? "serve";
   }
 
   /** Who follows the events of a function: subscriptions by the name of the follower. */

@@ -3,8 +3,11 @@
  * asked for, and what it is part of. Whoever makes a call states its terms once; they pass through
  * all layers and nodes as one object. What differs between its attempts, such as the time left,
  * stands beside them.
+ *
+ * The four ways to make a call stand side by side here, so that the compiler asks for each what
+ * becomes of a new term.
  */
-import type { Acks, OwnReadFrom, WhenSplit } from "./acks.ts";
+import type { Acks, OwnReadFrom, ReadFrom, WhenSplit } from "./acks.ts";
 import type { EntityName } from "./ids.ts";
 import type { HybridTime } from "./time.ts";
 
@@ -69,6 +72,117 @@ export const plainTerms: CallTerms = Object.freeze({
   chain: Object.freeze([]),
   trace: "",
 });
+
+/** Under this name a call takes effect once, however often it is sent. */
+export type CallName = Pick<CallTerms, "caller" | "number" | "path" | "endsAt">;
+
+/** Those options of `.with(…)` that go with the call. */
+interface Options {
+  readonly acks?: Acks | undefined;
+  readonly whenSplit?: WhenSplit | undefined;
+  readonly readFrom?: ReadFrom | undefined;
+  readonly traceparent?: string | null | undefined;
+}
+
+/** Of a call through the handle of a client or a node. */
+export function termsOfCall(
+  name: CallName,
+  behalf: Pick<CallTerms, "principal" | "inSession">,
+  options: Options,
+  isQuery: boolean,
+): CallTerms {
+  return {
+    caller: name.caller,
+    number: name.number,
+    path: name.path,
+    endsAt: name.endsAt,
+    principal: behalf.principal,
+    outbox: false,
+    acks: options.acks,
+    whenSplit: options.whenSplit,
+    readFrom: isQuery ? (options.readFrom ?? "primary") : "primary",
+    inSession: behalf.inSession,
+    ageTime: 0,
+    ageId: "",
+    chain: plainTerms.chain,
+    trace: options.traceparent ?? "",
+  };
+}
+
+/**
+ * Of a call that a turn awaits.
+ * @param asking of the call that the turn runs
+ */
+export function termsOfAsk(
+  name: CallName,
+  asking: CallTerms,
+  turn: Pick<CallTerms, "acks" | "ageTime" | "ageId" | "chain" | "trace">,
+): CallTerms {
+  return {
+    caller: name.caller,
+    number: name.number,
+    path: name.path,
+    endsAt: name.endsAt,
+    principal: asking.principal,
+    outbox: false,
+    // What a durable call has awaited must not be lost either.
+    acks: turn.acks === "durable" ? "durable" : undefined,
+    whenSplit: undefined,
+    readFrom: "primary",
+    inSession: asking.inSession,
+    ageTime: turn.ageTime,
+    ageId: turn.ageId,
+    chain: turn.chain,
+    trace: turn.trace,
+  };
+}
+
+/** Of a later stage of a `pipe`. The stage before it is over, and holds nothing. */
+export function termsOfStage(name: CallName, before: CallTerms): CallTerms {
+  return {
+    caller: name.caller,
+    number: name.number,
+    path: name.path,
+    endsAt: name.endsAt,
+    principal: before.principal,
+    outbox: false,
+    acks: before.acks,
+    whenSplit: before.whenSplit,
+    readFrom: "primary",
+    inSession: before.inSession,
+    ageTime: 0,
+    ageId: "",
+    chain: plainTerms.chain,
+    trace: before.trace,
+  };
+}
+
+/**
+ * Of a call from an outbox.
+ * @param sent what the outbox has kept of the sending turn
+ */
+export function termsOfSend(
+  name: CallName,
+  sent: { readonly principal?: string | undefined; readonly trace?: string | undefined },
+  delivery: Pick<CallTerms, "acks" | "whenSplit">,
+): CallTerms {
+  return {
+    caller: name.caller,
+    number: name.number,
+    path: name.path,
+    endsAt: name.endsAt,
+    principal: sent.principal ?? "",
+    outbox: true,
+    acks: delivery.acks,
+    whenSplit: delivery.whenSplit,
+    readFrom: "primary",
+    inSession: false,
+    ageTime: 0,
+    ageId: "",
+    chain: plainTerms.chain,
+    trace: sent.trace ?? "",
+  };
+}
 
 /**
  * Copies to wait for. Whoever has a principal is not trusted to weaken what the function asks for.

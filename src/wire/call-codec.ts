@@ -9,7 +9,7 @@ import { KeyTable, noSlot } from "../codec/key-table.ts";
 import { MalformedBytes } from "../codec/malformed.ts";
 import { readTraceparent, writeTraceparent } from "../codec/traceparent-bytes.ts";
 import { sharedEncoding } from "../codec/value-bytes.ts";
-import { plainTerms, type CallTerms } from "../model/call-terms.ts";
+import { plainTerms, type CallName, type CallTerms } from "../model/call-terms.ts";
 import { errorCodes, LatticeError } from "../model/error.ts";
 import { limits } from "../model/limits.ts";
 import type { Mark } from "../model/mark.ts";
@@ -182,8 +182,7 @@ export function readCall(from: Incoming): CallMessage {
   };
 }
 
-type Protection = Pick<CallTerms, "caller" | "number" | "path" | "endsAt"> &
-  Pick<CallMessage, "received" | "settled">;
+type Protection = CallName & Pick<CallMessage, "received" | "settled">;
 
 /** One literal for all cases, which V8 then need not allocate. */
 function readProtection({ agreed, bytes, names }: Incoming, isProtected: boolean): Protection {

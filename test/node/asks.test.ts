@@ -157,6 +157,7 @@ function ownerOf(time: VirtualTime, sent: CallMessage[]): NodeCallOwner {
       call.terms = { ...call.terms, ageTime: 1 + call.startedAt, ageId: "n:1" };
     },
     endAfter: (remainingMs) => remainingMs,
+    whenSplitOf: () => "serve",
     chooseTarget: () => "other",
     submit: () => assert.fail("it is not led here"),
     serve: () => assert.fail("it is a turn and no more"),

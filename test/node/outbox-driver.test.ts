@@ -3,7 +3,6 @@ import { test } from "node:test";
 import { endInput, endOperation } from "../../src/functions/caller-operation.ts";
 import { outboxCaller } from "../../src/functions/outbox-caller.ts";
 import type { TurnOutcome } from "../../src/functions/ports.ts";
-import { Registry } from "../../src/functions/registry.ts";
 import { LatticeError } from "../../src/model/error.ts";
 import { Addresses } from "../../src/node/calls/addresses.ts";
 import type { NodeCallEnd, NodeCallRequest } from "../../src/node/calls/node-call-request.ts";
@@ -65,7 +64,6 @@ function stage(entity: Entity) {
   const parts = {
     platform: time.node("a"),
     defects: new Defects(time.clock, silentLogger),
-    registry: new Registry({}),
     turns: {
       runInternal: (_: unknown, change: Change, done: (outcome: TurnOutcome) => void) => {
         changes.push(change);
@@ -85,7 +83,6 @@ function stage(entity: Entity) {
     partitions: {
       perform: () => undefined,
       replica: () => replica,
-      partitionOf: () => 1,
     },
     events: { tell: () => undefined },
     buggify: { settledMin: 1 },
@@ -200,4 +197,14 @@ test("no attempt ends later than a majority knows", async () => {
   const error = new LatticeError("unavailable", "it had ended");
   calls[0]!.done({ type: "failed", error, lateAt: 500_000 });
   assert.equal(replica.reach, 560_000);
+});
+
+test("a sent call leaves it to the function of its target whether a minority may serve it", () => {
+  const entity = sent([2]);
+  const { driver, calls } = stage(entity);
+  driver.entityChanged(1, entity);
+  assert.deepEqual(
+    calls.map(({ request }) => request.terms.whenSplit),
+    [undefined],
+  );
 });

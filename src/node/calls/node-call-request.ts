@@ -1,6 +1,6 @@
 /** A call that this node itself makes, and how it ends. */
 import type { LatticeError } from "../../model/error.ts";
-import type { CallTerms } from "../../model/call-terms.ts";
+import type { CallName, CallTerms } from "../../model/call-terms.ts";
 import type { NodeId, PartitionId } from "../../model/ids.ts";
 import type { Mark } from "../../model/mark.ts";
 import type { SeenPartition } from "../../wire/messages.ts";
@@ -11,9 +11,7 @@ export interface Numbers {
 }
 
 /** The name under which a stage of a chain is called, and who knows which calls are over. */
-export type StageName = Pick<CallTerms, "caller" | "number" | "path" | "endsAt"> & {
-  readonly numbers: Numbers;
-};
+export type StageName = CallName & { readonly numbers: Numbers };
 
 export interface NodeCallRequest {
   readonly functionName: string;

@@ -47,6 +47,8 @@ export interface NodeCallOwner {
    * @param time the current time, if another node has stated it
    */
   endAfter(remainingMs: number, time?: number): number;
+  /** As the function has it. */
+  whenSplitOf(functionName: string): WhenSplit;
   /** The best node that was not tried, or `undefined`. */
   chooseTarget(call: NodeCall): NodeId | undefined;
   /** Into the turns of this node. */
@@ -159,7 +161,7 @@ export class NodeCall implements Call<NodeCall, NodeId>, Attempt, WheelEntry, Tu
   }
 
   get whenSplit(): WhenSplit {
-    return this.terms.whenSplit ?? "serve";
+    return this.terms.whenSplit ?? this.#owner.whenSplitOf(this.functionName);
   }
 
   get functionName(): string {

@@ -16,7 +16,8 @@ import { unconnectedMark } from "../../functions/schedule.ts";
 import type { SubmittedTurn, TurnRequest } from "../../functions/turn-request.ts";
 import type { Turns } from "../../functions/turns.ts";
 import type { ClusterClock } from "../../membership/cluster-clock.ts";
-import { plainTerms, type CallTerms } from "../../model/call-terms.ts";
+import type { WhenSplit } from "../../model/acks.ts";
+import { termsOfCall, type CallName } from "../../model/call-terms.ts";
 import { LatticeError } from "../../model/error.ts";
 import { splitEntityName, type EntityName, type NodeId } from "../../model/ids.ts";
 import { checkFunctionName, checkKey } from "../../model/names.ts";
@@ -200,6 +201,10 @@ export class NodeCaller implements Calls, NodeCallOwner {
     });
   }
 
+  whenSplitOf(functionName: string): WhenSplit {
+    return this.#options.registry.whenSplitOf(functionName);
+  }
+
   chooseTarget(call: NodeCall): NodeId | undefined {
     const { serving, routes, links, registry } = this.#options;
     const { partition, tried } = call;
@@ -260,8 +265,7 @@ export class NodeCaller implements Calls, NodeCallOwner {
   /** The name of the stage after this one. */
   nextStage({ terms, settled }: CallMessage, timeoutMs: number): StageName {
     const { caller, number, path, endsAt } = terms;
-    if (caller === "")
-      return { ...this.#nextName(timeoutMs, true), path: "", numbers: this.engine };
+    if (caller === "") return { ...this.#nextName(timeoutMs, true), numbers: this.engine };
     return { caller, number, endsAt, path: `${path}>`, numbers: { settled } };
   }
 
@@ -309,7 +313,6 @@ export class NodeCaller implements Calls, NodeCallOwner {
     { input, isProtected, session, principal = "", isUnconnected }: CallParts,
     done: (end: NodeCallEnd) => void,
   ): void {
-    const { acks, readFrom = "primary", traceparent } = options;
     const timeoutMs = options.timeoutMs ?? settings.deadlineMs;
     const idempotencyKey = isProtected ? options.idempotencyKey : "";
     const isNumbered = idempotencyKey === undefined;
@@ -323,22 +326,7 @@ export class NodeCaller implements Calls, NodeCallOwner {
       operation,
       isQuery,
       input: bytes,
-      terms: {
-        caller: name.caller,
-        number: name.number,
-        path: "",
-        endsAt: name.endsAt,
-        principal,
-        outbox: false,
-        acks,
-        whenSplit: options.whenSplit ?? settings.whenSplit,
-        readFrom: isQuery ? readFrom : "primary",
-        inSession: session !== undefined,
-        ageTime: 0,
-        ageId: "",
-        chain: plainTerms.chain,
-        trace: traceparent ?? "",
-      },
+      terms: termsOfCall(name, { principal, inSession: session !== undefined }, options, isQuery),
       timeoutMs,
       numbers: isNumbered ? this.engine : noNumbers,
       isPiped,
@@ -377,21 +365,15 @@ export class NodeCaller implements Calls, NodeCallOwner {
   #nextName(timeoutMs: number, isUnconnected = false): CallName {
     const number = this.engine.nextNumber();
     const caller = isUnconnected ? this.id + unconnectedMark : this.id;
-    return { caller, number, endsAt: this.endAfter(timeoutMs) };
+    return { caller, number, path: "", endsAt: this.endAfter(timeoutMs) };
   }
 
   /** An idempotency key names one call, whoever makes it. @param idempotencyKey "" for none */
   #keyed(idempotencyKey: string, timeoutMs: number): CallName {
     const endsAt = idempotencyKey === "" ? 0 : this.endAfter(timeoutMs);
-    return { caller: idempotencyKey, number: 0, endsAt };
+    return { caller: idempotencyKey, number: 0, path: "", endsAt };
   }
 }
-
-/**
- * Under this name a call takes effect once, however often it is sent. `endsAt` is the end of it and
- * of all that it leads to.
- */
-type CallName = Pick<CallTerms, "caller" | "number" | "endsAt">;
 
 /** Whose calls they are. */
 export interface Behalf {

@@ -4,13 +4,17 @@
  */
 import { sendIdText } from "../../functions/failed-send-operations.ts";
 import { isInternalName } from "../../functions/internal-name.ts";
-import { OutboxDelivery, type RefusedSend } from "../../functions/outbox-delivery.ts";
+import {
+  OutboxDelivery,
+  type DeliveryEnd,
+  type RefusedSend,
+  type SendingEntity,
+} from "../../functions/outbox-delivery.ts";
 import { outboxCaller } from "../../functions/outbox-caller.ts";
 import type { Confirmed } from "../../functions/ports.ts";
-import type { Registry } from "../../functions/registry.ts";
 import type { Turns } from "../../functions/turns.ts";
 import { majority } from "../../model/acks.ts";
-import { plainTerms, type CallTerms } from "../../model/call-terms.ts";
+import { termsOfSend, type CallTerms } from "../../model/call-terms.ts";
 import { LatticeError } from "../../model/error.ts";
 import { callId, entityName, type EntityName, type PartitionId } from "../../model/ids.ts";
 import { traceIdOf } from "../../model/traceparent.ts";
@@ -26,8 +30,6 @@ import type { Defects } from "../defects.ts";
 import type { Announcer } from "../events/announcer.ts";
 import type { Partitions } from "../partitions/partitions.ts";
 import type { Addresses } from "./addresses.ts";
-import { LedEntities } from "./led-entities.ts";
-import type { Numbers } from "./node-call-request.ts";
 import type { NodeCaller } from "./node-caller.ts";
 import { SettledSends } from "./settled-sends.ts";
 
@@ -45,7 +47,6 @@ const reachCommitMs = 50;
 export interface OutboxDriverOptions {
   readonly platform: Platform;
   readonly defects: Defects;
-  readonly registry: Registry;
   readonly turns: Turns;
   readonly addresses: Addresses;
   readonly caller: NodeCaller;
@@ -56,13 +57,11 @@ export interface OutboxDriverOptions {
   readonly buggify?: Pick<Buggify, "settledMin" | "sendReachMs"> | undefined;
 }
 
-type Done = Parameters<ConstructorParameters<typeof OutboxDelivery>[1]["deliver"]>[3];
+type Done = (end: DeliveryEnd) => void;
 
 export class OutboxDriver {
   readonly #options: OutboxDriverOptions;
   readonly #delivery: OutboxDelivery;
-  /** Entities with outboxes that the scheduler knows. */
-  readonly #told = new LedEntities();
   readonly #settled: SettledSends;
   readonly #reachMs: number;
   readonly #timeoutMs: number;
@@ -90,7 +89,7 @@ export class OutboxDriver {
       settled: (sender, over, copies) => {
         this.#noteSettled(sender, over, copies);
       },
-      refused: (sender, { entry, error }) => {
+      refused: ({ name: sender }, { entry, error }) => {
         options.events.tell({
           type: "outbox.failed",
           sender,
@@ -120,22 +119,15 @@ export class OutboxDriver {
   }
 
   partitionEnded(partition: PartitionId): void {
-    for (const name of this.#told.take(partition)) this.#delivery.drop(name);
+    this.#delivery.drop(partition);
   }
 
   /** The committed state of an entity that this node leads moved on. */
   entityChanged(partition: PartitionId, entity: Entity): void {
     const { entries } = entity.outbox;
     // Fast path: most entities send nothing.
-    if (entries.length > 0 || !this.#told.isEmpty) this.#update(partition, entity.name, entries);
-  }
-
-  #update(partition: PartitionId, name: EntityName, entries: readonly OutboxEntry[]): void {
-    if (entries.length === 0 && !this.#told.has(partition, name)) return;
-    // Before the calls are made, because one that is delivered at once may come back here.
-    if (entries.length > 0) this.#told.add(partition, name);
-    else this.#told.delete(partition, name);
-    this.#delivery.update(name, entries);
+    if (entries.length > 0 || this.depth > 0)
+      this.#delivery.update(partition, entity.name, entries);
   }
 
   stop(): void {
@@ -143,13 +135,12 @@ export class OutboxDriver {
     this.#settled.stop();
   }
 
-  #deliver(sender: EntityName, entry: OutboxEntry, attempt: number, done: Done): void {
-    const { partitions } = this.#options;
-    const replica = partitions.replica(partitions.partitionOf(sender));
-    const obstacle = obstacleTo(sender, entry, replica);
+  #deliver(sender: SendingEntity, entry: OutboxEntry, attempt: number, done: Done): void {
+    const replica = this.#options.partitions.replica(sender.partition);
+    const obstacle = obstacleTo(sender.name, entry, replica);
     if (obstacle !== undefined) {
       done(new LatticeError("unavailable", obstacle));
-    } else if (replica?.diskState === "works" && !replica.isDurable(sender)) {
+    } else if (replica?.diskState === "works" && !replica.isDurable(sender.name)) {
       this.#whenDurable(replica, sender, (problem) => {
         if (problem === undefined) this.#call(sender, entry, attempt, done);
         else done(problem);
@@ -157,9 +148,9 @@ export class OutboxDriver {
     } else this.#call(sender, entry, attempt, done);
   }
 
-  #call(sender: EntityName, entry: OutboxEntry, attempt: number, done: Done): void {
+  #call(sender: SendingEntity, entry: OutboxEntry, attempt: number, done: Done): void {
     const { caller, partitions } = this.#options;
-    const replica = partitions.replica(partitions.partitionOf(sender));
+    const replica = partitions.replica(sender.partition);
     const isInherited = entry.writer !== replica?.writer;
     if (isInherited && attempt === 1) this.#inheritedCount += 1;
     const reach = this.#reachOf(entry, replica?.committedReach);
@@ -171,6 +162,8 @@ export class OutboxDriver {
       done({ retryInMs: reachCommitMs });
       return;
     }
+    const from = outboxCaller(sender.name, entry.writer);
+    const name = { caller: from, number: entry.number, path: "", endsAt: reach };
     caller.call(
       {
         functionName: entry.functionName,
@@ -178,9 +171,9 @@ export class OutboxDriver {
         operation: entry.operation,
         isQuery: false,
         input: entry.input,
-        terms: this.#termsOf(sender, entry, reach),
+        terms: termsOfSend(name, entry, safeguardsOf(entry, replica)),
         timeoutMs: this.#timeoutMs,
-        numbers: this.#numbersOf(sender, entry),
+        numbers: { settled: settledBelow(entry, replica?.committedEntity(sender.name)) },
         isRetry: attempt > 1 || isInherited,
         session: undefined,
       },
@@ -198,7 +191,7 @@ export class OutboxDriver {
    */
   #whenDurable(
     replica: Replica<Entity>,
-    sender: EntityName,
+    sender: SendingEntity,
     done: (problem: LatticeError | undefined) => void,
   ): void {
     const { partitions, platform } = this.#options;
@@ -212,44 +205,17 @@ export class OutboxDriver {
       },
     };
     const waiter = { acks: "durable", token, deadlineAt: now + this.#timeoutMs } as const;
-    partitions.perform(partitions.partitionOf(sender), replica.confirm(waiter, now));
-  }
-
-  #termsOf(sender: EntityName, entry: OutboxEntry, endsAt: number): CallTerms {
-    const { registry, partitions } = this.#options;
-    const hasDisks = partitions.replica(partitions.partitionOf(sender))?.diskState === "works";
-    const { functionName, number, writer, trace = "", principal = "" } = entry;
-    const whenSplit = registry.has(functionName)
-      ? registry.find(functionName).settings.whenSplit
-      : "serve";
-    return {
-      caller: outboxCaller(sender, writer),
-      number,
-      path: "",
-      endsAt,
-      principal,
-      outbox: true,
-      // The sender forgets the call when its target has it on disk, wherever there are disks.
-      acks: hasDisks ? "durable" : undefined,
-      // An event that a fork has taken might take effect on the other side too.
-      whenSplit: isInternalName(entry.operation) ? "refuse" : whenSplit,
-      readFrom: "primary",
-      inSession: false,
-      ageTime: 0,
-      ageId: "",
-      chain: plainTerms.chain,
-      trace,
-    };
+    partitions.perform(sender.partition, replica.confirm(waiter, now));
   }
 
   #confirm(
-    sender: EntityName,
+    sender: SendingEntity,
     over: readonly OutboxEntry[],
     refused: readonly RefusedSend[],
     done: (copies: number | undefined) => void,
   ): void {
     this.#options.turns.runInternal(
-      this.#options.addresses.ofName(sender),
+      this.#options.addresses.ofName(sender.name),
       (draft) => {
         for (const { entry, error } of refused) draft.failSent(entry, error);
         const isRefused = (id: SendId): boolean =>
@@ -262,21 +228,8 @@ export class OutboxDriver {
     );
   }
 
-  /** Below `settled` the committed outbox holds nothing more of this entry's writer. */
-  #numbersOf(sender: EntityName, { writer, number }: OutboxEntry): Numbers {
-    const { partitions } = this.#options;
-    return {
-      get settled() {
-        const replica = partitions.replica(partitions.partitionOf(sender));
-        const entries = replica?.committedEntity(sender)?.outbox.entries ?? [];
-        return Math.min(number, entries.find((entry) => entry.writer === writer)?.number ?? 0);
-      },
-    };
-  }
-
-  #extendReach(sender: EntityName, time: number): void {
+  #extendReach({ partition }: SendingEntity, time: number): void {
     const { partitions, platform } = this.#options;
-    const partition = partitions.partitionOf(sender);
     const effects = partitions
       .replica(partition)
       ?.extendReach(Math.ceil(time + this.#reachMs), platform.clock.now());
@@ -287,13 +240,12 @@ export class OutboxDriver {
    * Notes calls that are over: once a majority knows that and all attempts have ended, they cannot
    * come again.
    */
-  #noteSettled(sender: EntityName, over: readonly OutboxEntry[], copies: number): void {
-    const { partitions } = this.#options;
-    const replica = partitions.replica(partitions.partitionOf(sender));
+  #noteSettled(sender: SendingEntity, over: readonly OutboxEntry[], copies: number): void {
+    const replica = this.#options.partitions.replica(sender.partition);
     const owners = replica?.owners?.processes.length ?? Infinity;
     if (replica?.serving !== "primary" || copies < majority(owners)) return;
     for (const entry of over) {
-      const caller = outboxCaller(sender, entry.writer);
+      const caller = outboxCaller(sender.name, entry.writer);
       const until = this.#reachOf(entry, replica.reach);
       const target = entityName(entry.functionName, entry.key);
       this.#settled.note(target, { caller, below: entry.number + 1, until });
@@ -306,6 +258,24 @@ export class OutboxDriver {
   }
 }
 
+function safeguardsOf(
+  { operation }: OutboxEntry,
+  replica: Replica<Entity> | undefined,
+): Pick<CallTerms, "acks" | "whenSplit"> {
+  return {
+    // The sender forgets the call when its target has it on disk, wherever there are disks.
+    acks: replica?.diskState === "works" ? "durable" : undefined,
+    // An event that a fork has taken might take effect on the other side too.
+    whenSplit: isInternalName(operation) ? "refuse" : undefined,
+  };
+}
+
+/** Below this number the committed outbox holds nothing more of the entry's writer. */
+function settledBelow({ writer, number }: OutboxEntry, committed: Entity | undefined): number {
+  const oldest = committed?.outbox.entries.find((entry) => entry.writer === writer);
+  return Math.min(number, oldest?.number ?? 0);
+}
+
 /**
  * Why it must not be sent now, if so. Without a majority, or while a predecessor's log is
  * uncommitted, the call may have been delivered already and its target may have forgotten it.
@@ -313,7 +283,7 @@ export class OutboxDriver {
 function obstacleTo(
   sender: EntityName,
   entry: OutboxEntry,
-  replica: ReturnType<Partitions["replica"]>,
+  replica: Replica<Entity> | undefined,
 ): string | undefined {
   const newest = replica?.tip(sender, false);
   if (newest?.outbox.get(entry) === undefined) return "its delivery is over";

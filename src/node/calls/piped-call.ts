@@ -13,7 +13,7 @@
 import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
 import type { EntityAddress } from "../../functions/entity-address.ts";
 import type { Registry, RegisteredOperation } from "../../functions/registry.ts";
-import { plainTerms } from "../../model/call-terms.ts";
+import { termsOfStage } from "../../model/call-terms.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { NodeId } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
@@ -162,8 +162,7 @@ class PipedCall implements CallUnderWay {
     const { clock, caller, passedOn } = this.#options;
     const { terms } = call;
     const timeoutMs = Math.max(1, call.timeoutMs - (clock.now() - this.#arrivedAt));
-    const { numbers, ...name } = caller.nextStage(call, timeoutMs);
-    const { settings } = next.operation.function;
+    const name = caller.nextStage(call, timeoutMs);
     passedOn();
     const nextCall = caller.call(
       {
@@ -174,20 +173,8 @@ class PipedCall implements CallUnderWay {
         isPiped: rest.length > 0,
         input: rest.length === 0 ? reply.value : pipedInput(reply.value, rest, at + 1),
         timeoutMs,
-        terms: {
-          ...name,
-          principal: terms.principal,
-          outbox: false,
-          acks: terms.acks,
-          whenSplit: terms.whenSplit ?? settings.whenSplit,
-          readFrom: "primary",
-          inSession: terms.inSession,
-          ageTime: 0,
-          ageId: "",
-          chain: plainTerms.chain,
-          trace: terms.trace,
-        },
-        numbers,
+        terms: termsOfStage(name, terms),
+        numbers: name.numbers,
         isRetry: call.retry,
         session: terms.inSession ? unseenSession : undefined,
       },
