@@ -66,7 +66,8 @@ const askRules = {
   timeoutMs: milliseconds(limits.deadlineMsMax),
   signal: { wanted: "an AbortSignal", accepts: isSignal },
 };
-const callRules = {
+/** What each option takes. */
+export const callRules = {
   timeoutMs: askRules.timeoutMs,
   acks: acksRule,
   whenSplit: whenSplitRule,

@@ -2,22 +2,27 @@
  * The options of a call as headers: `Lattice-Timeout-Ms: 500` is `timeoutMs: 500`. Those that every
  * HTTP service has keep their usual names.
  */
-import type { CallOptions } from "../definition/call-options.ts";
+import { callRules, type CallOptions } from "../definition/call-options.ts";
 import { didYouMean } from "../definition/known-names.ts";
 import { LatticeError } from "../model/error.ts";
 import type { HttpHeaders } from "../transport/http.ts";
 
-const optionOf: Readonly<Record<string, keyof CallOptions>> = {
-  "idempotency-key": "idempotencyKey",
-  traceparent: "traceparent",
-  "lattice-timeout-ms": "timeoutMs",
-  "lattice-acks": "acks",
-  "lattice-when-split": "whenSplit",
-  "lattice-read-from": "readFrom",
-};
+type OptionName = keyof CallOptions;
+
 const ownPrefix = "lattice-";
-const ownNames = Object.keys(optionOf).filter((name) => name.startsWith(ownPrefix));
-const texts: ReadonlySet<string> = new Set(["idempotency-key", "traceparent"]);
+/** They concern only the caller's own process. */
+const withoutHeader: readonly OptionName[] = ["signal", "ordered", "reply"];
+const usual: readonly OptionName[] = ["idempotencyKey", "traceparent"];
+
+const optionOf: ReadonlyMap<string, OptionName> = new Map(
+  (Object.keys(callRules) as OptionName[])
+    .filter((option) => !withoutHeader.includes(option))
+    .map((option) => {
+      const name = option.replace(/[A-Z]/g, "-$&").toLowerCase();
+      return [usual.includes(option) ? name : ownPrefix + name, option];
+    }),
+);
+const ownNames = [...optionOf.keys()].filter((name) => name.startsWith(ownPrefix));
 
 /**
  * Unchecked, as for `.with(…)`; `undefined` if there are none.
@@ -26,14 +31,14 @@ const texts: ReadonlySet<string> = new Set(["idempotency-key", "traceparent"]);
 export function callOptionsOf(headers: HttpHeaders): CallOptions | undefined {
   let options: Record<string, unknown> | undefined;
   for (const name in headers) {
-    const option = optionOf[name];
+    const option = optionOf.get(name);
     if (option === undefined) {
       if (name.startsWith(ownPrefix)) throw unknownHeader(name);
       continue;
     }
-    const text = String(headers[name]);
+    const text = unquoted(String(headers[name]));
     options ??= {};
-    options[option] = texts.has(name) ? unquoted(text) : numberOr(text);
+    options[option] = callRules[option].accepts(text) ? text : numberOr(text);
   }
   return options;
 }
@@ -42,7 +47,7 @@ function numberOr(text: string): string | number {
   return /^\d+$/.test(text) ? Number(text) : text;
 }
 
-/** Some send the key as a string of structured fields (RFC 9651), which is quoted. */
+/** Some send a text as a string of structured fields (RFC 9651), which is quoted. */
 function unquoted(text: string): string {
   return /^"[^"\\]*"$/.test(text) ? text.slice(1, -1) : text;
 }
