@@ -52,6 +52,8 @@ export interface ServedEntity extends OpenEntity {
   readonly isServed: boolean;
   /** Takes no more commits for now. */
   readonly isFull: boolean;
+  /** An answer that shows it has nothing to wait for, and no disk holds it. */
+  readonly isAlone: boolean;
   /** Commits at once if there is nothing to wait for; otherwise does nothing and returns false. */
   commitAlone(commit: StateCommit): boolean;
   /** See `Entity.fetch`: what a commit needs of its partition. */

@@ -17,6 +17,7 @@ export interface Service<E> {
   readonly usedUp: number;
   readonly livingCount: number;
   readonly horizon: number;
+  readonly durable: number;
   commitAlone(slot: Slot<E>, commit: Commit): void;
   fetch(): number;
 }
@@ -124,6 +125,11 @@ export class Slot<E> {
   /** Takes no more commits for now. */
   get isFull(): boolean {
     return !this.leadership.isCalm && this.leadership.isFull;
+  }
+
+  /** Rule 5 holds for its state as it is: one copy, in memory, with everything committed. */
+  get isAlone(): boolean {
+    return this.isServed && this.leadership.isCalm && this.leadership.durable === 0;
   }
 
   /** Brings what a commit needs into the cache; the number has no meaning. */

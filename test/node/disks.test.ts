@@ -74,6 +74,17 @@ async function isWhole(cluster: SimulatedCluster, copies: number): Promise<void>
   assert.ok(isReplicated(), "every partition has its copies");
 }
 
+test("a query of a single node says whether what it shows is on the disk", async () => {
+  const { cluster, client } = await start(1, ["a"]);
+  const { time } = cluster;
+  const handle = client.get("log", "k").with({ reply: "full" });
+  await time.settled(handle.write("in memory"));
+  assert.equal((await time.settled(handle.read())).synced, false);
+  await time.settled(handle.with({ acks: "durable" }).write("on disk"));
+  assert.equal((await time.settled(handle.read())).synced, true);
+  await time.settled(client.close());
+});
+
 test("what was answered durable is there after a power cut, and what it sent arrives once", async () => {
   const { cluster, client } = await start();
   const { time } = cluster;

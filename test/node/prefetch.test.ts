@@ -30,6 +30,7 @@ void test("entities that are no longer served are let alone", () => {
         return entity;
       },
       isFull: false,
+      isAlone: false,
       writer: 1,
       usedUp: 0,
       degraded: false,

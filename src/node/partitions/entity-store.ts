@@ -99,6 +99,10 @@ export class EntityStore implements Store {
   }
 
   confirm(address: EntityAddress, acks: Acks, turn: Confirmed): void {
+    if (acks !== "durable" && address.opened?.isAlone === true) {
+      turn.released(alone);
+      return;
+    }
     const now = this.#clock.now();
     const waiter = { acks, token: turn, deadlineAt: now + timing.standstillMs };
     this.#partitions.perform(address.partition, this.#replica(address).confirm(waiter, now));
