@@ -22,12 +22,17 @@ const batchMessagesMax = 256;
  * because an extra frame would cost more than it gains.
  */
 const answersWorthAFrame = 32;
+/**
+ * Calls are passed on together so that their waits for memory overlap. With more, what was fetched
+ * for the last has left the processor's nearest caches again before it runs.
+ */
+const callsTogetherMax = 16;
 
 export interface MessageHandlers {
   /** Only for dialled channels. */
   open?(): void;
   message(message: Message): void;
-  /** Consecutive calls of a frame; without this handler each is passed to `message`. */
+  /** A few consecutive calls of a frame; without this handler each is passed to `message`. */
   readonly calls?: ((calls: readonly CallMessage[]) => void) | undefined;
   /** Called exactly once. */
   closed(code: number, reason: CloseReason): void;
@@ -54,6 +59,7 @@ export class MessageChannel {
   readonly #receive = (message: Message): void => {
     if (message.type === "call" && this.#handlers.calls !== undefined) {
       this.#calls.push(message);
+      if (this.#calls.length === callsTogetherMax) this.#handOver();
     } else {
       this.#handOver();
       this.#handlers.message(message);

@@ -159,6 +159,15 @@ void test("calls of a frame come together, and what stands between them keeps it
   assert.deepEqual(order, ["1 2", "cancel", "3", "4"]);
 });
 
+void test("the calls of a long frame come a few at a time, all and in order", async () => {
+  const groups: number[][] = [];
+  const { time, dialling } = await greet("data", (calls) => groups.push(calls.map(({ id }) => id)));
+  const ids = Array.from({ length: 40 }, (_, id) => id);
+  for (const id of ids) dialling.channel.send(callMessage({ id }));
+  await time.sleep(10);
+  assert.deepEqual(groups, [ids.slice(0, 16), ids.slice(16, 32), ids.slice(32)]);
+});
+
 void test("a message that may not cross is refused to its sender, and the channel is as it was", async () => {
   const { time, dialling, accepting } = await greet("data");
   dialling.channel.send({ type: "cancel", id: 1 });

@@ -1,9 +1,9 @@
 /**
- * Loads what the calls of one frame will need into the processor's caches, before the first of them
- * runs.
+ * Loads what a few calls that came together will need into the processor's caches, before the first
+ * of them runs.
  *
  * A call to one of many entities waits for memory about ten times, each time for an address that
- * the last fetch returned. Here each step is done for all calls of the frame before the next step.
+ * the last fetch returned. Here each step is done for all these calls before the next step.
  * These fetches are independent, so their waits overlap ("group prefetching": Chen, Ailamaki,
  * Gibbons, Mowry, Improving Hash Join Performance through Prefetching, ICDE 2004).
  */
