@@ -9,6 +9,7 @@ import path from "node:path";
 import { parseArgs } from "node:util";
 import { readMutant, type Mutant } from "./mutation/apply-mutant.ts";
 import { hunt, type Catch } from "./mutation/hunt.ts";
+import { MutantCompiler } from "./mutation/mutant-compiler.ts";
 import { plantMutant } from "./mutation/mutant-tree.ts";
 import { tableOf, type Row } from "./mutation/mutant-table.ts";
 
@@ -45,7 +46,8 @@ interface Options {
   readonly starts: number;
   readonly seedsMax: number;
   readonly workerCount: number;
-  readonly compiles: boolean;
+  /** `undefined`: mutants are not compiled first. */
+  readonly compiler: MutantCompiler | undefined;
 }
 
 process.exitCode = await main();
@@ -92,7 +94,7 @@ function readOptions(known: readonly string[]): Options | "help" | "list" {
     starts: count("--starts", values.starts),
     seedsMax: count("--seeds", values.seeds),
     workerCount: count("--workers", values.workers),
-    compiles: !values["no-compile"],
+    compiler: values["no-compile"] ? undefined : new MutantCompiler(),
   };
 }
 
@@ -121,11 +123,11 @@ async function judgeAll(options: Options): Promise<number> {
 async function judge(name: string, options: Options): Promise<Row> {
   const mutant: Mutant = read(name);
   try {
-    using tree = plantMutant(mutant);
-    const complaint = options.compiles ? tree.compile() : "";
+    const complaint = options.compiler?.complaint(mutant) ?? "";
     if (complaint !== "") {
       return { mutant, caught: [], failure: `does not compile: ${complaint.trim()}` };
     }
+    using tree = plantMutant(mutant);
     const caught = await huntAll(name, tree.root, options);
     // The median of the starts tells, so more than half of them have to find it.
     const survives = caught.length * 2 <= options.starts;

@@ -5,6 +5,7 @@
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import path from "node:path";
+import { repositoryRoot } from "../checks/source-files.ts";
 
 export interface Mutant {
   readonly name: string;
@@ -47,16 +48,25 @@ export function readMutant(file: string): Mutant {
   return { name, text, hunks };
 }
 
-/** Changes the tree below `root`. @throws Error when a place is not there exactly once */
-export function applyMutant(root: string, { name, hunks }: Mutant): void {
+/** Changes the copy of the source below `root`. @throws Error as `mutatedFiles` does */
+export function applyMutant(root: string, mutant: Mutant): void {
+  for (const [file, text] of mutatedFiles(mutant)) writeFileSync(path.join(root, file), text);
+}
+
+/**
+ * The text of each file that it changes, by its path from the root.
+ * @throws Error when a place is not there exactly once
+ */
+export function mutatedFiles({ name, hunks }: Mutant): ReadonlyMap<string, string> {
+  const files = new Map<string, string>();
   for (const { file, before, after } of hunks) {
-    const target = path.join(root, file);
-    const source = readFileSync(target, "utf8");
+    const source = files.get(file) ?? readFileSync(path.join(repositoryRoot, file), "utf8");
     const at = source.indexOf(before);
     if (at < 0 || source.includes(before, at + 1)) {
       const count = at < 0 ? "no place" : "several places";
       throw new Error(`${name} does not apply: ${count} in ${file} like\n${before}`);
     }
-    writeFileSync(target, source.slice(0, at) + after + source.slice(at + before.length));
+    files.set(file, source.slice(0, at) + after + source.slice(at + before.length));
   }
+  return files;
 }

@@ -1,24 +1,28 @@
 // That the simulator catches one, by `npm run mutants`, is what the proof `mutants` says in the same run.
 import assert from "node:assert/strict";
-import { readdirSync, readFileSync } from "node:fs";
+import { readdirSync } from "node:fs";
 import path from "node:path";
 import { test } from "node:test";
 import { readMutant } from "../../scripts/mutation/apply-mutant.ts";
+import { MutantCompiler } from "../../scripts/mutation/mutant-compiler.ts";
 
 const root = path.join(import.meta.dirname, "../..");
 const folder = path.join(root, "scripts/mutants");
 const files = readdirSync(folder).map((file) => path.join(folder, file));
 
-test("every mutant applies to the source as it is", () => {
+const compiler = new MutantCompiler();
+
+test("every mutant applies to the source as it is, and compiles", () => {
   assert.ok(files.length >= 12);
-  for (const { name, hunks } of files.map(readMutant)) {
-    for (const { file, before } of hunks) {
-      const pieces = readFileSync(path.join(root, file), "utf8").split(before);
-      assert.equal(
-        pieces.length,
-        2,
-        `${name}: ${file} has ${pieces.length - 1} places like\n${before}`,
-      );
-    }
-  }
+  const complaints = files
+    .map(readMutant)
+    .map((mutant) => [mutant.name, compiler.complaint(mutant)])
+    .filter(([, complaint]) => complaint !== "");
+  assert.deepEqual(complaints, []);
+});
+
+test("a mutant that names what is not there does not compile", () => {
+  const before = "export const plainTerms";
+  const hunks = [{ file: "src/model/call-terms.ts", before, after: `gone();\n${before}` }];
+  assert.match(compiler.complaint({ name: "stale", text: "", hunks }), /Cannot find name 'gone'/);
 });
