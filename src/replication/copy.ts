@@ -26,7 +26,6 @@ import type { Journal, JournalEntry } from "./journal.ts";
 import { settledOwners, settledUpTo } from "./owner-sets.ts";
 import { CallMemory } from "./call-memory.ts";
 import type { AnyEntity, EntityFactory, ReplicatedEntity } from "./replicated-entity.ts";
-import { RestingEntities, RestingEntity } from "./resting.ts";
 import { Slot, touchedAfter, type Touched } from "./slot.ts";
 import { Slots, type RestingDigest } from "./slots.ts";
 import { limits } from "./timing.ts";
@@ -41,7 +40,6 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   readonly #lineage: Lineage;
   readonly calls = new CallMemory<E>();
   #journal: Journal | undefined;
-  #resting: RestingEntities<E>;
   /** What has not been touched since may rest. */
   #restAfter: StreamPosition | undefined = undefined;
   #genesis: string;
@@ -65,7 +63,6 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   constructor(factory: EntityFactory<E>, genesis: string, term: Term, owner: ProcessId) {
     this.#factory = factory;
     this.#slots = new Slots(factory, this.calls);
-    this.#resting = new RestingEntities(factory);
     this.#genesis = genesis;
     this.#synced = term;
     this.#owners = { processes: [owner], position: 0, previous: [] };
@@ -146,7 +143,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   }
   /** Of its known-committed form; wakes nobody. */
   stateBytes(name: EntityName): number {
-    return (this.#slots.peek(name)?.resting ?? this.glance(name))?.stateBytes ?? 0;
+    return this.#slots.stateBytes(name);
   }
   /** The known-committed form, to be read and let go; wakes nobody. */
   glance(name: EntityName): E | undefined {
@@ -172,7 +169,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   }
   /** The known-committed form of every entity that is not at rest. */
   *awake(): IterableIterator<E> {
-    for (const [, { awake }] of this.slots()) if (awake !== undefined) yield awake;
+    for (const [, { committed }] of this.slots()) if (committed !== undefined) yield committed;
   }
   /** Not known to be committed, in stream order. */
   log(): readonly Logged<E>[] {
@@ -183,9 +180,9 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   digest(): number {
     if (this.#digested?.committed === this.#committed) return this.#digested.sum;
     this.readShelf();
-    let sum = addModulo(this.#resting.digest, this.#slots.shelfDigest);
-    for (const [name, { awake }] of this.#slots) {
-      if (awake !== undefined) sum = addModulo(sum, digestPart(name, awake.digest));
+    let sum = this.#slots.shelfDigest;
+    for (const [name, { committed }] of this.#slots) {
+      if (committed !== undefined) sum = addModulo(sum, digestPart(name, committed.digest));
     }
     this.#digested = { committed: this.#committed, sum };
     return sum;
@@ -211,27 +208,27 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
    */
   rest(isBusy: (name: EntityName) => boolean, unite: (name: EntityName) => void): void {
     this.readShelf();
-    this.#slots.tidy();
     const since = this.#restAfter;
     this.#restAfter = this.at;
-    if (since === undefined) return;
     let count = 0;
     for (const [name, slot] of this.#slots) {
+      if (since === undefined || count === limits.rested) break;
       if (slot.pending > 0 || touchedAfter(slot, since)) continue;
-      if (slot.awake?.mayRest !== true || isBusy(name)) continue;
+      if (slot.committed?.mayRest !== true || isBusy(name)) continue;
       unite(name);
-      this.#layToRest(name, slot);
-      if (++count === limits.rested) return;
+      this.#slots.layToRest(name, slot);
+      count += 1;
     }
+    this.#slots.tidy();
   }
 
   /** Lays to rest what the replay has had to build. */
   endReplay(): void {
     this.#isReplaying = false;
-    this.#slots.tidy();
     for (const [name, slot] of this.#slots) {
-      if (slot.pending === 0 && slot.awake?.mayRest === true) this.#layToRest(name, slot);
+      if (slot.pending === 0 && slot.committed?.mayRest === true) this.#slots.layToRest(name, slot);
     }
+    this.#slots.tidy();
   }
 
   /**
@@ -239,21 +236,13 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
    * pass, once.
    */
   readShelf(): void {
-    if (this.#restingDigest === undefined) return;
-    this.#slots.read(this.#restingDigest, (name, slot) => {
-      if (slot.awake!.mayRest) this.#layToRest(name, slot);
-    });
+    if (this.#restingDigest !== undefined) this.#slots.read(this.#restingDigest);
   }
 
   /** Whether a replay has put this commit onto the shelf, so that it need not be applied. */
   #stacks(commit: Commit, touched: Touched): boolean {
     if (!this.#isReplaying || commit.kind !== undefined) return false;
     return this.#slots.stack(commit.entity, commit, touched);
-  }
-
-  #layToRest(name: EntityName, slot: Slot<E>): void {
-    slot.resting = new RestingEntity(this.#resting, name, slot.awake!);
-    slot.awake = undefined;
   }
 
   /**
@@ -456,7 +445,6 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     const known = goesOn ? Math.max(this.#committed, image.committed) : image.committed;
     if (from === undefined) {
       this.#slots = slots;
-      this.#resting = new RestingEntities(this.#factory);
       this.#restAfter = undefined;
       this.calls.clear();
       this.#lineage.restart(image.synced, image.position);
@@ -506,7 +494,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
       if (from === undefined && this.#isReplaying && slots.stack(name, bytes, touched)) continue;
       const entity = this.#factory.decode(name, image);
       if (from !== undefined || !entity.mayRest) decoded.push({ name, entity });
-      else slots.shelve(name, bytes, entity.digest, touched);
+      else slots.shelve(name, entity, image, touched);
     }
     if (from === undefined) slots.tidy();
     return decoded;
@@ -589,6 +577,6 @@ export function refitCommit<E extends ReplicatedEntity<E>>(
 }
 
 /** It has no commit, committed or not. */
-function isEmpty<E>({ awake, resting, pending }: Slot<E>): boolean {
-  return awake === undefined && resting === undefined && pending === 0;
+function isEmpty<E>({ committed, pending }: Slot<E>): boolean {
+  return committed === undefined && pending === 0;
 }

@@ -48,8 +48,7 @@ export function reap(
 }
 
 function deletedIn(slot: Slot<AnyEntity>, before: HybridTime): AnyEntity | undefined {
-  // What rests was not deleted.
-  if (slot.pending > 0 || slot.resting !== undefined) return undefined;
+  if (slot.pending > 0) return undefined;
   const { newest } = slot;
   return newest?.mayBeReaped(before) === true ? newest : undefined;
 }

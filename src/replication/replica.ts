@@ -255,7 +255,7 @@ export class Replica<E extends ReplicatedEntity<E>> {
 
   /** The same, unless it is at rest. */
   awakeEntity(name: EntityName): E | undefined {
-    return this.#state.copy?.slots().peek(name)?.awake;
+    return this.#state.copy?.slots().peek(name)?.committed;
   }
 
   /** The same, to be read and let go: what rests goes on resting. */

@@ -1,10 +1,12 @@
 /**
- * Entities that came in bulk, from a disk or in a whole image, and that nobody has used since. They stay
- * the bytes that they came as, an image or a commit, side by side in one buffer: objects for each would
- * take most of the time of a start. A commit may lie on top of earlier bytes of the same entity. An
- * entity is known by the offset of its topmost part; in the lowest, `below` is the part's own offset.
+ * Entities at rest: those that nobody has changed for a while, and those that came in bulk, from a disk or
+ * in a whole image. They are bytes, an image or a commit, side by side in one buffer: objects for each take
+ * three times the memory, work for the garbage collector, and most of the time of a start. A commit may lie
+ * on top of earlier bytes of the same entity. An entity is known by the offset of its topmost part; in the
+ * lowest, `below` is the part's own offset.
  *
- *     touched at f64 · writer f64 (0: an image) · sequence f64 · touched in u32 · below u32 · length u32 · bytes
+ *     touched at f64 · writer f64 (0: an image) · sequence f64 · touched in u32 · below u32 · length u32 ·
+ *     state bytes i32 (−1: not known) · bytes
  */
 import type { EntityName } from "../model/ids.ts";
 import type { Term } from "../model/term.ts";
@@ -13,14 +15,19 @@ import type { EntityFactory, ReplicatedEntity } from "./replicated-entity.ts";
 import type { Touched } from "./slot.ts";
 
 /** A commit, or an image in place of the delta of writer 0. */
-export type Shelved = Pick<Commit, "writer" | "sequence" | "delta">;
+export interface Shelved extends Pick<Commit, "writer" | "sequence" | "delta"> {
+  /** Those of the whole entity, if it was looked into. @default `notKnown` */
+  readonly stateBytes?: number;
+}
 
 const writerAt = 8;
 const sequenceAt = 16;
 const termAt = 24;
 const belowAt = 28;
 const lengthAt = 32;
-const headBytes = 36;
+const stateBytesAt = 36;
+const headBytes = 40;
+const notKnown = -1;
 /** Large, because buffers are slow to make, and `trim` follows at once. */
 const growth = 4;
 
@@ -50,7 +57,7 @@ export class Shelf<E extends ReplicatedEntity<E>> {
    * @returns its offset
    */
   put(
-    { writer, sequence, delta }: Shelved,
+    { writer, sequence, delta, stateBytes = notKnown }: Shelved,
     { touchedIn, touchedAt }: Touched,
     below?: number,
   ): number {
@@ -65,6 +72,7 @@ export class Shelf<E extends ReplicatedEntity<E>> {
     view.setUint32(offset + termAt, this.#terms.length - 1);
     view.setUint32(offset + belowAt, below ?? offset);
     view.setUint32(offset + lengthAt, delta.length);
+    view.setInt32(offset + stateBytesAt, stateBytes);
     this.#bytes.set(delta, offset + headBytes);
     this.#end = end;
     return offset;
@@ -94,7 +102,13 @@ export class Shelf<E extends ReplicatedEntity<E>> {
       writer: view.getFloat64(offset + writerAt),
       sequence: view.getFloat64(offset + sequenceAt),
       delta: this.#bytes.subarray(start, start + view.getUint32(offset + lengthAt)),
+      stateBytes: view.getInt32(offset + stateBytesAt),
     };
+  }
+
+  stateBytes(name: EntityName, offset: number): number {
+    const known = this.#view.getInt32(offset + stateBytesAt);
+    return known === notKnown ? this.entity(name, offset).stateBytes : known;
   }
 
   touched(offset: number): Touched {

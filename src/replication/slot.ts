@@ -1,6 +1,6 @@
 /**
- * Where a copy keeps one entity. The object stays the same until the whole copy is replaced, and
- * knows who serves it, so that calls can look it up once and keep it for the rest of the term. With
+ * Where a copy keeps an entity that is in use. The object stays the same until the entity is laid to
+ * rest or the copy replaced, and knows who serves it, so that calls can look it up once and keep it. With
  * ten thousand keys in a thousand partitions, most of the cost of a call is memory access, so the
  * path from a key to its state is kept short.
  */
@@ -22,15 +22,6 @@ export interface Service<E> {
   fetch(): number;
 }
 
-/** An entity that is kept as bytes (`resting.ts`). */
-export interface Resting<E> {
-  readonly stateBytes: number;
-  wake(): E;
-  /** The entity, to be read and let go. */
-  look(): E;
-  encode(): Uint8Array;
-}
-
 /** In which stream and where an entity was touched last. */
 export interface Touched {
   readonly touchedIn: Term;
@@ -43,9 +34,8 @@ export function touchedAfter({ touchedIn, touchedAt }: Touched, at: StreamPositi
 }
 
 export class Slot<E> {
-  /** See `committed`, unless it is at rest. */
-  awake: E | undefined = undefined;
-  resting: Resting<E> | undefined = undefined;
+  /** The known-committed form; `undefined` until its first commit is committed. */
+  committed: E | undefined = undefined;
   /** The newest form, where it is ahead of the committed one (`tips.ts`). */
   tip: E | undefined = undefined;
   /** Its commits in the log. */
@@ -61,22 +51,6 @@ export class Slot<E> {
   constructor(touchedIn: Term, touchedAt: number) {
     this.touchedIn = touchedIn;
     this.touchedAt = touchedAt;
-  }
-
-  /** The known-committed form; `undefined` until its first commit is committed. */
-  get committed(): E | undefined {
-    return this.awake ?? this.#wake();
-  }
-  set committed(entity: E | undefined) {
-    if (this.resting !== undefined) this.#wake();
-    this.awake = entity;
-  }
-
-  #wake(): E | undefined {
-    if (this.resting === undefined) return undefined;
-    this.awake = this.resting.wake();
-    this.resting = undefined;
-    return this.awake;
   }
 
   /** From now on this leadership serves it, for as long as it `isServing`. */

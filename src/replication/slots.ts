@@ -79,7 +79,14 @@ export class Slots<E extends ReplicatedEntity<E>> {
   glance(name: EntityName): E | undefined {
     const place = this.#places.get(name);
     if (typeof place === "number") return this.#shelf!.entity(name, place);
-    return place?.awake ?? place?.resting?.look();
+    return place?.committed;
+  }
+
+  /** Of its known-committed form; wakes nobody. */
+  stateBytes(name: EntityName): number {
+    const place = this.#places.get(name);
+    if (typeof place === "number") return this.#shelf!.stateBytes(name, place);
+    return place?.committed?.stateBytes ?? 0;
   }
 
   /** The known-committed forms of those that were touched after `from`; without it, of all. */
@@ -88,19 +95,27 @@ export class Slots<E extends ReplicatedEntity<E>> {
     for (const [name, place] of this.#places) {
       const isShelved = typeof place === "number";
       if (from && !touchedAfter(isShelved ? this.#shelf!.touched(place) : place, from)) continue;
-      const image = isShelved
-        ? this.#shelf!.image(name, place)
-        : (place.awake ?? place.resting)?.encode();
+      const image = isShelved ? this.#shelf!.image(name, place) : place.committed?.encode();
       if (image !== undefined) images.push({ name, image });
     }
     return images;
   }
 
   /** For an entity that may rest, and has no slot or an empty one. Call `tidy` after the last. */
-  shelve(name: EntityName, bytes: Shelved, digest: number, touched: Touched): void {
+  shelve(name: EntityName, entity: E, image: Uint8Array, touched: Touched): void {
+    const bytes = { writer: 0, sequence: 0, delta: image, stateBytes: entity.stateBytes };
     this.#shelf ??= new Shelf(this.#factory);
     this.#places.set(name, this.#shelf.put(bytes, touched));
-    this.#shelfDigest = addModulo(this.#shelfDigest, digestPart(name, digest));
+    this.#shelfDigest = addModulo(this.#shelfDigest, digestPart(name, entity.digest));
+  }
+
+  /** The same for one that has a slot, with no tip and nothing in the log. */
+  layToRest(name: EntityName, slot: Slot<E>): void {
+    const entity = slot.committed!;
+    this.shelve(name, entity, entity.encode(), slot);
+    slot.committed = undefined;
+    slot.endService();
+    this.#calls.note(name, slot);
   }
 
   /**
@@ -121,15 +136,14 @@ export class Slots<E extends ReplicatedEntity<E>> {
     return true;
   }
 
-  /** Takes off an unread shelf all but the single parts that may rest, and hands each to `take`. */
-  read(restingDigest: RestingDigest, take: (name: EntityName, slot: Slot<E>) => void): void {
+  /** Takes off an unread shelf all that may not rest. */
+  read(restingDigest: RestingDigest): void {
     if (!this.#isUnread) return;
     let sum = 0;
     for (const [name, place] of this.#places) {
       if (typeof place !== "number") continue;
-      const digest = this.#digestAtRest(name, place, restingDigest);
-      if (digest === undefined) take(name, this.#takeOff(name, place));
-      else sum = addModulo(sum, digestPart(name, digest));
+      const digest = this.#digestAtRest(name, place, restingDigest) ?? this.#rebuild(name, place);
+      if (digest !== undefined) sum = addModulo(sum, digestPart(name, digest));
     }
     this.#shelfDigest = sum;
     this.#isUnread = false;
@@ -143,6 +157,15 @@ export class Slots<E extends ReplicatedEntity<E>> {
     if (writer !== 0) return ofCommit({ entity: name, writer, sequence, delta });
     const entity = this.#factory.decode(name, delta);
     return entity.mayRest ? entity.digest : undefined;
+  }
+
+  /** Makes an entity of its parts, and puts it back as one image if it may rest: then its digest. */
+  #rebuild(name: EntityName, offset: number): number | undefined {
+    const slot = this.#takeOff(name, offset);
+    const entity = slot.committed!;
+    if (!entity.mayRest) return undefined;
+    this.layToRest(name, slot);
+    return entity.digest;
   }
 
   /** Gives back memory that the shelf does not need. */
@@ -163,9 +186,10 @@ export class Slots<E extends ReplicatedEntity<E>> {
     const shelf = this.#shelf!;
     const { touchedIn, touchedAt } = shelf.touched(offset);
     const slot = new Slot<E>(touchedIn, touchedAt);
-    slot.awake = shelf.entity(name, offset);
+    const entity = shelf.entity(name, offset);
+    slot.committed = entity;
     shelf.free(offset);
-    this.#shelfDigest = withoutModulo(this.#shelfDigest, digestPart(name, slot.awake.digest));
+    this.#shelfDigest = withoutModulo(this.#shelfDigest, digestPart(name, entity.digest));
     this.#places.set(name, slot);
     this.#calls.catchUp(name, slot);
     return slot;

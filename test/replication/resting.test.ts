@@ -87,6 +87,28 @@ test("what was touched since, is busy or is large stays awake", () => {
   );
 });
 
+test("the size of what rests is told without building it", (t) => {
+  const copy = copyOf(names);
+  const size = copy.stateBytes("counter/a");
+  const received = Copy.fromImage(Entity, copy.image(undefined));
+  rest(copy);
+  const decode = t.mock.method(Entity, "decode");
+  assert.deepEqual([copy.stateBytes("counter/a"), received.stateBytes("counter/a")], [size, size]);
+  assert.equal(decode.mock.callCount(), 0);
+});
+
+test("an entity that wakes and rests again and again takes no more room", () => {
+  const copy = copyOf(names);
+  rest(copy);
+  const { shelfBytes } = copy.slots();
+  for (let round = 0; round < 20; round++) {
+    copy.entity("counter/a");
+    rest(copy);
+  }
+  assert.equal(awakeCount(copy), 0);
+  assert.ok(copy.slots().shelfBytes < 2 * shelfBytes);
+});
+
 test("a partition lays down a few at a time", () => {
   const copy = copyOf(
     Array.from({ length: limits.rested + 5 }, (_, at) => `counter/${String(at)}`),
@@ -106,7 +128,7 @@ test("a whole image goes onto the shelf, which shrinks as its entities are used"
     for (const each of [copy, other]) {
       each.appendCommitted(turn(each, name, ({ count }) => count.add(1)));
     }
-    rest(copy);
+    copy.rest(() => true, hasNoTips);
     assert.ok(copy.slots().shelfBytes < shelfBytes);
     assert.deepEqual(
       [copy.digest(), copy.image(undefined)],
@@ -188,7 +210,8 @@ test("what a replay has left unread forgets calls as the copy did meanwhile", ()
 });
 
 test("a replay with a shelf sends the same images as the copy, from wherever it once stood", () => {
-  const kinds = fc.constantFrom("commit", "commit", "append", "append", "reap", "know", "term");
+  const changes = ["commit", "commit", "append", "append", "reap"] as const;
+  const kinds = fc.constantFrom(...changes, "know", "term", "rest");
   const steps = fc.array(fc.tuple(kinds, fc.nat(7)), { maxLength: 40, size: "max" });
   fc.assert(
     fc.property(steps, (all) => {
@@ -198,6 +221,7 @@ test("a replay with a shelf sends the same images as the copy, from wherever it 
       for (const [kind, key] of all) {
         const entity = `counter/${String(key)}`;
         if (kind === "term") copy.inherit({ number: stands.length, process: "a#1" }, copy.owners);
+        else if (kind === "rest") copy.rest(isIdle, hasNoTips);
         else if (kind === "know") copy.advance(copy.position + 1 - (key % 3), []);
         else {
           const commit =
