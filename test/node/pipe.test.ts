@@ -198,3 +198,25 @@ test("building a chain runs nothing, whatever it is given, and a handler builds 
   assert.deepEqual(runs, []);
   assert.equal(await a.passed(), 0);
 });
+
+test("without a majority each stage does as its own function says, not as the one before", async () => {
+  const vault = defineFunction({
+    whenSplit: "refuse",
+    state: { passed: crdt.counter() },
+    handlers: {
+      pass(ctx, parcel: Parcel): Parcel {
+        ctx.state.passed.add(1);
+        return parcel;
+      },
+    },
+  });
+  await using cluster = await createTestCluster({ functions: { place, vault }, nodes: 3, seed: 1 });
+  cluster.split(["node-1"], ["node-2", "node-3"]);
+  await cluster.advance(30_000);
+  const node = cluster.node("node-1");
+  const [a, b] = [node.get("place", "a"), node.get("place", "b")];
+  assert.deepEqual(await pipe(a.pass, b.pass)(from), { path: ["a", "b"] });
+  await assert.rejects(pipe(a.pass, b.pass, node.get("vault", "v").pass)(from), {
+    message: /stage 3 of 3 \(vault\/v pass\)/,
+  });
+});
