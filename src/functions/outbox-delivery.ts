@@ -111,11 +111,12 @@ export class OutboxDelivery {
    * @param entries in the order of `Outbox.entries`
    */
   update(partition: PartitionId, name: EntityName, entries: readonly OutboxEntry[]): void {
-    let sender = this.#senders[partition]?.get(name);
+    const senders = (this.#senders[partition] ??= new Map<EntityName, Sender>());
+    let sender = senders.get(name);
     if (sender === undefined) {
       if (entries.length === 0) return;
       sender = new Sender(name, partition);
-      (this.#senders[partition] ??= new Map()).set(name, sender);
+      senders.set(name, sender);
     }
     const { told } = sender;
     const next: Sent[] = [];
