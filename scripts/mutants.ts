@@ -34,8 +34,8 @@ it takes all of scripts/mutants/.
   --help          this text
 
 Examples:
-  npm run mutants                                          the whole table: half an hour on two cores
-  npm run mutants -- --starts 1                            a first look
+  npm run mutants                                          the whole table
+  npm run mutants -- --starts 1                            a first look: half an hour on two cores
   npm run mutants -- union-of-copies --starts 1 --seeds 500
 
 Exit codes: 0 all caught, 1 one survived, does not apply or does not compile, 2 usage
