@@ -9,7 +9,8 @@
  * Unprotected calls are under way at the long stop: of a protected one the client would send the
  * same again, and only a careless caller learns that the outcome is unknown.
  *
- * Control: nodes that suspect, and give up, whoever is silent for a fraction of a second.
+ * Control: nodes that suspect, and give up, whoever is silent for a fraction of a second. They do so only
+ * around the short stops: on a busy machine such a cluster would never come to rest.
  */
 import { setTimeout as wait } from "node:timers/promises";
 import { patienceMs } from "../../scripts/cluster/patience.ts";
@@ -50,6 +51,8 @@ const smoke: Scale = {
 /** Others may come to a verdict only after the node has gone on. */
 const watchAfterMs = 1_500;
 const lookMs = 50;
+/** Longer than the pause between two probes, which began at the usual pace. */
+const hurryAfterMs = 1_200;
 /** Many enough that some have run and none of their acknowledgements was read. */
 const burst = { calls: 256, isProtected: false };
 
@@ -73,10 +76,14 @@ async function run({ control, smoke: isSmoke, say }: ProofOptions): Promise<Verd
   const tallies = await TallyRun.start(scale, { root: plant?.root, say });
   try {
     const short: Pause[] = [];
-    for (let n = 0; n < scale.shortPauses; n++) {
-      short.push(await stopOne(tallies, n % scale.nodes, targets.pause.shortMs, say));
+    const shortStop = { lengthMs: targets.pause.shortMs, areOthersHasty: control };
+    // On a busy machine even hasty nodes may sleep through a stop.
+    for (let n = 0; n < (control ? full : scale).shortPauses; n++) {
+      const pause = await stopOne(tallies, n % scale.nodes, shortStop, say);
+      short.push(pause);
+      if (control && pause.seenDead > 0) break;
     }
-    const long = await stopOne(tallies, 1, scale.longMs, say);
+    const long = await stopOne(tallies, 1, { lengthMs: scale.longMs, areOthersHasty: false }, say);
     return verdictOf(await tallies.finish(), short, long, isSmoke);
   } finally {
     await tallies.close();
@@ -84,30 +91,36 @@ async function run({ control, smoke: isSmoke, say }: ProofOptions): Promise<Verd
   }
 }
 
-/** A silence of half a second is enough for a verdict, and nobody minds its own health. */
+/**
+ * From one SIGUSR2 to the next, a silence of half a second is enough for a verdict, and nobody minds its
+ * own health.
+ */
 function hastyPlant(): Plant {
   const plant = Plant.create();
-  const hasty = {
-    "probeIntervalMs = 1000": "probeIntervalMs = 100",
-    "timeoutMsMin = 500": "timeoutMsMin = 50",
-    "timeoutMsMax = 2000": "timeoutMsMax = 50",
-    "healthMax = 8": "healthMax = 1",
-  };
-  for (const [was, is] of Object.entries(hasty)) plant.change("src/membership/pace.ts", was, is);
-  plant.change("src/membership/suspicions.ts", "longestFactor = 6", "longestFactor = 1");
-  plant.change(
-    "src/node/partitions/peer-book.ts",
-    "silentSuspectMs = 2_000",
-    "silentSuspectMs = 100",
-  );
+  const settings = [
+    ["src/membership/pace.ts", "probeIntervalMs", "1000", "100"],
+    ["src/membership/pace.ts", "timeoutMsMin", "500", "50"],
+    ["src/membership/pace.ts", "timeoutMsMax", "2000", "50"],
+    ["src/membership/pace.ts", "healthMax", "8", "1"],
+    ["src/membership/suspicions.ts", "longestFactor", "6", "1"],
+    ["src/node/partitions/peer-book.ts", "silentSuspectMs", "2_000", "100"],
+  ] as const;
+  for (const [file, name, usual, hasty] of settings) {
+    const toggle = `process.on("SIGUSR2", () => (${name} = ${name} === ${usual} ? ${hasty} : ${usual}));`;
+    plant.change(file, `const ${name} = ${usual};`, `let ${name} = ${usual}; ${toggle}`);
+  }
   return plant;
+}
+
+function toggleHaste(nodes: readonly NodeProcess[]): void {
+  for (const node of nodes) node.signal("SIGUSR2");
 }
 
 /** Stops the node for so long, and looks at the others until it is known to be back. */
 async function stopOne(
   tallies: TallyRun,
   index: number,
-  lengthMs: number,
+  { lengthMs, areOthersHasty }: { readonly lengthMs: number; readonly areOthersHasty: boolean },
   say: ProofOptions["say"],
 ): Promise<Pause> {
   const { cluster } = tallies;
@@ -116,12 +129,17 @@ async function stopOne(
   const before = await leadersOf(cluster.nodes);
   const incarnation = await incarnationOf(node.id, others[0]!);
   const isLong = lengthMs > targets.pause.shortMs;
+  if (areOthersHasty) {
+    toggleHaste(others);
+    await wait(hurryAfterMs);
+  }
   const stop = await tallies.disturb(node, "SIGSTOP", isLong ? burst : undefined);
   let seenDead = await countDead(node.id, others, stop.at + lengthMs);
   node.signal("SIGCONT");
   const stoppedMs = monotonicMs() - stop.at;
   tallies.isBack(stop);
   seenDead += await countDead(node.id, others, stop.at + stoppedMs + watchAfterMs);
+  if (areOthersHasty) toggleHaste(others);
   await until("the node is a member again and everything has its copies", patienceMs, () =>
     cluster.isWhole(),
   );
