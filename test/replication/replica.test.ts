@@ -38,11 +38,13 @@ test("a lone owner commits at once where an entity stands, while nothing else is
   );
   assert.deepEqual(mesh.committed(a), ["x", "y"]);
   assert.deepEqual(mesh.at(a).progress, { position: 2, committed: 3 });
+  assert.equal(slot.isAlone, true, "a query need not wait either");
 
   // Somebody joins: from now on a commit has to reach others, and the leadership says so.
   const b = mesh.start("b");
   mesh.setTable(["a", "b"]);
   mesh.look();
+  assert.equal(slot.isAlone, false);
   assert.equal(
     slot.commitAlone(commitThat("z", entity, { writer: slot.writer, sequence: 3 })),
     false,
