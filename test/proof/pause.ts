@@ -56,6 +56,14 @@ const hurryAfterMs = 1_200;
 /** Many enough that some have run and none of their acknowledgements was read. */
 const burst = { calls: 256, isProtected: false };
 
+interface Stop {
+  readonly lengthMs: number;
+  /** It lasts until others have taken over, if that is later. */
+  readonly awaitsTakeover?: boolean;
+  /** See `hastyPlant`. */
+  readonly areOthersHasty?: boolean;
+}
+
 /** What was seen of a stopped node. */
 interface Pause {
   readonly lengthMs: number;
@@ -83,7 +91,13 @@ async function run({ control, smoke: isSmoke, say }: ProofOptions): Promise<Verd
       short.push(pause);
       if (control && pause.seenDead > 0) break;
     }
-    const long = await stopOne(tallies, 1, { lengthMs: scale.longMs, areOthersHasty: false }, say);
+    // Smokes run beside other tests, and nodes that are short of time are slow to suspect others.
+    const long = await stopOne(
+      tallies,
+      1,
+      { lengthMs: scale.longMs, awaitsTakeover: isSmoke },
+      say,
+    );
     return verdictOf(await tallies.finish(), short, long, isSmoke);
   } finally {
     await tallies.close();
@@ -120,7 +134,7 @@ function toggleHaste(nodes: readonly NodeProcess[]): void {
 async function stopOne(
   tallies: TallyRun,
   index: number,
-  { lengthMs, areOthersHasty }: { readonly lengthMs: number; readonly areOthersHasty: boolean },
+  { lengthMs, awaitsTakeover = false, areOthersHasty = false }: Stop,
   say: ProofOptions["say"],
 ): Promise<Pause> {
   const { cluster } = tallies;
@@ -135,6 +149,12 @@ async function stopOne(
   }
   const stop = await tallies.disturb(node, "SIGSTOP", isLong ? burst : undefined);
   let seenDead = await countDead(node.id, others, stop.at + lengthMs);
+  if (awaitsTakeover) {
+    await until("others lead what it led", patienceMs, async () => {
+      const leaders = await leadersOf(others);
+      return stop.led.every((partition) => leaders.has(partition));
+    });
+  }
   node.signal("SIGCONT");
   const stoppedMs = monotonicMs() - stop.at;
   tallies.isBack(stop);
