@@ -91,7 +91,10 @@ export class EntityStore implements Store {
     }
     const now = this.#clock.now();
     const waiter = { acks, token: turn, deadlineAt: now + timing.standstillMs };
-    this.#partitions.perform(partition, this.#replica(address).commit(commit, waiter, now));
+    const replica = this.#replica(address);
+    const isForked = replica.serving === "degraded";
+    this.#partitions.perform(partition, replica.commit(commit, waiter, now));
+    if (isForked) this.#partitions.forked(partition, commit.entity);
   }
 
   writesDisks({ partition }: EntityAddress): boolean {
