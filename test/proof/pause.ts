@@ -19,6 +19,7 @@ import type { NodeProcess } from "../../scripts/cluster/node-process.ts";
 import { placementOf } from "../../src/ring/placement.ts";
 import { Plant } from "../support/plant.ts";
 import { monotonicMs } from "../support/monotonic.ts";
+import { othersLead } from "../support/others-lead.ts";
 import { smokeCluster, type RealCluster } from "../support/real-cluster.ts";
 import { atLeast, atMost, none, type Proof, type ProofOptions, type Verdict } from "./proof.ts";
 import { TallyRun, type TallyEnd, type TallyScale } from "./tally-run.ts";
@@ -149,12 +150,7 @@ async function stopOne(
   }
   const stop = await tallies.disturb(node, "SIGSTOP", isLong ? burst : undefined);
   let seenDead = await countDead(node.id, others, stop.at + lengthMs);
-  if (awaitsTakeover) {
-    await until("others lead what it led", patienceMs, async () => {
-      const leaders = await leadersOf(others);
-      return stop.led.every((partition) => leaders.has(partition));
-    });
-  }
+  if (awaitsTakeover) await othersLead(cluster, index);
   node.signal("SIGCONT");
   const stoppedMs = monotonicMs() - stop.at;
   tallies.isBack(stop);

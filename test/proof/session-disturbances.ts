@@ -10,6 +10,7 @@
 import { patienceMs } from "../../scripts/cluster/patience.ts";
 import { until } from "../../scripts/cluster/until.ts";
 import { monotonicMs } from "../support/monotonic.ts";
+import { othersLead } from "../support/others-lead.ts";
 import type { RealCluster } from "../support/real-cluster.ts";
 import type { LagType, SessionDisturbance } from "./judges/sessions-story.ts";
 import type { ProofOptions } from "./proof.ts";
@@ -84,13 +85,4 @@ async function kill({ cluster }: LagOptions, index: number): Promise<void> {
   await cluster.nodes[index]!.kill();
   await othersLead(cluster, index);
   await cluster.restart(index);
-}
-
-function othersLead({ nodes, partitions }: RealCluster, index: number): Promise<void> {
-  const others = nodes.filter((_, other) => other !== index);
-  return until("others lead everything", patienceMs, async () => {
-    const statuses = await Promise.all(others.map((other) => other.status()));
-    const led = statuses.reduce((sum, { primaries }) => sum + primaries.length, 0);
-    return led >= partitions;
-  });
 }
