@@ -7,7 +7,10 @@ export type ReplicationEffect =
   | { readonly type: "send"; readonly to: ProcessId; readonly message: PartitionMessage }
   /** The answer that waits under `token` can be sent, or its outcome will never be known. */
   | { readonly type: "release"; readonly token: unknown; readonly outcome: ReleaseOutcome }
-  /** The known-committed part of these entities moved on: watchers, replica reads, outboxes. */
+  /**
+   * The known-committed part of these entities moved on, or in degraded service their fork: for
+   * watchers, replica reads, outboxes.
+   */
   | { readonly type: "committed"; readonly entities: readonly EntityName[] }
   /** The copy was replaced as a whole: any entity may have changed or gone. */
   | { readonly type: "replaced" }

@@ -293,6 +293,7 @@ export class Replica<E extends ReplicatedEntity<E>> {
     const s = this.#state;
     if (s.degraded !== undefined && s.fork !== undefined && s.copy !== undefined) {
       s.fork.add(s.copy, commit);
+      s.outlet.emit({ type: "committed", entities: [commit.entity] });
       this.#releaseDegraded(waiter);
       return s.outlet.take();
     }

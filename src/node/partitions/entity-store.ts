@@ -91,10 +91,7 @@ export class EntityStore implements Store {
     }
     const now = this.#clock.now();
     const waiter = { acks, token: turn, deadlineAt: now + timing.standstillMs };
-    const replica = this.#replica(address);
-    const isForked = replica.serving === "degraded";
-    this.#partitions.perform(partition, replica.commit(commit, waiter, now));
-    if (isForked) this.#partitions.forked(partition, commit.entity);
+    this.#partitions.perform(partition, this.#replica(address).commit(commit, waiter, now));
   }
 
   writesDisks({ partition }: EntityAddress): boolean {

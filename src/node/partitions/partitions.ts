@@ -385,11 +385,6 @@ export class Partitions implements Serving {
     this.#options.events.committedAlone(partition, entity);
   }
 
-  /** A fork changed an entity: nothing is committed, but watchers here are shown the fork. */
-  forked(partition: PartitionId, name: EntityName): void {
-    this.#options.events.committed(partition, [name]);
-  }
-
   #noteRetries(partition: PartitionId, bytes: number): void {
     const before = this.#retryBytes[partition]!;
     if (bytes === before) return;
