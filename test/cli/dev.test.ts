@@ -56,6 +56,27 @@ test("functions are called, watched and reloaded, and outlive a node", async () 
   assert.match((await dev.ended).stderr, /Ending the nodes/);
 });
 
+test("the nodes are named only when one of them may be killed", async () => {
+  writeFileSync(file, functionsFile);
+  const dev = new CliProcess(["dev", "functions.ts", "--port", "0"], { cwd: folder });
+  const [, pid = "", address = ""] = await dev.said(/pid (\d+)\n {2}(ws:\S+)/);
+  process.kill(Number(pid), "SIGKILL");
+  try {
+    const calls = Array.from({ length: 200 }, async (_, key) => {
+      const url = `${address.replace(/^ws/, "http")}/fn/cart/${String(key)}/add`;
+      const answer = await fetch(url, {
+        method: "POST",
+        headers: { "Lattice-When-Split": "refuse" },
+      });
+      return answer.json();
+    });
+    assert.deepEqual(new Set(await Promise.all(calls)), new Set([1]));
+  } finally {
+    dev.signal("SIGINT");
+    await dev.ended;
+  }
+});
+
 test("a file that cannot be loaded: which line, and no node is left", async () => {
   writeFileSync(file, "export const functions = {\n  cart: 1 +\n};\n");
   const { how, stderr } = await runCli(["dev", "functions.ts", "--port", "0"], { cwd: folder });

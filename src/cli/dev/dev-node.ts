@@ -53,6 +53,8 @@ async function runNode({ words: [name = ""], options }: Invocation): Promise<voi
       // All nodes end together: that the data goes with them is no news.
       log.level = "error";
       leave();
+    } else if (type === "status") {
+      tell({ type, status: node.status() });
     } else {
       void reload().then((problem) => {
         const reloaded = { type: "reloaded", sources: file.sources } as const;

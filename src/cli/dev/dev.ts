@@ -3,6 +3,7 @@
  * one can be killed to see what happens.
  */
 import path from "node:path";
+import { setTimeout as pause } from "node:timers/promises";
 import { consoleAddress } from "../console-address.ts";
 import { exitCodes, type ExitCode } from "../exit-codes.ts";
 import type { Terminal } from "../terminal.ts";
@@ -13,6 +14,9 @@ import type { Ready } from "./messages.ts";
 import { NodeProcess } from "./node-process.ts";
 
 const nodesMax = 16;
+/** Under calls some copy always lags a little, so the wait for them has an end. */
+const copiesWaitMsMax = 15_000;
+const copiesLookMs = 50;
 
 export const run: RunVerb = async (invocation, terminal) => {
   const nodes: NodeProcess[] = [];
@@ -61,7 +65,26 @@ async function startNodes(
     start(index + 1, [first.address, ...join]),
   );
   const ready = [first, ...(await Promise.all(others))];
-  return ready.every((each) => each !== undefined) ? ready : undefined;
+  if (!ready.every((each) => each !== undefined)) return undefined;
+  // The partitions of a cluster that was there before are led by nodes that cannot be asked here.
+  if (join.length === 0) await copiesMade(nodes);
+  return ready;
+}
+
+/** The first node begins with the only copies, and whoever is shown the others may kill one at once. */
+async function copiesMade(nodes: readonly NodeProcess[]): Promise<void> {
+  const endsAt = performance.now() + copiesWaitMsMax;
+  while (performance.now() < endsAt) {
+    const all = await Promise.all(nodes.map((node) => node.status()));
+    if (!all.every((status) => status !== undefined)) return;
+    const ledCount = all.reduce((sum, { primaries }) => sum + primaries.length, 0);
+    const isWhole = all.every(
+      ({ members, underReplicated, partitionCount }) =>
+        members.length >= all.length && underReplicated.length === 0 && ledCount === partitionCount,
+    );
+    if (isWhole) return;
+    await pause(copiesLookMs);
+  }
 }
 
 function countOf(text: unknown): number {

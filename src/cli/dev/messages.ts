@@ -1,10 +1,11 @@
 /** What `dev` and its nodes, which are processes of their own, say to each other by IPC. */
+import type { NodeStatus } from "latticework/node";
 
 export interface ToNode {
-  readonly type: "reload" | "leave";
+  readonly type: "reload" | "status" | "leave";
 }
 
-export type FromNode = Ready | Reloaded;
+export type FromNode = Ready | Reloaded | Status;
 
 export interface Ready {
   readonly type: "ready";
@@ -21,4 +22,9 @@ export interface Reloaded {
   /** Why the node keeps its present functions; left out if it has taken the new ones. */
   readonly problem?: string;
   readonly sources: readonly string[];
+}
+
+export interface Status {
+  readonly type: "status";
+  readonly status: NodeStatus;
 }

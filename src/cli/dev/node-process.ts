@@ -1,6 +1,7 @@
 /** A node of `dev` as the process that started it sees it. */
 import { fork, type ChildProcess } from "node:child_process";
-import type { FromNode, Ready, Reloaded, ToNode } from "./messages.ts";
+import type { NodeStatus } from "latticework/node";
+import type { FromNode, Ready, Reloaded, Status, ToNode } from "./messages.ts";
 
 export class NodeProcess {
   readonly #child: ChildProcess;
@@ -8,7 +9,7 @@ export class NodeProcess {
   readonly ready: Promise<Ready | undefined>;
   /** How it ended: the exit code, or the name of a signal. */
   readonly ended: Promise<number | string>;
-  #reloading: ((answer: Reloaded | undefined) => void) | undefined;
+  #answered: ((answer: FromNode | undefined) => void) | undefined;
 
   /** @param words of the command that is the node */
   constructor(words: readonly string[]) {
@@ -16,13 +17,13 @@ export class NodeProcess {
     this.ended = new Promise((resolve) => {
       this.#child.once("exit", (code, signal) => {
         resolve(code ?? signal ?? 1);
-        this.#reloading?.(undefined);
+        this.#answered?.(undefined);
       });
     });
     this.ready = new Promise((resolve) => {
       this.#child.on("message", (message: FromNode) => {
         if (message.type === "ready") resolve(message);
-        else this.#reloading?.(message);
+        else this.#answered?.(message);
       });
       void this.ended.then(() => {
         resolve(undefined);
@@ -38,12 +39,12 @@ export class NodeProcess {
     return this.#child.connected;
   }
 
-  /** Ask again only when it has answered. Undefined if it ended meanwhile. */
   reload(): Promise<Reloaded | undefined> {
-    return new Promise((resolve) => {
-      this.#reloading = resolve;
-      this.#send("reload");
-    });
+    return this.#ask<Reloaded>("reload");
+  }
+
+  async status(): Promise<NodeStatus | undefined> {
+    return (await this.#ask<Status>("status"))?.status;
   }
 
   /** Hands over and ends. */
@@ -55,8 +56,16 @@ export class NodeProcess {
     this.#child.kill("SIGKILL");
   }
 
+  /** Ask again only when it has answered. Undefined if it ended meanwhile. */
+  #ask<A extends FromNode>(type: ToNode["type"]): Promise<A | undefined> {
+    return new Promise((resolve) => {
+      this.#answered = resolve as (answer: FromNode | undefined) => void;
+      this.#send(type);
+    });
+  }
+
   #send(type: ToNode["type"]): void {
     if (this.#child.connected) this.#child.send({ type } satisfies ToNode);
-    else this.#reloading?.(undefined);
+    else this.#answered?.(undefined);
   }
 }
