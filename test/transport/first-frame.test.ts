@@ -18,7 +18,9 @@ const listener = await transport.listen(
   (connection) => {
     const recorder = new Recorder();
     recorder.connection = connection;
-    accepted.push(recorder);
+    // Nodes of other tests go on dialling their dead peers, whose ports are given out again.
+    if (connection.headers?.["x-stranger"] === "yes") accepted.push(recorder);
+    else connection.terminate();
     return {
       frame: (frame) => {
         recorder.frame(frame);
@@ -37,6 +39,7 @@ after(async () => {
 
 const upgrade =
   "GET / HTTP/1.1\r\nHost: localhost\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n" +
+  "X-Stranger: yes\r\n" +
   "Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\nSec-WebSocket-Version: 13\r\n\r\n";
 const binary = 0x82;
 const ping = 0x89;
@@ -112,7 +115,7 @@ for (const [what, piece] of drips) {
     }
     await heard;
     await accepted[0]!.closed();
-    assert.equal(accepted[0]!.ended?.code, 1009);
+    assert.equal(accepted[0]!.ended?.code, 1009, accepted[0]!.endMessage);
     assert.deepEqual(accepted[0]!.frames, []);
   });
 }
