@@ -9,18 +9,14 @@ import type { Reply } from "../definition/reply.ts";
 import { assert } from "../model/assert.ts";
 import { LatticeError, withDetails } from "../model/error.ts";
 import { limits } from "../model/limits.ts";
+import type { SeenMark } from "../model/mark.ts";
 import type { AbortListeners } from "../platform/abort-listeners.ts";
 import { DeadlineWheel, notInWheel, type WheelEntry } from "../platform/deadline-wheel.ts";
 import type { Platform, Timer } from "../platform/platform.ts";
 import { CallEngine, type AttemptFailure } from "../routing/call-engine.ts";
 import type { RoutingTable } from "../routing/routing-table.ts";
 import { tokenOf, type SessionMarks } from "../routing/session-marks.ts";
-import {
-  replyFlags,
-  type FailureMessage,
-  type ReplyMessage,
-  type SeenPartition,
-} from "../wire/messages.ts";
+import { replyFlags, type FailureMessage, type ReplyMessage } from "../wire/messages.ts";
 import { cancelledError, deadlineError, failureError, linkError } from "./call-errors.ts";
 import { catalogueEntry, encodeInput, entryFor, isQuery } from "./call-preparation.ts";
 import { CallDispatch } from "./call-dispatch.ts";
@@ -199,7 +195,7 @@ export class Caller implements CallOwner {
     call.resolve(reply.seen === undefined ? full : this.#withToken(full, reply.seen));
   }
 
-  #withToken(full: Reply<unknown>, seen: readonly SeenPartition[]): Reply<unknown> {
+  #withToken(full: Reply<unknown>, seen: readonly SeenMark[]): Reply<unknown> {
     return { ...full, token: tokenOf(this.#table.partitionCount, seen) };
   }
 

@@ -4,9 +4,9 @@
  */
 import type { Acks } from "../model/acks.ts";
 import type { CallTerms } from "../model/call-terms.ts";
-import type { NodeId, PartitionId } from "../model/ids.ts";
+import type { NodeId } from "../model/ids.ts";
 import type { LatticeError } from "../model/error.ts";
-import type { Mark } from "../model/mark.ts";
+import type { Mark, SeenMark } from "../model/mark.ts";
 import type { HybridTime } from "../model/time.ts";
 import type { StateCommit } from "../state/commit.ts";
 import type { EntityAddress, OpenEntity } from "./entity-address.ts";
@@ -114,12 +114,6 @@ export interface AskRequest {
   readonly signal: AbortSignal | undefined;
   /** Told what it was shown; `undefined` for a call in no session. */
   readonly noteSeen: ((seen: readonly SeenMark[]) => void) | undefined;
-}
-
-/** What a call has seen of one partition. */
-export interface SeenMark {
-  readonly partition: PartitionId;
-  readonly mark: Mark;
 }
 
 /** Runs functions of modules beside the event loop. */

@@ -1,5 +1,5 @@
 /** The rules for turns that run in a session, or as a linearizable read. */
-import type { SeenMark } from "./ports.ts";
+import type { SeenMark } from "../model/mark.ts";
 import type { Turn } from "./turn.ts";
 import type { TurnServices } from "./turn-services.ts";
 

@@ -19,7 +19,7 @@ import type { Value } from "../model/value.ts";
 import type { Logger } from "../platform/platform.ts";
 import type { StateCommit } from "../state/commit.ts";
 import { Draft } from "../state/draft.ts";
-import { callDigest } from "../state/outcome.ts";
+import { callDigest, okOutcome } from "../state/outcome.ts";
 import type { Outcome } from "../state/outcome.ts";
 import type { EntityTimer } from "../state/timers.ts";
 import type { OpenEntity } from "./entity-address.ts";
@@ -192,7 +192,7 @@ export class TurnRunner {
     const known = open.entity.dedupe.lookup(dedupeName(turn), terms, request);
     if (known.type === "forgotten") {
       // An outbox sends in order, so below its highest number everything has taken effect.
-      if (terms.outbox) this.#answer(turn, okOutcome);
+      if (terms.outbox) this.#answer(turn, okOutcome(noBytes));
       else this.#ends.settle(turn, failed(failures.answeredLongAgo(turn)));
       return true;
     }
@@ -217,6 +217,7 @@ export class TurnRunner {
   /** Answers a retry once the effect of its first run is confirmed. */
   #answer(turn: Turn, outcome: Outcome): void {
     if (outcome.type === "ok") {
+      if (outcome.seen !== undefined) turn.noteSeen(outcome.seen);
       this.#release(turn, outcome.value, undefined, true);
       return;
     }
@@ -277,7 +278,7 @@ export class TurnRunner {
       if (turn.isProtected) {
         // The answer to an outbox carries no value, so none is kept for its retries.
         const kept = turn.request.terms.outbox ? noBytes : value;
-        draft.recordResult(recordOf(turn, { type: "ok", value: kept }));
+        draft.recordResult(recordOf(turn, okOutcome(kept, turn.seenByAsks)));
       }
       if (draft.usesFeed) pump(turn, this.#services);
       const { settings } = this.#services;
@@ -453,7 +454,6 @@ export class TurnRunner {
 const noBytes = new Uint8Array(0);
 const unconfirmed =
   "it ran, but too few copies confirmed it in time: its outcome is unknown; a protected retry is safe";
-const okOutcome: Outcome = { type: "ok", value: noBytes };
 
 /** The state that this node leads, or a follower's copy for a query that any owner can answer. */
 function openFor(turn: Turn, { store }: TurnServices): OpenEntity | undefined {

@@ -13,13 +13,14 @@ import type { Trace } from "../definition/contexts.ts";
 import { callId, type EntityName } from "../model/ids.ts";
 import { LatticeError } from "../model/error.ts";
 import { limits } from "../model/limits.ts";
+import { newestMarks, type SeenMark } from "../model/mark.ts";
 import { traceIdOf } from "../model/traceparent.ts";
 import { notInWheel } from "../platform/deadline-wheel.ts";
 import type { WheelEntry } from "../platform/deadline-wheel.ts";
 import type { Draft } from "../state/draft.ts";
 import type { Age } from "./age.ts";
 import { isHeld } from "./call-chain.ts";
-import type { Ask, Confirmed, CopyStanding, Release, SeenMark } from "./ports.ts";
+import type { Ask, Confirmed, CopyStanding, Release } from "./ports.ts";
 import type { RegisteredOperation } from "./registry.ts";
 import type { SubmittedTurn, TurnRequest } from "./turn-request.ts";
 import type { RecordedSpan } from "./turn-span.ts";
@@ -272,7 +273,10 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
   noteSeen(seen: readonly SeenMark[]): void {
     if (seen.length === 0) return;
     const extras = this.#open();
-    extras.seen = [...(extras.seen ?? nothingSeen), ...seen].slice(0, limits.seenMarksMax - 3);
+    extras.seen = newestMarks([...(extras.seen ?? nothingSeen), ...seen]).slice(
+      0,
+      limits.seenMarksMax - 3,
+    );
   }
 
   /** Numbers the asks of one run from 1, the same way in every retry. */

@@ -1,6 +1,7 @@
 /**
  * A position in the stream of a partition that a caller has seen: nothing older may be shown again.
  */
+import type { PartitionId } from "./ids.ts";
 import { compareTerms } from "./term.ts";
 import type { Term } from "./term.ts";
 
@@ -8,6 +9,21 @@ export interface Mark {
   readonly term: Term;
   /** Position of the newest commit that was seen; 0 is the snapshot that the term started from. */
   readonly position: number;
+}
+
+/** What an answer shows of one partition. */
+export interface SeenMark {
+  readonly partition: PartitionId;
+  readonly mark: Mark;
+}
+
+/** The newest mark of each partition, in the order in which the partitions come first. */
+export function newestMarks(seen: readonly SeenMark[]): SeenMark[] {
+  const newest = new Map<PartitionId, SeenMark>();
+  for (const one of seen) {
+    if (isNewerMark(one.mark, newest.get(one.partition)?.mark)) newest.set(one.partition, one);
+  }
+  return [...newest.values()];
 }
 
 export function isSameMark(mark: Mark, other: Mark | undefined): boolean {

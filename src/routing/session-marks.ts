@@ -6,8 +6,7 @@
 import { LatticeError } from "../model/error.ts";
 import type { PartitionId } from "../model/ids.ts";
 import { isNewerMark } from "../model/mark.ts";
-import type { Mark } from "../model/mark.ts";
-import type { SeenPartition } from "../wire/messages.ts";
+import type { Mark, SeenMark } from "../model/mark.ts";
 import { readToken, writeToken } from "../wire/session-token.ts";
 
 export class SessionMarks {
@@ -41,7 +40,7 @@ export class SessionMarks {
     return this.#marks.get(partition);
   }
 
-  note(seen: readonly SeenPartition[]): void {
+  note(seen: readonly SeenMark[]): void {
     for (const { partition, mark } of seen) {
       if (isNewerMark(mark, this.#marks.get(partition))) this.#marks.set(partition, mark);
     }
@@ -53,7 +52,7 @@ export class SessionMarks {
 }
 
 /** The token of one answer alone. */
-export function tokenOf(partitionCount: number, seen: readonly SeenPartition[]): string {
+export function tokenOf(partitionCount: number, seen: readonly SeenMark[]): string {
   const marks = new Map(seen.map(({ partition, mark }) => [partition, mark]));
   return writeToken({ partitionCount, marks });
 }

@@ -82,6 +82,7 @@ function compareOutcomes(a: CallRecord, b: CallRecord): number {
 }
 
 function textOf(outcome: Outcome): string {
-  if (outcome.type === "ok") return String(outcome.value);
+  if (outcome.type === "ok")
+    return `${String(outcome.value)} ${JSON.stringify(outcome.seen ?? [])}`;
   return `${outcome.code} ${outcome.message} ${String(outcome.data)}`;
 }

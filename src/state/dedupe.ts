@@ -251,7 +251,11 @@ export class DedupeTable {
     this.#digestLow = lowHalf(digest);
     this.#timeHigh = highHalf(hybridTime);
     this.#timeLow = lowHalf(hybridTime);
-    if (outcome.type === "ok" && outcome.value.length <= shortBytesMax) {
+    if (
+      outcome.type === "ok" &&
+      outcome.seen === undefined &&
+      outcome.value.length <= shortBytesMax
+    ) {
       this.#shortHead = shortHead(outcome.value);
       this.#shortTail = shortTail(outcome.value);
       if (this.#outcome !== undefined) this.#outcome = undefined;

@@ -3,10 +3,14 @@ import { emptyBytes } from "../codec/byte-reader.ts";
 import { hash53 } from "../codec/hash53.ts";
 import { sharedEncoding } from "../codec/value-bytes.ts";
 import type { ErrorCode } from "../model/error.ts";
+import type { SeenMark } from "../model/mark.ts";
 
 export type Outcome =
-  /** `value`: the encoded result, empty for `undefined`. */
-  | { readonly type: "ok"; readonly value: Uint8Array }
+  /**
+   * `value`: the encoded result, empty for `undefined`. `seen`: what the asks of a session's call were
+   * shown, if it made any; a retry does not ask again, and its session has to learn that too.
+   */
+  | { readonly type: "ok"; readonly value: Uint8Array; readonly seen?: readonly SeenMark[] }
   /** `data`: the encoded data of `ctx.fail`, empty for none. */
   | {
       readonly type: "failed";
@@ -15,9 +19,18 @@ export type Outcome =
       readonly data: Uint8Array;
     };
 
+export function okOutcome(value: Uint8Array, seen?: readonly SeenMark[]): Outcome {
+  return seen === undefined || seen.length === 0
+    ? { type: "ok", value }
+    : { type: "ok", value, seen };
+}
+
+/** Estimated bytes in memory. */
+const markBytes = 150;
+
 export function outcomeBytes(outcome: Outcome): number {
   return outcome.type === "ok"
-    ? outcome.value.length
+    ? outcome.value.length + markBytes * (outcome.seen?.length ?? 0)
     : outcome.message.length + outcome.data.length + outcome.code.length;
 }
 
@@ -31,8 +44,8 @@ const copiedBytesMax = 1_024;
 export function ownOutcome(outcome: Outcome): Outcome {
   const bytes = outcome.type === "ok" ? outcome.value : outcome.data;
   if (bytes.length > copiedBytesMax) return outcome;
-  if (outcome.type === "ok") return { type: "ok", value: ownBytes(bytes) };
-  return { ...outcome, data: ownBytes(bytes) };
+  if (outcome.type === "failed") return { ...outcome, data: ownBytes(bytes) };
+  return okOutcome(ownBytes(bytes), outcome.seen);
 }
 
 function ownBytes(bytes: Uint8Array): Uint8Array {

@@ -6,6 +6,7 @@ import { decodeValue, encodeValue } from "../codec/value-bytes.ts";
 import { errorCodes } from "../model/error.ts";
 import type { ErrorCode } from "../model/error.ts";
 import { limits } from "../model/limits.ts";
+import type { SeenMark } from "../model/mark.ts";
 import type { Value } from "../model/value.ts";
 import { malformed } from "./damage.ts";
 import type { Outcome } from "./outcome.ts";
@@ -97,8 +98,9 @@ export function readIds(reader: ByteReader): number[] {
 
 export function writeOutcome(writer: ByteWriter, outcome: Outcome): void {
   if (outcome.type === "ok") {
-    writer.u8(0);
+    writer.u8(outcome.seen === undefined ? 0 : 2);
     writer.bytes(outcome.value);
+    if (outcome.seen !== undefined) writeMarks(writer, outcome.seen);
     return;
   }
   writer.u8(1);
@@ -110,10 +112,33 @@ export function writeOutcome(writer: ByteWriter, outcome: Outcome): void {
 export function readOutcome(reader: ByteReader): Outcome {
   const type = reader.u8();
   if (type === 0) return { type: "ok", value: readBytes(reader) };
+  if (type === 2) return { type: "ok", value: readBytes(reader), seen: readMarks(reader) };
   if (type !== 1) malformed("has an unknown outcome");
   const code = readString(reader);
   if (!isErrorCode(code)) malformed(`has an unknown error code '${code.slice(0, 32)}'`);
   return { type: "failed", code, message: readString(reader), data: readBytes(reader) };
+}
+
+function writeMarks(writer: ByteWriter, seen: readonly SeenMark[]): void {
+  writer.varint(seen.length);
+  for (const { partition, mark } of seen) {
+    writer.varint(partition);
+    writer.varint(mark.term.number);
+    writer.string(mark.term.process);
+    writer.varint(mark.position);
+  }
+}
+
+function readMarks(reader: ByteReader): SeenMark[] {
+  const count = reader.varint();
+  if (count === 0 || count > limits.seenMarksMax) malformed("has a wrong number of marks");
+  return Array.from({ length: count }, () => ({
+    partition: reader.varint(),
+    mark: {
+      term: { number: reader.varint(), process: readString(reader) },
+      position: reader.varint(),
+    },
+  }));
 }
 
 function isErrorCode(code: string): code is ErrorCode {

@@ -12,18 +12,12 @@ import { sharedEncoding } from "../codec/value-bytes.ts";
 import { plainTerms, type CallName, type CallTerms } from "../model/call-terms.ts";
 import { errorCodes, LatticeError } from "../model/error.ts";
 import { limits } from "../model/limits.ts";
-import type { Mark } from "../model/mark.ts";
+import type { Mark, SeenMark } from "../model/mark.ts";
 import { list, milliseconds, oneOf, prose, struct, text, varint } from "./field.ts";
 import type { CallKeys, Field, Incoming, Outgoing } from "./field.ts";
 import { acksByte, acksOf, callFlags, flagsOf, readFromOf, whenSplitOf } from "./call-flags.ts";
 import { replyFlags } from "./messages.ts";
-import type {
-  CallMessage,
-  FailureCode,
-  FailureMessage,
-  ReplyMessage,
-  SeenPartition,
-} from "./messages.ts";
+import type { CallMessage, FailureCode, FailureMessage, ReplyMessage } from "./messages.ts";
 
 /**
  * Well above what `checkKey` allows, so that a key that is slightly too long gets a helpful error
@@ -56,8 +50,8 @@ const mark: Field<Mark> = {
     return { term, position: from.bytes.varint() };
   },
 };
-const seenPartitions: Field<readonly SeenPartition[]> = list(
-  struct<SeenPartition>({ partition: varint, mark }),
+const seenPartitions: Field<readonly SeenMark[]> = list(
+  struct<SeenMark>({ partition: varint, mark }),
   limits.seenMarksMax,
 );
 

@@ -4,7 +4,7 @@
  */
 import type { CallTerms } from "../model/call-terms.ts";
 import type { BootId, NodeId, PartitionId, ProcessId } from "../model/ids.ts";
-import type { Mark } from "../model/mark.ts";
+import type { Mark, SeenMark } from "../model/mark.ts";
 import type { ErrorCode } from "../model/error.ts";
 import type { MemberIdentity, MembershipMessage } from "./membership-messages.ts";
 import type { ReplicationMessage } from "./replication-messages.ts";
@@ -204,14 +204,9 @@ export interface ReplyMessage {
   /** Node that ran it. */
   readonly node: NodeId;
   /** For a call in a session: what it was shown, by partition; with the flag `seen`. */
-  readonly seen: readonly SeenPartition[] | undefined;
+  readonly seen: readonly SeenMark[] | undefined;
   /** The encoded result; empty means `undefined`. */
   readonly value: Uint8Array;
-}
-
-export interface SeenPartition {
-  readonly partition: PartitionId;
-  readonly mark: Mark;
 }
 
 export const replyFlags = { degraded: 1, fromDedupe: 2, seen: 4, synced: 8 } as const;

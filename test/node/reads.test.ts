@@ -2,7 +2,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crdt, defineFunction, LatticeError } from "../../src/entry/main.ts";
+import { partitionOf } from "../../src/ring/partition.ts";
 import { createTestCluster } from "../../src/testing/test-cluster.ts";
+import { readToken } from "../../src/wire/session-token.ts";
 
 const page = defineFunction({
   state: { hits: crdt.counter() },
@@ -13,6 +15,9 @@ const page = defineFunction({
     },
     async hitOther(ctx, key: string): Promise<number> {
       return ctx.get(page, key).hit();
+    },
+    async hitAll(ctx, keys: string[]): Promise<void> {
+      for (const key of keys) await ctx.get(page, key).hit();
     },
   },
   queries: { hits: (ctx) => ctx.state.hits.value },
@@ -28,6 +33,12 @@ async function stage(seed: number) {
     cluster.split([lagging], [primary, other]);
   };
   return { cluster, primary, lagging, other, cut };
+}
+
+/** What a token says of the partition of a page. */
+function markOf(key: string, token: string) {
+  const { marks, partitionCount } = readToken(token);
+  return marks.get(partitionOf("page", key, partitionCount));
 }
 
 const any = { readFrom: "any", reply: "full" } as const;
@@ -102,6 +113,50 @@ test("a session sees what the calls did that its calls asked for", async () => {
   for (let read = 0; read < 20; read++) {
     assert.equal((await client.get("page", "a").with(any).hits()).value, 2);
   }
+});
+
+test("so it does when a call is answered from the record of its first run, by another primary", async () => {
+  const { cluster, primary, lagging, other } = await stage(4);
+  await using _ = cluster;
+  const keys = Array.from({ length: 100 }, (_unused, index) => `other-${String(index)}`);
+  const asking = keys.find((key) => cluster.primaryOf("page", key) === other) ?? "";
+  const hitOnce = async () => {
+    const client = await cluster.connect({ session: true });
+    const handle = client.get("page", asking).with({ idempotencyKey: "once" });
+    assert.equal(await handle.hitOther("a"), 1);
+    return client;
+  };
+  const first = await hitOnce();
+  await cluster.advance(100);
+  cluster.crash(other);
+  const again = await hitOnce();
+  assert.ok([primary, lagging].includes(cluster.primaryOf("page", asking)));
+  assert.ok(markOf("a", first.token()));
+  assert.deepEqual(markOf("a", again.token()), markOf("a", first.token()));
+});
+
+test("a repeated call keeps its session from an owner that lags behind what it asked for", async () => {
+  const { cluster, primary, cut } = await stage(4);
+  await using _ = cluster;
+  await cluster.client.get("page", "a").hit();
+  await cluster.advance(100);
+  cut();
+  const keys = Array.from({ length: 100 }, (_unused, index) => `other-${String(index)}`);
+  const other = keys.find((key) => cluster.primaryOf("page", key) === primary) ?? "";
+  for (let run = 0; run < 2; run++) {
+    const client = await cluster.connect({ session: true });
+    assert.equal(await client.get("page", other).with({ idempotencyKey: "once" }).hitOther("a"), 2);
+    for (let read = 0; read < 20; read++) {
+      assert.equal((await client.get("page", "a").with(any).hits()).value, 2);
+    }
+  }
+});
+
+test("many asks of one key leave room for what a session has seen of another", async () => {
+  await using cluster = await createTestCluster({ functions, nodes: 1, seed: 4 });
+  const client = await cluster.connect({ session: true });
+  await client.get("page", "asking").hitAll([...new Array<string>(300).fill("busy"), "a"]);
+  assert.ok(markOf("a", client.token()));
 });
 
 test("a session is not served degraded; others are", async () => {

@@ -40,6 +40,11 @@ const changes: readonly Step[] = [
 const others: readonly Step[] = [
   ends({ type: "ok", value: new Uint8Array(7) }),
   ends({ type: "ok", value: new Uint8Array(8) }),
+  ends({
+    type: "ok",
+    value: new Uint8Array(1),
+    seen: [{ partition: 3, mark: { term: { number: 1, process: "n1#1" }, position: 9 } }],
+  }),
   ends({ type: "failed", code: "not_found", message: "", data: input }),
   ({ live }) => live.note.set("x".repeat(600)),
   ({ timers }) => timers.set({ id: "t", operation: "ring", at: 5, every: undefined, input }),

@@ -8,6 +8,7 @@ import { crdt } from "../../src/definition/kinds.ts";
 import type { StateCommit } from "../../src/state/commit.ts";
 import { Draft } from "../../src/state/draft.ts";
 import { Entity } from "../../src/state/entity.ts";
+import { okOutcome } from "../../src/state/outcome.ts";
 
 export const shape = {
   counter: crdt.counter(),
@@ -211,7 +212,9 @@ const actions: readonly Action[] = [
     const received = Math.max(1, number - (value > 3 ? 0 : 2));
     const call = { number, path: value > 5 ? "1" : "", received, settled: received - 1 };
     if (entity.dedupe.lookup(key, call, call).type !== "new") return;
-    const outcome = { type: "ok", value: Uint8Array.of(number) } as const;
+    const mark = { term: { number, process: "n1#1" }, position: 200 * number };
+    const seen = number % 3 === 0 ? [{ partition: number, mark }] : [];
+    const outcome = okOutcome(Uint8Array.of(number), seen);
     const ended = { caller: key, ...call, until: 9, digest: 1, outcome };
     // Once a turn.
     if (recording.has(draft)) return;

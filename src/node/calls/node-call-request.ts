@@ -2,8 +2,7 @@
 import type { LatticeError } from "../../model/error.ts";
 import type { CallName, CallTerms } from "../../model/call-terms.ts";
 import type { NodeId, PartitionId } from "../../model/ids.ts";
-import type { Mark } from "../../model/mark.ts";
-import type { SeenPartition } from "../../wire/messages.ts";
+import type { Mark, SeenMark } from "../../model/mark.ts";
 
 /** Knows the number below which a caller has the answers to all its calls. */
 export interface Numbers {
@@ -36,7 +35,7 @@ export interface NodeCallRequest {
 /** A session as one of its calls needs it. */
 export interface CallSession {
   seenOf(partition: PartitionId): Mark | undefined;
-  readonly note: (seen: readonly SeenPartition[]) => void;
+  readonly note: (seen: readonly SeenMark[]) => void;
 }
 
 export interface NodeCallSuccess {
@@ -48,7 +47,7 @@ export interface NodeCallSuccess {
   readonly hops: number;
   readonly node: NodeId;
   /** What the session has seen now, for a call in a session. */
-  readonly seen: readonly SeenPartition[] | undefined;
+  readonly seen: readonly SeenMark[] | undefined;
 }
 
 export type NodeCallEnd =
