@@ -1,6 +1,6 @@
 /**
- * Callers that are sessions, and readers who want what is true now. They write, and read by any owner;
- * one hands its token on to another, which goes on from there. Judged by `session-judge.ts`.
+ * Callers that are sessions, and readers who want what is true now. They write, ask, and read by any
+ * owner; one hands its token on to another, which goes on from there. Judged by `session-judge.ts`.
  */
 import type { Client } from "../../src/client/client.ts";
 import type { CallOptions } from "../../src/definition/call-options.ts";
@@ -130,6 +130,12 @@ export class SessionCalls {
 
   #call(who: SimulatedClient, entity: EntityId, draw: number, timeoutMs: number): CallRecord {
     const call = { who, entity, timeoutMs } as const;
+    if (draw < 0.1) {
+      const { entities } = this.#workload;
+      const others = entities.slice(0, sessionEntityCount).filter((other) => other !== entity);
+      const targets = others.slice(Math.floor(draw * 10 * others.length)).slice(0, 1);
+      return this.#workload.call({ ...call, operation: "ask", targets });
+    }
     if (draw < 0.35) return this.#workload.call({ ...call, operation: "put" });
     const readFrom = draw < 0.85 ? "any" : "linearizable";
     return this.#workload.call({ ...call, operation: "seen", readFrom });

@@ -5,14 +5,20 @@
 import { majority } from "../../src/model/acks.ts";
 import type { Answer, CallRecord, History } from "./history.ts";
 import type { Violations } from "./invariants.ts";
+import { askedId } from "./simulated-functions.ts";
 
 type Shown = CallRecord & { readonly answer: Extract<Answer, { type: "ok" }> };
 
 export function judgeSessions(history: History, violations: Violations): void {
   // What was lost with a majority was seen by somebody.
   if (history.lossy.length > 0) return;
-  for (const calls of byEntity(history.calls)) {
+  const entities = [...byEntity(history.calls)];
+  const asks = entities
+    .flat()
+    .filter((call) => call.operation === "ask" && call.session !== undefined);
+  for (const calls of entities) {
     for (const later of calls) {
+      if (later.session !== undefined) judgeAsked(later, asks, { history, violations });
       if (later.session !== undefined) judgeSession(later, calls, { history, violations });
       if (later.readFrom === "linearizable") judgeFresh("C16", later, calls, violations);
       if (isOfMajority(later, history)) judgeFresh("C17", later, calls, violations);
@@ -40,6 +46,18 @@ function judgeSession(later: Shown, calls: readonly Shown[], { history, violatio
     const gone = earlier.answer.seen.find((id) => !seen.has(id));
     violations.check("C15", gone === undefined, () => {
       return `${nameOf(later)} missed ${gone ?? ""}, which ${nameOf(earlier)} had shown`;
+    });
+  }
+}
+
+/** C14 for what the session's calls of other entities asked of this one. */
+function judgeAsked(later: Shown, asks: readonly Shown[], { history, violations }: Court): void {
+  for (const earlier of asks) {
+    const [functionName, key] = earlier.targets[0] ?? [];
+    if (functionName !== later.functionName || key !== later.key) continue;
+    if (!isPast(earlier, later, history.handedOnAt)) continue;
+    violations.check("C14", later.answer.seen.includes(askedId(earlier.id)), () => {
+      return `${nameOf(later)} missed what ${nameOf(earlier)} of its own session had asked for`;
     });
   }
 }
