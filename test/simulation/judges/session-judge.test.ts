@@ -57,6 +57,13 @@ test("a session that misses its own write is C14, and what it was shown C15", ()
   assert.deepEqual(verdict([put(1, "a"), degraded]), ["C14"]);
 });
 
+test("a session that misses what its call of another key asked for is C14", () => {
+  const ask = put(1, "a", { operation: "ask", key: "other", targets: [["vault", "k"]] });
+  assert.deepEqual(verdict([ask, call(2, ["a?"])]), []);
+  assert.deepEqual(verdict([ask, call(2, [])]), ["C14"]);
+  assert.deepEqual(verdict([{ ...ask, session: undefined }, call(2, [])]), [], "not its call");
+});
+
 test("what was under way when a read was sent need not show", () => {
   const early = call(2, [], { sentOrder: 0.5 });
   assert.deepEqual(verdict([put(1, "a"), early]), []);
