@@ -17,6 +17,8 @@ const nodesMax = 16;
 /** Under calls some copy always lags a little, so the wait for them has an end. */
 const copiesWaitMsMax = 15_000;
 const copiesLookMs = 50;
+/** New owners count as copies a few messages before they can take over without the earlier ones. */
+const wholeLooksMin = 10;
 
 export const run: RunVerb = async (invocation, terminal) => {
   const nodes: NodeProcess[] = [];
@@ -74,7 +76,8 @@ async function startNodes(
 /** The first node begins with the only copies, and whoever is shown the others may kill one at once. */
 async function copiesMade(nodes: readonly NodeProcess[]): Promise<void> {
   const endsAt = performance.now() + copiesWaitMsMax;
-  while (performance.now() < endsAt) {
+  let wholeLooks = 0;
+  while (wholeLooks < wholeLooksMin && performance.now() < endsAt) {
     const all = await Promise.all(nodes.map((node) => node.status()));
     if (!all.every((status) => status !== undefined)) return;
     const ledCount = all.reduce((sum, { primaries }) => sum + primaries.length, 0);
@@ -82,7 +85,7 @@ async function copiesMade(nodes: readonly NodeProcess[]): Promise<void> {
       ({ members, underReplicated, partitionCount }) =>
         members.length >= all.length && underReplicated.length === 0 && ledCount === partitionCount,
     );
-    if (isWhole) return;
+    wholeLooks = isWhole ? wholeLooks + 1 : 0;
     await pause(copiesLookMs);
   }
 }
