@@ -133,7 +133,8 @@ export class SessionCalls {
     if (draw < 0.1) {
       const { entities } = this.#workload;
       const others = entities.slice(0, sessionEntityCount).filter((other) => other !== entity);
-      const targets = others.slice(Math.floor(draw * 10 * others.length)).slice(0, 1);
+      const at = Math.floor(draw * 10 * others.length);
+      const targets = others.slice(at, at + 1);
       return this.#workload.call({ ...call, operation: "ask", targets });
     }
     if (draw < 0.35) return this.#workload.call({ ...call, operation: "put" });

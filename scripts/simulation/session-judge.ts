@@ -18,8 +18,10 @@ export function judgeSessions(history: History, violations: Violations): void {
     .filter((call) => call.operation === "ask" && call.session !== undefined);
   for (const calls of entities) {
     for (const later of calls) {
-      if (later.session !== undefined) judgeAsked(later, asks, { history, violations });
-      if (later.session !== undefined) judgeSession(later, calls, { history, violations });
+      if (later.session !== undefined) {
+        judgeAsked(later, asks, { history, violations });
+        judgeSession(later, calls, { history, violations });
+      }
       if (later.readFrom === "linearizable") judgeFresh("C16", later, calls, violations);
       if (isOfMajority(later, history)) judgeFresh("C17", later, calls, violations);
     }
