@@ -53,8 +53,9 @@ export class SessionMarks {
 
 /** The token of one answer alone. */
 export function tokenOf(partitionCount: number, seen: readonly SeenMark[]): string {
-  const marks = new Map(seen.map(({ partition, mark }) => [partition, mark]));
-  return writeToken({ partitionCount, marks });
+  const marks = new SessionMarks("");
+  marks.note(seen);
+  return marks.token(partitionCount);
 }
 
 const nothing = { partitionCount: 0, marks: new Map<PartitionId, Mark>() };

@@ -16,6 +16,10 @@ const page = defineFunction({
     async hitOther(ctx, key: string): Promise<number> {
       return ctx.get(page, key).hit();
     },
+    async hitBoth(ctx, key: string): Promise<void> {
+      await ctx.get(page, key).hit();
+      ctx.state.hits.add(1);
+    },
     async hitAll(ctx, keys: string[]): Promise<void> {
       for (const key of keys) await ctx.get(page, key).hit();
     },
@@ -157,6 +161,17 @@ test("many asks of one key leave room for what a session has seen of another", a
   const client = await cluster.connect({ session: true });
   await client.get("page", "asking").hitAll([...new Array<string>(300).fill("busy"), "a"]);
   assert.ok(markOf("a", client.token()));
+});
+
+test("the token of a reply shows the call's own write, also if it asked a key of its partition", async () => {
+  await using cluster = await createTestCluster({ functions, nodes: 1, seed: 4 });
+  const client = await cluster.connect({ session: true });
+  const { partitionCount } = cluster.nodes[0]!.status();
+  const home = partitionOf("page", "a", partitionCount);
+  const keys = Array.from({ length: 10_000 }, (_unused, index) => `other-${String(index)}`);
+  const neighbour = keys.find((key) => partitionOf("page", key, partitionCount) === home) ?? "";
+  const { token } = await client.get("page", "a").with({ reply: "full" }).hitBoth(neighbour);
+  assert.deepEqual(markOf("a", token ?? ""), markOf("a", client.token()));
 });
 
 test("a session is not served degraded; others are", async () => {

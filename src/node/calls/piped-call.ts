@@ -17,6 +17,7 @@ import { termsOfStage } from "../../model/call-terms.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { NodeId } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
+import { newestMarks } from "../../model/mark.ts";
 import { maxStateDepth, type Value } from "../../model/value.ts";
 import type { Clock } from "../../platform/platform.ts";
 import {
@@ -198,14 +199,14 @@ class PipedCall implements CallUnderWay {
       else this.#settle({ ...failure, message: titled(next, at + 1, at + 1, failure.message) });
       return;
     }
-    const seen = [...(reply.seen ?? []), ...(end.seen ?? [])].slice(0, limits.seenMarksMax);
+    const seen = newestMarks([...(reply.seen ?? []), ...(end.seen ?? [])]);
     this.#settle({
       ...reply,
       id: call.id,
       flags: reply.flags | (end.degraded ? replyFlags.degraded : 0),
       copies: Math.min(reply.copies, end.copies),
       node: end.node,
-      seen,
+      seen: seen.slice(0, limits.seenMarksMax),
       value: end.value,
     });
   }
