@@ -20,7 +20,10 @@ export interface NodeStatus {
   readonly primaries: readonly { readonly partition: PartitionId; readonly term: number }[];
   /** Partitions of which this node holds a copy. */
   readonly copies: number;
-  /** Partitions led by this node that have too few owners, or one that lags or is unreachable. */
+  /**
+   * Partitions led by this node that have too few owners, one that lags or is unreachable, or a
+   * change of owners under way.
+   */
   readonly underReplicated: readonly PartitionId[];
   /** Partitions served without a majority. */
   readonly degraded: readonly PartitionId[];

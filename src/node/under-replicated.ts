@@ -4,7 +4,10 @@ import type { NodeId, PartitionId } from "../model/ids.ts";
 import type { Routes } from "./cluster/routes.ts";
 import type { Partitions } from "./partitions/partitions.ts";
 
-/** Partitions that currently have too few owners, or one that lags or is unreachable. */
+/**
+ * Partitions that currently have too few owners, one that lags or is unreachable, or a change of
+ * owners under way.
+ */
 export function* underReplicated(parts: {
   readonly partitions: Partitions;
   readonly routes: Routes;
@@ -22,6 +25,8 @@ export function* underReplicated(parts: {
     // replication would go on too early.
     const possible = Math.max(staying, routes.ownersOf(partition).length);
     const wanted = Math.min(settings.replicas, possible);
-    if (!replica.isReplicated(wanted)) yield partition;
+    // While a replaced set has a say, the new owners may be unable to take over without it.
+    const isChanging = replica.owners?.previous.length !== 0;
+    if (isChanging || !replica.isReplicated(wanted)) yield partition;
   }
 }

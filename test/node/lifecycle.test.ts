@@ -142,3 +142,25 @@ void test("a cluster is not told whole while a node that came back holds nothing
   assert.equal(node.status().copies, 64);
   await cluster.end();
 });
+
+void test("the founder may die at the first moment at which nothing is under-replicated", async () => {
+  for (let seed = 1; seed <= 12; seed++) {
+    const cluster = new VirtualCluster(seed);
+    for (const host of ["a", "b", "c"]) await cluster.start(host);
+    await cluster.until("nothing is said to lack a copy", () => {
+      const all = [...cluster.nodes.values()].map(({ node }) => node.status());
+      return (
+        all.every(
+          ({ members, underReplicated }) => members.length === 3 && underReplicated.length === 0,
+        ) && all.flatMap(({ primaries }) => primaries).length === 64
+      );
+    });
+    cluster.crash("a");
+    const leading = (): number =>
+      ["b", "c"]
+        .flatMap((host) => [...cluster.node(host).parts.partitions.held()])
+        .filter(([, replica]) => replica.serving === "primary").length;
+    await cluster.until(`seed ${String(seed)}: the others lead all`, () => leading() === 64, 5_000);
+    await cluster.end();
+  }
+});

@@ -17,8 +17,6 @@ const nodesMax = 16;
 /** Under calls some copy always lags a little, so the wait for them has an end. */
 const copiesWaitMsMax = 15_000;
 const copiesLookMs = 50;
-/** New owners count as copies a few messages before they can take over without the earlier ones. */
-const wholeLooksMin = 10;
 
 export const run: RunVerb = async (invocation, terminal) => {
   const nodes: NodeProcess[] = [];
@@ -76,16 +74,17 @@ async function startNodes(
 /** The first node begins with the only copies, and whoever is shown the others may kill one at once. */
 async function copiesMade(nodes: readonly NodeProcess[]): Promise<void> {
   const endsAt = performance.now() + copiesWaitMsMax;
-  let wholeLooks = 0;
-  while (wholeLooks < wholeLooksMin && performance.now() < endsAt) {
+  while (performance.now() < endsAt) {
     const all = await Promise.all(nodes.map((node) => node.status()));
     if (!all.every((status) => status !== undefined)) return;
-    const ledCount = all.reduce((sum, { primaries }) => sum + primaries.length, 0);
+    const led = new Set(
+      all.flatMap(({ primaries }) => primaries.map(({ partition }) => partition)),
+    );
     const isWhole = all.every(
       ({ members, underReplicated, partitionCount }) =>
-        members.length >= all.length && underReplicated.length === 0 && ledCount === partitionCount,
+        members.length >= all.length && underReplicated.length === 0 && led.size === partitionCount,
     );
-    wholeLooks = isWhole ? wholeLooks + 1 : 0;
+    if (isWhole) return;
     await pause(copiesLookMs);
   }
 }
