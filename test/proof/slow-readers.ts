@@ -77,11 +77,15 @@ class Readers {
 }
 
 /** @returns the last text of each kind */
-async function write({ client }: Stage<Functions>, count: number): Promise<Record<Kind, string>> {
+async function write(
+  { client }: Stage<Functions>,
+  count: number,
+  bytes = textBytes,
+): Promise<Record<Kind, string>> {
   const last = { ticker: "", page: "" };
   for (let n = 0; n < count; n++) {
     for (const kind of kinds) {
-      last[kind] = "".padEnd(textBytes, `${performance.now()} `);
+      last[kind] = "".padEnd(bytes, `${performance.now()} `);
       await Promise.all([
         client.get(kind, "a").replace(last[kind]),
         pause(intervalMs / kinds.length),
@@ -169,6 +173,8 @@ async function run(stage: Stage<Functions>) {
   for (let n = 0; n < (smoke ? 1 : target.runs); n++) {
     const usual = smoke ? undefined : await measure();
     const resume = slow.stall();
+    // More at once than a node keeps for editors: in a short stall, a repeated poll could keep up.
+    if (smoke) await write(stage, 6, 16 * textBytes);
     const stalled = await measure();
     runs.push({ usual: usual ?? stalled, stalled, behind: await resume(stalled.last) });
     say(
