@@ -171,6 +171,7 @@ test("the token of a reply shows the call's own write, also if it asked a key of
   const keys = Array.from({ length: 10_000 }, (_unused, index) => `other-${String(index)}`);
   const neighbour = keys.find((key) => partitionOf("page", key, partitionCount) === home) ?? "";
   const { token } = await client.get("page", "a").with({ reply: "full" }).hitBoth(neighbour);
+  assert.ok(markOf("a", client.token()));
   assert.deepEqual(markOf("a", token ?? ""), markOf("a", client.token()));
 });
 
