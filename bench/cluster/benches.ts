@@ -110,6 +110,8 @@ export function benchesAgainst(commit: string): readonly ClusterBench[] {
 export const profiledWorks: readonly Work[] = [
   { name: "one", subject: "latticework", load: saturating },
   { name: "single", subject: "latticework", load: one },
+  { name: "send", subject: "latticework-sending", load: many },
+  { name: "identity", subject: "latticework-with-auth", load: many },
   { name: "many-keys", subject: "latticework", load: millionKeys },
   { name: "majority", subject: "latticework-replicated", load: saturating },
   { name: "majority-single", subject: "latticework-replicated", load: one },
