@@ -19,6 +19,7 @@ import { routeKey, type Functions } from "../examples/flights/functions.ts";
 import { readFlights } from "../examples/flights/records.ts";
 import { Replay, type ReplayResult } from "../examples/flights/replay.ts";
 import { freePorts } from "./cluster/free-ports.ts";
+import { leadTheirShares } from "./cluster/lead-their-shares.ts";
 import { NodeProcess } from "./cluster/node-process.ts";
 import { openBrowser } from "./cluster/open-browser.ts";
 import { Progress } from "./cluster/progress.ts";
@@ -49,8 +50,6 @@ const firstPort = 7400;
 const concurrency = 256;
 /** Share of the replay after which a node is killed. */
 const killAt = 0.5;
-/** No node may lead less than this part of its share when the replay begins. */
-const leastShare = 0.6;
 const settleTimeoutMs = 60_000;
 const askEveryMs = 10;
 const functionsFile = fileURLToPath(new URL("../examples/flights/functions.ts", import.meta.url));
@@ -232,20 +231,15 @@ async function startNext(
   return node;
 }
 
-/** Every partition has all its copies, and every node leads some. */
+/** Every partition has all its copies, and every node leads its share. */
 async function balanced(nodes: readonly NodeProcess[], partitions: number): Promise<void> {
   process.stdout.write(`Spreading ${String(partitions)} partitions … `);
   const startedAt = performance.now();
-  const least = (leastShare * partitions) / nodes.length;
   const isBalanced = async (): Promise<boolean> => {
     const all = await Promise.all(nodes.map((node) => node.status()));
     const led = all.reduce((sum, status) => sum + status.primaries.length, 0);
-    return (
-      led === partitions &&
-      all.every(({ underReplicated, primaries }) => {
-        return underReplicated.length === 0 && primaries.length > least;
-      })
-    );
+    const areWhole = all.every(({ underReplicated }) => underReplicated.length === 0);
+    return led === partitions && areWhole && leadTheirShares(all);
   };
   await until("all partitions have three copies", settleTimeoutMs, isBalanced);
   console.log(`${((performance.now() - startedAt) / 1_000).toFixed(1)} s`);

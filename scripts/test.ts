@@ -1,10 +1,11 @@
 /**
- * Runs the tests: `npm test`, or `npm test -- ring codec` for the files whose path contains one of
- * the words. Node's own runner does the work. For each process, of one test file or of several that
- * share it, it gets a small file that imports them; and the run is judged by what it overlooks.
+ * Runs a tier of the tests (`--tier=system`; the quick one by default), or with words, as in
+ * `npm test -- ring codec`, the files whose path contains one. Node's own runner does the work. For
+ * each process, of one test file or of several that share it, it gets a small file that imports them;
+ * and the run is judged by what it overlooks.
  */
 import { spawn } from "node:child_process";
-import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { pathToFileURL } from "node:url";
@@ -14,6 +15,7 @@ import { listTestFiles } from "./testing/list-test-files.ts";
 import { planProcesses } from "./testing/plan-processes.ts";
 import { ProgressWatch } from "./testing/progress-watch.ts";
 import { notesVariable } from "./testing/run-test-files.ts";
+import { thoroughVariable, tiers } from "./testing/tiers.ts";
 import { unendedFiles, writeEntries, type Entry } from "./testing/write-entries.ts";
 
 /** A process hangs when none of its tests has ended for so long, on a machine however slow. */
@@ -23,11 +25,13 @@ const tickMs = 1_000;
 const graceMs = 10_000;
 const knownNeeds = ["chromium", "netns"];
 
-const words = process.argv.slice(2);
+const args = process.argv.slice(2);
+const tier = tiers.find((name) => args.includes(`--tier=${name}`)) ?? "quick";
+const words = args.filter((word) => word !== `--tier=${tier}`);
 const budgetS = process.env["TEST_BUDGET_S"];
 const budgetMs = budgetS === undefined ? undefined : Number(budgetS) * 1000;
 const required = (process.env["CI_REQUIRE"] ?? "").split(",").filter((need) => need !== "");
-const files = listTestFiles(repositoryRoot, words);
+const files = listTestFiles(repositoryRoot, tier, words);
 const problem = inputProblem();
 
 if (problem === undefined) process.exitCode = await runAll();
@@ -39,7 +43,7 @@ else {
 function inputProblem(): string | undefined {
   if (files.length === 0) {
     return words.length === 0
-      ? "there is no test: test/ holds no *.test.ts"
+      ? `the tier ${tier} has no test`
       : `no test file's path contains ${words.map((word) => `"${word}"`).join(" or ")}`;
   }
   if (budgetMs !== undefined && !(budgetMs > 0))
@@ -74,7 +78,7 @@ async function runAll(): Promise<number> {
     print({ ...judgement, problems });
     return problems.length === 0 ? 0 : 1;
   } finally {
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(folder, { recursive: true, force: true, maxRetries: 3 });
   }
 }
 
@@ -87,7 +91,7 @@ interface NodeEnd {
 
 function runNode(entries: readonly Entry[], record: string, notes: string): Promise<NodeEnd> {
   const reporter = pathToFileURL(path.join(import.meta.dirname, "testing/record-reporter.mjs"));
-  const args = [
+  const flags = [
     ...["--enable-source-maps", "--test", "--test-concurrency=4"],
     ...["--test-reporter=spec", "--test-reporter-destination=stdout"],
     ...[`--test-reporter=${reporter.href}`, `--test-reporter-destination=${record}`],
@@ -95,8 +99,14 @@ function runNode(entries: readonly Entry[], record: string, notes: string): Prom
   ];
   // A runner that is itself started by a test must not take itself for a part of that run.
   const { NODE_TEST_CONTEXT: _context, ...others } = process.env;
-  const env = { ...others, [notesVariable]: notes };
-  const child = spawn(process.execPath, args, { cwd: repositoryRoot, stdio: "inherit", env });
+  // Whatever tests and their programs leave there goes with the run, also when they are killed.
+  const temporary = path.join(notes, "t");
+  mkdirSync(temporary);
+  const env = {
+    ...{ ...others, TMPDIR: temporary, TEMP: temporary },
+    ...{ [notesVariable]: notes, [thoroughVariable]: String(tier === "verify") },
+  };
+  const child = spawn(process.execPath, flags, { cwd: repositoryRoot, stdio: "inherit", env });
   let hung: readonly string[] = [];
   // Whoever allows the whole run less does not wait longer for one test.
   const watch = new ProgressWatch(entries, Math.min(silenceMsMax, budgetMs ?? Infinity) / tickMs);

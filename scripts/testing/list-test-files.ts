@@ -3,10 +3,13 @@
  * here and handed over by name.
  */
 import { sourceFiles } from "../checks/source-files.ts";
+import { tiersOf, type Tier } from "./tiers.ts";
 
-/** All test files whose path contains any of `words`; all of them without words. */
-export function listTestFiles(root: string, words: readonly string[]): string[] {
-  return sourceFiles(root, [".test.ts"])
-    .filter((file) => file.startsWith("test/"))
-    .filter((file) => words.length === 0 || words.some((word) => file.includes(word)));
+/** The test files of a tier; with `words`, those of any tier whose path contains one of them. */
+export function listTestFiles(root: string, tier: Tier, words: readonly string[]): string[] {
+  const isWanted = (file: string): boolean =>
+    words.length === 0 ? tiersOf(file).includes(tier) : words.some((word) => file.includes(word));
+  return sourceFiles(root, [".test.ts"]).filter(
+    (file) => file.startsWith("test/") && isWanted(file),
+  );
 }

@@ -1,6 +1,6 @@
 /**
  * Strangers on a real node's port: garbage, damaged frames, half a hello, connections that say
- * nothing. The node closes them and goes on serving everybody else. `FUZZ_SEED=n` repeats a run.
+ * nothing. The node closes them and goes on serving everybody else. `TEST_SEED=2` draws other bytes.
  */
 import assert from "node:assert/strict";
 import { createConnection } from "node:net";
@@ -19,7 +19,7 @@ import type { HelloMessage } from "../../src/wire/messages.ts";
 import type { Functions } from "./functions/hostile.ts";
 
 const functionsFile = fileURLToPath(new URL("functions/hostile.ts", import.meta.url));
-const seed = Number(process.env["FUZZ_SEED"] ?? Date.now() % 1_000_000);
+const seed = Number(process.env["TEST_SEED"] ?? 1);
 const random = seededRandom(seed);
 const damagedCount = 400;
 /** Strangers at once. */

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { crdt, defineFunction, internal, type Functions } from "latticework";
 import { createTestCluster, type TestCluster } from "latticework/testing";
 import { randomBelow } from "../../src/model/random.ts";
+import { isThorough } from "../support/is-thorough.ts";
 import { callRaw, dialClient } from "./support/raw-peer.ts";
 import { VirtualCluster } from "./support/virtual-cluster.ts";
 
@@ -169,7 +170,7 @@ test("what both versions write on their sides of a split is joined, and brought 
   }
 });
 
-const seedCount = process.env["CI"] === "true" ? 8 : 2;
+const seedCount = isThorough ? 8 : 2;
 for (let seed = 1; seed <= seedCount; seed += 1) {
   test(`whatever happens to the nodes, version 2 finds what version 1 wrote: seed ${seed}`, async () => {
     await using cluster = await start(first, 4, seed);

@@ -1,6 +1,3 @@
-import { test } from "node:test";
-import { assertFallsShort, assertHolds } from "../support/prove.ts";
+import { testProof } from "../support/prove.ts";
 
-test("deploy holds in smoke size", () => assertHolds("deploy"));
-
-test("deploy falls short when its fault is planted", () => assertFallsShort("deploy"));
+testProof("deploy");

@@ -1,6 +1,3 @@
-import { test } from "node:test";
-import { assertFallsShort, assertHolds } from "../support/prove.ts";
+import { testProof } from "../support/prove.ts";
 
-test("flights holds in smoke size", () => assertHolds("flights"));
-
-test("flights falls short when its fault is planted", () => assertFallsShort("flights"));
+testProof("flights");

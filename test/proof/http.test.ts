@@ -1,9 +1,3 @@
-import { test } from "node:test";
-import { assertFallsShort, assertHolds } from "../support/prove.ts";
-import { requires } from "../support/requires.ts";
+import { testProof } from "../support/prove.ts";
 
-test("http holds in smoke size", requires("curl"), () => assertHolds("http"));
-
-test("http falls short when its fault is planted", requires("curl"), () =>
-  assertFallsShort("http"),
-);
+testProof("http", "curl");

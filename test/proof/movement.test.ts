@@ -1,6 +1,3 @@
-import { test } from "node:test";
-import { assertFallsShort, assertHolds } from "../support/prove.ts";
+import { testProof } from "../support/prove.ts";
 
-test("movement holds in smoke size", () => assertHolds("movement"));
-
-test("movement falls short when its fault is planted", () => assertFallsShort("movement"));
+testProof("movement");

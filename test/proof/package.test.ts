@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { before, test } from "node:test";
-import { assertFallsShort, prove } from "../support/prove.ts";
+import { prove, testControl } from "../support/prove.ts";
 import { requires } from "../support/requires.ts";
 import type { ProgramEnd } from "../support/run-program.ts";
 
@@ -24,4 +24,4 @@ test("all of package that needs no browser holds everywhere", () => {
   );
 });
 
-test("package falls short when its fault is planted", () => assertFallsShort("package"));
+testControl("package");

@@ -3,7 +3,7 @@
 export interface ProofOptions {
   /** Plant the fault that the proof names: it must then fall short. */
   readonly control: boolean;
-  /** Short, for `npm test`. */
+  /** Short, for the tests. */
   readonly smoke: boolean;
   /** How often in a row, for proofs that say so. */
   readonly runs: number;

@@ -1,7 +1,3 @@
-import { test } from "node:test";
-import { assertFallsShort, assertHolds } from "../support/prove.ts";
+import { testProof } from "../support/prove.ts";
 
-test("reconnect-storm holds in smoke size", () => assertHolds("reconnect-storm"));
-
-test("reconnect-storm falls short when its fault is planted", () =>
-  assertFallsShort("reconnect-storm"));
+testProof("reconnect-storm");

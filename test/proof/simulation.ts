@@ -22,7 +22,7 @@ import {
 import { targets } from "./targets.ts";
 
 const mutant = "followers-keep-what-a-snapshot-lacks";
-/** Two in three catch the mutant; how many hold is what `test/simulation` tells in the same run. */
+/** Two in three catch the mutant; how many hold is what `test/simulation` tells. */
 const smokeSeeds = 2;
 const timeoutMs = 3 * 3_600_000;
 

@@ -1,6 +1,3 @@
-import { test } from "node:test";
-import { assertFallsShort, assertHolds } from "../support/prove.ts";
+import { testProof } from "../support/prove.ts";
 
-test("totals holds in smoke size", () => assertHolds("totals"));
-
-test("totals falls short when its fault is planted", () => assertFallsShort("totals"));
+testProof("totals");

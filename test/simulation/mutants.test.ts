@@ -1,4 +1,4 @@
-// That the simulator catches one, by `npm run mutants`, is what the proof `mutants` says in the same run.
+// That the simulator catches one, by `npm run mutants`, is what `npm run verify` shows.
 import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
 import path from "node:path";

@@ -8,9 +8,10 @@ import { randomBelow } from "../../src/model/random.ts";
 import { VirtualDisk } from "../../src/platform/virtual/virtual-disk.ts";
 import { VirtualFolder } from "../../src/platform/virtual/virtual-folder.ts";
 import { VirtualTime } from "../../src/platform/virtual/virtual-time.ts";
+import { isThorough } from "../support/is-thorough.ts";
 import { Registers } from "./registers.ts";
 
-const seeds = process.env["CI"] === "true" ? 800 : 50;
+const seeds = isThorough ? 800 : 50;
 const livesPerSeed = 6;
 
 test(`${String(seeds)} disks keep what was synced through kills, power cuts and failures`, async () => {

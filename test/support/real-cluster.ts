@@ -5,6 +5,7 @@
  */
 import type { NodeStatus } from "latticework/node";
 import type { CopyReport, CopyWanted } from "../../scripts/cluster/copy-report.ts";
+import { leadTheirShares } from "../../scripts/cluster/lead-their-shares.ts";
 import { NodeProcess } from "../../scripts/cluster/node-process.ts";
 import { patienceMs } from "../../scripts/cluster/patience.ts";
 import { reportsByNode, unequalPartitions } from "../../scripts/cluster/unequal-partitions.ts";
@@ -39,7 +40,7 @@ export interface RealClusterOptions {
  */
 export const smokeCluster = { partitions: 128, flags: ["--no-opt"] } as const;
 
-/** The load cap of the ring allows less than its share, but never as little as this part of it. */
+/** Of an even share of the copies; the load cap of the ring leaves each node more. */
 const leastShare = 0.6;
 /** Entities asked of a node in one message: it answers nothing else meanwhile. */
 const copiesPerQuestion = 2_000;
@@ -140,10 +141,9 @@ export class RealCluster {
 
   /** It is whole, and every node leads its share. */
   async balanced(): Promise<void> {
-    const share = Math.floor((this.partitions / this.#nodes.length) * leastShare);
     await until("every node leads its share", patienceMs, async () => {
       const all = await this.statuses();
-      return this.#areWhole(all) && all.every(({ primaries }) => primaries.length >= share);
+      return this.#areWhole(all) && leadTheirShares(all);
     });
   }
 

@@ -1,0 +1,48 @@
+/** Which test files each of the three commands runs. A file that no list names is quick. */
+
+export const tiers = ["quick", "system", "verify"] as const;
+export type Tier = (typeof tiers)[number];
+
+/** Set for the tests of `verify`, which then run more seeds, and the controls of proofs. */
+export const thoroughVariable = "LATTICEWORK_TEST_THOROUGH";
+
+/** The first row in which a path begins with one of the words decides. */
+const rows: readonly (readonly [readonly Tier[], readonly string[]])[] = [
+  [
+    ["quick", "verify"],
+    [
+      // The one failover of real processes.
+      "proof/flights.",
+      ...["simulation/seeds.", "storage/power-cuts.", "node/versions."],
+    ],
+  ],
+  [["quick"], ["simulation/judges/", "simulation/regressions."]],
+  [
+    ["system", "verify"],
+    // What only these proofs drive from outside: pages, commands, the package, foreign clients.
+    [
+      ...["proof/application.", "proof/console.", "proof/export-import.", "proof/http."],
+      ...["proof/locked.", "proof/newcomer-cli.", "proof/package.", "proof/write-together."],
+    ],
+  ],
+  [
+    ["system"],
+    [
+      ...["browser/", "cli/", "cluster/", "deploy/", "package/", "released/", "tools/"],
+      ...["examples/pages.", "gateway/console.", "simulation/mutants."],
+    ],
+  ],
+  [
+    ["verify"],
+    [
+      ...["proof/", "simulation/", "bench/run.", "support/linearizability/"],
+      ...["model/disks/", "model/replication/", "model/run."],
+    ],
+  ],
+];
+
+/** @param file its path from the root */
+export function tiersOf(file: string): readonly Tier[] {
+  const row = rows.find(([, words]) => words.some((word) => file.startsWith(`test/${word}`)));
+  return row?.[0] ?? ["quick"];
+}
