@@ -7,7 +7,7 @@ import path from "node:path";
 import { pathToFileURL } from "node:url";
 import { parseArgs } from "node:util";
 import { LatticeError, type Functions } from "latticework";
-import { leaveOnSignals } from "../src/cli/start/leave-on-signals.ts";
+import { abortOnSignals } from "../src/cli/start/abort-on-signals.ts";
 import { nodeOptionsOf } from "../src/cli/start/node-flags.ts";
 import { outliveHandlers } from "../src/cli/start/outlive-handlers.ts";
 import type { LatticeNode } from "../src/node/lattice-node.ts";
@@ -104,7 +104,7 @@ async function main(): Promise<void> {
   );
   const acks = values.durable ? "durable" : undefined;
   const node = await launchInspectable(
-    { ...options, acks },
+    { ...options, acks, signal: abortOnSignals() },
     {
       ways: waysOf(values.dial),
       damping: !values["no-rest"],
@@ -113,9 +113,9 @@ async function main(): Promise<void> {
     },
   );
   announce(node);
-  leaveOnSignals(node);
   answerParent(node, functions);
   await node.stopped;
+  if (node.failure !== undefined) throw node.failure;
   if (process.connected) process.disconnect();
 }
 

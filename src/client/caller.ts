@@ -321,8 +321,9 @@ export class Caller implements CallOwner {
       );
     const now = this.#platform.clock.now();
     for (const call of stale) {
-      call.link?.send({ type: "cancel", id: call.id });
-      if (!call.isQuery) call.attemptsSoFar().mayHaveRun = true;
+      // A call that was forwarded may be running at the primary; then the retry waits for its record.
+      if (call.isQuery) call.link?.send({ type: "cancel", id: call.id });
+      else call.attemptsSoFar().mayHaveRun = true;
       this.#leave(call, false);
       this.#dispatch.send(call, now);
     }

@@ -18,7 +18,19 @@ if (major < neededMajor || (major === neededMajor && minor < neededMinor)) {
   );
   process.exitCode = 1;
 } else {
+  // The kernel drops a signal to process 1, as in a container, unless it has a handler.
+  if (process.pid === 1) {
+    endOn("SIGINT", 130);
+    endOn("SIGTERM", 143);
+  }
   void import("../cli/command-line.ts").then(({ runCommandLine }) =>
     runCommandLine(process.argv.slice(2)),
   );
+}
+
+/** Unless the command has a handler of its own by then. */
+function endOn(signal: NodeJS.Signals, code: number): void {
+  process.on(signal, () => {
+    if (process.listenerCount(signal) === 1) process.exit(code);
+  });
 }

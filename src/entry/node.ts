@@ -8,6 +8,7 @@ import type { Session, SessionOptions } from "../definition/session.ts";
 import type { Functions } from "../definition/function-definition.ts";
 import { checkAttachOptions, type AttachOptions } from "../gateway/attach-options.ts";
 import { Gateway } from "../gateway/gateway.ts";
+import type { LatticeError } from "../model/error.ts";
 import { ThreadPool } from "../node/compute/thread-pool.ts";
 import { launchNode, type NodeWorld } from "../node/launch.ts";
 import { nodeTransport } from "../node/node-transport.ts";
@@ -64,6 +65,11 @@ export interface Node<F extends Functions> extends Searcher<F>, AsyncDisposable 
   readonly address: string;
   /** Resolves when the node has stopped, for whatever reason. */
   readonly stopped: Promise<void>;
+  /**
+   * Why the node stopped against its will: its cluster forgot it, or a later start replaced it.
+   * `undefined` while it runs and after it has left.
+   */
+  readonly failure: LatticeError | undefined;
   /**
    * A handle to call a function from this process; without the network if this node leads the key.
    */
@@ -162,7 +168,7 @@ export interface Node<F extends Functions> extends Searcher<F>, AsyncDisposable 
  * @throws LatticeError `invalid_argument` for an invalid option, `failed_precondition` if the port
  *   or the node id is taken, `incompatible` if a join address belongs to another cluster,
  *   `unauthenticated` if it has another secret, `permission_denied` for an address other than
- *   loopback without `secret`
+ *   loopback without `secret`, `cancelled` if `signal` is aborted before the node is ready
  */
 export async function startNode<F extends Functions>(options: NodeOptions<F>): Promise<Node<F>> {
   const settings = checkNodeOptions(options);
@@ -194,6 +200,9 @@ export async function startNode<F extends Functions>(options: NodeOptions<F>): P
     id: node.identity.id,
     address: node.identity.address,
     stopped: node.stopped,
+    get failure() {
+      return node.failure;
+    },
     get: <N extends keyof F & string>(name: N, key: string) =>
       node.get(name, key) as HandleOf<F, N, true>,
     session: (options) => {

@@ -4,7 +4,7 @@
  */
 import type { Acks } from "../model/acks.ts";
 import type { CallTerms } from "../model/call-terms.ts";
-import type { NodeId } from "../model/ids.ts";
+import type { NodeId, PartitionId } from "../model/ids.ts";
 import type { LatticeError } from "../model/error.ts";
 import type { Mark, SeenMark } from "../model/mark.ts";
 import type { HybridTime } from "../model/time.ts";
@@ -82,6 +82,19 @@ export type Release =
     }
   /** It ran, but its outcome is unknown. */
   | { readonly type: "indeterminate" };
+
+/** Keeps a partition from moving to another node while handlers run on it. */
+export interface Moves {
+  /** A handler awaits something. `call` and `handler` only tell calls and handlers apart. */
+  began(partition: PartitionId, call: object, handler: object): void;
+  /** Does nothing for a call that has not begun so. */
+  ended(partition: PartitionId, call: object): void;
+  /**
+   * When a call should come back because it would hold up a move; 0 if it may begin.
+   * @param deadlineAt of the call: one that cannot wait begins
+   */
+  retryAfterMs(partition: PartitionId, handler: object, deadlineAt: number): number;
+}
 
 /** Calls to other entities from inside a turn. */
 export interface Calls {

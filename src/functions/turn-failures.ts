@@ -49,6 +49,11 @@ export function notServed(turn: Turn): LatticeError {
   return turnError(turn, "unavailable", `this node does not serve the key now; ${nothing}`);
 }
 
+export function moving(turn: Turn, retryAfterMs: number): LatticeError {
+  const why = "the key is about to move to another node";
+  return turnError(turn, "unavailable", `${why}; ${nothing}`, { retryAfterMs });
+}
+
 export function splitRefused(turn: Turn): LatticeError {
   const isDurable = turn.acks === "durable";
   const what = isDurable ? "the call is to be durable" : 'whenSplit is "refuse"';

@@ -5,7 +5,7 @@ import type { Value } from "../model/value.ts";
 import type { NodePlatform } from "../platform/platform.ts";
 import { upkeepDefault } from "../state/draft.ts";
 import type { Upkeep } from "../state/draft.ts";
-import type { Calls, Compute, Store } from "./ports.ts";
+import type { Calls, Compute, Moves, Store } from "./ports.ts";
 import type { Registry } from "./registry.ts";
 
 export interface TurnServices {
@@ -16,6 +16,8 @@ export interface TurnServices {
   readonly values: ValueCodec;
   readonly platform: Omit<NodePlatform, "loopDelay">;
   readonly settings: TurnSettings;
+  /** Absent where nothing moves. */
+  readonly moves?: Moves;
   /** An import is about to write this entity, with timers that may be overdue. */
   readonly holdTimers?: (name: EntityName) => void;
 }

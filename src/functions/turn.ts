@@ -60,7 +60,8 @@ export interface OpenAsk {
 export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
   readonly request: TurnRequest;
   readonly operation: RegisteredOperation;
-  readonly deadlineAt: number;
+  /** For a sent call or a timer: of its wait at first, and then of its run. */
+  deadlineAt: number;
   readonly #watcher: TurnWatcher;
   phase: TurnPhase = "waiting";
   /** Its place among the open turns of its node; 0: none. */

@@ -87,6 +87,11 @@ export class Turns implements TurnWatcher, TurnEnds {
     return this.#inFlightCount;
   }
 
+  /** Those of them that take longer than one pass of the event loop. */
+  get open(): readonly object[] {
+    return this.#open.values();
+  }
+
   /** Retries that were answered with the result of their first run. */
   get dedupeHitCount(): number {
     return this.#dedupeHitCount;
@@ -133,9 +138,8 @@ export class Turns implements TurnWatcher, TurnEnds {
 
   #turnOf(request: TurnRequest, operation: RegisteredOperation): Turn {
     const { settings } = operation.function;
-    const { arrivedAt } = request;
     const terms = {
-      deadlineAt: Math.min(request.deadlineAt, arrivedAt + settings.deadlineMs),
+      deadlineAt: deadlineOf(request, settings.deadlineMs),
       acks: acksFor(request.terms, settings.acks ?? this.#services.settings.acksDefault),
     };
     return new Turn(request, operation, terms, this);
@@ -321,7 +325,7 @@ export class Turns implements TurnWatcher, TurnEnds {
     const mayWait = this.#queues.size > 0 && !turn.operation.isQuery && !turn.isStateless;
     const queue = mayWait ? this.#queues.get(turn.name) : undefined;
     if (queue === undefined) {
-      this.#begin(turn, undefined, now);
+      this.#beginUnlessMoving(turn, undefined, now);
       return;
     }
     const refusal = this.#waitRefusal(turn, queue);
@@ -344,15 +348,30 @@ export class Turns implements TurnWatcher, TurnEnds {
     return failures.mustNotWait(turn);
   }
 
+  /** A nested call always begins: the handler that asks may be what the move waits for. */
+  #beginUnlessMoving(turn: Turn, queue: EntityQueue | undefined, now: number): void {
+    const { request, operation } = turn;
+    const deadlineAt = isUnattended(request) ? Infinity : turn.deadlineAt;
+    const { partition } = request.address;
+    const retryAfterMs = this.#services.moves?.retryAfterMs(partition, operation, deadlineAt) ?? 0;
+    if (retryAfterMs === 0 || turn.isNested) this.#begin(turn, queue, now);
+    else this.settle(turn, failed(failures.moving(turn, retryAfterMs)));
+  }
+
   /** Starts a turn; `queue` is that of its entity, if there is one. */
   #begin(turn: Turn, queue: EntityQueue | undefined, now: number): void {
+    const { request, operation } = turn;
+    if (isUnattended(request)) {
+      turn.deadlineAt = Math.min(request.deadlineAt, now + operation.function.settings.deadlineMs);
+    }
     this.meter.begin(turn, now);
     const runner = turn.isStateless ? this.#statelessRunner : this.#runner;
     const promise = runner.begin(turn, now);
     if (promise === undefined) return;
     const pausedAt = this.#now();
     this.meter.pause(turn, pausedAt);
-    if (!turn.operation.isQuery && !turn.isStateless) this.#holdEntity(turn, queue);
+    if (!turn.isStateless) this.#services.moves?.began(request.address.partition, turn, operation);
+    if (!operation.isQuery && !turn.isStateless) this.#holdEntity(turn, queue);
     this.#watch(turn, pausedAt);
     promise.then(
       (result) => {
@@ -403,8 +422,9 @@ export class Turns implements TurnWatcher, TurnEnds {
     }
   }
 
-  /** Releases the entity, if `turn` holds it. */
+  /** Releases the entity and its partition, if `turn` holds them. */
   #free(turn: Turn): void {
+    this.#services.moves?.ended(turn.request.address.partition, turn);
     const queue = this.#queues.get(turn.name);
     if (queue?.running !== turn) return;
     queue.running = undefined;
@@ -419,7 +439,7 @@ export class Turns implements TurnWatcher, TurnEnds {
         return;
       }
       const now = this.#now();
-      if (turn.deadlineAt > now) this.#begin(turn, queue, now);
+      if (turn.deadlineAt > now) this.#beginUnlessMoving(turn, queue, now);
       else this.settle(turn, failed(failures.expired(turn)));
     }
   }
@@ -462,6 +482,22 @@ export class Turns implements TurnWatcher, TurnEnds {
     if (operation.isInternal || !this.latencies.isWanted) return;
     this.latencies.note(operation.function.name, this.#now() - request.arrivedAt);
   }
+}
+
+/** Nobody waits for a sent call or a timer: it is made again until it is answered. */
+function isUnattended({ terms, timer }: TurnRequest): boolean {
+  return terms.outbox || timer !== undefined;
+}
+
+/**
+ * An unattended call waits only while all of `deadlineMs` is left for its run. Otherwise, behind a long
+ * queue, every attempt would begin too late to finish.
+ */
+function deadlineOf(request: TurnRequest, deadlineMs: number): number {
+  const { arrivedAt, deadlineAt } = request;
+  const lastStartAt = deadlineAt - deadlineMs;
+  if (isUnattended(request) && lastStartAt > arrivedAt) return lastStartAt;
+  return Math.min(deadlineAt, arrivedAt + deadlineMs);
 }
 
 const alreadyOver: SubmittedTurn = Object.freeze({

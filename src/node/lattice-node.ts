@@ -7,6 +7,7 @@ import type { Handle, HandleCallee } from "../definition/handle.ts";
 import { discardOperation, redeliverOperation } from "../functions/failed-send-operations.ts";
 import type { Latency } from "../functions/latencies.ts";
 import type { Registry } from "../functions/registry.ts";
+import { LatticeError } from "../model/error.ts";
 import type { BootId, NodeId, PartitionId } from "../model/ids.ts";
 import { randomBelow } from "../model/random.ts";
 import type { Adoption } from "../state/whole-state.ts";
@@ -39,8 +40,10 @@ import { SessionMarks } from "../routing/session-marks.ts";
 
 const readyPollMs = 20;
 const leavePollMs = 50;
-/** Time for calls that are still in flight when everything has been handed over. */
+/** Time for what clients still wait for when everything has been handed over, such as searches. */
 const drainMs = 5_000;
+/** The end of a leave that is kept for the handovers which have waited for handlers. */
+const lastHandoverMs = 2_000;
 /** A raised boot id exceeds the remembered one by a random number up to this. */
 const bootSpread = 1_024;
 /** Time for the last gossip and the last answers to be sent. */
@@ -63,10 +66,16 @@ export class LatticeNode {
   #resolveGone!: () => void;
   #isLeaving = false;
   #isStopped = false;
+  #failure: LatticeError | undefined;
 
   constructor(settings: NodeSettings, ground: NodeGround) {
     this.#settings = settings;
-    this.#parts = this.#build(ground);
+    const fatal = (error: LatticeError): void => {
+      // What others say of a node that leaves does not make its end a failure.
+      if (!this.#isLeaving && !this.#isStopped) this.#failure ??= error;
+      ground.fatal(error);
+    };
+    this.#parts = this.#build({ ...ground, fatal });
     this.#gone = new Promise((resolve) => {
       this.#resolveGone = resolve;
     });
@@ -127,7 +136,8 @@ export class LatticeNode {
     const { id, boot } = parts.foundation.identity;
     const isRestored = (parts.foundation.disk?.restored.size ?? 0) > 0;
     if ((parts.bootstrap.exists && !isRestored) || parts.wasLinked) {
-      parts.foundation.fatal("outdated", `other nodes know a later start of ${id}: this one stops`);
+      const why = `other nodes know a later start of ${id}: this one stops`;
+      parts.foundation.fatal(new LatticeError("failed_precondition", why));
       return;
     }
     const { platform, identity } = parts.foundation;
@@ -147,16 +157,23 @@ export class LatticeNode {
     try {
       await parts.beginDisk();
       if (!parts.isStopped) parts.start();
-    } catch (error) {
-      parts.foundation.fatal("outdated", error instanceof Error ? error.message : String(error));
+    } catch (cause) {
+      const why = cause instanceof Error ? cause.message : String(cause);
+      parts.foundation.fatal(new LatticeError("failed_precondition", why, { cause }));
     }
   }
 
-  /** The cluster exists, enough nodes are alive, and this one is not leaving. */
+  /** Clients get in, `minNodes` nodes are alive and have made their copies, and this one stays. */
   get isReady(): boolean {
-    const { bootstrap, settings } = this.#parts;
-    const enough = aliveNodes(this.#parts.cluster.members).length >= settings.minNodes;
-    return bootstrap.exists && enough && !this.#isLeaving && !this.#isStopped;
+    const parts = this.#parts;
+    if (!parts.bootstrap.exists || this.#isLeaving || this.#isStopped) return false;
+    const areEnough = aliveNodes(parts.cluster.members).length >= parts.settings.minNodes;
+    return areEnough && parts.isOpen && parts.minCopies.hasShare;
+  }
+
+  /** Why it stopped against its will, if it did. */
+  get failure(): LatticeError | undefined {
+    return this.#failure;
   }
 
   get isStopped(): boolean {
@@ -311,9 +328,9 @@ export class LatticeNode {
   }
 
   /**
-   * Leaves in order: takes no new partitions, hands over those it leads, and waits until it owns none,
-   * unless its disk keeps what it owns. Then it stops. After `leaveBudgetMs` it stops anyway and logs
-   * what it leaves behind.
+   * Leaves in order: takes no new partitions, hands over those it leads once their handlers have
+   * finished, and waits until it owns none, unless its disk keeps what it owns. Then it stops. After
+   * `leaveBudgetMs` it stops anyway and logs what it leaves behind.
    */
   async leave(): Promise<void> {
     if (this.#isLeaving || this.#isStopped) return this.#gone;
@@ -324,6 +341,7 @@ export class LatticeNode {
     cluster.announceLeaving();
     clients.announceLeaving();
     const until = clock.now() + settings.leaveBudgetMs;
+    this.#parts.running.leaveBy(until - lastHandoverMs);
     // Without a member that stays, nothing can be handed over.
     const isAlone = (): boolean => !hasStayingPeer(this.#parts.cluster.members, this.identity.id);
     const hasTime = (): boolean => clock.now() < until && !this.#parts.isStopped;
@@ -341,17 +359,26 @@ export class LatticeNode {
         { partitions: leftCount() },
       );
     }
-    await this.#drain(Math.min(until, clock.now() + drainMs));
+    await this.#drain(until);
     cluster.announceLeft();
     await this.#pause(farewellMs);
     await this.stop();
   }
 
-  /** Waits for calls that run here or were forwarded from here. */
+  /**
+   * Waits for calls that run here, or elsewhere at this node's request. Only those count that last from
+   * one look to the next: the program around the node may never stop making quick ones.
+   */
   async #drain(until: number): Promise<void> {
-    const { clients, foundation } = this.#parts;
+    const { clients, turns, attempts, foundation } = this.#parts;
     const { clock } = foundation.platform;
-    while (clients.callsInFlight > 0 && clock.now() < until && !this.#isStopped) {
+    const clientsUntil = clock.now() + drainMs;
+    let before: ReadonlySet<object> | undefined;
+    while (clock.now() < until && !this.#isStopped) {
+      const calls = [...turns.open, ...attempts.ofHandlers];
+      const isAwaited = clients.callsInFlight > 0 && clock.now() < clientsUntil;
+      if (!isAwaited && !calls.some((call) => before?.has(call) ?? true)) return;
+      before = new Set(calls);
       await this.#pause(leavePollMs);
     }
   }

@@ -43,20 +43,27 @@ export interface NodeWorld {
  * Starts a node. Resolves when it is ready.
  * @throws LatticeError `failed_precondition` (port in use, node id in use), `incompatible` (a join
  *   address belongs to another cluster), `unauthenticated` (it has another secret),
- *   `permission_denied` (an address that other machines can reach, without protection)
+ *   `permission_denied` (an address that other machines can reach, without protection), `cancelled`
+ *   (`settings.signal` was aborted first)
  */
 export async function launchNode(settings: NodeSettings, world: NodeWorld): Promise<LatticeNode> {
+  const { signal } = settings;
   const { node, failed } = await beginNode(settings, world);
-  const outcome = await Promise.race([node.whenReady(), failed]);
-  if (outcome instanceof LatticeError) {
-    await node.stop();
-    throw outcome;
-  }
+  let isLaunched = false;
   void failed.then((error) => {
-    world.platform.logger.error(error.message, { code: error.code });
+    if (isLaunched) world.platform.logger.error(error.message, { code: error.code });
     return node.stop();
   });
-  return node;
+  const leave = (): void => void node.leave();
+  if (signal?.aborted === true) leave();
+  signal?.addEventListener("abort", leave);
+  void node.stopped.then(() => signal?.removeEventListener("abort", leave));
+  await node.whenReady();
+  isLaunched = node.failure === undefined && !node.isStopped;
+  if (isLaunched) return node;
+  await node.stop();
+  const cause: unknown = signal?.reason;
+  throw node.failure ?? new LatticeError("cancelled", "stopped before it was ready", { cause });
 }
 
 /** Like `launchNode`, but returns at once; `failed` resolves if the node cannot go on. */
@@ -94,10 +101,7 @@ export async function beginNode(
       access,
       identity,
       disk,
-      fatal: (code, message) => {
-        const isCode = code === "incompatible" || code === "unauthenticated";
-        fail(new LatticeError(isCode ? code : "failed_precondition", message));
-      },
+      fatal: fail,
     });
     if (disk !== undefined) await node.beginDisk();
     node.start();

@@ -1,5 +1,6 @@
 /** What the parts of a node are built upon. */
 import type { Compute } from "../functions/ports.ts";
+import type { LatticeError } from "../model/error.ts";
 import type { BootId } from "../model/ids.ts";
 import type { NodePlatform } from "../platform/platform.ts";
 import type { Listener, Transport } from "../transport/transport.ts";
@@ -9,9 +10,6 @@ import type { OwnWatches } from "./calls/own-watches.ts";
 import type { Defects } from "./defects.ts";
 import type { EventFeed } from "./events/event-feed.ts";
 import type { NodeDisk } from "./storage/node-disk.ts";
-
-/** Why a process cannot go on as a node. */
-export type FatalCode = "outdated" | "duplicate_node" | "incompatible" | "unauthenticated";
 
 /** What a node stands on. */
 export interface NodeFoundation {
@@ -36,5 +34,5 @@ export interface NodeFoundation {
   /** Others remember a later boot of this node: this boot id must not be used. */
   bootTooLow(remembered: BootId): void;
   /** Something happened after which this process cannot go on. */
-  fatal(code: FatalCode, message: string): void;
+  fatal(error: LatticeError): void;
 }

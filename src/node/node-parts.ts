@@ -14,6 +14,7 @@ import { Turns } from "../functions/turns.ts";
 import { ClusterClock } from "../membership/cluster-clock.ts";
 import { isFinal, isLive } from "../membership/member.ts";
 import { majority, type Acks } from "../model/acks.ts";
+import { LatticeError } from "../model/error.ts";
 import {
   nodeOf,
   processId,
@@ -41,6 +42,7 @@ import { TimerDriver } from "./calls/timer-driver.ts";
 import { Bootstrap } from "./cluster/bootstrap.ts";
 import { ClusterDriver, type ClusterEvents } from "./cluster/cluster-driver.ts";
 import { Comeback } from "./cluster/comeback.ts";
+import { MinCopies } from "./cluster/min-copies.ts";
 import { Primaries } from "./cluster/primaries.ts";
 import { Routes, type RouteMember } from "./cluster/routes.ts";
 import { DocumentServer } from "./documents/document-server.ts";
@@ -65,6 +67,7 @@ import { EntityStore } from "./partitions/entity-store.ts";
 import { PeerBook, unansweredRedialMs } from "./partitions/peer-book.ts";
 import type { PartitionEvents } from "./partitions/partition-events.ts";
 import { Partitions } from "./partitions/partitions.ts";
+import { RunningHandlers } from "./partitions/running-handlers.ts";
 import { Indexes } from "./search/indexes.ts";
 import { LiveSearches } from "./search/live-searches.ts";
 import { Searches } from "./search/searches.ts";
@@ -90,7 +93,9 @@ export class NodeParts {
   readonly routes: Routes;
   readonly primaries: Primaries;
   readonly bootstrap: Bootstrap;
+  readonly minCopies: MinCopies;
   readonly partitions: Partitions;
+  readonly running: RunningHandlers;
   readonly turns: Turns;
   readonly attempts: Attempts;
   readonly requests: NodeRequests;
@@ -181,6 +186,14 @@ export class NodeParts {
       members: () => this.#routable(),
     });
     this.primaries = this.#makePrimaries();
+    this.minCopies = new MinCopies({
+      ...{ self: identity.id, clock: platform.clock, timers: this.timers, settings },
+      ...{ routes: this.routes, partitions: () => this.partitions },
+    });
+    this.running = new RunningHandlers({
+      ...{ clock: platform.clock, timers: this.timers, partitionCount: settings.partitionCount },
+      look: (partition) => this.partitions.look(partition),
+    });
     this.partitions = this.#makePartitions();
     this.memory = this.#watchMemory();
     this.caches = new Caches({
@@ -212,7 +225,7 @@ export class NodeParts {
     const addresses = this.#addresses;
     const driven = { platform, defects, registry, turns, addresses, partitions, events };
     const clusterNow = this.#clusterNow;
-    const sending = { caller, clusterNow, buggify: settings.buggify };
+    const sending = { caller, clusterNow, moves: this.running, buggify: settings.buggify };
     this.outbox = new OutboxDriver({ ...driven, ...sending });
     this.#sweep = new ExpirySweep({
       ...{ timers: this.timers, turns, registry, addresses, partitions, clusterNow },
@@ -245,6 +258,11 @@ export class NodeParts {
 
   get isStopped(): boolean {
     return this.#isStopped;
+  }
+
+  /** Whether clients are let in: after a crash of all, not before the elections. */
+  get isOpen(): boolean {
+    return this.#comeback?.isOpen ?? true;
   }
 
   /** Writes down where the others are, soon: after a crash of all this is where to look for them. */
@@ -445,9 +463,10 @@ export class NodeParts {
       registry: this.registry,
       store: new EntityStore({
         ...{ partitions: this.partitions, clock: platform.clock, clusterClock: this.clusterClock },
-        room: this,
+        ...{ room: this, minCopies: this.minCopies },
       }),
       calls: this.caller,
+      moves: this.running,
       compute,
       values: { encode: encodeValue, decode: decodeValue },
       platform,
@@ -516,7 +535,7 @@ export class NodeParts {
       calls: this.calls,
       access: this.foundation.access,
       watches: () => this.watches,
-      isOpen: () => this.#comeback?.isOpen ?? true,
+      isOpen: () => this.isOpen,
       welcome: (hello) => welcomeFor(this.#local(), hello),
     });
   }
@@ -532,6 +551,9 @@ export class NodeParts {
       retryBytesMax: platform.heapBytesMax * limits.retryHeapShare,
       isBusy: (entity) => this.turns.queuedCount(entity) > 0,
       isTight: (partition) => this.memory.isTight(partition),
+      mayHandOver: (partition) =>
+        (peers.selfLeaving || !this.minCopies.holds(partition)) &&
+        this.running.mayHandOver(partition),
       comeback: () => this.#comeback,
       events: partitionEvents(this),
       disk: foundation.disk,
@@ -554,7 +576,11 @@ export class NodeParts {
         platform.logger.info("created the cluster", { cluster, genesis });
         this.#warnIfAlone();
         this.cluster.created();
+        this.minCopies.founding();
         this.partitions.bootstrap(genesis);
+      },
+      giveUp: (error) => {
+        this.foundation.fatal(error);
       },
     });
   }
@@ -590,8 +616,8 @@ export class NodeParts {
   }
 }
 
-/** Refusals that retrying cannot fix: the operator has to act. */
-const hopelessRefusals = new Set(["cluster_mismatch", "settings_mismatch", "protocol_mismatch"]);
+/** Refusals by a node that this one cannot form a cluster with. */
+const mismatches = new Set(["cluster_mismatch", "settings_mismatch", "protocol_mismatch"]);
 
 function linkEvents(parts: NodeParts): LinkEvents {
   return {
@@ -662,21 +688,24 @@ function refusalEvents(
   const refusals = new RefusalLog(clock, logger);
   return {
     refused: (address, code, message) => {
-      if (code === "duplicate_node") parts.foundation.fatal("duplicate_node", message);
-      else if (hopelessRefusals.has(code)) {
-        parts.foundation.fatal("incompatible", `${address} refused this node: ${message}`);
+      if (code === "duplicate_node") {
+        parts.foundation.fatal(new LatticeError("failed_precondition", message));
       } else if (code === "leaving" || code === "same_node") {
         logger.debug("a handshake was refused", { address, code, message });
         if (code === "same_node") parts.bootstrap.isSelf(address);
       } else {
         refusals.warn("a handshake was refused", address, { address, code, message });
+        if (!mismatches.has(code)) return;
+        const error = new LatticeError("incompatible", `${address} refused this node: ${message}`);
+        parts.bootstrap.misfit(address, error);
       }
     },
     unproven: (address, message) => {
-      // Later it may be a stranger at the old address of a member.
-      const isNew = !parts.wasLinked && !parts.bootstrap.exists;
-      if (isNew) parts.foundation.fatal("unauthenticated", `${address}: ${message}`);
-      else refusals.warn("a node does not share the secret", address, { address, message });
+      refusals.warn("a node does not share the secret", address, { address, message });
+      parts.bootstrap.misfit(
+        address,
+        new LatticeError("unauthenticated", `${address}: ${message}`),
+      );
     },
     strangerRefused: (remoteAddress, message) => {
       const host = remoteAddress.slice(0, remoteAddress.lastIndexOf(":"));
@@ -785,14 +814,13 @@ export function clusterEvents(parts: NodeParts): ClusterEvents {
     },
     forgotten: (by) => {
       const { id } = parts.foundation.identity;
-      parts.foundation.fatal(
-        "outdated",
-        `${id} was declared gone on ${by}: it stops, and its copies are dropped; start it again`,
-      );
+      const why = `${id} was declared gone on ${by}: it stops, and its copies are dropped; start it again`;
+      parts.foundation.fatal(new LatticeError("failed_precondition", why));
     },
     outdated: () => {
       const { id } = parts.foundation.identity;
-      parts.foundation.fatal("outdated", `a later start of ${id} is running: this one stops`);
+      const why = `a later start of ${id} is running: this one stops`;
+      parts.foundation.fatal(new LatticeError("failed_precondition", why));
     },
   };
 }
@@ -931,6 +959,7 @@ function roleChanged(parts: NodeParts, partition: PartitionId, change: RoleChang
   } else {
     parts.primaries.resign(partition);
     parts.inheritance.ended(partition);
+    parts.running.partitionEnded(partition);
     parts.outbox.partitionEnded(partition);
     parts.entityTimers.partitionEnded(partition);
     parts.caches.partitionEnded(partition);

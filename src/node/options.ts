@@ -2,6 +2,7 @@
  * The options of `startNode`, checked once. Unknown names are refused, because a misspelt option
  * that is ignored fails silently.
  */
+import { callRules } from "../definition/call-options.ts";
 import { isFunctionDefinition, type Functions } from "../definition/function-definition.ts";
 import {
   boolean,
@@ -36,7 +37,8 @@ export interface NodeOptions<F extends Functions = Functions> extends NetworkOpt
    */
   readonly auth?: Authenticate | undefined;
   /**
-   * Nodes that must be alive before this one is ready, and before a cluster is created. @default 1
+   * Nodes that must be alive before a cluster is created. The node is ready once so many are alive and
+   * have made their copies. @default 1
    */
   readonly minNodes?: number | undefined;
   /** Replicas of a partition are spread over zones. @default "" */
@@ -74,6 +76,8 @@ export interface NodeOptions<F extends Functions = Functions> extends NetworkOpt
   readonly traceShare?: number | undefined;
   /** A level for the built-in logger (JSON lines on standard error), or your own. @default "info" */
   readonly logger?: Logger | LogLevel | "silent" | undefined;
+  /** Aborting it makes the node leave, even while it starts: `startNode` then fails with `cancelled`. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 /** The options with all defaults, except those that depend on the bound port. */
@@ -90,6 +94,7 @@ export interface NodeSettings extends NetworkSettings {
   readonly exposeErrors: boolean;
   readonly computeThreads: number | undefined;
   readonly traceShare: number;
+  readonly signal: AbortSignal | undefined;
   /** A power of two, fixed for the cluster's life. */
   readonly partitionCount: number;
   /** How long a node with join addresses looks for others before it creates a cluster. */
@@ -148,6 +153,7 @@ const rules = {
     default: 1,
   },
   logger: undefined,
+  signal: callRules.signal,
 };
 
 /** @throws LatticeError `invalid_argument` naming the option and what it takes. */
@@ -155,14 +161,14 @@ export function checkNodeOptions(options: NodeOptions): NodeSettings {
   const checked = checkOptions("startNode", options, rules, "{ functions }");
   const { auth, minNodes, zone, weight, replicas, acks, dataDir } = checked;
   const { exposeErrors, computeThreads, traceShare } = checked;
-  const { functions, cluster = "default" } = options;
+  const { functions, cluster = "default", signal } = options;
   checkFunctions("startNode", functions);
   checkClusterName(cluster);
   checkLogger(options.logger ?? "info");
   return {
     ...checkNetworkOptions(options, checked),
     ...{ functions, cluster, auth, minNodes, zone, replicas, acks, dataDir },
-    ...{ exposeErrors, computeThreads, traceShare },
+    ...{ exposeErrors, computeThreads, traceShare, signal },
     weight: tenthsOf(weight) / 10,
     partitionCount: defaultPartitionCount,
     joinWaitMs: defaultJoinWaitMs,

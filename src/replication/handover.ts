@@ -10,6 +10,7 @@ import type { NodeId, ProcessId } from "../model/ids.ts";
 import { nodeOf } from "../model/ids.ts";
 import type { Copy } from "./copy.ts";
 import { presentProcesses } from "./owner-changes.ts";
+import type { Flow } from "./options.ts";
 import type { Outlet } from "./outlet.ts";
 import type { Peers } from "./peers.ts";
 import type { Leadership } from "./leadership.ts";
@@ -18,6 +19,7 @@ import { timing } from "./timing.ts";
 export interface HandoverSurroundings {
   readonly peers: Peers;
   readonly table: readonly NodeId[];
+  readonly flow: Flow | undefined;
 }
 
 /** How the leadership began. */
@@ -107,6 +109,7 @@ export class Handover {
       this.#nextTickAt = dueAt;
       return;
     }
+    if (around.flow?.mayHandOver() === false) return;
     this.#phase = "draining";
     this.#target = target;
     this.#nextTickAt = now + timing.handoverWaitMs;

@@ -184,7 +184,8 @@ function dismiss(s: PartitionState): void {
 
 function stepHandover(s: PartitionState, now: number): void {
   if (s.degraded !== undefined && s.handover?.isUnderWay !== true) return;
-  s.handover?.step({ peers: s.options.peers, table: s.table }, s.outlet, now);
+  const { peers, flow } = s.options;
+  s.handover?.step({ peers, flow, table: s.table }, s.outlet, now);
 }
 
 /** Time passes for a primary. */

@@ -33,7 +33,7 @@ export interface ReplicaOptions<E extends ReplicatedEntity<E>> {
   readonly shunsShortcut?: boolean;
 }
 
-/** How the driver paces snapshots and elections; nothing but the pace depends on its answers. */
+/** How the driver paces snapshots, elections and handovers; nothing but the pace depends on its answers. */
 export interface Flow {
   /**
    * What was sent to this process is still leaving. Then its silence says nothing, and another
@@ -47,4 +47,6 @@ export interface Flow {
   mayInvite(to: ProcessId, isWhole: boolean): boolean;
   /** Its turn in an election may be fixed now; if not, `peersChanged` tells when. */
   mayStand(): boolean;
+  /** A handover that is due may begin now; if not, `peersChanged` tells when. */
+  mayHandOver(): boolean;
 }

@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { after, test } from "node:test";
+import { pathToFileURL } from "node:url";
 import type { KnownToken } from "latticework/node";
 import { bundle } from "../../scripts/programs/bundle.ts";
 import { functionsFile } from "../../src/cli/init/template.ts";
@@ -24,6 +25,47 @@ test("a node runs compiled functions, and hands over when it is told to end", as
   assert.deepEqual([called.how, called.stdout], [0, "0\n"], called.stderr);
   node.signal("SIGTERM");
   assert.equal((await node.ended).how, 0);
+});
+
+/** A module of functions with these lines after them. */
+async function moduleWith(name: string, lines: string): Promise<string> {
+  const [functions = ""] = await bundle(["examples/cart/functions.ts"]);
+  const file = path.join(folder, name);
+  writeFileSync(file, `export * from ${JSON.stringify(pathToFileURL(functions).href)};\n${lines}`);
+  return file;
+}
+
+const phases: readonly (readonly [string, string, readonly string[], RegExp])[] = [
+  ["its module loads", 'console.log("loading"); await new Promise(() => {});', [], /loading/],
+  ["it waits for others", "", ["--min-nodes", "2"], /waiting for a cluster/],
+  ["it serves", "", [], /cluster "default"/],
+];
+for (const [index, [phase, lines, flags, sign]] of phases.entries()) {
+  test(`SIGTERM ends a node while ${phase}, though its module keeps a timer`, async () => {
+    const file = await moduleWith(`${String(index)}.mjs`, `setInterval(() => {}, 1000);\n${lines}`);
+    const node = new CliProcess(["start", file, "--port", "0", ...flags]);
+    await node.said(sign);
+    node.signal("SIGTERM");
+    assert.equal((await node.ended).how, 0);
+  });
+}
+
+test("a node that its cluster has forgotten ends with an error", async () => {
+  const file = await moduleWith("forgotten.mjs", "setInterval(() => {}, 1000);");
+  const first = new CliProcess(["start", file, "--port", "0"]);
+  const [, address = ""] = await first.said(/(ws:\S+) {2}cluster/);
+  const second = new CliProcess(["start", file, "--port", "0", "--id", "b", "--join", address]);
+  await second.said(/cluster "default"/);
+  second.signal("SIGSTOP");
+  await first.said(/members: dead/);
+  const forgot = await runCli(["forget", "b", "--yes", "--node", address]);
+  assert.equal(forgot.how, 0, forgot.stderr);
+  second.signal("SIGCONT");
+  const { how, stderr } = await second.ended;
+  assert.equal(how, 1, stderr);
+  assert.match(stderr, /✖ failed_precondition/);
+  first.signal("SIGKILL");
+  await first.ended;
 });
 
 test("TypeScript that this Node cannot load is refused with the ways out", async (t) => {

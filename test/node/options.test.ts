@@ -88,6 +88,7 @@ test("what is not said has its default", () => {
     exposeErrors: false,
     computeThreads: undefined,
     traceShare: 1,
+    signal: undefined,
     partitionCount: 1024,
     joinWaitMs: 3_000,
     leaveBudgetMs: 30_000,

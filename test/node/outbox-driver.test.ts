@@ -1,8 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { crdt, defineFunction } from "latticework";
 import { endInput, endOperation } from "../../src/functions/caller-operation.ts";
 import { outboxCaller } from "../../src/functions/outbox-caller.ts";
 import type { TurnOutcome } from "../../src/functions/ports.ts";
+import { Registry } from "../../src/functions/registry.ts";
 import { LatticeError } from "../../src/model/error.ts";
 import { Addresses } from "../../src/node/calls/addresses.ts";
 import type { NodeCallEnd, NodeCallRequest } from "../../src/node/calls/node-call-request.ts";
@@ -15,6 +17,10 @@ import { Entity } from "../../src/state/entity.ts";
 
 type Change = (draft: Draft) => void;
 
+const shop = defineFunction({
+  state: { sold: crdt.counter() },
+  handlers: { sell: () => undefined },
+});
 const answer = {
   value: new Uint8Array(0),
   degraded: false,
@@ -70,6 +76,8 @@ function stage(entity: Entity) {
         ends.push(done);
       },
     },
+    registry: new Registry({ shop }, true),
+    moves: { ended: () => undefined },
     addresses: new Addresses(64),
     caller: {
       call: (request: NodeCallRequest, done: (end: NodeCallEnd) => void) =>
@@ -187,12 +195,12 @@ test("no attempt ends later than a majority knows", async () => {
   const { time, driver, calls, replica, clock } = stage(entity);
   clock.now = 70_000;
   driver.entityChanged(1, entity);
-  assert.deepEqual([calls.length, replica.reach], [0, 130_000]);
+  assert.deepEqual([calls.length, replica.reach], [0, 140_000]);
   await time.run({ untilAt: time.clock.now() + 60_000 });
   assert.equal(calls.length, 0);
   replica.committedReach = replica.reach;
   await time.run({ untilAt: time.clock.now() + 100 });
-  assert.equal(calls[0]!.request.terms.endsAt, 130_000);
+  assert.equal(calls[0]!.request.terms.endsAt, 140_000);
   // The target's clock is ahead.
   const error = new LatticeError("unavailable", "it had ended");
   calls[0]!.done({ type: "failed", error, lateAt: 500_000 });

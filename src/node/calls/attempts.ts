@@ -3,6 +3,7 @@
  * for all links. When a link breaks, all calls sent over it end, because it is no longer possible
  * to learn whether they ran.
  */
+import { isInternalName } from "../../functions/internal-name.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { NodeId } from "../../model/ids.ts";
 import { TransientMap } from "../../platform/transient-map.ts";
@@ -21,6 +22,7 @@ interface Pending {
   readonly id: number;
   readonly node: NodeId;
   readonly attempt: Attempt;
+  readonly runsHandler: boolean;
 }
 
 /** Ids wrap; no call lives long enough to meet its id again. */
@@ -39,6 +41,11 @@ export class Attempts {
     return this.#pending.size;
   }
 
+  /** Those whose handlers the other nodes would abort if this one went; not searches and polls. */
+  get ofHandlers(): readonly object[] {
+    return this.#pending.values().filter(({ runsHandler }) => runsHandler);
+  }
+
   /**
    * Sends a call to a linked node; its `id` is chosen here. Returns it for `cancel`, or `undefined`
    * if the attempt is over already, because the call cannot be sent as it is.
@@ -52,7 +59,8 @@ export class Attempts {
         ? new LatticeError("unavailable", `there is no link to ${node}; nothing took effect`)
         : this.#links.send(node, "data", { ...call, id });
     if (error === undefined) {
-      this.#pending.set(id, { id, node, attempt });
+      const runsHandler = call.terms.outbox || !isInternalName(call.operation);
+      this.#pending.set(id, { id, node, attempt, runsHandler });
       return id;
     }
     attempt.answered(failureOf(id, error, node));

@@ -12,6 +12,8 @@ const overloadRetryMs = 100;
  */
 const restartRetryMs = 500;
 
+export type Named = Pick<CallMessage, "functionName" | "key" | "operation">;
+
 interface NotServed {
   readonly self: NodeId;
   /** By the table. */
@@ -23,7 +25,7 @@ interface NotServed {
 }
 
 export function notServed(
-  call: CallMessage,
+  call: Named,
   { self, owners, awaited, isCrowded }: NotServed,
 ): LatticeError {
   if (awaited.length > 0) {
@@ -45,13 +47,29 @@ export function notServed(
   );
 }
 
-export function notOwner(call: CallMessage, self: NodeId): LatticeError {
+/**
+ * Neither this node nor one that it could pass the call to has a copy, and nobody begins with an empty
+ * one (rule 19).
+ * @param holders where the key was last, as far as is known
+ */
+export function noCopy(call: Named, self: NodeId, holders: readonly NodeId[]): LatticeError {
+  const nodes = holders.length === 0 ? "a node that is down" : holders.join(" or ");
+  return new LatticeError(
+    "unavailable",
+    `${nameOf(call)}: no reachable node has a copy of this key, which was on ${nodes}: restart that ` +
+      "node with its data folder, or, if its data is lost, start a new cluster and restore a backup; " +
+      "nothing took effect",
+    { node: self, data: { waitingFor: [...holders] } },
+  );
+}
+
+export function notOwner(call: Named, self: NodeId): LatticeError {
   return new LatticeError("not_owner", `${nameOf(call)}: ${self} does not own this key`, {
     node: self,
   });
 }
 
-export function tooManyForwarded(call: CallMessage, self: NodeId): LatticeError {
+export function tooManyForwarded(call: Named, self: NodeId): LatticeError {
   return new LatticeError(
     "overloaded",
     `${nameOf(call)}: ${String(limits.callsPerNodeMax)} calls of ${self} are under way at other ` +
@@ -60,6 +78,6 @@ export function tooManyForwarded(call: CallMessage, self: NodeId): LatticeError 
   );
 }
 
-function nameOf(call: CallMessage): EntityName {
+function nameOf(call: Named): EntityName {
   return `${call.functionName}/${call.key} ${call.operation}`;
 }

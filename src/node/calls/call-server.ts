@@ -20,7 +20,7 @@ import type { Routes } from "../cluster/routes.ts";
 import type { Links } from "../links/links.ts";
 import type { Addresses } from "./addresses.ts";
 import type { Attempt, Attempts } from "./attempts.ts";
-import { notOwner, notServed, tooManyForwarded } from "./call-refusals.ts";
+import { noCopy, notOwner, notServed, tooManyForwarded, type Named } from "./call-refusals.ts";
 import type { NodeRequests } from "./node-requests.ts";
 import { failureOf, noBytes, ServedCall, type CallUnderWay, type Origin } from "./served-call.ts";
 import { catchUp, emptyReply, NewestReads, withReadFrom, type Copies } from "./newest-read.ts";
@@ -100,7 +100,7 @@ export class CallServer {
       timers: options.timers,
       serve: (waiting) => this.#serveWaiting(waiting),
       failed: ({ call, origin, address }, error) => {
-        this.#fail(call, origin, error ?? this.#unavailable(call, address));
+        this.#fail(call, origin, error ?? this.unavailable(call, address));
       },
     });
   }
@@ -277,7 +277,7 @@ export class CallServer {
     const held = serving.isOwner(partition)
       ? this.#waiting.hold(inFull, origin, address)
       : undefined;
-    if (held === undefined) this.#fail(call, origin, this.#unavailable(call, address));
+    if (held === undefined) this.#fail(call, origin, this.unavailable(call, address));
     return held;
   }
 
@@ -322,13 +322,17 @@ export class CallServer {
         // A read that any owner can answer should rather go to another one.
         const mayWait = call.terms.readFrom !== "any";
         const held = waiting ?? (mayWait ? this.#waiting.hold(call, origin, address) : undefined);
-        if (held === undefined) this.#fail(call, origin, this.#unavailable(call, address, mayWait));
+        if (held === undefined) this.#fail(call, origin, this.unavailable(call, address, mayWait));
         else if (waiting === undefined) serving.hurry(partition);
         return held;
       }
-      case "not_owner":
-        this.#fail(call, origin, notOwner(call, self), decision.primary);
+      case "not_owner": {
+        const { primary } = decision;
+        const isThere = this.#isLinked(primary);
+        const error = isThere ? notOwner(call, self) : this.unavailable(call, address);
+        this.#fail(call, origin, error, primary);
         return undefined;
+      }
     }
   }
 
@@ -411,11 +415,15 @@ export class CallServer {
     }
   }
 
-  /** @param isCrowded too many calls wait here */
-  #unavailable(call: CallMessage, { partition }: EntityAddress, isCrowded = false): LatticeError {
+  /** Why nobody that this node reaches can run a call. @param isCrowded too many calls wait here */
+  unavailable(call: Named, { partition }: EntityAddress, isCrowded = false): LatticeError {
     const { routes, self, serving } = this.#options;
-    const awaited = serving.awaitedNodes(partition);
-    return notServed(call, { self, owners: routes.ownersOf(partition), awaited, isCrowded });
+    const owners = routes.ownersOf(partition);
+    const primary = routes.primaryOf(partition);
+    if (!serving.isOwner(partition) && !this.#isLinked(primary)) {
+      return noCopy(call, self, primary === "" ? owners : [primary]);
+    }
+    return notServed(call, { self, owners, awaited: serving.awaitedNodes(partition), isCrowded });
   }
 
   #fail(call: CallMessage, origin: Origin, error: LatticeError, primary: NodeId = ""): void {

@@ -51,6 +51,8 @@ export interface NodeCallOwner {
   whenSplitOf(functionName: string): WhenSplit;
   /** The best node that was not tried, or `undefined`. */
   chooseTarget(call: NodeCall): NodeId | undefined;
+  /** Why there is no such node. */
+  unavailable(call: NodeCall): LatticeError;
   /** Into the turns of this node. */
   submit(call: TurnRequest): SubmittedTurn;
   /**
@@ -193,7 +195,9 @@ export class NodeCall implements Call<NodeCall, NodeId>, Attempt, WheelEntry, Tu
     const target = this.#owner.chooseTarget(this);
     this.#target = target;
     if (target === undefined) {
-      this.#ended({ code: "not_sent", indeterminate: false, retryAfterMs: 0 });
+      const why = this.tried.length === 0 ? this.#owner.unavailable(this) : undefined;
+      if (why !== undefined) this.#lastFailure = why.message;
+      this.#ended({ code: "not_sent", indeterminate: false, retryAfterMs: 0 }, why);
       return;
     }
     this.wasSent = true;

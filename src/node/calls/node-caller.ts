@@ -18,7 +18,7 @@ import type { Turns } from "../../functions/turns.ts";
 import type { ClusterClock } from "../../membership/cluster-clock.ts";
 import type { WhenSplit } from "../../model/acks.ts";
 import { termsOfCall, type CallName } from "../../model/call-terms.ts";
-import { LatticeError } from "../../model/error.ts";
+import { LatticeError, withDetails } from "../../model/error.ts";
 import { splitEntityName, type EntityName, type NodeId } from "../../model/ids.ts";
 import { checkFunctionName, checkKey } from "../../model/names.ts";
 import { checkOptionalValue } from "../../model/value-check.ts";
@@ -56,7 +56,7 @@ export interface NodeCallerOptions {
   readonly addresses: Addresses;
   readonly registry: Registry;
   readonly turns: () => Turns;
-  readonly server: () => Pick<CallServer, "serve">;
+  readonly server: () => Pick<CallServer, "serve" | "unavailable">;
   readonly serving: Serving;
   readonly routes: Routes;
   readonly links: Links;
@@ -231,6 +231,12 @@ export class NodeCaller implements Calls, NodeCallOwner {
     if (typeof readFrom === "number") return serving.isOwner(partition);
     if (readFrom !== "any") return false;
     return serving.replica(partition)?.reads.canRead(seen) === true;
+  }
+
+  unavailable(call: NodeCall): LatticeError {
+    const { functionName, key } = call;
+    const error = this.#options.server().unavailable(call, call.address);
+    return withDetails(error, { function: functionName, key });
   }
 
   submit(call: TurnRequest): SubmittedTurn {

@@ -11,12 +11,14 @@ import {
   type SendingEntity,
 } from "../../functions/outbox-delivery.ts";
 import { outboxCaller } from "../../functions/outbox-caller.ts";
-import type { Confirmed } from "../../functions/ports.ts";
+import type { Confirmed, Moves } from "../../functions/ports.ts";
+import type { Registry } from "../../functions/registry.ts";
 import type { Turns } from "../../functions/turns.ts";
 import { majority } from "../../model/acks.ts";
 import { termsOfSend, type CallTerms } from "../../model/call-terms.ts";
 import { LatticeError } from "../../model/error.ts";
 import { callId, entityName, type EntityName, type PartitionId } from "../../model/ids.ts";
+import { limits } from "../../model/limits.ts";
 import { traceIdOf } from "../../model/traceparent.ts";
 import { hybridTimeToMs } from "../../model/time.ts";
 import type { Platform } from "../../platform/platform.ts";
@@ -33,8 +35,8 @@ import type { Addresses } from "./addresses.ts";
 import type { NodeCaller } from "./node-caller.ts";
 import { SettledSends } from "./settled-sends.ts";
 
-/** Timeout of one attempt; the scheduler retries for ever. */
-const deliveryTimeoutMs = 10_000;
+/** One attempt may wait so long, before the `deadlineMs` of its target; the scheduler retries for ever. */
+const deliveryWaitMs = 10_000;
 /**
  * Attempts may end up to so long after the commit that sent the call; later ones need a larger
  * reach of the partition.
@@ -47,7 +49,9 @@ const reachCommitMs = 50;
 export interface OutboxDriverOptions {
   readonly platform: Platform;
   readonly defects: Defects;
+  readonly registry: Registry;
   readonly turns: Turns;
+  readonly moves: Moves;
   readonly addresses: Addresses;
   readonly caller: NodeCaller;
   readonly partitions: Partitions;
@@ -64,13 +68,13 @@ export class OutboxDriver {
   readonly #delivery: OutboxDelivery;
   readonly #settled: SettledSends;
   readonly #reachMs: number;
-  readonly #timeoutMs: number;
+  readonly #timeoutMsMax: number;
   #inheritedCount = 0;
 
   constructor(options: OutboxDriverOptions) {
     this.#options = options;
     this.#reachMs = options.buggify?.sendReachMs ?? sendReachMs;
-    this.#timeoutMs = Math.min(deliveryTimeoutMs, this.#reachMs / 2);
+    this.#timeoutMsMax = (options.buggify?.sendReachMs ?? Infinity) / 2;
     const { timers, logger } = options.platform;
     this.#settled = new SettledSends({
       ...{ calls: options.caller, timers, logger },
@@ -155,11 +159,17 @@ export class OutboxDriver {
     if (isInherited && attempt === 1) this.#inheritedCount += 1;
     const reach = this.#reachOf(entry, replica?.committedReach);
     const now = this.#options.clusterNow();
-    if (reach < now + this.#timeoutMs) {
+    const timeoutMs = this.#timeoutOf(entry);
+    if (reach < now + timeoutMs) {
       // Not again while an extension is being committed: each one would make the last wait for more.
-      const isAsked = replica !== undefined && replica.reach >= now + this.#timeoutMs;
-      if (!isAsked) this.#extendReach(sender, now);
+      const isAsked = replica !== undefined && replica.reach >= now + timeoutMs;
+      if (!isAsked) this.#extendReach(sender, now + Math.max(0, timeoutMs - this.#reachMs / 2));
       done({ retryInMs: reachCommitMs });
+      return;
+    }
+    const retryInMs = this.#holdSender(sender, entry);
+    if (retryInMs > 0) {
+      done({ retryInMs });
       return;
     }
     const from = outboxCaller(sender.name, entry.writer);
@@ -172,7 +182,7 @@ export class OutboxDriver {
         isQuery: false,
         input: entry.input,
         terms: termsOfSend(name, entry, safeguardsOf(entry, replica)),
-        timeoutMs: this.#timeoutMs,
+        timeoutMs,
         numbers: { settled: settledBelow(entry, replica?.committedEntity(sender.name)) },
         isRetry: attempt > 1 || isInherited,
         session: undefined,
@@ -180,9 +190,33 @@ export class OutboxDriver {
       (end) => {
         if (end.type === "failed" && end.lateAt !== undefined)
           this.#extendReach(sender, end.lateAt);
+        if (end.type === "failed") this.#options.moves.ended(sender.partition, entry);
         done(end.type === "ok" ? undefined : end.error);
       },
     );
+  }
+
+  #timeoutOf({ functionName, operation }: OutboxEntry): number {
+    const { registry } = this.#options;
+    // A handler that only other nodes have may take as long as any; a relay of events runs none.
+    const unknownMs = isInternalName(operation) ? 0 : limits.deadlineMsMax;
+    const isKnown = registry.has(functionName);
+    const deadlineMs = isKnown ? registry.find(functionName).settings.deadlineMs : unknownMs;
+    return Math.min(deliveryWaitMs + deadlineMs, this.#timeoutMsMax);
+  }
+
+  /**
+   * A target without state has no record of the call, so the sender's next primary would run it again:
+   * the sender stays here until its outbox is rid of the call.
+   * @returns in how many milliseconds to try again, if the sender is about to move; else 0
+   */
+  #holdSender({ partition }: SendingEntity, entry: OutboxEntry): number {
+    const { registry, moves } = this.#options;
+    const target = registry.has(entry.functionName) ? registry.find(entry.functionName) : undefined;
+    if (target?.isStateless !== true) return 0;
+    const retryInMs = moves.retryAfterMs(partition, target, Infinity);
+    if (retryInMs === 0) moves.began(partition, entry, target);
+    return retryInMs;
   }
 
   /**
@@ -204,7 +238,8 @@ export class OutboxDriver {
         );
       },
     };
-    const waiter = { acks: "durable", token, deadlineAt: now + this.#timeoutMs } as const;
+    const deadlineAt = now + Math.min(deliveryWaitMs, this.#timeoutMsMax);
+    const waiter = { acks: "durable", token, deadlineAt } as const;
     partitions.perform(sender.partition, replica.confirm(waiter, now));
   }
 
@@ -223,6 +258,7 @@ export class OutboxDriver {
         draft.confirmSent(over.filter((entry) => !isRefused(entry)));
       },
       (outcome) => {
+        for (const entry of over) this.#options.moves.ended(sender.partition, entry);
         done(outcome.type === "ok" ? outcome.copies : undefined);
       },
     );

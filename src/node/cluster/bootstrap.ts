@@ -4,7 +4,11 @@
  * see each other, if no member of an existing cluster has answered for `joinWaitMs`. With
  * `minNodes` it is the one with the lowest id as soon as so many nodes are linked and none of them
  * knows of a cluster. All other nodes wait until they are given partitions.
+ *
+ * A node that is turned away as not fitting creates no cluster: it gives up, unless another of its join
+ * addresses lets it in.
  */
+import type { LatticeError } from "../../model/error.ts";
 import type { NodeId } from "../../model/ids.ts";
 import type { Platform, Timer } from "../../platform/platform.ts";
 
@@ -39,12 +43,16 @@ export interface BootstrapOptions {
   isBeingJudged(): boolean;
   /** Called once, if this node is the one to create the cluster. */
   create(genesis: string): void;
+  /** Called once, if it fits nowhere. */
+  giveUp(error: LatticeError): void;
 }
 
 export class Bootstrap {
   readonly #options: BootstrapOptions;
   /** Join addresses that did not turn out to be other names of this node. */
   readonly #elsewhere: Set<string>;
+  /** Addresses that turned this node away as not fitting, and why. */
+  readonly #misfits = new Map<string, LatticeError>();
   #timer: Timer | undefined;
   /** The cluster exists, as far as this node knows. */
   #exists = false;
@@ -89,6 +97,12 @@ export class Bootstrap {
     this.#create();
   }
 
+  /** Whoever is at this address has another cluster name, secret, setting or protocol. */
+  misfit(address: string, error: LatticeError): void {
+    this.#misfits.set(address, error);
+    if (this.#misfits.size >= this.#elsewhere.size) this.#giveUp();
+  }
+
   /** A cluster exists: this node waits for its share. */
   found(): void {
     if (this.#exists) return;
@@ -116,11 +130,22 @@ export class Bootstrap {
     else if (this.#enoughSince === Infinity) this.#enoughSince = now;
     // That is not silence: whoever answers may belong to a cluster.
     if (this.#options.isBeingJudged()) this.#heardAt = now;
+    const hasWaited = now >= this.#startedAt + this.#options.joinWaitMs;
+    if (hasWaited && this.#giveUp()) return;
     if (now >= this.#dueAt && alive[0] === self) {
       this.#create();
       return;
     }
     this.#say(alive, now);
+  }
+
+  /** @returns whether it did: a node that has met its own kind has only met a stranger besides */
+  #giveUp(): boolean {
+    const [error] = this.#misfits.values();
+    if (error === undefined || this.#exists || this.#options.aliveNodes().length > 1) return false;
+    this.stop();
+    this.#options.giveUp(error);
+    return true;
   }
 
   #say(alive: readonly NodeId[], now: number): void {

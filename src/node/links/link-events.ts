@@ -29,6 +29,6 @@ export interface LinkEvents {
   unproven(address: string, message: string): void;
   /** Somebody came as a node without sharing this one's secret, and was refused. */
   strangerRefused(remoteAddress: string, message: string): void;
-  /** A handshake was refused for a reason that retrying will not fix. */
+  /** A dialled node refused the handshake. */
   refused(address: string, code: string, message: string): void;
 }

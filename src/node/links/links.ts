@@ -334,6 +334,8 @@ export class Links {
         this.#tellAbout(address, "replaced");
       } else {
         this.#judgedUntil = this.#options.platform.clock.now() + judgedMs;
+        // The same, with a stranger in its place.
+        if (code === "cluster_mismatch") this.#tellAbout(address, "replaced");
       }
       if (code === "boot_too_low" && rememberedBoot !== undefined)
         events.bootTooLow(rememberedBoot);

@@ -16,6 +16,7 @@ import type { Replica } from "../../replication/replica.ts";
 import { timing } from "../../replication/timing.ts";
 import type { StateCommit } from "../../state/commit.ts";
 import { Entity } from "../../state/entity.ts";
+import type { MinCopies } from "../cluster/min-copies.ts";
 import type { Caches } from "../memory/caches.ts";
 import type { MemoryWatch } from "../memory/memory-watch.ts";
 import type { Partitions } from "./partitions.ts";
@@ -35,6 +36,7 @@ export interface EntityStoreOptions {
     readonly memory: Pick<MemoryWatch, "fullOwner">;
     readonly caches: Pick<Caches, "used">;
   };
+  readonly minCopies: Pick<MinCopies, "holds">;
 }
 
 export class EntityStore implements Store {
@@ -42,12 +44,14 @@ export class EntityStore implements Store {
   readonly #clock: Clock;
   readonly #clusterClock: ClusterClock;
   readonly #room: EntityStoreOptions["room"];
+  readonly #minCopies: EntityStoreOptions["minCopies"];
 
-  constructor({ partitions, clock, clusterClock, room }: EntityStoreOptions) {
+  constructor({ partitions, clock, clusterClock, room, minCopies }: EntityStoreOptions) {
     this.#partitions = partitions;
     this.#clock = clock;
     this.#clusterClock = clusterClock;
     this.#room = room;
+    this.#minCopies = minCopies;
   }
 
   open(address: EntityAddress): OpenEntity | undefined {
@@ -139,7 +143,7 @@ export class EntityStore implements Store {
     const replica = this.#partitions.replica(address.partition);
     if (replica === undefined || replica.isHandingOver) return undefined;
     const { leadership } = replica;
-    if (leadership === undefined) return undefined;
+    if (leadership === undefined || this.#minCopies.holds(address.partition)) return undefined;
     if (replica.isFull) throw tooManyUnconfirmed(address);
     address.opened = replica.servedSlot(address.name);
     if (address.opened !== undefined) return address.opened;

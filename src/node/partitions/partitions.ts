@@ -54,6 +54,8 @@ export interface PartitionsOptions {
   readonly isBusy: (entity: EntityName) => boolean;
   /** Whether an owner of the partition wants room: then deleted entities are forgotten at once. */
   readonly isTight: (partition: PartitionId) => boolean;
+  /** Whether a handover that is due may begin; if not, `look` is called when it may. */
+  readonly mayHandOver: (partition: PartitionId) => boolean;
   /** What has to wait after a crash of all. */
   readonly comeback?: () => Comeback | undefined;
   readonly buggify?: Buggify | undefined;
@@ -125,13 +127,13 @@ export class Partitions implements Serving {
       timers: platform.timers,
       isHeld: (isWhole) => options.comeback?.()?.holdsCopies(isWhole) === true,
       underWayMax: buggify?.snapshotsUnderWayMax,
-      look: (partition) => this.#look(partition),
+      look: (partition) => this.look(partition),
     });
     this.#sweep = new Sweep({
       timers: platform.timers,
       partitionCount,
       isAwaited: (partition) => events.isAwaited(partition),
-      visit: (partition) => this.#look(partition),
+      visit: (partition) => this.look(partition),
     });
     this.#rounds = new CopyRounds({
       timers: platform.timers,
@@ -479,7 +481,7 @@ export class Partitions implements Serving {
   }
 
   /** Tells a replica what has changed around it; false if there is none. */
-  #look(partition: PartitionId): boolean {
+  look(partition: PartitionId): boolean {
     if (this.#replicas[partition] === undefined) return false;
     const placement = this.#placement;
     if (placement !== undefined && placement !== this.#told[partition]) {
@@ -507,6 +509,7 @@ export class Partitions implements Serving {
           this.#outgoing.isSending(to, partition) || this.#snapshots.isMoving(to, partition),
         mayInvite: (to, isWhole) => this.#snapshots.mayInvite(to, partition, isWhole),
         mayStand: () => this.#mayStand(partition),
+        mayHandOver: () => this.#options.mayHandOver(partition),
       },
     };
   }

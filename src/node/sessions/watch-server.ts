@@ -364,7 +364,7 @@ export class WatchServer {
       input,
       degradedAllowed: true,
       arrivedAt: now,
-      deadlineAt: now + limits.deadlineMsDefault,
+      deadlineAt: Infinity,
       settle: (outcome) => {
         this.#queries.delete(selection);
         const isWrong = principal === undefined && terms.isPersonal;
