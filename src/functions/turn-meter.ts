@@ -8,8 +8,10 @@
  * groups, and share the time equally. If an operation turns out to be slow, its time is shared that
  * once; then it is timed alone until it has been quick for a while. No time is lost either way.
  */
+import type { LatticeError } from "../model/error.ts";
 import type { Clock } from "../platform/platform.ts";
 import type { EntityAddress } from "./entity-address.ts";
+import { HandlerFailures } from "./handler-failures.ts";
 import { Metering } from "./metering.ts";
 import type { RegisteredOperation } from "./registry.ts";
 import type { Turn } from "./turn.ts";
@@ -26,6 +28,7 @@ export const largeResultBytes = 16 * 1024;
 
 export class TurnMeter {
   readonly metering: Metering;
+  readonly failures: HandlerFailures;
   readonly #clock: Clock;
   /** When the running turn, or the first of its group, started. */
   #beganAt = 0;
@@ -40,6 +43,7 @@ export class TurnMeter {
 
   constructor({ platform }: Pick<TurnServices, "platform">) {
     this.metering = new Metering(platform.clock.wallNow());
+    this.failures = new HandlerFailures(platform.clock);
     this.#clock = platform.clock;
   }
 
@@ -72,10 +76,11 @@ export class TurnMeter {
     } else this.pause(turn, this.#clock.now());
   }
 
-  failed(turn: Turn): void {
+  failed(turn: Turn, error: LatticeError): void {
     const { address, input } = turn.request;
     this.metering.ended(address, input.length, 0);
     this.metering.failed(address);
+    this.failures.note(turn, error);
     this.pause(turn, this.#clock.now());
   }
 

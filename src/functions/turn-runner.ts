@@ -50,7 +50,7 @@ export interface TurnEnds {
   /** Lets this timer run before the turn, which `begin` then starts again. */
   expireFirst(turn: Turn, timer: EntityTimer): void;
   /** Measures parts of a turn that run outside `begin`, `complete` and `fail`. */
-  readonly meter: Pick<TurnMeter, "run">;
+  readonly meter: Pick<TurnMeter, "run" | "failures">;
 }
 
 export class TurnRunner {
@@ -170,7 +170,9 @@ export class TurnRunner {
     } catch (error) {
       failures.logThrown(this.#log(turn), "migrate failed", error);
       const { exposeErrors } = this.#services.settings;
-      throw turn.refuse(failures.migrationFailed(turn, from, error, exposeErrors));
+      const told = failures.migrationFailed(turn, from, error, exposeErrors);
+      this.#ends.meter.failures.threw(told, error);
+      throw turn.refuse(told);
     }
   }
 
@@ -443,6 +445,7 @@ export class TurnRunner {
       ? failures.dataRefused(turn, thrown, exposeErrors)
       : failures.handlerError(turn, thrown, exposeErrors);
     failures.logThrown(this.#log(turn), "a handler or query failed", thrown);
+    this.#ends.meter.failures.threw(error, thrown);
     return error;
   }
 

@@ -470,7 +470,7 @@ export class Turns implements TurnWatcher, TurnEnds {
       if (outcome.fromDedupe) this.#dedupeHitCount += 1;
       if (outcome.degraded) this.#degradedReplyCount += 1;
       if (!isInternal) this.meter.succeeded(turn, resultBytes);
-    } else if (outcome.type === "failed" && !isInternal) this.meter.failed(turn);
+    } else if (outcome.type === "failed" && !isInternal) this.meter.failed(turn, outcome.error);
     this.#noteLatency(turn);
     turn.span?.end(outcome);
     // A call that is offered degraded service will be repeated, and is counted then.

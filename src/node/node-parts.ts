@@ -49,6 +49,7 @@ import { DocumentServer } from "./documents/document-server.ts";
 import { aliveNodes } from "./living.ts";
 import { welcomeFor, type LocalIdentity } from "./links/handshake.ts";
 import type { LinkEvents } from "./links/link-events.ts";
+import { FailedSendIndex } from "./failed-send-index.ts";
 import { Links } from "./links/links.ts";
 import { RefusalLog } from "./links/refusal-log.ts";
 import { SilenceWatch } from "./links/silence-watch.ts";
@@ -103,6 +104,7 @@ export class NodeParts {
   readonly caller: NodeCaller;
   readonly inheritance: Inheritance;
   readonly outbox: OutboxDriver;
+  readonly failedSends = new FailedSendIndex();
   readonly entityTimers: TimerDriver;
   readonly feeds: FeedDriver;
   readonly indexes: Indexes;
@@ -245,7 +247,7 @@ export class NodeParts {
       indexes: this.indexes,
       afterPoll: (run) => platform.timers.afterPoll(run),
     });
-    const heirs = [this.outbox, this.entityTimers, this.feeds];
+    const heirs = [this.outbox, this.entityTimers, this.feeds, this.failedSends];
     this.inheritance = new Inheritance({ timers: this.timers, defects, partitions, heirs });
     this.watches = this.#makeWatches();
     this.clients = this.#makeClients();
@@ -942,6 +944,7 @@ function ledChanged(parts: NodeParts, partition: PartitionId, entity: Entity): v
   parts.indexes.changed(partition, entity.name);
   parts.entityTimers.entityChanged(partition, entity);
   parts.feeds.entityChanged(partition, entity);
+  parts.failedSends.entityChanged(partition, entity);
   // The last: what it delivers at once may change the entity again.
   parts.outbox.entityChanged(partition, entity);
 }
@@ -961,6 +964,7 @@ function roleChanged(parts: NodeParts, partition: PartitionId, change: RoleChang
     parts.inheritance.ended(partition);
     parts.running.partitionEnded(partition);
     parts.outbox.partitionEnded(partition);
+    parts.failedSends.partitionEnded(partition);
     parts.entityTimers.partitionEnded(partition);
     parts.caches.partitionEnded(partition);
     if (primary !== "" && primary !== parts.self && term !== undefined) {

@@ -10,13 +10,13 @@ import type {
   Percentiles,
   RingView,
 } from "./views.ts";
-import { counted, durationText, meaningOf, rounded } from "./wording.ts";
+import { counted, durationText, meaningOf, printable, rounded } from "./wording.ts";
 
 /** By the names of the columns; "" is an empty cell. */
 export type Row = Readonly<Record<string, string | number>>;
 
 /** Writes a time in the reader's zone. */
-type TimeText = (at: number) => string;
+export type TimeText = (at: number) => string;
 
 const hotPartitionCount = 5;
 const cellCharsMax = 80;
@@ -130,7 +130,11 @@ export function changeRow({ path, before, after }: Change) {
   while (same < old.length && old[same] === now[same]) same += 1;
   // Of a long text, the place that has changed.
   const from = same > cellCharsMax / 2 ? same - cellCharsMax / 4 : 0;
-  return { field: path.join("."), before: excerpt(old, from), after: excerpt(now, from) };
+  return {
+    field: printable(path.join(".")),
+    before: excerpt(old, from),
+    after: excerpt(now, from),
+  };
 }
 
 function textOf(value: unknown): string {
@@ -139,5 +143,5 @@ function textOf(value: unknown): string {
 
 function excerpt(text: string, from: number): string {
   const to = from + cellCharsMax;
-  return `${from > 0 ? "…" : ""}${text.slice(from, to)}${to < text.length ? "…" : ""}`;
+  return `${from > 0 ? "…" : ""}${printable(text.slice(from, to))}${to < text.length ? "…" : ""}`;
 }

@@ -14,6 +14,12 @@ export interface Views {
   readonly doctor: DoctorView;
   /** Followed by `/{function}/{key}`; the primary's first. */
   readonly copies: readonly CopyView[];
+  /** May be followed by `/{function}`. */
+  readonly failures: FailuresView;
+  /** May be followed by `/{function}` or `/{function}/{key}`, of the senders. */
+  readonly refused: RefusedView;
+  /** Followed by `/{function}/{key}`. */
+  readonly inspect: InspectionView;
 }
 
 export interface Overview extends Percentiles {
@@ -23,6 +29,8 @@ export interface Overview extends Percentiles {
   readonly summary: string;
   readonly troubles: readonly Remark[];
   readonly undefinedFunctions: readonly UndefinedFunctionView[];
+  /** On the nodes that report them. They do not make the cluster unhealthy. */
+  readonly refusedSendCount: number;
   readonly callsPerS: number;
   readonly failuresPerS: number;
   /** Changes that too few copies are known to hold yet. */
@@ -162,6 +170,105 @@ export interface CopyView {
     /** From the first copy in the list that answered. */
     readonly differences: readonly Change[];
   };
+}
+
+export interface FailuresView {
+  /** Those that have failed since the nodes started, the most errors first. */
+  readonly handlers: readonly HandlerView[];
+  /** Nodes that did not answer, or run a version without this report. */
+  readonly notReported: readonly string[];
+}
+
+/** Of a handler or query. */
+export interface HandlerView {
+  readonly function: string;
+  readonly handler: string;
+  /** `ctx.fail`, and inputs that were rejected. */
+  readonly refusals: number;
+  /** All other failures: exceptions, deadlines, overload. */
+  readonly errors: number;
+  readonly latest: readonly FailureView[];
+}
+
+/** In this and the following views, an optional text is absent if the asker may not see it. */
+export interface FailureView {
+  readonly at: number;
+  readonly node: string;
+  readonly kind: "refusal" | "error";
+  readonly code: string;
+  readonly key?: string | undefined;
+  /** What the caller was told. */
+  readonly message?: string | undefined;
+  /** What the handler threw, if anything. */
+  readonly thrown?: string | undefined;
+}
+
+/** The largest `limit` of one page of refused sends. */
+export const refusedPageMax = 500;
+
+export interface RefusedView {
+  /** Of all pages, including the hidden ones. */
+  readonly count: number;
+  /** Left out, because the asker may not list their senders. */
+  readonly hiddenCount: number;
+  /** Oldest first. */
+  readonly sends: readonly RefusedSendView[];
+  /** Pass it as `after` for the next page; absent on the last. */
+  readonly next?: string | undefined;
+  /** Not covered: their primaries did not report, or have no majority. */
+  readonly missingPartitions: number;
+  readonly notReported: readonly string[];
+}
+
+/** A call of `ctx.send`. */
+export interface SendView {
+  /** Identifies it among those of its sender. */
+  readonly id: string;
+  /** `function/key`, or only the function if the asker may not list the key. */
+  readonly target: string;
+  readonly operation: string;
+  /** For people: JSON that may be cut short, or the size of a large input; "" for none. */
+  readonly input?: string | undefined;
+  /** When it was sent, or refused. */
+  readonly at: number;
+}
+
+export interface RefusedSendView extends SendView {
+  /** `function/key` */
+  readonly sender: string;
+  readonly code: string;
+  readonly message?: string | undefined;
+}
+
+export interface InspectionView {
+  /** The primary of the key; "" while it has none. */
+  readonly node: string;
+  /** Absent if that node does not report it. */
+  readonly work?: PendingWork;
+}
+
+export interface PendingWork {
+  /** Absent if the key does not expire. */
+  readonly expireAt?: number | undefined;
+  readonly timerCount: number;
+  /** The first hundred that are due. */
+  readonly timers: readonly TimerView[];
+  readonly sendCount: number;
+  /** The oldest hundred that have no answer yet. */
+  readonly sends: readonly SendView[];
+  readonly refused: readonly RefusedSendView[];
+}
+
+export interface TimerView {
+  readonly id: string;
+  readonly operation: string;
+  readonly at: number;
+  /** Absent if it fires once. */
+  readonly everyMs?: number | undefined;
+  /** It waits until the client that set it has disconnected. */
+  readonly whileConnected: boolean;
+  /** As that of a send. */
+  readonly input?: string | undefined;
 }
 
 /** `/console/visitor`: who asks, or why that is not known. */

@@ -26,7 +26,22 @@ export function durationText(ms: number): string {
 
 /** For the shells of Unix; words that need no quotes are the same everywhere. */
 export function quoted(word: string): string {
-  return /^[\w@%+=:,./[\]-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
+  return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
+}
+
+/** Control characters, line separators, and the marks that reverse the direction of what follows. */
+const unprintable = /[\p{Cc}\u2028-\u202E\u2066-\u2069]/gu;
+
+/** Users' text as one line that cannot steer a terminal or reorder what stands beside it. */
+export function printable(text: string): string {
+  return text.replace(unprintable, (found) =>
+    found === "\n" ? "\\n" : `\\u${found.charCodeAt(0).toString(16).padStart(4, "0")}`,
+  );
+}
+
+/** Whether the command with these words after `latticework` takes `--node`. */
+export function asksCluster([verb]: readonly string[]): boolean {
+  return verb !== "start" && verb !== "secret";
 }
 
 export function undefinedFunctionText({ name, entities, nodes }: UndefinedFunctionView): string {
@@ -59,8 +74,8 @@ const meanings: Readonly<Record<string, readonly [Tone, string]>> = {
   "fork.refused": ["bad", "dropped late changes to deleted keys"],
   diverged: ["bad", "replaced differing copies of #"],
   defect: ["bad", "had an internal failure"],
-  "outbox.failed": ["warning", "had a sent call refused"],
-  "timer.failed": ["warning", "had a timer refused"],
+  "outbox.failed": ["warning", "recorded a refused send"],
+  "timer.failed": ["warning", "recorded a failed timer"],
   "clock.skew": ["warning", "noticed a change in how far clocks are apart"],
   "memory.full": ["bad", "ran short of memory"],
   "memory.free": ["good", "had memory again"],

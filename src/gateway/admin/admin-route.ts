@@ -8,6 +8,9 @@
  *   GET  /admin/where/cart/alice      who has a key
  *   GET  /admin/events                events from now on, as server-sent events
  *   GET  /admin/overview, ring, …     views of the whole cluster (`views/views.ts`)
+ *   GET  /admin/refused?after=&limit= one page of the refused sends; also `/cart`, `/cart/alice`
+ *   POST /admin/redeliver/cart/alice?id=ID   sends one of them again
+ *   POST /admin/discard/cart/alice?id=ID     drops it
  *   POST /admin/drain                 begins to hand over, then stops
  *   POST /admin/drain/NODE            tells another node to
  *   POST /admin/forget/NODE           the process known as this node will not return
@@ -24,8 +27,11 @@ import type { AdmittedRequest } from "../admission.ts";
 import { checkMethod } from "../router.ts";
 import { copiesOf } from "../views/copies.ts";
 import { doctorOf } from "../views/doctor.ts";
+import { failuresOf } from "../views/failures.ts";
+import { inspectionOf } from "../views/inspection.ts";
 import { nodesOf } from "../views/nodes.ts";
 import { overviewOf } from "../views/overview.ts";
+import { refusedOf } from "../views/refused.ts";
 import { ringOf } from "../views/ring.ts";
 import { survey } from "../views/survey.ts";
 import { timelineOf } from "../views/timeline.ts";
@@ -48,7 +54,14 @@ const questions: Readonly<Record<string, Page>> = {
   ring: async (node) => json(await ringOf(node)),
   timeline: async (node) => json(timelineOf(await survey(node, "history"))),
   top: async (node, { principal }) => json(topOf(await survey(node, "keyLoad"), principal)),
-  doctor: async (node) => json(await doctorOf(node)),
+  doctor: async (node, { principal }) => json(await doctorOf(node, principal)),
+  failures: async (node, { principal }, [functionName = ""]) =>
+    json(await failuresOf(node, principal, functionName)),
+  refused: async (node, { principal, query }, sender) => {
+    const { after, limit } = Object.fromEntries(new URLSearchParams(query));
+    return json(await refusedOf(node, principal, { sender: sender.join("/"), after, limit }));
+  },
+  inspect: async (node, request, name) => json(await inspectionOf(node, request, name.join("/"))),
   copies: async (node, request, [functionName = "", ...key]) =>
     json(await copiesOf(node, request, functionName, key.join("/"))),
 };
@@ -66,6 +79,16 @@ const orders: Readonly<Record<string, Page>> = {
   forget: (node, _, [id = ""]) => {
     node.forget(id);
     return json({ forgotten: id });
+  },
+  redeliver: async (node, request, sender) => {
+    const id = sendIdIn(request);
+    await node.redeliver(sender.join("/"), id);
+    return json({ redelivered: id });
+  },
+  discard: async (node, request, sender) => {
+    const id = sendIdIn(request);
+    await node.discardFailed(sender.join("/"), id);
+    return json({ discarded: id });
   },
   import: async (node, request) => json(await importLines(node, request)),
 };
@@ -85,6 +108,12 @@ export function answerAdmin(node: LatticeNode, request: AdmittedRequest): Answer
   }
   checkMethod(request, question === undefined ? "POST" : "GET");
   return found(node, request, words);
+}
+
+function sendIdIn({ query }: AdmittedRequest): string {
+  const id = new URLSearchParams(query).get("id");
+  if (id !== null) return id;
+  throw new LatticeError("invalid_argument", "add ?id= with an id from /admin/refused");
 }
 
 /** Keys are named only to whoever may list them. */

@@ -1,18 +1,30 @@
 /** Is it set up right? Each finding that is not good has its remedy. */
+import type { Principal } from "../../model/principal.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
-import type { DoctorView, Finding } from "../../views/views.ts";
+import { refusalText } from "../../views/failure-rows.ts";
+import type { DoctorView, Finding, RefusedView } from "../../views/views.ts";
+import { counted } from "../../views/wording.ts";
+import { refusedOf } from "./refused.ts";
 import { membersOf, survey, type Survey } from "./survey.ts";
 import { troublesOf } from "./troubles.ts";
 
 /** Two of three owners are a majority: with fewer nodes, no crash is survived without a doubt. */
 const nodesForSafety = 3;
 
-export async function doctorOf(node: LatticeNode): Promise<DoctorView> {
+export async function doctorOf(node: LatticeNode, principal: Principal): Promise<DoctorView> {
   const members = membersOf(node);
-  const [health, setup] = await Promise.all([survey(node, "health"), survey(node, "setup")]);
+  const [health, setup, refused] = await Promise.all([
+    survey(node, "health"),
+    survey(node, "setup"),
+    refusedOf(node, principal, { sender: "", limit: "1" }),
+  ]);
   const troubles = troublesOf(members, health).map((trouble) => ({ isGood: false, ...trouble }));
   const well = { isGood: true, what: "all nodes answer, and every key has its copies" };
-  const findings = [...(troubles.length === 0 ? [well] : troubles), ...setupFindingsOf(setup)];
+  const findings = [
+    ...(troubles.length === 0 ? [well] : troubles),
+    ...setupFindingsOf(setup),
+    refusedSends(refused),
+  ];
   return {
     healthy: findings.every(({ isGood }) => isGood),
     isCopying: [...health.values()].some(({ lackingCount }) => lackingCount > 0),
@@ -22,6 +34,24 @@ export async function doctorOf(node: LatticeNode): Promise<DoctorView> {
 
 export function setupFindingsOf(setup: Survey<"setup">): readonly Finding[] {
   return [numberOfNodes, sameFunctions, exposure, clocks].map((check) => check(setup));
+}
+
+function refusedSends(view: RefusedView): Finding {
+  const { count, sends, notReported, missingPartitions } = view;
+  const [oldest] = sends;
+  const missing =
+    notReported.length > 0 || missingPartitions === 0
+      ? notReported.join(", ")
+      : counted(missingPartitions, "partition");
+  const gap = missing === "" ? "" : ` (${missing}: not reported)`;
+  if (count === 0) return { isGood: true, what: `no refused sends${gap}` };
+  const example = oldest && `${count === 1 ? ":" : ", such as"} ${refusalText(oldest)}`;
+  return {
+    isGood: false,
+    what: `${counted(count, "refused send")}${gap}${example ?? ""}`,
+    advice: "fix the cause and redeliver, or discard; to list them",
+    command: ["refused"],
+  };
 }
 
 function numberOfNodes({ size }: Survey<"setup">): Finding {

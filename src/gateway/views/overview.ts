@@ -11,7 +11,11 @@ import { undefinedFunctionsOf } from "./undefined-functions.ts";
 
 export async function overviewOf(node: LatticeNode): Promise<Overview> {
   const members = membersOf(node);
-  const [health, load] = await Promise.all([survey(node, "health"), survey(node, "load")]);
+  const [health, load, refused] = await Promise.all([
+    survey(node, "health"),
+    survey(node, "load"),
+    survey(node, "refusedCount"),
+  ]);
   const troubles = troublesOf(members, health);
   const functions = [...load.values()].flatMap((report) => report.functions);
   return {
@@ -20,6 +24,7 @@ export async function overviewOf(node: LatticeNode): Promise<Overview> {
     summary: summaryOf(members.length, health.size, troubles.length),
     troubles,
     undefinedFunctions: undefinedFunctionsOf(health),
+    refusedSendCount: sum([...refused.values()], (count) => count),
     callsPerS: sum(functions, ({ callsPerS }) => callsPerS),
     failuresPerS: sum(functions, ({ failuresPerS }) => failuresPerS),
     ...percentilesOf(functions),

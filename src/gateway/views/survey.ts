@@ -13,10 +13,21 @@ export function membersOf({ parts }: LatticeNode): readonly MemberUpdate[] {
     .sort((a, b) => (a.id < b.id ? -1 : 1));
 }
 
-export async function survey<T extends Topic>(node: LatticeNode, topic: T): Promise<Survey<T>> {
+export async function survey<T extends Topic>(
+  node: LatticeNode,
+  topic: T,
+  words: readonly string[] = [],
+): Promise<Survey<T>> {
   const asked = membersOf(node).map(async ({ id }) => {
-    const report = await reportOf(node.parts, id, topic);
+    const report = await reportOf(node.parts, id, topic, words);
     return report === undefined ? [] : [[id, report] as const];
   });
   return new Map((await Promise.all(asked)).flat());
+}
+
+/** The members that are missing from a survey. A dead one has nothing left to report. */
+export function notReported(node: LatticeNode, answers: ReadonlyMap<string, unknown>): string[] {
+  return membersOf(node)
+    .filter(({ id, status }) => status !== "dead" && !answers.has(id))
+    .map(({ id }) => id);
 }

@@ -3,15 +3,19 @@
  * The node that asks has checked the grants.
  */
 import { valueToJson } from "../../codec/value-json.ts";
+import type { FailingHandler } from "../../functions/handler-failures.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { NodeId } from "../../model/ids.ts";
 import { hybridTimeToMs } from "../../model/time.ts";
 import { writtenOf } from "../../state/plain.ts";
 import { isLoopbackHost } from "../../transport/loopback.ts";
+import type { Responder } from "../calls/node-requests.ts";
 import type { NodeParts } from "../node-parts.ts";
 import type { NodeStatus } from "../status.ts";
 import { underReplicated } from "../under-replicated.ts";
 import { LoadGauge } from "./load-gauge.ts";
+import { pendingWorkOf } from "./pending-work.ts";
+import { refusedSendsOf, type RefusedQuery } from "./refused-sends.ts";
 
 /** What only the node as a whole can do. */
 interface Life {
@@ -23,7 +27,17 @@ type Reporters = ReturnType<typeof reportersOf>;
 export type Topic = keyof Reporters;
 export type Report<T extends Topic> = Awaited<ReturnType<Reporters[T]>>;
 
-const operation = "(report)";
+/**
+ * The first release takes an unknown topic of `(report)` for a defect of its own, and stays unhealthy
+ * until it restarts. An unknown operation it simply refuses, so all later topics use another.
+ */
+const firstOperation = "(report)";
+const laterOperation = "(inquire)";
+const firstTopics: ReadonlySet<Topic> = new Set<Topic>([
+  ...(["health", "setup", "load", "keyLoad", "history", "leads", "copy"] as const),
+  ...(["ping", "roundTrips", "drain"] as const),
+]);
+
 const timeoutMs = 5_000;
 /** Shorter, so that whoever measures round trips is in time itself. */
 const pingTimeoutMs = 2_000;
@@ -32,14 +46,17 @@ const lackingLookMs = 100;
 
 export function answerReports(parts: NodeParts, life: Life): void {
   const reporters = reportersOf(parts, life);
-  parts.requests.respondTo(operation, async ({ input }) => {
+  const respond: Responder = async ({ input }) => {
     const [topic, ...words] = input as [Topic, ...string[]];
+    // A later version may ask for more.
+    if (!Object.hasOwn(reporters, topic)) throw new LatticeError("not_found", "no such report");
     // Values have a limit of depth, which a state inside a report could exceed.
     return JSON.stringify(await reporters[topic](words));
-  });
+  };
+  for (const name of [firstOperation, laterOperation]) parts.requests.respondTo(name, respond);
 }
 
-/** Asks a node, which may be this one; `undefined` if it does not answer. */
+/** Asks a node, which may be this one; `undefined` if it does not answer, or not know the topic. */
 export async function reportOf<T extends Topic>(
   parts: NodeParts,
   node: NodeId,
@@ -49,6 +66,7 @@ export async function reportOf<T extends Topic>(
   const isWanted = (): boolean =>
     !parts.isStopped && parts.cluster.members.get(node)?.status === "alive";
   if (!isWanted()) return undefined;
+  const operation = firstTopics.has(topic) ? firstOperation : laterOperation;
   try {
     const json = await parts.requests.ask<string>(node, {
       ...{ operation, functionName: "", input: [topic, ...words], isWanted },
@@ -87,6 +105,12 @@ function reportersOf(parts: NodeParts, life: Life) {
         .filter(([partition]) => parts.partitions.isServing(partition))
         .map(([partition]) => ({ partition, takenAt: history.takenAt.get(partition) })),
     copy: ([functionName = "", key = ""]: readonly string[]) => copyOf(parts, functionName, key),
+    failures: ([functionName = "", latestCount]: readonly string[]) =>
+      failingHandlersOf(parts, functionName, Number(latestCount)),
+    refusedCount: () => parts.failedSends.count,
+    refusedSends: ([query = ""]: readonly string[]) =>
+      refusedSendsOf(parts, JSON.parse(query) as RefusedQuery),
+    pendingWork: ([name = ""]: readonly string[]) => pendingWorkOf(parts, name),
     ping: () => true,
     roundTrips: (nodes: readonly NodeId[]) =>
       Promise.all(nodes.map((to) => roundTripMs(parts, to))),
@@ -113,6 +137,21 @@ async function roundTripMs(parts: NodeParts, to: NodeId): Promise<number | null>
   if (to === identity.id) return null;
   const askedAt = platform.clock.now();
   return (await reportOf(parts, to, "ping")) === true ? platform.clock.now() - askedAt : null;
+}
+
+/** @param functionName "" for all */
+function failingHandlersOf(
+  { turns }: NodeParts,
+  functionName: string,
+  latestCount: number,
+): readonly FailingHandler[] {
+  return turns.meter.failures.all
+    .filter((handler) => functionName === "" || handler.functionName === functionName)
+    .map(({ refusals, errors, ...names }) => ({
+      ...names,
+      refusals: { ...refusals, latest: refusals.latest.slice(0, latestCount) },
+      errors: { ...errors, latest: errors.latest.slice(0, latestCount) },
+    }));
 }
 
 function copyOf(parts: NodeParts, functionName: string, key: string) {

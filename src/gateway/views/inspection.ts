@@ -1,0 +1,38 @@
+/** What has a key yet to do? */
+import type { LatticeNode } from "../../node/lattice-node.ts";
+import { reportOf } from "../../node/reports/reports.ts";
+import { Sight } from "../../node/reports/sight.ts";
+import type { InspectionView } from "../../views/views.ts";
+import { demand, type AdmittedRequest } from "../admission.ts";
+
+/**
+ * @param name `function/key`
+ * @throws LatticeError `permission_denied` for whoever may neither watch the state nor operate, and
+ *   as `node.where` does
+ */
+export async function inspectionOf(
+  node: LatticeNode,
+  request: AdmittedRequest,
+  name: string,
+): Promise<InspectionView> {
+  const [functionName = "", ...rest] = name.split("/");
+  const key = rest.join("/");
+  const sight = new Sight(request.principal, node.registry);
+  if (!sight.mayOperate) {
+    demand(request, "watch", functionName, key);
+    node.registry.checkStateForClients(functionName);
+  }
+  const { primary } = node.where(functionName, key);
+  const work = await reportOf(node.parts, primary, "pendingWork", [name]);
+  if (work === undefined) return { node: primary };
+  const seesInputs = sight.seesState(name);
+  return {
+    node: primary,
+    work: {
+      ...work,
+      timers: work.timers.map((timer) => (seesInputs ? timer : { ...timer, input: undefined })),
+      sends: work.sends.map((send) => sight.send(name, send)),
+      refused: work.refused.map((send) => sight.refusedSend(send)),
+    },
+  };
+}

@@ -1,0 +1,86 @@
+/** Which sends were refused? The pages of all nodes as one, oldest first. */
+import { LatticeError } from "../../model/error.ts";
+import { splitEntityName } from "../../model/ids.ts";
+import { denial, type Principal } from "../../model/principal.ts";
+import type { LatticeNode } from "../../node/lattice-node.ts";
+import { comparePlaces } from "../../node/reports/refused-sends.ts";
+import type { RefusedQuery, SendPlace } from "../../node/reports/refused-sends.ts";
+import { Sight } from "../../node/reports/sight.ts";
+import { sum } from "../../views/sum.ts";
+import { refusedPageMax, type RefusedView } from "../../views/views.ts";
+import { notReported, survey } from "./survey.ts";
+
+const pageDefault = 50;
+
+interface Wanted {
+  /** A function, `function/key`, or "" for all. */
+  readonly sender: string;
+  /** The `next` of the page before. */
+  readonly after?: string | undefined;
+  readonly limit?: string | undefined;
+}
+
+/**
+ * @throws LatticeError `invalid_argument`; `not_found` for an unknown function; `permission_denied`
+ *   for a key that the principal may not list
+ */
+export async function refusedOf(
+  node: LatticeNode,
+  { id, grants }: Principal,
+  { sender, after = "", limit: limitText }: Wanted,
+): Promise<RefusedView> {
+  // Not the object itself, to which an application's `auth` may have added anything.
+  const principal = { id, grants };
+  const sight = new Sight(principal, node.registry);
+  if (sender.includes("/") && !sight.seesName(sender)) {
+    const { functionName, key } = splitEntityName(sender);
+    throw denial(principal, "list", functionName, key);
+  }
+  const limit = limitOf(limitText);
+  const query: RefusedQuery = {
+    ...{ principal, sender, after: after === "" ? undefined : placeOf(after) },
+    // One more tells whether another page follows.
+    limit: limit + 1,
+  };
+  const answers = await survey(node, "refusedSends", [JSON.stringify(query)]);
+  const reports = [...answers.values()];
+  const count = sum(reports, (report) => report.count);
+  // A misspelt name must not read as good news. A function that was removed may still keep some.
+  if (count === 0 && sender !== "") node.registry.find(sender.split("/", 1)[0]!);
+  const found = reports
+    .flatMap(({ page }) => page)
+    .sort((a, b) => comparePlaces(a.place, b.place))
+    // While a partition moves, two nodes may report it.
+    .filter(({ place }, at, all) => at === 0 || comparePlaces(place, all[at - 1]!.place) !== 0);
+  const covered = sum(reports, ({ partitionCount }) => partitionCount);
+  return {
+    count,
+    hiddenCount: sum(reports, ({ hiddenCount }) => hiddenCount),
+    sends: found.slice(0, limit).map(({ send }) => sight.refusedSend(send)),
+    next: found.length > limit ? textOf(found[limit - 1]!.place) : undefined,
+    missingPartitions: Math.max(0, node.parts.settings.partitionCount - covered),
+    notReported: notReported(node, answers),
+  };
+}
+
+function limitOf(text: string | undefined): number {
+  const limit = Number(text ?? pageDefault);
+  if (Number.isInteger(limit) && limit >= 1 && limit <= refusedPageMax) return limit;
+  throw new LatticeError(
+    "invalid_argument",
+    `limit must be an integer from 1 to ${refusedPageMax}; for more, pass next as after`,
+  );
+}
+
+function textOf({ hybridTime, writer, number, sender }: SendPlace): string {
+  return `${hybridTime}-${writer}-${number}-${sender}`;
+}
+
+function placeOf(text: string): SendPlace {
+  const [, hybridTime, writer, number, sender] =
+    /^(\d{1,16})-(\d{1,16})-(\d{1,16})-(.+)$/s.exec(text) ?? [];
+  if (sender === undefined) {
+    throw new LatticeError("invalid_argument", "after must be the next of an earlier page");
+  }
+  return { hybridTime: Number(hybridTime), writer: Number(writer), number: Number(number), sender };
+}

@@ -1,0 +1,36 @@
+/** What a key has yet to do, as its primary reports it: timers, expiry and sends. */
+import { LatticeError } from "../../model/error.ts";
+import type { EntityName } from "../../model/ids.ts";
+import { Entity } from "../../state/entity.ts";
+import type { PendingWork } from "../../views/views.ts";
+import type { NodeParts } from "../node-parts.ts";
+import { inputText, refusedSendOf, sendOf, showsState } from "./sends.ts";
+
+/** Of timers, and of sends; the rest is only counted. */
+const listedMax = 100;
+
+/** @throws LatticeError `unavailable` if this node does not lead the key */
+export function pendingWorkOf(parts: NodeParts, name: EntityName): PendingWork {
+  const { partitions, registry, clusterClock, foundation } = parts;
+  const replica = partitions.replica(partitions.partitionOf(name));
+  if (replica?.serving !== "primary") {
+    throw new LatticeError("unavailable", `${foundation.identity.id} does not lead ${name}`);
+  }
+  const entity = replica.glance(name) ?? Entity.create(name);
+  const { expireAt = Infinity, outbox } = entity;
+  // Timers end with the state; what was sent is still delivered.
+  const hasExpired = expireAt <= clusterClock.read(foundation.platform.clock.now());
+  const timers = hasExpired ? [] : entity.timers;
+  const withInput = showsState(registry, name);
+  return {
+    expireAt: hasExpired || expireAt === Infinity ? undefined : expireAt,
+    timerCount: timers.length,
+    timers: timers.slice(0, listedMax).map(({ id, operation, at, every, lease, input }) => ({
+      ...{ id, operation, at, everyMs: every, whileConnected: lease !== undefined },
+      input: withInput ? inputText(input) : undefined,
+    })),
+    sendCount: outbox.entries.length,
+    sends: outbox.entries.slice(0, listedMax).map((send) => sendOf(send, withInput)),
+    refused: outbox.failed.map((send) => refusedSendOf(name, send, withInput)),
+  };
+}

@@ -1,0 +1,106 @@
+/** One page of the refused sends that a node keeps, oldest first. */
+import type { EntityName } from "../../model/ids.ts";
+import type { Principal } from "../../model/principal.ts";
+import type { FailedSend } from "../../state/failed-sends.ts";
+import { compareSends, type TimedSend } from "../../state/send.ts";
+import type { RefusedSendView } from "../../views/views.ts";
+import type { NodeParts } from "../node-parts.ts";
+import { refusedSendOf, showsState } from "./sends.ts";
+import { Sight } from "./sight.ts";
+
+/** The place of a refused send among those of the whole cluster. */
+export interface SendPlace extends TimedSend {
+  readonly sender: EntityName;
+}
+
+export interface RefusedQuery {
+  /** Whose grants decide which senders are listed. */
+  readonly principal: Principal;
+  /** A function, `function/key`, or "" for all. */
+  readonly sender: string;
+  readonly after?: SendPlace | undefined;
+  readonly limit: number;
+}
+
+export interface RefusedReport {
+  /** Of all pages. */
+  readonly count: number;
+  /** Those among them whose senders the principal may not see. */
+  readonly hiddenCount: number;
+  /** The partitions that it covers. */
+  readonly partitionCount: number;
+  readonly page: readonly { readonly place: SendPlace; readonly send: RefusedSendView }[];
+}
+
+interface Found {
+  readonly place: SendPlace;
+  readonly send: FailedSend;
+}
+
+export function comparePlaces(a: SendPlace, b: SendPlace): number {
+  return compareSends(a, b) || Number(a.sender > b.sender) - Number(a.sender < b.sender);
+}
+
+/** Takes one pass over the senders that keep any, and memory for two pages. */
+export function refusedSendsOf(
+  { failedSends, registry, partitions }: NodeParts,
+  { principal, sender: wanted, after, limit }: RefusedQuery,
+): RefusedReport {
+  const sight = new Sight(principal, registry);
+  const oldest = new Oldest(limit);
+  let count = 0;
+  let hiddenCount = 0;
+  const isWanted = filterOf(wanted);
+  for (const { name: sender, sends } of failedSends.senders()) {
+    if (!isWanted(sender)) continue;
+    count += sends.length;
+    if (!sight.seesName(sender)) {
+      hiddenCount += sends.length;
+      continue;
+    }
+    for (const send of sends) {
+      const { hybridTime, writer, number } = send;
+      const place = { hybridTime, writer, number, sender };
+      if (after !== undefined && comparePlaces(place, after) <= 0) continue;
+      if (!oldest.offer({ place, send })) break;
+    }
+  }
+  const page = oldest.take().map(({ place, send }) => ({
+    place,
+    send: refusedSendOf(place.sender, send, showsState(registry, place.sender)),
+  }));
+  const led = [...partitions.held()].filter(([, replica]) => replica.serving === "primary");
+  return { count, hiddenCount, page, partitionCount: led.length };
+}
+
+function filterOf(wanted: string): (sender: EntityName) => boolean {
+  if (wanted.includes("/")) return (sender) => sender === wanted;
+  const beginning = wanted === "" ? "" : `${wanted}/`;
+  return (sender) => sender.startsWith(beginning);
+}
+
+/** Keeps the oldest `limit` of what it is offered. */
+class Oldest {
+  readonly #limit: number;
+  #found: Found[] = [];
+  /** Nothing later than this can get in. */
+  #bound: SendPlace | undefined;
+
+  constructor(limit: number) {
+    this.#limit = limit;
+  }
+
+  /** @returns false if it is too late, and so is everything after it */
+  offer(found: Found): boolean {
+    if (this.#bound !== undefined && comparePlaces(found.place, this.#bound) > 0) return false;
+    if (this.#found.push(found) >= 2 * this.#limit) {
+      this.#found = this.take();
+      this.#bound = this.#found.at(-1)?.place;
+    }
+    return true;
+  }
+
+  take(): Found[] {
+    return this.#found.sort((a, b) => comparePlaces(a.place, b.place)).slice(0, this.#limit);
+  }
+}

@@ -1,0 +1,49 @@
+/** Sent calls as one node reports them to another. Nothing is hidden yet but inputs. */
+import { decodeValue } from "../../codec/value-bytes.ts";
+import { valueToJson } from "../../codec/value-json.ts";
+import { sendIdText } from "../../functions/failed-send-operations.ts";
+import { isInternalName } from "../../functions/internal-name.ts";
+import type { Registry } from "../../functions/registry.ts";
+import { entityName, splitEntityName, type EntityName } from "../../model/ids.ts";
+import { hybridTimeToMs } from "../../model/time.ts";
+import type { FailedSend } from "../../state/failed-sends.ts";
+import type { OutboxEntry } from "../../state/outbox.ts";
+import type { RefusedSendView, SendView } from "../../views/views.ts";
+
+/** Larger inputs are not even decoded: they may have megabytes, and the console polls. */
+const inputBytesMax = 4_096;
+const inputLengthMax = 200;
+
+/** Whether the code on this node lets clients watch the whole state of an entity. */
+export function showsState(registry: Registry, entity: EntityName): boolean {
+  const { functionName } = splitEntityName(entity);
+  return registry.has(functionName) && registry.showsState(functionName);
+}
+
+export function sendOf(send: OutboxEntry, withInput: boolean): SendView {
+  // That of an event is bookkeeping, which names other keys.
+  const input = isInternalName(send.operation) ? new Uint8Array() : send.input;
+  return {
+    id: sendIdText(send),
+    target: entityName(send.functionName, send.key),
+    operation: send.operation,
+    input: withInput ? inputText(input) : undefined,
+    at: hybridTimeToMs(send.hybridTime),
+  };
+}
+
+export function refusedSendOf(
+  sender: EntityName,
+  send: FailedSend,
+  withInput: boolean,
+): RefusedSendView {
+  return { sender, ...sendOf(send, withInput), code: send.code, message: send.message };
+}
+
+/** The beginning of an encoded input as JSON; "" for none. */
+export function inputText(input: Uint8Array): string {
+  if (input.length === 0) return "";
+  if (input.length > inputBytesMax) return `(${input.length.toLocaleString("en-US")} bytes)`;
+  const json = JSON.stringify(valueToJson(decodeValue(input)));
+  return json.length > inputLengthMax ? `${json.slice(0, inputLengthMax)}…` : json;
+}

@@ -1,0 +1,147 @@
+/** What fails and what is pending, in the rows and words that commands and pages share. */
+import type { Row, TimeText } from "./rows.ts";
+import type {
+  FailuresView,
+  FailureView,
+  HandlerView,
+  InspectionView,
+  PendingWork,
+  RefusedSendView,
+  RefusedView,
+  SendView,
+  TimerView,
+} from "./views.ts";
+import { counted, durationText, printable } from "./wording.ts";
+
+/** Stands for what the reader's grants do not show. */
+const hidden = "(hidden)";
+
+export function handlerRow({ function: name, handler, refusals, errors }: HandlerView): Row {
+  return { function: name, handler, refusals, errors };
+}
+
+/** A failure with the handler that it belongs to. */
+export interface LatestFailure extends FailureView {
+  readonly function: string;
+  readonly handler: string;
+}
+
+/** Of all handlers, the newest first. */
+export function latestFailures({ handlers }: FailuresView): readonly LatestFailure[] {
+  return handlers
+    .flatMap(({ function: name, handler, latest }) =>
+      latest.map((failure) => ({ ...failure, function: name, handler })),
+    )
+    .sort((a, b) => b.at - a.at);
+}
+
+export function failureRow(failure: LatestFailure, timeText: TimeText): Row {
+  const { at, node, kind, code, handler, message = hidden, thrown } = failure;
+  const key = `${failure.function}/${failure.key ?? hidden}`;
+  return {
+    ...{ time: timeText(at), node, key: printable(key), handler, kind, code },
+    message: printable(thrown ?? withoutLabel(message, `${key} ${handler}`)),
+  };
+}
+
+/** "account/ann → account/bob deposit was refused: closed" */
+export function refusalText(send: RefusedSendView): string {
+  const call = `${send.sender} → ${targetText(send)} ${send.operation}`;
+  return printable(`${call} was refused: ${reasonText(send) || send.code}`);
+}
+
+export function refusedSendRow(send: RefusedSendView, timeText: TimeText): Row {
+  return {
+    refused: timeText(send.at),
+    sender: printable(send.sender),
+    id: send.id,
+    ...callCells(send),
+    code: send.code,
+    reason: send.message === undefined ? hidden : printable(reasonText(send)),
+  };
+}
+
+export function pendingSendRow(send: SendView, timeText: TimeText): Row {
+  return { sent: timeText(send.at), ...callCells(send) };
+}
+
+export function timerRow(timer: TimerView, timeText: TimeText): Row {
+  const { id, operation, at, everyMs, whileConnected, input = hidden } = timer;
+  return {
+    timer: printable(id),
+    handler: operation,
+    due: whileConnected ? "after its client disconnects" : timeText(at),
+    every: everyMs === undefined ? "" : periodText(everyMs),
+    input: printable(input),
+  };
+}
+
+export function expiryText({ expireAt }: PendingWork, timeText: TimeText): string {
+  return expireAt === undefined ? "No expiry is set." : `Expires at ${timeText(expireAt)}.`;
+}
+
+/** "3 timers", "No timers", "300 timers, the first 100 shown". */
+export function listTitle(noun: string, count: number, shownCount: number): string {
+  if (count === 0) return `No ${noun}s`;
+  const all = counted(count, noun);
+  return shownCount < count ? `${all}, the first ${shownCount} shown` : all;
+}
+
+/** What a list of refused sends leaves out, a sentence each. */
+export function refusedNotes(view: RefusedView): readonly string[] {
+  const { hiddenCount, notReported, missingPartitions } = view;
+  const leaderless = `Not reported: ${counted(missingPartitions, "partition")} without a primary or a majority.`;
+  const isLeaderless = missingPartitions > 0 && notReported.length === 0;
+  const grants = `Not shown: ${counted(hiddenCount, "send")} of keys that you may not list.`;
+  return [
+    ...(hiddenCount > 0 ? [grants] : []),
+    ...(isLeaderless ? [leaderless] : notReportedNotes(notReported)),
+  ];
+}
+
+/** One sentence, or none if all nodes have reported. */
+export function notReportedNotes(nodes: readonly string[]): readonly string[] {
+  if (nodes.length === 0) return [];
+  return [`${nodes.join(", ")}: not reported (no answer, or an older version).`];
+}
+
+/** Why the pending work of a key is missing. */
+export function notInspectedText({ node }: InspectionView): string {
+  return node === "" ? "Not reported: no node leads this key." : notReportedNotes([node])[0]!;
+}
+
+/** One sentence if the reader's grants hide a cell of these rows, or none. */
+export function hiddenNotes(rows: readonly Row[]): readonly string[] {
+  const isHiding = rows.some((row) =>
+    Object.values(row).some((cell) => String(cell).endsWith(hidden)),
+  );
+  const note =
+    "Keys need the grant list or operate. Messages need operate, or list and watch. " +
+    "Inputs need watch. Watch counts only for functions with watchState.";
+  return isHiding ? [note] : [];
+}
+
+function callCells(send: SendView): Row {
+  const { operation, input = hidden } = send;
+  return { target: printable(targetText(send)), handler: operation, input: printable(input) };
+}
+
+function targetText({ target }: SendView): string {
+  return target.includes("/") ? target : `${target}/${hidden}`;
+}
+
+function reasonText({ message = "", target, operation }: RefusedSendView): string {
+  return withoutLabel(message, `${target} ${operation}`);
+}
+
+/** Most messages begin with the key and the handler, which the reader has just been shown. */
+function withoutLabel(message: string, label: string): string {
+  return message.startsWith(`${label}: `) ? message.slice(label.length + 2) : message;
+}
+
+/** Exact, unlike `durationText` alone, which would show 150 s as "2 min". */
+function periodText(ms: number): string {
+  const units = [86_400_000, 3_600_000, 60_000];
+  const unitMs = units.find((length) => ms >= 2 * length) ?? 1_000;
+  return ms % unitMs === 0 ? durationText(ms) : `${ms / 1_000} s`;
+}
