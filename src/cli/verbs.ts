@@ -18,6 +18,10 @@ const join: VerbOption = {
   says: "a node to join through, ws://host:port; may be given again",
   isList: true,
 };
+const allRefused: VerbOption = {
+  flags: "--all",
+  says: "every refused send of SENDER, which may then be a whole function",
+};
 const logLevel: VerbOption = {
   flags: "--log <level>",
   says: "debug, info, warn, error or silent",
@@ -234,6 +238,60 @@ export const verbs: readonly Verb[] = [
       ["top cart", "the busiest keys of one"],
     ],
     load: () => import("./operate/top.ts"),
+  },
+  {
+    usage: "failures [function]",
+    group: "Operate",
+    summary: "Show each handler's refusals and errors, with the latest messages",
+    options: [anyNode],
+    examples: [
+      ["failures", "all functions"],
+      ["failures account", "one function, with more messages"],
+    ],
+    load: () => import("./operate/failures.ts"),
+  },
+  {
+    usage: "refused [sender]",
+    group: "Operate",
+    summary: "List the sends that were refused, oldest first",
+    details: "SENDER is a function, or function/key.",
+    options: [anyNode, { flags: "--limit <count>", says: "how many to list", default: "50" }],
+    examples: [
+      ["refused", "in the whole cluster"],
+      ["refused account/ann", "those that one key sent"],
+    ],
+    load: () => import("./operate/refused.ts"),
+  },
+  {
+    usage: "redeliver <sender> [id]",
+    group: "Operate",
+    summary: "Send a refused send again",
+    details: "If it is refused again, it returns to the list with a new id.",
+    options: [anyNode, allRefused],
+    examples: [
+      ["redeliver account/ann 1x9k-sg", "by its id in `latticework refused`"],
+      ["redeliver account --all", "all that the keys of one function sent"],
+    ],
+    load: async () => (await import("./operate/resolve-refused.ts")).verbFor("redeliver"),
+  },
+  {
+    usage: "discard <sender> [id]",
+    group: "Operate",
+    summary: "Drop a refused send for good",
+    options: [anyNode, allRefused, { flags: "--yes", says: "do not ask" }],
+    examples: [
+      ["discard account/ann 1x9k-sg", "by its id in `latticework refused`"],
+      ["discard account/ann --all --yes", "all that one key sent"],
+    ],
+    load: async () => (await import("./operate/resolve-refused.ts")).verbFor("discard"),
+  },
+  {
+    usage: "inspect <function/key>",
+    group: "Operate",
+    summary: "Show a key's expiry, timers, and pending and refused sends",
+    options: [anyNode],
+    examples: [["inspect cart/alice", "what it has yet to do"]],
+    load: () => import("./operate/inspect.ts"),
   },
   {
     usage: "drain <node>",

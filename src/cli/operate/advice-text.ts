@@ -1,7 +1,12 @@
 import type { Remark } from "../../views/views.ts";
+import { asksCluster } from "../../views/wording.ts";
+import { givenNode } from "../given-node.ts";
 import { pasteable } from "../pasteable.ts";
+import type { Invocation } from "../verb.ts";
 
-/** The way out, with its command ready to be pasted. */
-export function adviceText({ advice = "", command }: Remark): string {
-  return command === undefined ? advice : `${advice}: ${pasteable(command)}`;
+/** The way out, with its command ready to be pasted and aimed at the same cluster. */
+export function adviceText({ advice = "", command }: Remark, invocation: Invocation): string {
+  if (command === undefined) return advice;
+  const node = asksCluster(command) ? givenNode(invocation) : [];
+  return `${advice}: ${pasteable([...command, ...node])}`;
 }

@@ -15,7 +15,7 @@ export const run: RunVerb = async (invocation, terminal) => {
   terminal.result(view, () =>
     view.findings
       .map((found) =>
-        found.isGood ? `✔ ${found.what}` : `✖ ${found.what}\n    ${adviceText(found)}`,
+        found.isGood ? `✔ ${found.what}` : `✖ ${found.what}\n    ${adviceText(found, invocation)}`,
       )
       .join("\n"),
   );

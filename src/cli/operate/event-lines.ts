@@ -3,6 +3,7 @@
  * the same time is one line with their number.
  */
 import type { NodeEvent } from "latticework/node";
+import { printable } from "../../views/wording.ts";
 
 const gatherMs = 250;
 
@@ -35,7 +36,7 @@ export class EventLines {
 
 function lineOf({ at, type, ...fields }: NodeEvent): string {
   const details = Object.entries(fields).map(([name, value]) => `${name}=${JSON.stringify(value)}`);
-  return [timeOf(at), type.padEnd(24), ...details].join("  ");
+  return [timeOf(at), type.padEnd(24), ...details.map(printable)].join("  ");
 }
 
 function sumOf({ at, type }: NodeEvent, count: number): string {

@@ -1,6 +1,6 @@
 /** `latticework status`: the nodes, and what is wrong. Exit code 5 if anything is. */
 import { briefNodeRow } from "../../views/rows.ts";
-import { undefinedFunctionText } from "../../views/wording.ts";
+import { counted, undefinedFunctionText } from "../../views/wording.ts";
 import { exitCodes } from "../exit-codes.ts";
 import { givenNode } from "../given-node.ts";
 import { tableOf } from "../table.ts";
@@ -13,9 +13,18 @@ export const run: RunVerb = async (invocation, terminal) => {
   const notes = view.undefinedFunctions.map((each) => `● ${undefinedFunctionText(each)}`);
   terminal.result(view, () => [tableOf(view.nodes.map(briefNodeRow)), ...notes].join("\n"));
   for (const trouble of view.troubles) {
-    terminal.comment(`${terminal.paint("yellow", "●")} ${trouble.what}\n  ${adviceText(trouble)}`);
+    terminal.comment(
+      `${terminal.paint("yellow", "●")} ${trouble.what}\n  ${adviceText(trouble, invocation)}`,
+    );
   }
   if (view.healthy) terminal.comment(`${terminal.paint("green", "●")} ${view.summary}`);
-  terminal.next([view.healthy ? "top" : "timeline", ...givenNode(invocation)]);
+  // Absent in the answer of an older node.
+  const hasRefused = view.refusedSendCount > 0;
+  if (hasRefused) {
+    const refused = counted(view.refusedSendCount, "refused send");
+    terminal.comment(`${terminal.paint("yellow", "●")} ${refused} to redeliver or discard`);
+  }
+  const whenHealthy = hasRefused ? "refused" : "top";
+  terminal.next([view.healthy ? whenHealthy : "timeline", ...givenNode(invocation)]);
   return view.healthy ? exitCodes.ok : exitCodes.unhealthy;
 };

@@ -7,6 +7,7 @@ import { LatticeError } from "latticework";
 import { didYouMean } from "../../definition/known-names.ts";
 import { functionRow, keyRow } from "../../views/rows.ts";
 import type { FunctionLoad } from "../../views/views.ts";
+import { givenNode } from "../given-node.ts";
 import { tableOf } from "../table.ts";
 import type { Terminal } from "../terminal.ts";
 import type { RunVerb } from "../verb.ts";
@@ -25,6 +26,10 @@ export const run: RunVerb = async (invocation, terminal) => {
     const functions = await operator.view("top");
     if (functionName !== undefined) showKeys(terminal, functions, functionName);
     else terminal.refresh(functions, () => tableOf(functions.map(functionRow)));
+    const failing = functions.find(
+      ({ name, failures }) => failures > 0 && name === (functionName ?? name),
+    );
+    if (failing !== undefined) terminal.next(["failures", failing.name, ...givenNode(invocation)]);
     if (!terminal.isInteractive) return;
     await pause(intervalMs);
   }

@@ -1,0 +1,43 @@
+/** `latticework inspect cart/alice`: the expiry, timers and sends of a key. */
+import {
+  expiryText,
+  hiddenNotes,
+  listTitle,
+  notInspectedText,
+  pendingSendRow,
+  refusedSendRow,
+  timerRow,
+} from "../../views/failure-rows.ts";
+import { givenNode } from "../given-node.ts";
+import { tablesOf } from "../table.ts";
+import { targetOf } from "../target.ts";
+import { timeText } from "../time-text.ts";
+import type { RunVerb } from "../verb.ts";
+import { unlessOlder } from "./older-node.ts";
+import { Operator } from "./operator.ts";
+
+export const run: RunVerb = async (invocation, terminal) => {
+  const { functionName, key } = targetOf(invocation.words[0]);
+  const name = `${functionName}/${key}`;
+  const operator = await Operator.reach(invocation);
+  const view = await unlessOlder(operator, operator.view("inspect", name));
+  const { work } = view;
+  if (work === undefined) {
+    terminal.result(view, () => notInspectedText(view));
+    terminal.next(["status", ...givenNode(invocation)]);
+    return;
+  }
+  const { timers, sends, refused } = work;
+  const lists = [
+    ["timer", work.timerCount, timers.map((timer) => timerRow(timer, timeText))],
+    ["pending send", work.sendCount, sends.map((send) => pendingSendRow(send, timeText))],
+    ["refused send", refused.length, refused.map((send) => refusedSendRow(send, timeText))],
+  ] as const;
+  const sections = lists.map(([noun, count, rows]) =>
+    `${listTitle(noun, count, rows.length)}\n${tablesOf(rows)}`.trimEnd(),
+  );
+  terminal.result(view, () => [expiryText(work, timeText), ...sections].join("\n\n"));
+  for (const note of hiddenNotes(lists.flatMap(([, , rows]) => rows))) terminal.comment(note);
+  const next = refused[0] ? ["redeliver", name, refused[0].id] : ["state", "get", name];
+  terminal.next([...next, ...givenNode(invocation)]);
+};

@@ -1,0 +1,35 @@
+/** Reads the refused sends of the cluster, page by page. */
+import { json } from "node:stream/consumers";
+import { refusedPageMax, type RefusedSendView, type RefusedView } from "../../views/views.ts";
+import { unlessOlder } from "./older-node.ts";
+import type { Operator } from "./operator.ts";
+
+/**
+ * The oldest `limit` as one page. It takes no more than there were at the start, so it ends even
+ * while sends keep being refused.
+ * @param sender a function, `function/key`, or "" for all
+ */
+export async function readRefused(
+  operator: Operator,
+  sender: string,
+  limit = Infinity,
+): Promise<RefusedView> {
+  const sends: RefusedSendView[] = [];
+  const notReported = new Set<string>();
+  let missingPartitions = 0;
+  let wanted = limit;
+  for (let after = ""; ;) {
+    const pageLength = Math.min(refusedPageMax, wanted - sends.length);
+    const query = String(new URLSearchParams({ after, limit: String(pageLength) }));
+    const path = `refused/${encodeURIComponent(sender)}?${query}`;
+    const page = (await unlessOlder(operator, json(operator.read(path)))) as RefusedView;
+    if (after === "") wanted = Math.min(wanted, page.count);
+    missingPartitions = Math.max(missingPartitions, page.missingPartitions);
+    sends.push(...page.sends);
+    for (const node of page.notReported) notReported.add(node);
+    if (page.next === undefined || sends.length >= wanted) {
+      return { ...page, sends, missingPartitions, notReported: [...notReported] };
+    }
+    after = page.next;
+  }
+}

@@ -1,0 +1,78 @@
+/** `latticework redeliver` and `latticework discard`: the two ways out for a refused send. */
+import { LatticeError } from "latticework";
+import { refusedNotes } from "../../views/failure-rows.ts";
+import { counted, printable } from "../../views/wording.ts";
+import { givenNode } from "../given-node.ts";
+import { targetOf } from "../target.ts";
+import type { Terminal } from "../terminal.ts";
+import { UsageError } from "../usage-error.ts";
+import type { Invocation, RunVerb } from "../verb.ts";
+import { isNotFound, unlessOlder } from "./older-node.ts";
+import { Operator } from "./operator.ts";
+import { readRefused } from "./refused-pages.ts";
+
+type Order = "redeliver" | "discard";
+
+interface Task {
+  readonly order: Order;
+  readonly operator: Operator;
+  readonly invocation: Invocation;
+  readonly terminal: Terminal;
+}
+
+const done = { redeliver: "redelivered", discard: "discarded" } as const;
+
+/** The verb that gives this order for one refused send, or with `--all` for many. */
+export function verbFor(order: Order): { readonly run: RunVerb } {
+  const run: RunVerb = async (invocation, terminal) => {
+    const [sender = "", id] = invocation.words;
+    const list = ["refused", sender, ...givenNode(invocation)];
+    const isAll = invocation.options["all"] === true;
+    if (sender === "" || isAll === (id !== undefined)) {
+      throw new UsageError("name a sender, and either the id of one refused send or --all", list);
+    }
+    const task = { order, operator: await Operator.reach(invocation), invocation, terminal };
+    if (id === undefined) await resolveAll(task, sender);
+    else {
+      targetOf(sender);
+      await confirmLoss(task, 1, sender);
+      await resolveOne(task, sender, id);
+    }
+    terminal.next(list);
+  };
+  return { run };
+}
+
+async function resolveAll(task: Task, from: string): Promise<void> {
+  const view = await readRefused(task.operator, from);
+  if (view.sends.length === 0) task.terminal.comment("No refused sends");
+  else await confirmLoss(task, view.sends.length, from);
+  // One at a time and oldest first, so that a target gets them in their original order.
+  for (const { sender, id } of view.sends) {
+    await resolveOne(task, sender, id).catch((error: unknown) => {
+      // Somebody else has dealt with it since it was listed.
+      if (!isNotFound(error)) throw error;
+    });
+  }
+  // A script must not take "all that could be found" for "all".
+  const gaps = refusedNotes(view);
+  if (gaps.length === 0) return;
+  const code = view.hiddenCount > 0 ? "permission_denied" : "unavailable";
+  throw new LatticeError(code, `some may be left. ${gaps.join(" ")}`);
+}
+
+async function resolveOne(task: Task, sender: string, id: string): Promise<void> {
+  const { order, operator, terminal } = task;
+  const path = `${order}/${encodeURIComponent(sender)}?id=${encodeURIComponent(id)}`;
+  await unlessOlder(operator, operator.send(path, ""));
+  const text = `${done[order]} ${id} of ${printable(sender)}`;
+  terminal.result({ sender, [done[order]]: id }, () => text);
+}
+
+/** @throws UsageError if sends would be dropped without consent */
+async function confirmLoss(task: Task, count: number, sender: string): Promise<void> {
+  if (task.order !== "discard" || task.invocation.options["yes"] === true) return;
+  const question = `${counted(count, "send")} of ${printable(sender)} will never be delivered.`;
+  if (await task.terminal.confirm(question)) return;
+  throw new UsageError(`${question} To go on, add --yes`);
+}

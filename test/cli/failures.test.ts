@@ -1,0 +1,70 @@
+/** An operator follows a refused transfer from `doctor` to its redelivery. */
+import assert from "node:assert/strict";
+import { after, test } from "node:test";
+import { startNode } from "latticework/node";
+import { patienceMs } from "../../scripts/cluster/patience.ts";
+import { until } from "../../scripts/cluster/until.ts";
+import { refusedPageMax, type RefusedView } from "../../src/views/views.ts";
+import { bank } from "../support/bank.ts";
+import { runCli } from "./cli-process.ts";
+
+const node = await startNode({ functions: bank, logger: "silent", listen: { port: 0 } });
+after(() => node.leave());
+const ann = node.get("account", "ann's $(key)");
+await ann.transfer({ to: "bob", cents: 300 });
+await refusedCountIs(1);
+
+function cli(...words: readonly string[]) {
+  return runCli([...words, "--node", node.address]);
+}
+
+async function refusedCountIs(count: number): Promise<void> {
+  await until(`${count} refused`, patienceMs, () => node.failedSends().length === count);
+}
+
+test("the doctor names the transfer, and each command leads to the next on the same cluster", async () => {
+  const doctor = await cli("doctor");
+  assert.match(doctor.stdout, /✖ 1 refused send: .* → account\/bob deposit was refused: closed/);
+  assert.ok(doctor.stdout.includes(`latticework refused --node ${node.address}`));
+  const { stdout, stderr } = await cli("refused");
+  assert.match(stdout, /account\/bob +deposit +300 +failed_precondition +closed\n/);
+  assert.ok(stderr.includes(String.raw`latticework redeliver 'account/ann'\''s $(key)' `), stderr);
+});
+
+test("a message stays one line of text in the terminal", async () => {
+  await assert.rejects(ann.audit("refuse"));
+  await assert.rejects(ann.audit("throw"));
+  const { stdout } = await cli("failures");
+  assert.match(stdout, /account +audit +1 +1\n/);
+  assert.match(stdout, /error +handler_error +TypeError: cannot reach/);
+  assert.ok(stdout.includes(String.raw`<img src=x>\u001b[2J\nsecond line`), stdout);
+});
+
+test("a key is inspected", async () => {
+  await ann.plan();
+  const { stdout } = await cli("inspect", "account/ann's $(key)");
+  assert.match(stdout, /^Expires at .*1 timer\n.*interest +deposit .* 9000 s +7\n/s);
+  assert.match(stdout, /1 pending send\n.*vault\/main +wait +42\n\n1 refused send\n/s);
+});
+
+test("one send is redelivered by its id, and never all by leaving the id out", async () => {
+  const { sender, id } = node.failedSends()[0]!;
+  const bob = node.get("account", "bob");
+  await bob.reopen();
+  assert.equal((await cli("redeliver", sender)).how, 2);
+  assert.equal((await cli("redeliver", sender, id)).how, 0);
+  await until("bob has the money", patienceMs, async () => (await bob.cents()) === 300);
+});
+
+test("more than a page is listed and discarded, but only with --yes", async () => {
+  const count = refusedPageMax + 1;
+  const senders = Array.from({ length: count }, (_, index) => node.get("account", `${index}`));
+  await Promise.all(senders.map((sender) => sender.transfer({ to: "dan", cents: 1 })));
+  await refusedCountIs(count);
+  const listed = await cli("refused", "--limit", "9999", "--json");
+  assert.equal((JSON.parse(listed.stdout) as RefusedView).sends.length, count);
+  assert.equal((await cli("discard", "account", "--all")).how, 2);
+  assert.equal(node.failedSends().length, count);
+  assert.equal((await cli("discard", "account", "--all", "--yes")).how, 0);
+  assert.deepEqual(node.failedSends(), []);
+});
