@@ -4,6 +4,7 @@ import type { Overview } from "../views/views.ts";
 import { counted } from "../views/wording.ts";
 import type { KnownFunction, PageProps, Sample } from "./page.ts";
 import { DoctorPage } from "./pages/doctor.tsx";
+import { FailuresPage } from "./pages/failures.tsx";
 import { FunctionsPage } from "./pages/functions.tsx";
 import { NodesPage } from "./pages/nodes.tsx";
 import { OverviewPage } from "./pages/overview.tsx";
@@ -21,6 +22,7 @@ const pages = [
   { title: "Nodes", Page: NodesPage },
   { title: "Timeline", Page: TimelinePage },
   { title: "Functions", Page: FunctionsPage },
+  { title: "Failures", Page: FailuresPage },
   { title: "State", Page: StatePage, isForAll: true },
   { title: "Playground", Page: PlaygroundPage, isForAll: true },
   { title: "Doctor", Page: DoctorPage },

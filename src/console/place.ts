@@ -16,6 +16,12 @@ export function usePlace(): { readonly page: string; readonly choices: Choices }
   return { page, choices: Object.fromEntries(new URLSearchParams(query)) };
 }
 
+/** @param name `function/key` */
+export function linkToKey(name: string): string {
+  const slash = name.indexOf("/");
+  return linkTo("state", { function: name.slice(0, slash), key: name.slice(slash + 1) });
+}
+
 export function linkTo(page: string, choices: Choices = {}): string {
   const query = String(
     new URLSearchParams(Object.entries(choices).filter(([, text]) => text !== "")),

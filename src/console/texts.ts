@@ -1,5 +1,5 @@
 /** Times, cells and commands as the pages write them. */
-import { quoted } from "../views/wording.ts";
+import { asksCluster, quoted } from "../views/wording.ts";
 import { base } from "./requests.ts";
 
 /** The node as clients and commands name it. */
@@ -18,7 +18,7 @@ export function cellText(cell: string | number): string {
 
 /** @param words after `latticework` */
 export function commandText(words: readonly string[]): string {
-  const isLocal = words[0] === "start" || words[0] === "secret";
-  const node = isLocal || nodeAddress === "ws://127.0.0.1:7400" ? [] : ["--node", nodeAddress];
+  const needsNode = asksCluster(words) && nodeAddress !== "ws://127.0.0.1:7400";
+  const node = needsNode ? ["--node", nodeAddress] : [];
   return ["npx", "latticework", ...words, ...node].map(quoted).join(" ");
 }

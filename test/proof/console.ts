@@ -142,6 +142,7 @@ const uses: Readonly<Record<string, (page: Page, shop: Shop) => Promise<void>>> 
     await row(page, "Functions", /^cart [1-9]/);
     await row(page, "Busiest keys", /^user-1 /);
   },
+  Failures: (page) => row(page, "Failed calls by handler", /^wallet keep [1-9]/),
   Ring: async (page) => {
     await row(page, "Busiest partitions", /node-\d/);
     await type(page, "Key", "alice\n");
@@ -176,7 +177,7 @@ const uses: Readonly<Record<string, (page: Page, shop: Shop) => Promise<void>>> 
 async function allSeenBy(page: Page, { origin }: Shop, who: string): Promise<Map<string, string>> {
   const seen = new Map<string, string>();
   const states = ["cart", "wallet&key=bob", "cart&key=bob"].map((rest) => `state?function=${rest}`);
-  for (const place of ["functions?function=cart", "timeline", ...states]) {
+  for (const place of ["functions?function=cart", "failures", "timeline", ...states]) {
     await page.goto(`${origin}/console#${place}`);
     await page.reload();
     await page.getByRole("navigation").waitFor();
@@ -184,7 +185,11 @@ async function allSeenBy(page: Page, { origin }: Shop, who: string): Promise<Map
     seen.set(place, await page.content());
   }
   const views = ["overview", "nodes", "ring", "timeline", "top", "doctor", "stats?keys=100"];
-  const admin = [...views, "copies/cart/bob", "copies/wallet/bob"].map((view) => `admin/${view}`);
+  const ofKeys = ["copies", "inspect"].flatMap((view) => [
+    `${view}/cart/bob`,
+    `${view}/wallet/bob`,
+  ]);
+  const admin = [...views, "failures", "refused", ...ofKeys].map((view) => `admin/${view}`);
   for (const address of [...admin, "fn/cart", "fn/cart/bob", "fn/wallet/bob"]) {
     const answer = await fetch(`${origin}/${address}`, {
       headers: { authorization: `Bearer ${who}` },

@@ -3,6 +3,7 @@ import { functionRow, keyRow } from "../../views/rows.ts";
 import type { PageProps } from "../page.ts";
 import { Card } from "../parts/card.tsx";
 import { Elsewhere } from "../parts/elsewhere.tsx";
+import { HandlerFailures } from "../parts/handler-failures.tsx";
 import { Shown } from "../parts/shown.tsx";
 import { Table } from "../parts/table.tsx";
 import { linkTo } from "../place.ts";
@@ -57,6 +58,7 @@ export function FunctionsPage({ choices }: PageProps) {
               words={choices.function === undefined ? ["top"] : ["top", choices.function]}
               path="admin/top"
             />
+            {chosen && <HandlerFailures name={chosen.name} />}
           </>
         );
       }}

@@ -1,7 +1,7 @@
 /** Is it fine? */
 import { briefNodeRow } from "../../views/rows.ts";
 import type { Moment, Overview } from "../../views/views.ts";
-import { rounded, undefinedFunctionText } from "../../views/wording.ts";
+import { counted, rounded, undefinedFunctionText } from "../../views/wording.ts";
 import type { PageProps } from "../page.ts";
 import { Card } from "../parts/card.tsx";
 import { Chart } from "../parts/chart.tsx";
@@ -33,6 +33,12 @@ export function OverviewPage({ overview, samples }: PageProps) {
               {undefinedFunctionText(each)}
             </p>
           ))}
+          {view.refusedSendCount > 0 && (
+            <p class="notice warning">
+              <a href="#failures">{counted(view.refusedSendCount, "refused send")}</a> to redeliver
+              or discard
+            </p>
+          )}
           <Tiles view={view} />
           <div class="columns">
             <Chart

@@ -6,6 +6,7 @@ import { Card } from "../parts/card.tsx";
 import { Choice, ChoiceForm } from "../parts/choice.tsx";
 import { Elsewhere } from "../parts/elsewhere.tsx";
 import { LiveValue } from "../parts/live-value.tsx";
+import { PendingWorkCard } from "../parts/pending-work.tsx";
 import { Shown } from "../parts/shown.tsx";
 import { Table } from "../parts/table.tsx";
 import { linkTo, type Choices } from "../place.ts";
@@ -76,6 +77,9 @@ function Keys({ name, choices }: { readonly name: string; readonly choices: Choi
 function State({ target, visitor }: { readonly target: Target } & Pick<PageProps, "visitor">) {
   const name = `${target.function}/${target.key}`;
   const path = pathOf("fn", target.function, target.key);
+  const asked = useLive(path);
+  // An operator may see it even where the state itself is hidden.
+  const mayInspect = visitor.mayObserve && (visitor.mayOperate || asked.value !== undefined);
   return (
     <>
       <p class="links">
@@ -83,15 +87,16 @@ function State({ target, visitor }: { readonly target: Target } & Pick<PageProps
         <a href={linkTo("playground", target)}>Call it</a>
         {visitor.mayObserve && <a href={linkTo("ring", target)}>Find it on the ring</a>}
       </p>
-      <Shown asked={useLive(path)}>
+      <Shown asked={asked}>
         {(live) => (
           <>
             <LiveValue title={name} live={live} />
             <Elsewhere words={["state", "get", name]} path={path} />
-            {visitor.mayObserve && <Copies target={target} />}
           </>
         )}
       </Shown>
+      {mayInspect && <PendingWorkCard key={name} target={target} mayOperate={visitor.mayOperate} />}
+      {visitor.mayObserve && asked.value !== undefined && <Copies target={target} />}
     </>
   );
 }

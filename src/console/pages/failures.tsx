@@ -1,0 +1,52 @@
+/** What fails, and which sends are waiting for somebody to decide? */
+import { hiddenNotes, listTitle, refusedNotes, refusedSendRow } from "../../views/failure-rows.ts";
+import type { RefusedView } from "../../views/views.ts";
+import type { PageProps } from "../page.ts";
+import { Card } from "../parts/card.tsx";
+import { Elsewhere } from "../parts/elsewhere.tsx";
+import { HandlerFailures } from "../parts/handler-failures.tsx";
+import { Notes } from "../parts/notes.tsx";
+import { RefusedSends } from "../parts/refused-sends.tsx";
+import { Shown } from "../parts/shown.tsx";
+import { linkTo } from "../place.ts";
+import { pathOf } from "../requests.ts";
+import { timeText } from "../texts.ts";
+import { usePolled } from "../use-polled.ts";
+
+export function FailuresPage({ choices, visitor }: PageProps) {
+  const { function: name = "", after = "" } = choices;
+  const words = name === "" ? [] : [name];
+  const query = after === "" ? "" : `?${String(new URLSearchParams({ after }))}`;
+  const path = pathOf("admin", "refused", ...words) + query;
+  const pageAfter = (place: string): string => linkTo("failures", { function: name, after: place });
+  return (
+    <>
+      <p class="links">{name !== "" && <a href="#failures">All functions</a>}</p>
+      <Card title={name === "" ? "Refused sends" : `Refused sends of ${name}`}>
+        <Shown asked={usePolled<RefusedView>(path)}>
+          {(view) => (
+            <>
+              <p class="links">
+                <span class="quiet">
+                  {listTitle("refused send", view.count, view.count)}
+                  {view.sends.length > 1 ? ", oldest first." : "."}
+                </span>
+                {after !== "" && <a href={pageAfter("")}>First page</a>}
+                {view.next !== undefined && <a href={pageAfter(view.next)}>Next page</a>}
+              </p>
+              <RefusedSends sends={view.sends} mayOperate={visitor.mayOperate} />
+              <Notes
+                notes={[
+                  ...hiddenNotes(view.sends.map((send) => refusedSendRow(send, timeText))),
+                  ...refusedNotes(view),
+                ]}
+              />
+            </>
+          )}
+        </Shown>
+      </Card>
+      <Elsewhere words={["refused", ...words]} path={path} />
+      <HandlerFailures name={name} />
+    </>
+  );
+}

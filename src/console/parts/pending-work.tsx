@@ -1,0 +1,65 @@
+/** What a key has yet to do: its expiry, timers and sends. */
+import {
+  expiryText,
+  hiddenNotes,
+  listTitle,
+  notInspectedText,
+  pendingSendRow,
+  refusedSendRow,
+  timerRow,
+} from "../../views/failure-rows.ts";
+import type { PendingWork } from "../../views/views.ts";
+import { pathOf } from "../requests.ts";
+import { timeText } from "../texts.ts";
+import { useView } from "../use-polled.ts";
+import { Card } from "./card.tsx";
+import { Elsewhere } from "./elsewhere.tsx";
+import { Notes } from "./notes.tsx";
+import { RefusedSends } from "./refused-sends.tsx";
+import { Shown } from "./shown.tsx";
+import { Table } from "./table.tsx";
+
+interface PendingWorkProps {
+  readonly target: { readonly function: string; readonly key: string };
+  readonly mayOperate: boolean;
+}
+
+export function PendingWorkCard({ target: { function: name, key }, mayOperate }: PendingWorkProps) {
+  return (
+    <>
+      <Card title="Expiry, timers and sends">
+        <Shown asked={useView("inspect", `${name}/${key}`)}>
+          {(view) =>
+            view.work === undefined ? (
+              <Notes notes={[notInspectedText(view)]} />
+            ) : (
+              <Lists work={view.work} mayOperate={mayOperate} />
+            )
+          }
+        </Shown>
+      </Card>
+      <Elsewhere
+        words={["inspect", `${name}/${key}`]}
+        path={pathOf("admin", "inspect", name, key)}
+      />
+    </>
+  );
+}
+
+function Lists({ work, mayOperate }: { readonly work: PendingWork; readonly mayOperate: boolean }) {
+  const timers = work.timers.map((timer) => timerRow(timer, timeText));
+  const sends = work.sends.map((send) => pendingSendRow(send, timeText));
+  const refused = work.refused.map((send) => refusedSendRow(send, timeText));
+  return (
+    <>
+      <p>{expiryText(work, timeText)}</p>
+      <h3 class="subtitle">{listTitle("timer", work.timerCount, timers.length)}</h3>
+      <Table label="Timers" rows={timers} />
+      <h3 class="subtitle">{listTitle("pending send", work.sendCount, sends.length)}</h3>
+      <Table label="Pending sends" rows={sends} />
+      <h3 class="subtitle">{listTitle("refused send", refused.length, refused.length)}</h3>
+      <RefusedSends sends={work.refused} mayOperate={mayOperate} />
+      <Notes notes={hiddenNotes([...timers, ...sends, ...refused])} />
+    </>
+  );
+}

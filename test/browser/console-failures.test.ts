@@ -1,0 +1,46 @@
+/** The console shows what fails as text, and its buttons deal with refused sends. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { startNode } from "latticework/node";
+import { patienceMs } from "../../scripts/cluster/patience.ts";
+import { until } from "../../scripts/cluster/until.ts";
+import { bank } from "../support/bank.ts";
+import { visitPage } from "../support/open-page.ts";
+import { requires } from "../support/requires.ts";
+
+test(
+  "a refused transfer is found and redelivered in the console",
+  requires("chromium"),
+  async (t) => {
+    const node = await startNode({ functions: bank, logger: "silent", listen: { port: 0 } });
+    t.after(() => node.leave());
+    const ann = node.get("account", "<img src=x>ann");
+    await ann.transfer({ to: "bob", cents: 300 });
+    await ann.transfer({ to: "dan", cents: 5 });
+    await ann.plan();
+    await assert.rejects(ann.audit("refuse"));
+
+    await using browser = await visitPage(`${node.address.replace("ws:", "http:")}/console`);
+    const { page, complaints } = browser;
+    page.setDefaultTimeout(patienceMs);
+    const sendTo = (key: string) =>
+      page.getByRole("listitem").filter({ hasText: `account/${key} deposit was refused: closed` });
+    await page.getByRole("link", { name: "2 refused sends" }).click();
+    await page.getByText("audit: <img src=x>").waitFor();
+    await sendTo("bob").waitFor();
+    assert.equal(await page.locator("img").count(), 0);
+
+    const bob = node.get("account", "bob");
+    await bob.reopen();
+    await sendTo("bob").getByRole("button", { name: "Redeliver" }).click();
+    await until("bob has the money", patienceMs, async () => (await bob.cents()) === 300);
+
+    await sendTo("dan").getByRole("link", { name: "Sender" }).click();
+    await page.getByRole("row", { name: /^interest deposit/ }).waitFor();
+    await page.getByRole("row", { name: /vault\/main wait 42$/ }).waitFor();
+    page.once("dialog", (dialog) => void dialog.accept());
+    await sendTo("dan").getByRole("button", { name: "Discard" }).click();
+    await page.getByText("No refused sends").waitFor();
+    assert.deepEqual(complaints, []);
+  },
+);
