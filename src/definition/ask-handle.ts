@@ -7,6 +7,7 @@ import { mergeAskOptions, noCallOptions } from "./call-options.ts";
 import type { AnyFunction, FunctionDefinition } from "./function-definition.ts";
 import { operationNotFound } from "./handle.ts";
 import { lazyObjects } from "./lazy-objects.ts";
+import { losesArguments, tooManyArguments } from "./one-input.ts";
 import type { Arguments, Result } from "./operation-types.ts";
 
 export type AskHandle<F> =
@@ -50,10 +51,16 @@ const makeAskHandle = lazyObjects<AskState>({
     },
   },
   method: ({ source, options }, operation) => {
-    const { functionName, definition } = source;
+    const { functionName, key, definition } = source;
     const exists =
       Object.hasOwn(definition.handlers, operation) || Object.hasOwn(definition.queries, operation);
-    if (exists) return (input) => source.ask(operation, input, options);
+    if (exists) {
+      return (input, ...extra) => {
+        if (!losesArguments(input, extra)) return source.ask(operation, input, options);
+        // Thrown, so that the handler fails even if it does not await the call.
+        throw tooManyArguments(`${functionName}/${key} ${operation}`);
+      };
+    }
     return () => {
       const handlers = Object.keys(definition.handlers);
       const queries = Object.keys(definition.queries);

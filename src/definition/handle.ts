@@ -17,6 +17,7 @@ import type { InternalMark } from "./internal.ts";
 import type { Plain } from "./kinds.ts";
 import { didYouMean, quote } from "./known-names.ts";
 import { lazyObjects, type LazyMethod } from "./lazy-objects.ts";
+import { losesArguments, tooManyArguments } from "./one-input.ts";
 import type { Arguments, Result } from "./operation-types.ts";
 import type { Reply } from "./reply.ts";
 
@@ -192,8 +193,10 @@ const makeHandle = lazyObjects<HandleState>({
         makeHandle({ source, functionName, key, options: mergeCallOptions(options, added) }),
     watch:
       ({ source, functionName, key, options }) =>
-      (query?: string, input?: unknown) =>
-        source.watch({ functionName, key, query, input, options }),
+      (query?: string, input?: unknown, ...extra: unknown[]) => {
+        if (losesArguments(input, extra)) throw tooManyArguments(`${functionName}/${key} watch`);
+        return source.watch({ functionName, key, query, input, options });
+      },
   },
   method: (handle, operation) => {
     const { operations, lacks } = handle.source;
@@ -205,13 +208,21 @@ const makeHandle = lazyObjects<HandleState>({
     }
     if (isUnknown) return asMethod(refusal(handle.functionName, operation, operations));
     // The closure holds only the handle and the name, because almost every call makes one.
-    return asMethod((input) => {
+    return asMethod((input, ...extra) => {
       const { source, functionName, key, options } = handle;
       if (input === asStage) return { ...handle, operation } satisfies HandleStage;
+      if (extra.length > 0 && losesArguments(input, extra))
+        return refuseArguments({ ...handle, operation });
       return source.call({ functionName, key, operation, input, options });
     });
   },
 });
+
+/** Rejects, as a call with any other bad input does. */
+export function refuseArguments({ functionName, key, operation }: HandleStage): Promise<never> {
+  // eslint-disable-next-line no-restricted-globals -- the result of a call; nothing waits here
+  return Promise.reject(tooManyArguments(`${functionName}/${key} ${operation}`));
+}
 
 function refusal(functionName: string, operation: string, names: OperationNames): () => never {
   return () => {

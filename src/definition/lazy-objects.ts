@@ -7,7 +7,7 @@
  */
 import { isLanguageName } from "./names.ts";
 
-export type LazyMethod = (input?: unknown) => unknown;
+export type LazyMethod = (input?: unknown, ...extra: unknown[]) => unknown;
 
 /** What the objects of a kind have in common. `S` is the state that distinguishes them. */
 export interface LazyKind<S> {

@@ -5,7 +5,8 @@
 import { LatticeError } from "../model/error.ts";
 import { limits } from "../model/limits.ts";
 import { noCallOptions } from "./call-options.ts";
-import { stageOf, type HandleStage } from "./handle.ts";
+import { refuseArguments, stageOf, type HandleStage } from "./handle.ts";
+import { losesArguments } from "./one-input.ts";
 
 /** A handler of a handle. */
 export type Stage = (...args: never) => Promise<unknown>;
@@ -50,12 +51,13 @@ export function pipe<F extends Stage, S extends readonly [Stage, ...Stage[]]>(
     if (stage.options !== noCallOptions) throw invalid("options belong to the first stage");
   }
   const then = stages.map((stage) => [stage.functionName, stage.key, stage.operation]);
-  const run = (...[input]: Parameters<F>): Promise<unknown> => {
+  const run = (input: unknown, ...extra: unknown[]): Promise<unknown> => {
+    if (losesArguments(input, extra)) return refuseArguments(head);
     const piped = { input, then };
     return source.call({ functionName, key, operation, input: piped, options, isPiped: true });
   };
   // The result type follows from the types of the stages, which are not known here.
-  return run as (...args: Parameters<F>) => never;
+  return run as unknown as (...args: Parameters<F>) => never;
 }
 
 function describe(method: Stage): HandleStage {

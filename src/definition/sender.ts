@@ -5,6 +5,7 @@
 import type { AnyFunction, FunctionDefinition } from "./function-definition.ts";
 import { operationNotFound } from "./handle.ts";
 import { lazyObjects } from "./lazy-objects.ts";
+import { losesArguments, tooManyArguments } from "./one-input.ts";
 import type { Arguments } from "./operation-types.ts";
 
 export type Sender<F> =
@@ -29,9 +30,11 @@ const makeSender = lazyObjects<SenderSource>({
   label: ({ functionName, key }) => `send ${functionName}/${key}`,
   own: {},
   method: (source, operation) => {
-    const { functionName, definition } = source;
+    const { functionName, key, definition } = source;
     if (Object.hasOwn(definition.handlers, operation)) {
-      return (input) => {
+      return (input, ...extra) => {
+        if (losesArguments(input, extra))
+          throw tooManyArguments(`${functionName}/${key} ${operation}`);
         source.send(operation, input);
       };
     }

@@ -6,6 +6,8 @@ import { DataError } from "../model/data-error.ts";
 import { shown } from "../model/shown.ts";
 import type { Value } from "../model/value.ts";
 import { checkKnownNames } from "./known-names.ts";
+import { tooManyArguments } from "./one-input.ts";
+import { isRecord } from "./options.ts";
 
 /** When a timer is due: exactly one of `inMs`, `at` and `every`, by the cluster's clock. */
 export type ScheduleOptions = (
@@ -104,6 +106,7 @@ export function dueOf(when: ScheduleOptions, now: number): Due {
 
 /** @throws LatticeError `invalid_argument` */
 export function graceOf(options: PresenceOptions = {}): number {
+  if (!isRecord(options)) throw tooManyArguments("ctx.whileConnected");
   checkKnownNames("ctx.whileConnected", "option", Object.keys(options), ["graceMs"]);
   const { graceMs = graceMsDefault } = options;
   demand(graceMs, 0, graceMsMax, "graceMs must be milliseconds from 0 to an hour");
