@@ -25,7 +25,8 @@ showStatus();
 
 // Quill, by `y-websocket`.
 const doc = new Y.Doc();
-const provider = new WebsocketProvider(`${address}/yjs`, "note/welcome", doc);
+// Without `disableBc`, another tab would hand its outdated copy to one that has just reloaded.
+const provider = new WebsocketProvider(`${address}/yjs`, "note/welcome", doc, { disableBc: true });
 provider.on("closed", ({ code }) => {
   if (code === 4409) location.reload();
 });

@@ -70,6 +70,7 @@ const rejections = {
   stale: "the document has been compacted or deleted: open it anew",
   early: "the edit builds on others that are not here",
   foreign: "the edit writes under the client id of somebody else",
+  reserved: "the edit uses the reserved client id 0; let a handler write templates",
 };
 
 /** Why nothing of a request was applied. */

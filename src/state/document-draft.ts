@@ -13,6 +13,7 @@ import { documentBytesMax } from "./document-section.ts";
 import type { DocumentSection, WorkingDocument } from "./document-section.ts";
 import { applyChecked, checkUpdate, newItemsOf, type Author } from "./documents/editor-update.ts";
 import { patchesOf, type Patches } from "./documents/patch.ts";
+import { deleteRestored } from "./documents/restored-keys.ts";
 import { Step } from "./documents/step.ts";
 import { editsOf, type Edits } from "./edits-bytes.ts";
 import { contentBytesOf, freshDocument, outweighs, type HistoryRule } from "./fresh-document.ts";
@@ -92,6 +93,7 @@ export class DocumentDraft {
     const earlierCount = this.#updates.length;
     this.#isSpent = true;
     applyChecked(step, update, author.documentId);
+    deleteRestored(document, update, (client) => author.nodes.owns(client));
     this.#isSpent = false;
     const refusal =
       step.roots.size === 0 ? undefined : (this.#excess(step)?.message ?? judge(step));

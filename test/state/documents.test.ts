@@ -242,6 +242,7 @@ const refusals: Record<string, readonly [Uint8Array, RegExp]> = {
   "a clock above 2^31": [Uint8Array.of(1, 1, 7, 0, 0, 128, 128, 128, 128, 9, 0), /clock/],
   "a gap in its clock": [Uint8Array.of(1, 1, 7, 5, 0, 1, 0), /not here/],
   "overlapping deletes": [Uint8Array.of(0, 1, 42, 2, 0, 3, 1, 3), /overlap/],
+  "the client id 0": [typed(0), /reserved client id 0/],
   "a subdocument": [stored(new Y.Doc()), /subdocument/],
   "deep values": [stored(nested(70, (inner) => [inner])), /too deeply/],
   "deep types": [stored(nested(70, (inner) => new Y.Map([["x", inner]]))), /too deeply/],
@@ -281,6 +282,35 @@ test("both sides of a split restore keys under ids of their own, which no editor
   const { client } = merged.getMap("map")._map.get("a")!.id;
   assert.notEqual(client, doc.clientID);
   assert.throws(() => receive(entity, typed(client)), /somebody else/);
+});
+
+test("a key is deleted though its editor has not heard that its write before was refused", () => {
+  for (const firstWriter of [8, 9]) {
+    const entity = Entity.create("note/a");
+    const first = docOf(firstWriter);
+    first.getMap("map").set("a", "old");
+    const editor = firstWriter === 9 ? first : docOf(9, Y.encodeStateAsUpdate(first));
+    receive(entity, Y.encodeStateAsUpdate(first));
+    const updates: Uint8Array[] = [];
+    editor.on("update", (update: Uint8Array) => updates.push(update));
+    editor.getMap("map").set("a", "refused");
+    receive(entity, updates[0]!, "ann", { refusal: "no" });
+
+    // A copy that has heard of it lists the refused write as deleted whenever it syncs.
+    const synced = docOf(10, ...entity.documents.updates);
+    receive(entity, Y.encodeStateAsUpdate(synced, Y.encodeStateVector(synced)));
+    receive(entity, updates[0]!);
+    assert.deepEqual(plainOf(entity, shape).map, { a: "old" });
+
+    editor.getMap("map").delete("a");
+    const strict = entity.clone();
+    receive(strict, updates[1]!, "ann", { refusal: "no" });
+    assert.deepEqual(plainOf(strict, shape).map, { a: "old" });
+    receive(entity, updates[1]!);
+    assert.deepEqual(plainOf(entity, shape).map, {});
+    for (const update of entity.documents.updates) Y.applyUpdate(synced, update);
+    assert.deepEqual(synced.getMap("map").toJSON(), {});
+  }
 });
 
 test("anybody may send again what the document has of others", () => {

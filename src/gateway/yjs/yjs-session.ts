@@ -42,8 +42,10 @@ const queuedCountMax = 16_384;
 const lingerMs = 30_000;
 
 export function closeWith(connection: Connection, error: LatticeError): void {
-  const code =
-    rejectionOf(error) === "foreign" ? closeCodes.permissionDenied : codesOfErrors[error.code];
+  const why = rejectionOf(error);
+  // Not 4409: a new `Y.Doc` would apply the same template again.
+  const kind = why === "reserved" ? "invalid_argument" : error.code;
+  const code = why === "foreign" ? closeCodes.permissionDenied : codesOfErrors[kind];
   connection.close(code ?? closeCodes.tryLater, error.message);
 }
 

@@ -35,9 +35,9 @@ export function checkUpdate({ store }: Doc, update: Uint8Array, author: Author):
   if (written.length > editorLimits.newIdsMax) throw invalid("has too many new client ids");
   for (const [client] of written) {
     if (author.owns(client)) continue;
-    // 0 is the id of documents that are only read.
-    if (client === 0 || client >= editorIdsEnd || store.clients.has(client))
-      throw rejection("foreign");
+    // Nodes read under this id. A template under it could not be applied again after a compaction.
+    if (client === 0) throw rejection("reserved");
+    if (client >= editorIdsEnd || store.clients.has(client)) throw rejection("foreign");
     author.claim(client);
   }
 }
@@ -68,7 +68,8 @@ function clockEndsOf(update: Uint8Array): ReadonlyMap<number, number> {
 
 function checkContent(content: Item["content"]): void {
   const yjs = requireYjs();
-  if (content instanceof yjs.ContentDoc) throw invalid("has a subdocument");
+  if (content instanceof yjs.ContentDoc)
+    throw invalid("has a subdocument, which cannot be stored; give each document a key of its own");
   if (content instanceof yjs.ContentString || content instanceof yjs.ContentType) return;
   checkDepth(content instanceof yjs.ContentFormat ? [content.value] : content.getContent(), 0);
 }
