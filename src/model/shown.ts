@@ -1,6 +1,7 @@
 /**
  * Formats a refused value for an error message: shortened, and with strings distinct from numbers.
  */
+import { isThenable } from "./any-realm.ts";
 
 const lengthMax = 64;
 
@@ -19,4 +20,12 @@ export function shownForNumber(value: unknown): string {
   const isNumeric =
     typeof value === "string" && value.trim() !== "" && Number.isFinite(Number(value));
   return isNumeric ? `${shown(value)}: make it a number with Number(…)` : shown(value);
+}
+
+/** What a refused value is, without quoting it: `a string`, `an object`, `undefined` … */
+export function typeOf(value: unknown): string {
+  if (value === undefined || value === null) return String(value);
+  if (typeof value !== "object") return `a ${typeof value}`;
+  if (isThenable(value)) return "a promise (is an await missing?)";
+  return Array.isArray(value) ? "an array" : "an object";
 }

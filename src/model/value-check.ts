@@ -8,7 +8,7 @@
  *
  * A value that is already normalized is returned as it is, without allocations for scalars.
  */
-import { isPlainObject } from "./any-realm.ts";
+import { isPlainObject, isThenable } from "./any-realm.ts";
 import { DataError } from "./data-error.ts";
 import { limits } from "./limits.ts";
 import { unpairedSurrogateAt } from "./names.ts";
@@ -45,6 +45,9 @@ export function checkValue(value: unknown, path: string): Value {
 export function checkOptionalValue(value: unknown, path: string): Value | undefined {
   return value === undefined ? undefined : checkValue(value, path);
 }
+
+/** Marks `ctx.state` and its fields, which are easily taken for their values. */
+export const liveState = Symbol("live state");
 
 /** One traversal of a value; `keys` and `containers` are the path from its root. */
 interface Walk {
@@ -142,9 +145,17 @@ function isOrdinary(walk: Walk, record: object): boolean {
   const prototype: unknown = Object.getPrototypeOf(record);
   if (prototype === Object.prototype) return true;
   if (isPlainObject(record)) return false;
+  if (liveState in record) {
+    const advice = "read its fields, as in ctx.state.count.value or [...ctx.state.tags.values()]";
+    return refuse(walk, `the state itself is not a value; ${advice}`);
+  }
+  if (isThenable(record)) return refuse(walk, "a Promise is not a value; await it first");
+  if (typeof (record as { readonly next?: unknown }).next === "function") {
+    return refuse(walk, "an iterator is not a value; collect it in an array, as in [...iterator]");
+  }
   const constructor = (prototype as { readonly constructor?: unknown }).constructor;
-  const name =
-    typeof constructor === "function" && constructor.name !== "" ? constructor.name : "?";
+  const isNamed = typeof constructor === "function" && constructor.name !== "";
+  const name = isNamed ? constructor.name : "an instance of a class";
   return refuse(walk, `${name} is not a value; ${adviceFor(name)}`);
 }
 

@@ -1,12 +1,16 @@
 /** A register, flag or extreme in a turn: the last value written, or the committed one. */
 import type { Extreme, Flag, Register } from "../definition/kinds.ts";
+import { losesArguments, tooManyArguments } from "../definition/one-input.ts";
+import { typeOf } from "../model/shown.ts";
 import type { Value } from "../model/value.ts";
 import { seenInCell } from "./cell-entry.ts";
 import type { CellEntry } from "./cell-entry.ts";
+import { copyOf } from "./copies.ts";
 import { asCell } from "./dict-node.ts";
 import type { DraftNode, Place } from "./draft-node.ts";
+import { guardHandles } from "./field-handle.ts";
 import type { OperationList } from "./operation-list.ts";
-import { plainOfCell } from "./plain-node.ts";
+import { plainOfCell, storedInRegister } from "./plain-node.ts";
 import { nothingSeen } from "./seen.ts";
 import type { Seen } from "./seen.ts";
 import { showValue, storeValue, valueBytes } from "./stored-value.ts";
@@ -17,6 +21,7 @@ export const entryGrowth = 16;
 export class CellDraft implements DraftNode {
   readonly place: Place;
   #written: Value | undefined;
+  #writtenBytes = 0;
   #seen: Seen = nothingSeen;
 
   constructor(place: Place) {
@@ -30,12 +35,16 @@ export class CellDraft implements DraftNode {
   /** @param value belongs to the state from now on. */
   write(value: Value): void {
     const { scope, path } = this.place;
-    scope.grow(entryGrowth + path[path.length - 1]!.length + valueBytes(value));
+    const bytes = entryGrowth + path[path.length - 1]!.length + valueBytes(value);
+    scope.grow(bytes - this.#writtenBytes);
+    this.#writtenBytes = bytes;
     this.#written = value;
     this.#seen = seenInCell(this.#committed(), scope.writer);
   }
 
   reset(): void {
+    this.place.scope.grow(-this.#writtenBytes);
+    this.#writtenBytes = 0;
     this.#written = undefined;
   }
 
@@ -48,6 +57,12 @@ export class CellDraft implements DraftNode {
   plain(): Value | undefined {
     if (this.#written !== undefined) return showValue(this.#written);
     return plainOfCell(this.place.kind, this.#committed());
+  }
+
+  /** Of a register; not to be handed out. */
+  stored(): Value {
+    if (this.#written !== undefined) return this.#written;
+    return storedInRegister(this.place.kind, this.#committed());
   }
 
   handle(isWritable: boolean): Register<Value> | Flag | Extreme {
@@ -72,15 +87,28 @@ class RegisterHandle implements Register<Value> {
   }
 
   get value(): Value {
+    const { place } = this.#draft;
+    place.scope.checkReadable();
+    const stored = this.#draft.stored();
+    if (typeof stored !== "object" || stored === null) return stored;
+    if (!this.#isWritable) return copyOf(stored);
+    return place.copies.ofStored(place, "", stored, () => this.#draft.stored());
+  }
+
+  set(value: Value, ...extra: unknown[]): void {
+    const { scope, label } = this.#draft.place;
+    scope.checkWritable(this.#isWritable);
+    if (losesArguments(value, extra))
+      throw tooManyArguments(label, "a register holds one value: for keys, use crdt.map()");
+    this.#draft.write(storeValue(value, label));
+  }
+
+  toJSON(): Value {
     this.#draft.place.scope.checkReadable();
     return this.#draft.plain()!;
   }
-
-  set(value: Value): void {
-    this.#draft.place.scope.checkWritable(this.#isWritable);
-    this.#draft.write(storeValue(value, this.#draft.place.label));
-  }
 }
+guardHandles(RegisterHandle, "use set(value) on a register");
 
 class FlagHandle implements Flag {
   readonly #draft: CellDraft;
@@ -105,7 +133,12 @@ class FlagHandle implements Flag {
     this.#draft.place.scope.checkWritable(this.#isWritable);
     this.#draft.write(false);
   }
+
+  toJSON(): boolean {
+    return this.value;
+  }
 }
+guardHandles(FlagHandle, "use enable() or disable() on a flag");
 
 class ExtremeHandle implements Extreme {
   readonly #draft: CellDraft;
@@ -125,11 +158,16 @@ class ExtremeHandle implements Extreme {
   observe(value: number): void {
     this.#draft.place.scope.checkWritable(this.#isWritable);
     if (!Number.isFinite(value)) {
-      const what = typeof value === "number" ? String(value) : `a ${typeof value}`;
+      const what = typeof value === "number" ? String(value) : typeOf(value);
       throw this.#draft.place.refusal(`cannot observe ${what}; observe finite numbers`);
     }
     const best = this.#draft.plain() as number | undefined;
     const isMax = this.#draft.place.kind.kind === "max";
     if (best === undefined || (isMax ? value > best : value < best)) this.#draft.write(value);
   }
+
+  toJSON(): number | undefined {
+    return this.value;
+  }
 }
+guardHandles(ExtremeHandle, "use observe(n) on a maximum or minimum");

@@ -1,10 +1,12 @@
 /** A counter in a turn: what was added so far, on top of the committed value. */
 import type { Counter } from "../definition/kinds.ts";
+import { typeOf } from "../model/shown.ts";
 import type { Value } from "../model/value.ts";
 import { counterValue, isCounterPresent, openRun } from "./counter-run.ts";
 import type { CounterRun } from "./counter-run.ts";
 import { asCounter } from "./dict-node.ts";
 import type { DraftNode, Place } from "./draft-node.ts";
+import { guardHandles } from "./field-handle.ts";
 import type { OperationList } from "./operation-list.ts";
 
 /** Estimated bytes of a counter without its key. */
@@ -39,14 +41,11 @@ export class CounterDraft implements DraftNode {
     if (!Number.isFinite(added) || !Number.isFinite(counterValue(this.#committed()) + added)) {
       throw this.place.refusal("the sum of a counter would not be finite");
     }
-    if (this.#added === 0) {
-      this.place.scope.grow(counterGrowth + this.place.path[this.place.path.length - 1]!.length);
-    }
-    this.#added = added;
+    this.#setAdded(added);
   }
 
   reset(): void {
-    this.#added = 0;
+    this.#setAdded(0);
   }
 
   collect(operations: OperationList, sequence: number): void {
@@ -64,6 +63,15 @@ export class CounterDraft implements DraftNode {
     if (!isWritable) return new CounterHandle(this, false);
     this.#handle ??= new CounterHandle(this, true);
     return this.#handle;
+  }
+
+  #setAdded(added: number): void {
+    if ((added === 0) !== (this.#added === 0)) {
+      const { scope, path } = this.place;
+      const bytes = counterGrowth + path[path.length - 1]!.length;
+      scope.grow(added === 0 ? -bytes : bytes);
+    }
+    this.#added = added;
   }
 
   #committed(): CounterRun | undefined {
@@ -88,9 +96,14 @@ class CounterHandle implements Counter {
   add(by: number): void {
     this.#draft.place.scope.checkWritable(this.#isWritable);
     if (typeof by !== "number") {
-      const problem = `a counter cannot add a ${typeof by}; add a finite number`;
+      const problem = `a counter cannot add ${typeOf(by)}; add a finite number`;
       throw this.#draft.place.refusal(problem);
     }
     this.#draft.add(by);
   }
+
+  toJSON(): number {
+    return this.value;
+  }
 }
+guardHandles(CounterHandle, "use add(n) on a counter");

@@ -7,8 +7,10 @@ import type { Kind } from "../definition/kinds.ts";
 import { DataError } from "../model/data-error.ts";
 import { limits } from "../model/limits.ts";
 import { unpairedSurrogateAt } from "../model/names.ts";
+import { typeOf } from "../model/shown.ts";
 import type { Value } from "../model/value.ts";
 import { utf8Length } from "../codec/utf8.ts";
+import { Copies } from "./copies.ts";
 import type { StateNode } from "./dict-node.ts";
 import type { Path } from "./operation.ts";
 import type { OperationList } from "./operation-list.ts";
@@ -56,6 +58,11 @@ export class Place {
     return this.#container.committedChild(key);
   }
 
+  /** What handlers have read in this turn. */
+  get copies(): Copies {
+    return (this.scope.copies ??= new Copies());
+  }
+
   /** The field and keys, for messages. */
   get label(): string {
     const [field, ...keys] = this.path;
@@ -72,7 +79,7 @@ export class Place {
    * `invalid_argument`
    */
   checkKey(key: unknown): asserts key is string {
-    if (typeof key !== "string") throw this.refusal(`a key must be a string, not a ${typeof key}`);
+    if (typeof key !== "string") throw this.refusal(`a key must be a string, not ${typeOf(key)}`);
     const half = unpairedSurrogateAt(key);
     if (half >= 0) throw this.refusal(`a key has an unpaired surrogate at index ${String(half)}`);
     if (key.length * 3 <= limits.keyBytesMax || utf8Length(key) <= limits.keyBytesMax) return;

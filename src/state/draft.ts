@@ -13,6 +13,7 @@ import { isTermWriter } from "../model/writer.ts";
 import { versionIn, versionMark } from "./code-version.ts";
 import type { Code } from "./code-version.ts";
 import { StateCommit } from "./commit.ts";
+import type { UnsavedChange } from "./copies.ts";
 import type { DocumentChange } from "./document-draft.ts";
 import type { Step } from "./documents/step.ts";
 import { appendPlain } from "./documents/values.ts";
@@ -37,7 +38,6 @@ import { historyBytesDefault, type HistoryRule } from "./fresh-document.ts";
 import { documentIdOf, documentOf } from "./refit.ts";
 import { removalAt } from "./removal-draft.ts";
 import { retireAtDefault, retirementBy } from "./retirement.ts";
-import { recordOf } from "./plain-node.ts";
 import { scalarBytesMax, Scope, tooLarge } from "./scope.ts";
 import { seenInCell } from "./cell-entry.ts";
 import { requestOf } from "./send.ts";
@@ -157,11 +157,7 @@ export class Draft<S extends Shape = Shape> {
 
   /** As `plainOf`, with this turn's changes. */
   plain(): Plain<S> {
-    const fields = this.#open();
-    const plain = this.#shape.fields.map(
-      ({ name }, index) => [name, fields.at(index).plain()] as const,
-    );
-    return recordOf(plain) as unknown as Plain<S>;
+    return this.#open().plain() as unknown as Plain<S>;
   }
 
   /** The same of the fields that this turn has used so far. */
@@ -169,6 +165,11 @@ export class Draft<S extends Shape = Shape> {
     const plain = new Map<string, Value | undefined>();
     for (const [{ name }, node] of this.#open().used()) plain.set(name, node.plain());
     return plain;
+  }
+
+  /** What the handler has changed in values that it read, without writing them back. */
+  get unsaved(): readonly UnsavedChange[] | undefined {
+    return this.#scope.copies?.unsaved();
   }
 
   /**
@@ -361,6 +362,7 @@ export class Draft<S extends Shape = Shape> {
     this.#scope.isBlank = true;
     this.#scope.isDeleted = true;
     this.#scope.document = undefined;
+    this.#scope.copies = undefined;
     this.#expiry = undefined;
     this.#fields?.reset();
     this.#timers?.reset();

@@ -1,12 +1,15 @@
 /** A set or value map in a turn: the elements written or removed, on top of the committed ones. */
 import type { SetOf, ValueMap } from "../definition/kinds.ts";
+import { losesArguments, tooManyArguments } from "../definition/one-input.ts";
 import type { Value } from "../model/value.ts";
 import { canonicalKey } from "./canonical-key.ts";
 import { entryGrowth } from "./cell-draft.ts";
 import { seenInCell, winner } from "./cell-entry.ts";
+import { copyOf } from "./copies.ts";
 import { asCell, asDict } from "./dict-node.ts";
 import type { DictNode } from "./dict-node.ts";
 import type { DraftNode, Place } from "./draft-node.ts";
+import { guardHandles } from "./field-handle.ts";
 import type { RemoveOperation } from "./operation.ts";
 import type { OperationList } from "./operation-list.ts";
 import { recordOf, setOf } from "./plain-node.ts";
@@ -18,6 +21,8 @@ interface Change {
   /** `undefined`: removed. */
   readonly value: Value | undefined;
   readonly seen: Seen;
+  /** What it counts towards the growth of the turn. */
+  readonly bytes: number;
 }
 
 export class ElementsDraft implements DraftNode {
@@ -30,7 +35,7 @@ export class ElementsDraft implements DraftNode {
   }
 
   get isPresent(): boolean {
-    return !this.entries().next().done;
+    return !this.keys().next().done;
   }
 
   get size(): number {
@@ -49,53 +54,62 @@ export class ElementsDraft implements DraftNode {
   }
 
   get(key: string): Value | undefined {
-    const change = this.#changes?.get(key);
-    if (change !== undefined) {
-      return change.value === undefined ? undefined : showValue(change.value);
-    }
-    const cell = asCell(this.#committed()?.get(key));
-    return cell === undefined ? undefined : showValue(winner(cell).value);
+    const stored = this.#stored(key);
+    return stored === undefined ? undefined : showValue(stored);
+  }
+
+  /** The same as a copy, for users. */
+  copy(key: string, isWritable: boolean): Value | undefined {
+    const stored = this.#stored(key);
+    if (typeof stored !== "object" || stored === null) return stored;
+    if (!isWritable) return copyOf(stored);
+    return this.place.copies.ofStored(this.place, key, stored, () => this.#stored(key));
   }
 
   /** Committed elements first, in their order, then this turn's. */
-  *entries(): IterableIterator<[string, Value]> {
+  *keys(): IterableIterator<string> {
     this.place.scope.checkReadable();
     const children = this.#committed();
     for (const key of children?.keys() ?? []) {
-      const value = this.get(key);
-      if (value !== undefined) yield [key, value];
+      if (this.has(key)) yield key;
     }
-    for (const [key, change] of this.#changes ?? []) {
-      if (change.value === undefined || children?.has(key) === true) continue;
-      yield [key, showValue(change.value)];
+    for (const [key, { value }] of this.#changes ?? []) {
+      if (value !== undefined && children?.has(key) !== true) yield key;
     }
+  }
+
+  *entries(): IterableIterator<[string, Value]> {
+    for (const key of this.keys()) yield [key, this.get(key)!];
   }
 
   /** @param value belongs to the state from now on. */
   write(key: string, value: Value): void {
-    this.place.scope.grow(entryGrowth + key.length + valueBytes(value));
+    const bytes = entryGrowth + key.length + valueBytes(value);
+    this.#count(key, bytes);
     const seen = seenInCell(asCell(this.#committed()?.get(key)), this.place.scope.writer);
     this.#changes ??= new Map();
-    this.#changes.set(key, { value, seen });
+    this.#changes.set(key, { value, seen, bytes });
   }
 
   remove(key: string): void {
+    this.#count(key, 0);
     const cell = asCell(this.#committed()?.get(key));
     if (cell === undefined) {
       this.#changes?.delete(key);
       return;
     }
+    const seen = seenInCell(cell, this.place.scope.writer);
     this.#changes ??= new Map();
-    this.#changes.set(key, { value: undefined, seen: seenInCell(cell, this.place.scope.writer) });
+    this.#changes.set(key, { value: undefined, seen, bytes: 0 });
   }
 
   clear(): void {
     this.#cleared ??= removalAt(this.place.scope, this.place.path, this.place.committed());
-    this.#changes = undefined;
+    this.#dropChanges();
   }
 
   reset(): void {
-    this.#changes = undefined;
+    this.#dropChanges();
     this.#cleared = undefined;
   }
 
@@ -120,6 +134,23 @@ export class ElementsDraft implements DraftNode {
     return this.place.kind.kind === "set"
       ? new SetHandle(this, isWritable)
       : new ValueMapHandle(this, isWritable);
+  }
+
+  #stored(key: string): Value | undefined {
+    const change = this.#changes?.get(key);
+    if (change !== undefined) return change.value;
+    const cell = asCell(this.#committed()?.get(key));
+    return cell === undefined ? undefined : winner(cell).value;
+  }
+
+  /** Counts these bytes in place of what the turn has written under the key before. */
+  #count(key: string, bytes: number): void {
+    this.place.scope.grow(bytes - (this.#changes?.get(key)?.bytes ?? 0));
+  }
+
+  #dropChanges(): void {
+    for (const { bytes } of this.#changes?.values() ?? []) this.place.scope.grow(-bytes);
+    this.#changes = undefined;
   }
 
   #committed(): DictNode["children"] | undefined {
@@ -147,25 +178,36 @@ class SetHandle implements SetOf<Value> {
   }
 
   *values(): IterableIterator<Value> {
-    for (const [, value] of this.#draft.entries()) yield value;
+    for (const key of this.#draft.keys()) yield this.#draft.copy(key, this.#isWritable)!;
   }
 
-  add(value: Value): void {
-    this.#draft.place.scope.checkWritable(this.#isWritable);
-    const stored = storeValue(value, this.#draft.place.label);
-    this.#draft.write(canonicalKey(stored), stored);
+  add(value: Value, ...extra: unknown[]): void {
+    const element = this.#element(value, extra);
+    this.#draft.write(canonicalKey(element), element);
   }
 
-  delete(value: Value): void {
-    this.#draft.place.scope.checkWritable(this.#isWritable);
-    this.#draft.remove(canonicalKey(storeValue(value, this.#draft.place.label)));
+  delete(value: Value, ...extra: unknown[]): void {
+    this.#draft.remove(canonicalKey(this.#element(value, extra)));
   }
 
   clear(): void {
     this.#draft.place.scope.checkWritable(this.#isWritable);
     this.#draft.clear();
   }
+
+  toJSON(): Value {
+    return this.#draft.plain();
+  }
+
+  #element(value: Value, extra: readonly unknown[]): Value {
+    const { scope, label } = this.#draft.place;
+    scope.checkWritable(this.#isWritable);
+    if (losesArguments(value, extra))
+      throw tooManyArguments(label, "a set takes one element at a time");
+    return storeValue(value, label);
+  }
 }
+guardHandles(SetHandle, "use add(value) or delete(value) on a set");
 
 class ValueMapHandle implements ValueMap<Value> {
   readonly #draft: ElementsDraft;
@@ -183,7 +225,7 @@ class ValueMapHandle implements ValueMap<Value> {
 
   get(key: string): Value | undefined {
     this.#draft.place.scope.checkReadable();
-    return this.#draft.get(key);
+    return this.#draft.copy(key, this.#isWritable);
   }
 
   has(key: string): boolean {
@@ -191,16 +233,16 @@ class ValueMapHandle implements ValueMap<Value> {
     return this.#draft.has(key);
   }
 
-  *keys(): IterableIterator<string> {
-    for (const [key] of this.#draft.entries()) yield key;
+  keys(): IterableIterator<string> {
+    return this.#draft.keys();
   }
 
   *values(): IterableIterator<Value> {
-    for (const [, value] of this.#draft.entries()) yield value;
+    for (const key of this.#draft.keys()) yield this.#draft.copy(key, this.#isWritable)!;
   }
 
-  entries(): IterableIterator<[string, Value]> {
-    return this.#draft.entries();
+  *entries(): IterableIterator<[string, Value]> {
+    for (const key of this.#draft.keys()) yield [key, this.#draft.copy(key, this.#isWritable)!];
   }
 
   set(key: string, value: Value): void {
@@ -211,6 +253,8 @@ class ValueMapHandle implements ValueMap<Value> {
 
   delete(key: string): void {
     this.#draft.place.scope.checkWritable(this.#isWritable);
+    // A number would miss the key that it spells.
+    if (typeof key === "number" && this.#draft.has(String(key))) this.#draft.place.checkKey(key);
     this.#draft.remove(key);
   }
 
@@ -218,4 +262,9 @@ class ValueMapHandle implements ValueMap<Value> {
     this.#draft.place.scope.checkWritable(this.#isWritable);
     this.#draft.clear();
   }
+
+  toJSON(): Value {
+    return this.#draft.plain();
+  }
 }
+guardHandles(ValueMapHandle, "use set(key, value) on a map");

@@ -1,10 +1,12 @@
 /** A map of nested kinds in a turn. Its children are separate drafts, made when first used. */
-import type { MapKind, MapOf } from "../definition/kinds.ts";
+import type { MapKind, MapOf, RegisterView } from "../definition/kinds.ts";
 import type { Value } from "../model/value.ts";
+import { copyOf } from "./copies.ts";
 import { asDict, isPresent } from "./dict-node.ts";
 import type { DictNode, StateNode } from "./dict-node.ts";
 import { Place } from "./draft-node.ts";
 import type { AnyKind, Container, DraftNode } from "./draft-node.ts";
+import { guardHandles } from "./field-handle.ts";
 import type { RemoveOperation } from "./operation.ts";
 import type { OperationList } from "./operation-list.ts";
 import { plainOfNode, recordOf } from "./plain-node.ts";
@@ -46,6 +48,16 @@ export class MapDraft implements DraftNode, Container {
     if (child !== undefined) return child.isPresent ? child.plain() : undefined;
     const node = this.committedChild(key);
     return isPresent(node) ? plainOfNode(this.#childKind, node) : undefined;
+  }
+
+  /** The same as a copy, for users. */
+  copy(key: string, isWritable: boolean): Value | undefined {
+    const plain = this.get(key);
+    if (typeof plain !== "object") return plain;
+    if (!isWritable) return copyOf(plain);
+    if (this.#childKind.kind === "register")
+      return (this.at(key).handle(true) as RegisterView<Value>).value;
+    return this.place.copies.ofComposed(this.place, key, plain, () => this.get(key));
   }
 
   /** Committed keys first, in their order, then this turn's. */
@@ -131,7 +143,7 @@ class MapHandle implements MapOf<unknown, Value | undefined> {
 
   get(key: string): Value | undefined {
     this.#draft.place.scope.checkReadable();
-    return this.#draft.get(key);
+    return this.#draft.copy(key, this.#isWritable);
   }
 
   has(key: string): boolean {
@@ -144,11 +156,11 @@ class MapHandle implements MapOf<unknown, Value | undefined> {
   }
 
   *values(): IterableIterator<Value | undefined> {
-    for (const key of this.#draft.keys()) yield this.#draft.get(key);
+    for (const key of this.#draft.keys()) yield this.#draft.copy(key, this.#isWritable);
   }
 
   *entries(): IterableIterator<[string, Value | undefined]> {
-    for (const key of this.#draft.keys()) yield [key, this.#draft.get(key)];
+    for (const key of this.#draft.keys()) yield [key, this.#draft.copy(key, this.#isWritable)];
   }
 
   at(key: string): unknown {
@@ -159,6 +171,8 @@ class MapHandle implements MapOf<unknown, Value | undefined> {
 
   delete(key: string): void {
     this.#draft.place.scope.checkWritable(this.#isWritable);
+    // A number would miss the key that it spells.
+    if (typeof key === "number" && this.#draft.has(String(key))) this.#draft.place.checkKey(key);
     this.#draft.remove(key);
   }
 
@@ -166,4 +180,9 @@ class MapHandle implements MapOf<unknown, Value | undefined> {
     this.#draft.place.scope.checkWritable(this.#isWritable);
     this.#draft.clear();
   }
+
+  toJSON(): Value {
+    return this.#draft.plain();
+  }
 }
+guardHandles(MapHandle, "use the methods of at(key) on this map");

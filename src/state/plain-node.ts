@@ -8,7 +8,7 @@ import { counterValue } from "./counter-run.ts";
 import { asCell, asCounter, asDict, isPresent } from "./dict-node.ts";
 import type { StateNode } from "./dict-node.ts";
 import type { AnyKind } from "./draft-node.ts";
-import { showValue } from "./stored-value.ts";
+import { showValue, storeValue } from "./stored-value.ts";
 
 /** @returns `undefined` for an extreme without any observed value. */
 export function plainOfNode(kind: AnyKind, node: StateNode | undefined): Value | undefined {
@@ -36,10 +36,20 @@ export function plainOfCell(kind: AnyKind, cell: CellEntry | undefined): Value |
     case "min":
       return extreme(cell, -1);
     default:
-      return cell === undefined
-        ? (kind as RegisterKind<Value>).default
-        : showValue(winner(cell).value);
+      return showValue(storedInRegister(kind, cell));
   }
+}
+
+/** A cache of frozen copies: all keys share the initial value, which is the user's own object. */
+const initialValues = new WeakMap<AnyKind, Value>();
+
+/** The value of a register, which must not be handed out as it is. */
+export function storedInRegister(kind: AnyKind, cell: CellEntry | undefined): Value {
+  if (cell !== undefined) return winner(cell).value;
+  const initial = (kind as RegisterKind<Value>).default;
+  if (typeof initial !== "object" || initial === null) return initial;
+  if (!initialValues.has(kind)) initialValues.set(kind, storeValue(initial, "initial"));
+  return initialValues.get(kind)!;
 }
 
 /** The elements of a set, in an order that does not depend on how copies were merged. */

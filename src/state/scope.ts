@@ -5,6 +5,7 @@
 import { DataError } from "../model/data-error.ts";
 import { LatticeError } from "../model/error.ts";
 import type { WriterId } from "../model/ids.ts";
+import type { Copies } from "./copies.ts";
 import type { StateNode } from "./dict-node.ts";
 import type { DocumentDraft } from "./document-draft.ts";
 import type { Entity } from "./entity.ts";
@@ -17,6 +18,8 @@ export class Scope {
   readonly writer: WriterId;
   /** The document as this turn sees it; made when a text is first written. */
   document: DocumentDraft | undefined;
+  /** Made when a handler first reads an object, an array or bytes. */
+  copies: Copies | undefined;
   /** Nothing of the entity is seen: it has expired, or this turn has deleted it. */
   isBlank: boolean;
   /** Whether this turn has deleted the entity. */
@@ -57,10 +60,14 @@ export class Scope {
     throw new DataError("invalid_argument", this.entity.name, problem);
   }
 
-  /** Counts the bytes of a write. @throws LatticeError `too_large` if one turn writes too much. */
+  /**
+   * Counts the bytes of a write, less those of the turn's own write that it replaces.
+   * @throws LatticeError `too_large` if one turn writes too much; the bytes are then not counted
+   */
   grow(bytes: number): void {
-    this.#growth += bytes;
-    if (this.#growth > scalarBytesMax) throw tooLarge(this.entity.name, this.#growth);
+    const growth = this.#growth + bytes;
+    if (growth > scalarBytesMax) throw tooLarge(this.entity.name, growth);
+    this.#growth = growth;
   }
 
   /** Disables all handles. */

@@ -6,6 +6,7 @@ import type * as Yjs from "yjs";
 import type { Document, DocumentPath, List, Text } from "../definition/kinds.ts";
 import { isRecord } from "../definition/options.ts";
 import { sharedTypes, type SharedKindName } from "../model/documents.ts";
+import { typeOf } from "../model/shown.ts";
 import { checkValue } from "../model/value-check.ts";
 import type { Value } from "../model/value.ts";
 import { DocumentDraft } from "./document-draft.ts";
@@ -14,6 +15,7 @@ import { deleteText, insertText } from "./documents/text.ts";
 import { deleteAll, rootOf } from "./documents/tree.ts";
 import { isEmpty, plainOfElement, plainOfRoot, toShared, toStored } from "./documents/values.ts";
 import type { DraftNode, Place } from "./draft-node.ts";
+import { guardHandles } from "./field-handle.ts";
 import type { Scope } from "./scope.ts";
 import { loadedYjs, requireYjs } from "./yjs.ts";
 
@@ -107,6 +109,17 @@ class Location {
   plain(): Value | undefined {
     const found = this.find();
     return found === undefined ? undefined : plainOfElement(found);
+  }
+
+  /** The same for users. @param empty stands for nothing */
+  copy(empty?: Value): Value | undefined {
+    const read = (): Value | undefined => {
+      const plain = this.plain();
+      return plain === undefined ? empty : plain;
+    };
+    const plain = read();
+    if (typeof plain !== "object" || !this.#isWritable) return plain;
+    return this.#place.copies.ofComposed(this.#place, JSON.stringify(this.#steps), plain, read);
   }
 
   /** The text or list here, or the value that stands for one. */
@@ -213,7 +226,7 @@ class TextHandle implements Text {
 
   insert(index: number, text: string): void {
     this.#at.checkRange("text", index, 0);
-    if (typeof text !== "string") throw this.#at.refusal(`cannot insert a ${typeof text}`);
+    if (typeof text !== "string") throw this.#at.refusal(`cannot insert ${typeOf(text)}`);
     insertText(this.#at.open("text"), index, text);
   }
 
@@ -221,7 +234,12 @@ class TextHandle implements Text {
     this.#at.checkRange("text", index, length);
     if (length > 0) deleteText(this.#at.open("text"), index, length);
   }
+
+  toJSON(): string {
+    return this.toString();
+  }
 }
+guardHandles(TextHandle, "use insert(index, text) or delete(index, length) on a text");
 
 class ListHandle<T> implements List<T> {
   readonly #at: Location;
@@ -237,11 +255,12 @@ class ListHandle<T> implements List<T> {
   }
 
   get(index: number): T | undefined {
-    return Number.isInteger(index) ? (this.#at.below([index]).plain() as T | undefined) : undefined;
+    return Number.isInteger(index) ? (this.#at.below([index]).copy() as T | undefined) : undefined;
   }
 
   toArray(): T[] {
-    return this.length === 0 ? [] : (this.#at.plain() as T[]);
+    this.#at.sequence("list");
+    return (this.#at.copy([]) ?? []) as T[];
   }
 
   insert(index: number, ...items: T[]): void {
@@ -258,7 +277,12 @@ class ListHandle<T> implements List<T> {
     this.#at.checkRange("list", index, count);
     if (count > 0) this.#at.open("list").delete(index, count);
   }
+
+  toJSON(): Value {
+    return this.#at.plain() ?? [];
+  }
 }
+guardHandles(ListHandle, "use push(item), insert(index, item) or delete(index) on a list");
 
 class DocumentHandle implements Document<Value> {
   readonly #at: Location;
@@ -268,11 +292,11 @@ class DocumentHandle implements Document<Value> {
   }
 
   get value(): Value {
-    return this.#at.plain() ?? {};
+    return this.#at.copy({})!;
   }
 
   get(path: DocumentPath): never {
-    return this.#at.below(path).plain() as never;
+    return this.#at.below(path).copy() as never;
   }
 
   set(path: DocumentPath, value: unknown): void {
@@ -291,4 +315,9 @@ class DocumentHandle implements Document<Value> {
   list<T>(path: DocumentPath): List<T> {
     return new ListHandle(this.#at.below(path), toShared);
   }
+
+  toJSON(): Value {
+    return this.#at.plain() ?? {};
+  }
 }
+guardHandles(DocumentHandle, "use set(path, value) on a document");

@@ -1,18 +1,22 @@
 /**
- * A function's `state`, compiled for fast use: the key of every field, and a class whose instances
- * have one property per field. So a turn creates one small object, and drafts only for the fields
- * it uses.
+ * A function's `state`, compiled for fast use: the key of every field, and what makes
+ * `ctx.state`. A turn creates drafts only for the fields it uses.
  */
 import type { Shape } from "../definition/kinds.ts";
+import { didYouMean } from "../definition/known-names.ts";
+import { DataError } from "../model/data-error.ts";
+import type { Value } from "../model/value.ts";
 import { CellDraft } from "./cell-draft.ts";
 import { CounterDraft } from "./counter-draft.ts";
 import { Place } from "./draft-node.ts";
 import type { AnyKind, DraftNode } from "./draft-node.ts";
 import { ElementsDraft } from "./elements-draft.ts";
+import { printing } from "./field-handle.ts";
 import { fieldKey, tagOf } from "./field-tag.ts";
 import { MapDraft } from "./map-draft.ts";
 import type { Path } from "./operation.ts";
 import type { OperationList } from "./operation-list.ts";
+import { recordOf } from "./plain-node.ts";
 import type { Scope } from "./scope.ts";
 import { SharedDraft } from "./shared-draft.ts";
 
@@ -67,6 +71,11 @@ export class FieldDrafts {
       return (this.#nodes[index] = this.#make(index));
     }
     return this.#only;
+  }
+
+  /** The plain values of all fields, with the turn's changes. */
+  plain(): Value {
+    return recordOf(this.#shape.fields.map(({ name }, index) => [name, this.at(index).plain()]));
   }
 
   /** Those made so far, with their fields. */
@@ -124,35 +133,59 @@ function compile(shape: Shape): StateShape {
     kind,
     path: [fieldKey(tagOf(kind, name), name)],
   }));
-  const State = stateClass(fields);
-  return { fields, stateOf: (nodes, isWritable) => new State(nodes, isWritable) };
+  const traps = trapsOf(fields.map(({ name }) => name));
+  return { fields, stateOf: (nodes, isWritable) => new Proxy(new State(nodes, isWritable), traps) };
 }
 
-type StateClass = new (nodes: FieldDrafts, isWritable: boolean) => object;
+/** What lies behind `ctx.state`. */
+class State {
+  readonly #nodes: FieldDrafts;
+  readonly #isWritable: boolean;
 
-/** One class per shape, so that property access in handlers is as fast as on any class. */
-function stateClass(fields: readonly FieldShape[]): StateClass {
-  class State {
-    readonly #nodes: FieldDrafts;
-    readonly #isWritable: boolean;
-
-    constructor(nodes: FieldDrafts, isWritable: boolean) {
-      this.#nodes = nodes;
-      this.#isWritable = isWritable;
-    }
-
-    static field(state: State, index: number): unknown {
-      state.#nodes.scope.checkReadable();
-      return state.#nodes.at(index).handle(state.#isWritable);
-    }
+  constructor(nodes: FieldDrafts, isWritable: boolean) {
+    this.#nodes = nodes;
+    this.#isWritable = isWritable;
   }
-  fields.forEach(({ name }, index) => {
-    Object.defineProperty(State.prototype, name, {
-      enumerable: true,
-      get(this: State): unknown {
-        return State.field(this, index);
-      },
-    });
-  });
-  return State;
+
+  static field(state: State, index: number): unknown {
+    state.#nodes.scope.checkReadable();
+    return state.#nodes.at(index).handle(state.#isWritable);
+  }
+
+  toJSON(): Value {
+    this.#nodes.scope.checkReadable();
+    return this.#nodes.plain();
+  }
+}
+Object.setPrototypeOf(State.prototype, printing);
+
+/**
+ * A proxy, because the fields have to be own properties for `{ ...ctx.state }` and `Object.keys`, and
+ * defining them anew in every turn would cost more.
+ */
+function trapsOf(names: readonly string[]): ProxyHandler<State> {
+  const indexes = new Map<string | symbol, number>(names.map((name, index) => [name, index]));
+  const refuse = (_: State, name: string | symbol): never => {
+    const problem = indexes.has(name)
+      ? "a field cannot be assigned or deleted; use its methods, such as add(n) or set(value)"
+      : `the state has no such field${didYouMean(String(name), names)}; declare it in \`state\``;
+    throw new DataError("invalid_argument", `ctx.state.${String(name)}`, problem);
+  };
+  return {
+    get(state, name): unknown {
+      const index = indexes.get(name);
+      if (index !== undefined) return State.field(state, index);
+      return name === "toJSON" ? () => state.toJSON() : Reflect.get(state, name);
+    },
+    has: (state, name) => indexes.has(name) || name in state,
+    ownKeys: () => names,
+    getOwnPropertyDescriptor(state, name) {
+      const index = indexes.get(name);
+      if (index === undefined) return undefined;
+      return { get: () => State.field(state, index), enumerable: true, configurable: true };
+    },
+    set: refuse,
+    defineProperty: refuse,
+    deleteProperty: (state, name) => !indexes.has(name) || refuse(state, name),
+  };
 }

@@ -61,7 +61,6 @@ test("refuses what has a class of its own", () => {
     new Error("x"),
     new Float64Array(1),
     new ArrayBuffer(1),
-    Promise.resolve(),
     Object.create({ inherited: 1 }),
   ]) {
     refused(value, "invalid_argument", /^line: \w+ is not a value; send /);

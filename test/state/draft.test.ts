@@ -46,12 +46,13 @@ test("a turn that changes nothing makes no commit", () => {
   assert.equal(draft.finish(), undefined);
 });
 
-test("fields are seen where they are named, and nowhere else", () => {
+test("the fields of the state are its own properties", () => {
   const { live, view } = draftOf(Entity.create("f/k"));
   for (const state of [live, view]) {
     const { counter, ...rest } = state;
     assert.equal(counter.value, 0);
-    assert.deepEqual([Object.keys(state), { ...state }, rest], [[], {}, {}]);
+    assert.equal(rest.settings.size, 0);
+    assert.deepEqual(Object.keys(state), Object.keys(shape));
   }
 });
 
@@ -161,7 +162,8 @@ test("nobody can change state through a value that he gave or got", () => {
     const view = viewOf(copy, shape);
     const got = view.register.value as { list: number[] };
     assert.deepEqual(got, { list: [1, 2] });
-    assert.throws(() => got.list.push(4), TypeError);
+    got.list.push(4);
+    assert.deepEqual(view.register.value, { list: [1, 2] });
     view.bytes.value[0] = 7;
     assert.deepEqual(view.bytes.value, Uint8Array.of(1));
   }
