@@ -85,6 +85,7 @@ exports.rooms = {
   live: { imports: ["model", "wire", "state"], ...pure },
   search: { imports: ["model", "definition"], ...pure },
   functions: { imports: ["model", "platform", "definition", "state"] },
+  "functions/call-id": { imports: [], libraries: ["@noble/hashes"] },
   storage: {
     imports: ["model", "platform", "codec"],
     globals: ["Buffer"],

@@ -1,7 +1,8 @@
 /**
  * The `ctx` of handlers and queries. A query's context shows state but cannot change
  * it; `now`, `random` and `sleep` exist so that functions can be replayed in the simulator. Once
- * the run is over or was aborted, every use of the context throws `cancelled`. Members can be
+ * the run is aborted, every use of the context throws `cancelled`. After a run that ended by itself, as
+ * in `afterCommit`, `key`, `caller`, `callId`, `log`, `trace`, `now` and `random` still work. Members can be
  * destructured: `({ state, send }, input) => …`.
  */
 import type { Value } from "../model/value.ts";
@@ -61,6 +62,13 @@ export interface HandlerContext<S> extends Omit<QueryContext<S>, "state"> {
   /** The state to read and change. All changes of a run take effect together, or none does. */
   readonly state: Live<S>;
   /**
+   * Identifies this call to outside services, as an idempotency key: 32 hexadecimal digits. It is the
+   * same when the handler runs again after a crash, and differs between calls. `undefined` where a
+   * second run cannot be recognized: in calls without protection, and in functions without state
+   * unless the call was sent.
+   */
+  readonly callId: string | undefined;
+  /**
    * Calls another entity after this run has taken effect, and retries until it answers. The normal
    * way for functions to talk to each other. A run that throws sends nothing.
    */
@@ -114,7 +122,7 @@ export interface HandlerContext<S> extends Omit<QueryContext<S>, "state"> {
   readonly sleep: (ms: number) => Promise<void>;
   /**
    * Runs `run` once the change is committed and answered, for side effects. Not retried: it is lost
-   * if the node crashes.
+   * if the node crashes. It cannot use `ctx.state`: read what it needs beforehand.
    */
   readonly afterCommit: (run: () => void | Promise<void>) => void;
 }
@@ -129,7 +137,8 @@ export type StatelessQueryContext = Pick<
  * The `ctx` of handlers of a function without state. Nothing is committed, so there is no state to
  * change and no outbox for `send`.
  */
-export type StatelessContext = StatelessQueryContext & Pick<HandlerContext<Shape>, "sleep">;
+export type StatelessContext = StatelessQueryContext &
+  Pick<HandlerContext<Shape>, "sleep" | "callId">;
 
 /** Ends the run at once, by throwing. */
 export type Fail = (code: RefusalCode, message: string, data?: Value) => never;

@@ -14,6 +14,7 @@ import { chainFrom } from "./call-chain.ts";
 import { isInternalName } from "./internal-name.ts";
 import type { AskRequest } from "./ports.ts";
 import type { Turn } from "./turn.ts";
+import { TurnPromise } from "./turn-promise.ts";
 import type { TurnServices } from "./turn-services.ts";
 
 export interface TurnAsk {
@@ -32,24 +33,23 @@ export interface TurnAsk {
  */
 export function ask(turn: Turn, services: TurnServices, call: TurnAsk): Promise<Value | undefined> {
   checkOperation(turn, services, call);
-  const asked = new Promise<Value | undefined>((resolve, reject) => {
+  const what = `the call of ${call.functionName}/${call.key} ${call.operation}`;
+  return new TurnPromise({ turn, platform: services.platform, what }, (resolve, reject) => {
     const request = requestOf(turn, services, call);
     const open = turn.beginAsk();
     open.call = services.calls.ask(request, (end) => {
       turn.endAsk(open);
+      let hasSucceeded = false;
       try {
         if (end.type === "failed") throw turn.passOn(end.error);
+        hasSucceeded = true;
         turn.checkActive();
         resolve(end.value.length === 0 ? undefined : services.values.decode(end.value));
       } catch (error) {
-        const failure = error as Error;
-        reject(failure);
+        reject(error, { isHarmless: hasSucceeded && turn.isRevoked });
       }
     });
   });
-  // See `sleep`: a handler may have ended, or may never await.
-  asked.catch(ignore);
-  return asked;
 }
 
 function requestOf(turn: Turn, services: TurnServices, call: TurnAsk): AskRequest {
@@ -136,10 +136,6 @@ function giveAge(turn: Turn, services: TurnServices): void {
   const { caller, number } = turn.request.terms;
   turn.ageTime = services.store.timeAt(services.platform.clock.now());
   turn.ageId = caller === "" ? services.platform.ids.unique() : `${caller}:${String(number)}`;
-}
-
-function ignore(): void {
-  return;
 }
 
 const noBytes = new Uint8Array(0);

@@ -8,6 +8,7 @@ import { parseUrl } from "../model/parse-url.ts";
 import { checkOptionalValue } from "../model/value-check.ts";
 import type { Value } from "../model/value.ts";
 import type { Turn } from "./turn.ts";
+import { TurnPromise } from "./turn-promise.ts";
 import type { TurnServices } from "./turn-services.ts";
 
 export interface TurnComputation {
@@ -23,10 +24,10 @@ export function compute(
   services: TurnServices,
   computation: TurnComputation,
 ): Promise<Value | undefined> {
-  const computed = perform(turn, services, computation);
-  // See `sleep`: a handler may have ended, or may never await.
-  computed.catch(ignore);
-  return computed;
+  const origin = { turn, platform: services.platform, what: "ctx.compute" };
+  return new TurnPromise(origin, (resolve, reject) => {
+    perform(turn, services, computation).then(resolve, reject);
+  });
 }
 
 async function perform(
@@ -86,7 +87,3 @@ function tooLate(url: string, timeoutMs: number): LatticeError {
 }
 
 const noBytes = new Uint8Array(0);
-
-function ignore(): void {
-  return;
-}

@@ -2,14 +2,15 @@
 import { DataError } from "../model/data-error.ts";
 import { limits } from "../model/limits.ts";
 import { shown } from "../model/shown.ts";
-import type { Timers } from "../platform/platform.ts";
 import type { Turn } from "./turn.ts";
+import { TurnPromise } from "./turn-promise.ts";
+import type { TurnServices } from "./turn-services.ts";
 
 /**
  * Resolves after `ms`, 0 … 300,000 milliseconds.
  * @throws LatticeError `invalid_argument`; rejects with the reason why the turn was aborted
  */
-export function sleep(turn: Turn, timers: Timers, ms: number): Promise<void> {
+export function sleep(turn: Turn, platform: TurnServices["platform"], ms: number): Promise<void> {
   if (typeof ms !== "number" || !(ms >= 0 && ms <= limits.deadlineMsMax)) {
     throw new DataError(
       "invalid_argument",
@@ -17,22 +18,14 @@ export function sleep(turn: Turn, timers: Timers, ms: number): Promise<void> {
       `it takes milliseconds, 0 … ${String(limits.deadlineMsMax)}`,
     );
   }
-  const slept = new Promise<void>((resolve, reject) => {
+  return new TurnPromise<undefined>({ turn, platform, what: "ctx.sleep" }, (resolve, reject) => {
     const forget = turn.onRevoke((reason) => {
       timer.cancel();
       reject(reason);
     });
-    const timer = timers.after(ms, () => {
+    const timer = platform.timers.after(ms, () => {
       forget();
-      resolve();
+      resolve(undefined);
     });
   });
-  // If the handler was aborted, or never awaited this, nobody handles the rejection, which would
-  // end the process.
-  slept.catch(ignore);
-  return slept;
-}
-
-function ignore(): void {
-  return;
 }

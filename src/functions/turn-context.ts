@@ -13,6 +13,7 @@ import { refusalCodes } from "../definition/contexts.ts";
 import { checkLifetime } from "../definition/expiry.ts";
 import type { AnyFunction } from "../definition/function-definition.ts";
 import type { Live, Shape } from "../definition/kinds.ts";
+import { losesArguments, tooManyArguments } from "../definition/one-input.ts";
 import type { Sender } from "../definition/sender.ts";
 import { createSender } from "../definition/sender.ts";
 import { checkTimerId } from "../definition/timers.ts";
@@ -27,6 +28,7 @@ import { checkOptionalValue } from "../model/value-check.ts";
 import type { Value } from "../model/value.ts";
 import { ask } from "./ask.ts";
 import { entityOf } from "./call-chain.ts";
+import { stableCallId } from "./call-id.ts";
 import { compute } from "./compute.ts";
 import { emit, follow, unfollow } from "./events/context.ts";
 import { heardMark, type Heard } from "./events/messages.ts";
@@ -53,7 +55,7 @@ export class TurnContext implements HandlerContext<Shape> {
   }
 
   get key(): string {
-    return this.#active().request.address.key;
+    return this.#notAborted().request.address.key;
   }
 
   get state(): Live<Shape> {
@@ -62,8 +64,19 @@ export class TurnContext implements HandlerContext<Shape> {
     return turn.operation.isQuery ? draft.view : draft.live;
   }
 
+  /** Sloppy mode would ignore the assignment. */
+  set state(_: Live<Shape>) {
+    const problem =
+      "the state cannot be replaced; change its fields, or empty it with ctx.delete()";
+    throw new DataError("invalid_argument", "ctx.state", problem);
+  }
+
   get caller(): Caller {
-    return callerOf(this.#active(), this.#services);
+    return callerOf(this.#notAborted(), this.#services);
+  }
+
+  get callId(): string | undefined {
+    return stableCallId(this.#notAborted());
   }
 
   get signal(): AbortSignal {
@@ -71,17 +84,17 @@ export class TurnContext implements HandlerContext<Shape> {
   }
 
   get log(): Log {
-    const turn = this.#active();
+    const turn = this.#notAborted();
     return turnLogger(turn, this.#services.platform.logger, turn.trace.traceId);
   }
 
   get trace(): Trace {
-    return this.#active().trace;
+    return this.#notAborted().trace;
   }
 
   get now(): () => number {
     return () => {
-      const { isQuery } = this.#active().operation;
+      const { isQuery } = this.#notAborted().operation;
       const { store, platform } = this.#services;
       const now = platform.clock.now();
       return hybridTimeToMs(isQuery ? store.timeAt(now) : store.hybridTime(now));
@@ -90,14 +103,15 @@ export class TurnContext implements HandlerContext<Shape> {
 
   get random(): () => number {
     return () => {
-      this.#active();
+      this.#notAborted();
       return this.#services.platform.random();
     };
   }
 
   get get(): <F extends AnyFunction>(target: F, key: string) => AskHandle<F> {
-    return (definition, key) => {
+    return (definition, key, ...extra: unknown[]) => {
       const turn = this.#active();
+      checkEnd("get", key, extra, "write ctx.get(definition, key).handler(input)");
       const functionName = this.#services.registry.nameOf(definition);
       checkKey(key);
       return createAskHandle({
@@ -111,8 +125,9 @@ export class TurnContext implements HandlerContext<Shape> {
   }
 
   get send(): <F extends AnyFunction>(target: F, key: string) => Sender<F> {
-    return (definition, key) => {
+    return (definition, key, ...extra: unknown[]) => {
       this.#writing("send");
+      checkEnd("send", key, extra, "write ctx.send(definition, key).handler(input)");
       const functionName = this.#services.registry.nameOf(definition);
       checkKey(key);
       const send = (operation: string, input: unknown): void => {
@@ -123,24 +138,32 @@ export class TurnContext implements HandlerContext<Shape> {
   }
 
   get schedule(): (handler: string, when: ScheduleOptions, input?: Value) => string {
-    return (handler, when, input) =>
-      schedule(this.#writing("schedule"), this.#services, { handler, when, input });
+    return (handler, when, input, ...extra: unknown[]) => {
+      checkEnd("schedule", input, extra);
+      return schedule(this.#writing("schedule"), this.#services, { handler, when, input });
+    };
   }
 
   get whileConnected(): HandlerContext<Shape>["whileConnected"] {
-    return (handler, input, options) =>
-      whileConnected(this.#writing("whileConnected"), this.#services, { handler, input, options });
+    return (handler, input, options, ...extra: unknown[]) => {
+      checkEnd("whileConnected", options, extra);
+      const request = { handler, input, options };
+      return whileConnected(this.#writing("whileConnected"), this.#services, request);
+    };
   }
 
   get emit(): (name: string, data?: unknown) => void {
-    return (name, data) => {
+    return (name, data, ...extra: unknown[]) => {
+      checkEnd("emit", data, extra, "an event has one value as its data: use an object");
       emit(this.#writing("emit"), this.#services, name, data);
     };
   }
 
   get follow(): HandlerContext<Shape>["follow"] {
-    return (source, key) =>
-      follow(this.#writing("follow"), this.#services, this.#nameOf(source, key));
+    return (source, key, ...extra: unknown[]) => {
+      checkEnd("follow", key, extra, "name the event and its handler in `follows`");
+      return follow(this.#writing("follow"), this.#services, this.#nameOf(source, key));
+    };
   }
 
   get unfollow(): HandlerContext<Shape>["unfollow"] {
@@ -175,7 +198,7 @@ export class TurnContext implements HandlerContext<Shape> {
   }
 
   get sleep(): (ms: number) => Promise<void> {
-    return (ms) => sleep(this.#writing("sleep"), this.#services.platform.timers, ms);
+    return (ms) => sleep(this.#writing("sleep"), this.#services.platform, ms);
   }
 
   get compute(): HandlerContext<Shape>["compute"] {
@@ -221,6 +244,11 @@ export class TurnContext implements HandlerContext<Shape> {
   #active(): Turn {
     this.#turn.checkActive();
     return this.#turn;
+  }
+
+  /** For what only describes the call, which `afterCommit` may still ask for. */
+  #notAborted(): Turn {
+    return this.#turn.wasAborted ? this.#active() : this.#turn;
   }
 
   #withState(member: string): Turn {
@@ -269,6 +297,11 @@ const noBytes = new Uint8Array(0);
 const ofEveryHandler: ReadonlySet<string> = new Set(["sleep"]);
 /** Characters of a message given to `ctx.fail`. */
 const messageLengthMax = 4_096;
+
+/** @throws DataError for arguments after the last one that a member takes */
+function checkEnd(member: string, last: unknown, extra: readonly unknown[], advice?: string): void {
+  if (losesArguments(last, extra)) throw tooManyArguments(`ctx.${member}`, advice);
+}
 
 function callerOf(turn: Turn, { values }: TurnServices): Caller {
   const { terms, timer, operation, input } = turn.request;

@@ -2,6 +2,7 @@
  * The errors of turns. Each states the entity and operation, what happened, whether anything took
  * effect, and what to do.
  */
+import { refusalCodes } from "../definition/contexts.ts";
 import { isError } from "../model/any-realm.ts";
 import { DataError } from "../model/data-error.ts";
 import { LatticeError, ofCall } from "../model/error.ts";
@@ -203,6 +204,25 @@ export function handlerError(turn: Turn, thrown: unknown, exposeErrors: boolean)
     ? `${what} threw: ${messageOf(thrown)}`
     : `${what} failed; the log of its node says why (exposeErrors tells callers)`;
   return turnError(turn, "handler_error", message, exposeErrors ? { cause: thrown } : {});
+}
+
+/** The line that is logged for what a handler threw. */
+export function logMessageOf(thrown: unknown): string {
+  const message = "a handler or query failed";
+  const code = DataError.is(thrown) ? undefined : codeOf(thrown);
+  if (code !== "too_large" && !refusalCodes.some((refusal) => refusal === code)) return message;
+  const passed = code === "too_large" ? '"invalid_argument"' : "error.code";
+  const advice = `catch the error and call ctx.fail(${passed}, error.message, error.data)`;
+  return `${message} with ${code!}, which its caller sees as handler_error; to pass it on, ${advice}`;
+}
+
+function codeOf(thrown: unknown): ErrorCode | undefined {
+  try {
+    return thrown instanceof LatticeError ? thrown.code : undefined;
+  } catch {
+    // Looking at what user code threw may throw again.
+    return undefined;
+  }
 }
 
 /**

@@ -40,6 +40,7 @@ import { failed } from "./turn-failures.ts";
 import { turnLogger } from "./turn-log.ts";
 import type { TurnMeter } from "./turn-meter.ts";
 import type { TurnServices } from "./turn-services.ts";
+import { checkUnsaved } from "./unsaved-changes.ts";
 
 /** What the runner reports about its turns. */
 export interface TurnEnds {
@@ -272,6 +273,7 @@ export class TurnRunner {
       this.#release(turn, value, undefined, false);
       return;
     }
+    checkUnsaved(turn, this.#services);
     const value = this.#encodeResult(turn, result);
     let commit: StateCommit | undefined;
     try {
@@ -444,7 +446,7 @@ export class TurnRunner {
     const error = DataError.is(thrown)
       ? failures.dataRefused(turn, thrown, exposeErrors)
       : failures.handlerError(turn, thrown, exposeErrors);
-    failures.logThrown(this.#log(turn), "a handler or query failed", thrown);
+    failures.logThrown(this.#log(turn), failures.logMessageOf(thrown), thrown);
     this.#ends.meter.failures.threw(error, thrown);
     return error;
   }

@@ -211,6 +211,16 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
     if (this.phase !== "settled") this.#watcher.expired(this);
   }
 
+  /** The run has ended, by itself or not. */
+  get isRevoked(): boolean {
+    return this.#isRevoked;
+  }
+
+  /** It was cut off while its handler may still be running. */
+  get wasAborted(): boolean {
+    return this.#extras?.endedBecause !== undefined;
+  }
+
   /** @throws LatticeError `cancelled` once the run is over. */
   checkActive(): void {
     if (!this.#isRevoked) return;

@@ -246,7 +246,7 @@ test("the context of a turn that was cut off throws cancelled, whatever is used"
 test("a context kept after its turn throws cancelled too", () => {
   const s = stage();
   s.call("box/a keep");
-  assert.throws(() => kept.ctx?.key, { code: "cancelled" });
+  assert.throws(() => kept.ctx?.sleep(1), { code: "cancelled" });
   assert.throws(() => (kept.state as { count: unknown }).count, { code: "cancelled" });
 });
 

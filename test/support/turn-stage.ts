@@ -1,4 +1,5 @@
 /** Sets up turns over a `MemoryStore` on virtual time, with calls as short as tests need them. */
+import { inspect } from "node:util";
 import { decodeValue, encodeValue } from "../../src/codec/value-bytes.ts";
 import type { Functions } from "../../src/definition/function-definition.ts";
 import { EntityAddress } from "../../src/functions/entity-address.ts";
@@ -11,6 +12,7 @@ import { Turns } from "../../src/functions/turns.ts";
 import { plainTerms, type CallTerms } from "../../src/model/call-terms.ts";
 import type { LatticeError } from "../../src/model/error.ts";
 import type { Value } from "../../src/model/value.ts";
+import type { Logger } from "../../src/platform/platform.ts";
 import type { VirtualNode } from "../../src/platform/virtual/virtual-node.ts";
 import { VirtualTime } from "../../src/platform/virtual/virtual-time.ts";
 import { InProcessCompute } from "../../src/testing/in-process-compute.ts";
@@ -26,7 +28,9 @@ export interface StagedCall {
 
 export class TurnStage {
   readonly time = new VirtualTime({ seed: 1 });
-  readonly node: VirtualNode = this.time.node("a");
+  /** Each with its fields, on one line. */
+  readonly warnings: string[] = [];
+  readonly node: VirtualNode = this.time.node("a", warningsTo(this.warnings));
   readonly store = new MemoryStore(this.node.clock);
   readonly turns: Turns;
   /** Asks that no test function answered. */
@@ -131,6 +135,16 @@ export class TurnStage {
 
 /** A call's own terms, and what is special about its attempt. */
 export type CallDetails = Partial<Omit<TurnRequest, "terms"> & CallTerms>;
+
+function warningsTo(lines: string[]): Logger {
+  const ignore = (): void => undefined;
+  const logger: Logger = {
+    level: "warn",
+    ...{ debug: ignore, info: ignore, error: ignore, child: () => logger },
+    warn: (message, fields) => lines.push(`${message} ${inspect(fields).replace(/\s+/g, " ")}`),
+  };
+  return logger;
+}
 
 function termsOf(details: CallDetails): CallTerms {
   const own = Object.entries(details).filter(([name]) => name in plainTerms);
