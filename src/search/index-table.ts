@@ -4,7 +4,8 @@
  * fewest rows.
  */
 import type { IndexValue } from "../definition/search.ts";
-import { bisect, compareTexts, compareToPrefix, compareValues } from "./order.ts";
+import type { ValueType } from "./expected-types.ts";
+import { bisect, compareTexts, compareToPrefix, compareTypes, compareValues } from "./order.ts";
 import type { Page } from "./page.ts";
 import { matches, rowOrder, valueIn } from "./query.ts";
 import type { Condition, Filter, FindQuery, Row, TotalQuery } from "./query.ts";
@@ -17,6 +18,8 @@ const keptRowsMin = 16;
 const sortCost = 4;
 /** Estimated bytes in memory. */
 const sizes = { row: 144, value: 32, group: 120 };
+
+const sampleOf = { boolean: false, number: 0, string: "" };
 
 interface Column {
   readonly rows: Row[];
@@ -69,6 +72,13 @@ export class IndexTable {
     if (before !== undefined) this.#count(before, -1);
     if (after !== undefined) this.#count(after, 1);
     return [before, after].filter((row) => row !== undefined);
+  }
+
+  /** Whether any key has a value of this type under the name. */
+  holds(name: string, type: ValueType): boolean {
+    const { values } = this.#columns.get(name)!;
+    const first = bisect(values, (value) => compareTypes(value, sampleOf[type]) >= 0);
+    return typeof values[first] === type;
   }
 
   find(query: FindQuery, most: number): Page<Row> {

@@ -3,6 +3,8 @@ import { didYouMean, quote } from "../definition/known-names.ts";
 import { boolean, checkOptions, integer, invalid, isRecord } from "../definition/options.ts";
 import type { IndexValue, Match } from "../definition/search.ts";
 import { shown } from "../model/shown.ts";
+import { expectedOfRange, expectedOfSum, expectedOfValue } from "./expected-types.ts";
+import type { ExpectedType } from "./expected-types.ts";
 import { compareTexts, compareToPrefix, compareTypes, compareValues } from "./order.ts";
 import type { Compare } from "./order.ts";
 
@@ -15,6 +17,7 @@ export interface Condition {
   readonly equals: IndexValue | undefined;
   /** Whether a value is before those that meet it (< 0), one of them (0) or behind them. */
   readonly place: (value: IndexValue) => number;
+  readonly expected: readonly ExpectedType[];
 }
 
 export interface Filter {
@@ -82,6 +85,12 @@ export function parseQuery(input: unknown, functionName: string, names: readonly
   throw invalid(type, `${what}; it has ${names.join(", ")}`);
 }
 
+/** The types that a search takes indexed values to have. */
+export function expectedTypesOf(query: Query): readonly ExpectedType[] {
+  const sum = query.type === "total" && query.sum !== undefined ? [expectedOfSum(query.sum)] : [];
+  return [...query.conditions.flatMap(({ expected }) => expected), ...sum];
+}
+
 export function matches({ prefix, conditions }: Filter, { key, values }: Row): boolean {
   for (const { name, place } of conditions) if (place(valueIn(values, name)) !== 0) return false;
   return key.startsWith(prefix);
@@ -129,10 +138,14 @@ function conditionsOf(verb: string, where: unknown): readonly Condition[] {
   if (!isRecord(where)) throw invalid(verb, `conditions must be an object, got ${shown(where)}`);
   return Object.entries(where).map(([name, wanted]) => {
     if (isIndexValue(wanted)) {
-      return { name, equals: wanted, place: (value) => compareValues(value, wanted) };
+      const expected = expectedOfValue(name, wanted);
+      return { name, equals: wanted, place: (value) => compareValues(value, wanted), expected };
     }
-    if (isRecord(wanted))
-      return { name, equals: undefined, place: rangeOf(`${verb}: ${name}`, wanted) };
+    if (isRecord(wanted)) {
+      const place = rangeOf(`${verb}: ${name}`, wanted);
+      const expected = expectedOfRange(name, Object.values(wanted)[0]);
+      return { name, equals: undefined, place, expected };
+    }
     throw invalid(verb, `${name} must be a value or a range like { gte: 1 }, got ${shown(wanted)}`);
   });
 }

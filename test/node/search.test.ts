@@ -243,3 +243,35 @@ describe("an index", () => {
     assert.equal(computedCount, 1);
   });
 });
+
+describe("a search that takes a value for another type", () => {
+  it("is refused, though only one partition holds a key", async () => {
+    await using cluster = await createTestCluster({ functions });
+    const { client } = cluster;
+    const asText = { amount: { gte: "100" } } as never;
+    assert.deepEqual(await collect(client.find("order", asText)), []);
+    await fill(cluster, 1);
+    const refused = { code: "invalid_argument", message: /to be a \w+, but the index holds/ };
+    for (const where of [asText, { amount: "0" }, { customer: 7 }, { customer: { lt: 7 } }]) {
+      await assert.rejects(collect(client.find("order", where as never)), refused);
+      await assert.rejects(async () => client.total("order", { where: where as never }), refused);
+    }
+    await assert.rejects(async () => client.total("order", { sum: "customer" as never }), refused);
+    await assert.rejects(collect(client.find("order", asText).watch()), refused);
+  });
+
+  it("is answered if the index holds both types, or if a word stands for no number", async () => {
+    const cell = defineFunction({
+      state: { value: crdt.register<number | string>(0) },
+      index: { value: ({ value }) => value.value },
+      handlers: { set: (ctx, value: number | string) => ctx.state.value.set(value) },
+    });
+    await using cluster = await createTestCluster({ functions: { cell } });
+    const { client } = cluster;
+    await client.get("cell", "a").set(5);
+    assert.deepEqual(await collect(client.find("cell", { value: "none" })), []);
+    await client.get("cell", "b").set("7");
+    assert.deepEqual(keysOf(await collect(client.find("cell", { value: { gte: "1" } }))), ["b"]);
+    assert.equal((await client.total("cell", { sum: "value" as never })).sum, 5);
+  });
+});

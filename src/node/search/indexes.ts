@@ -12,6 +12,7 @@ import type { Platform, Timers } from "../../platform/platform.ts";
 import type { Replica } from "../../replication/replica.ts";
 import { pageLimit, type Part } from "../../search/answer.ts";
 import { ChangeLog } from "../../search/change-log.ts";
+import type { ValueType } from "../../search/expected-types.ts";
 import { KeyList } from "../../search/key-list.ts";
 import { shareOf } from "../../search/page.ts";
 import type { Query } from "../../search/query.ts";
@@ -129,6 +130,14 @@ export class Indexes {
     index.update(now);
     const { table } = index;
     return query.type === "find" ? table.find(query, most) : table.total(query).subtotals();
+  }
+
+  /** Whether a key that is led here has an indexed value of this type under the name. */
+  holds(registered: RegisteredFunction, name: string, type: ValueType): boolean {
+    const indexed = this.#indexed.get(registered.name);
+    if (indexed?.registered !== registered) return false;
+    for (const { table } of indexed.partitions.values()) if (table.holds(name, type)) return true;
+    return false;
   }
 
   /** Up to now; `undefined` for a function without an index. */

@@ -9,6 +9,8 @@ import type { NodeId, PartitionId } from "../../model/ids.ts";
 import { searchOperation } from "../../model/readings.ts";
 import type { Clock, Timers } from "../../platform/platform.ts";
 import { answerTo, TotalMerger, type Answer, type Part } from "../../search/answer.ts";
+import { checkTypes, heldType, type ValueType } from "../../search/expected-types.ts";
+import { expectedTypesOf, type Query } from "../../search/query.ts";
 import type { NodeRequest, NodeRequests } from "../calls/node-requests.ts";
 import type { Routes } from "../cluster/routes.ts";
 import type { Indexes } from "./indexes.ts";
@@ -48,12 +50,15 @@ interface Scanned {
   readonly left: readonly PartitionId[];
   readonly isBuilding: boolean;
   readonly version: number;
+  /** The `heldType` for each type that the search expects. Older nodes leave it out. */
+  readonly types?: readonly (ValueType | null)[];
 }
 
 interface Gathering {
   readonly request: NodeRequest;
   readonly answer: Answer;
   readonly versions: Set<number>;
+  readonly types: Scanned["types"][];
   missing: readonly PartitionId[];
   /** Why, as far as known. */
   problem: string;
@@ -72,11 +77,15 @@ export class Searches {
     const { registry, clusterNow } = this.#options;
     const query = queryOf(registry.find(request.functionName), request.input);
     if (query.type !== "total") {
-      return (await this.#gather(request, answerTo(query), false)).answer.result();
+      const gathering = await this.#gather(request, answerTo(query), false);
+      checkFit(query, gathering);
+      return gathering.answer.result();
     }
     const at = Math.floor(clusterNow());
     const answer = new TotalMerger();
-    const { missing, versions } = await this.#gather(request, answer, query.partial);
+    const gathering = await this.#gather(request, answer, query.partial);
+    checkFit(query, gathering);
+    const { missing, versions } = gathering;
     const groups = query.by === undefined ? [] : answer.sums.groups();
     return { ...answer.sums.overall(), groups, at, missing, versions: [...versions].sort(rising) };
   }
@@ -86,7 +95,8 @@ export class Searches {
     const waitMs = Math.min(patienceMs, request.timeoutMs * timeShare);
     const until = clock.now() + waitMs;
     const missing = Array.from({ length: routes.partitionCount }, (_, partition) => partition);
-    const gathering: Gathering = { request, answer, versions: new Set(), missing, problem: "" };
+    const versions = new Set<number>();
+    const gathering: Gathering = { request, answer, versions, types: [], missing, problem: "" };
     for (;;) {
       await this.#round(gathering, isPartial ? until - clock.now() : request.timeoutMs * timeShare);
       if (gathering.missing.length === 0) return gathering;
@@ -125,8 +135,9 @@ export class Searches {
       request.isWanted() && partitions.some((partition) => routes.primaryOf(partition) === node);
     const scan = { ...request, operation: scanOperation, input, timeoutMs, isWanted };
     try {
-      const { part, left, isBuilding, version } = await requests.ask<Scanned>(node, scan);
+      const { part, left, isBuilding, version, types } = await requests.ask<Scanned>(node, scan);
       answer.add(part);
+      gathering.types.push(types);
       if (left.length < partitions.length) versions.add(version);
       if (isBuilding) gathering.problem = `${node} is building the index`;
       return left;
@@ -160,12 +171,21 @@ export class Searches {
       else left.push(partition);
       isBuilding ||= part === "building";
     }
-    return { part: answer.result(), left, isBuilding, version: registered.settings.version };
+    const types = expectedTypesOf(query).map((expected) =>
+      heldType(expected, (name, type) => indexes.holds(registered, name, type)),
+    );
+    return { part: answer.result(), left, isBuilding, version: registered.settings.version, types };
   }
 
   #pause(delayMs: number): Promise<void> {
     return new Promise((resolve) => void this.#options.timers.after(delayMs, resolve));
   }
+}
+
+/** Only where every partition has told which types it holds. */
+function checkFit(query: Query, { types, missing }: Gathering): void {
+  if (missing.length > 0 || !types.every((told) => told !== undefined)) return;
+  checkTypes(query.type, expectedTypesOf(query), types);
 }
 
 function unanswered({ request: { functionName }, missing, problem }: Gathering): LatticeError {
