@@ -1,21 +1,17 @@
 /** A room that knows who is in it, also when they go without a word. */
 import { crdt, defineFunction, internal } from "latticework";
 
-interface Guest {
-  /** One person may be here from several devices. */
-  readonly device: string;
-  readonly name: string;
-}
-
 export const room = defineFunction({
+  // By connection: one person may be here from several tabs, and a reload makes a new one.
   state: { guests: crdt.map<string>() },
   handlers: {
-    join(ctx, { device, name }: Guest) {
-      ctx.state.guests.set(device, name);
-      ctx.whileConnected("leave", device, { graceMs: 2_000 });
+    join(ctx, name: string) {
+      if (ctx.caller.type !== "client") return;
+      ctx.state.guests.set(ctx.caller.id, name);
+      ctx.whileConnected("leave", ctx.caller.id, { graceMs: 2_000 });
     },
-    leave: internal((ctx, device: string) => {
-      ctx.state.guests.delete(device);
+    leave: internal((ctx, connection: string) => {
+      ctx.state.guests.delete(connection);
     }),
   },
   queries: { names: (ctx) => [...new Set(ctx.state.guests.values())].sort() },

@@ -7,8 +7,8 @@ await using node = await startNode({ functions, listen: { port: 0 }, logger: "er
 await using ann = await connect<Functions>({ nodes: [node.address] });
 await using bob = await connect<Functions>({ nodes: [node.address] });
 
-await ann.get("room", "kitchen").join({ device: "ann's laptop", name: "ann" });
-await bob.get("room", "kitchen").join({ device: "bob's phone", name: "bob" });
+await ann.get("room", "kitchen").join("ann");
+await bob.get("room", "kitchen").join("bob");
 
 for await (const names of ann.get("room", "kitchen").watch("names")) {
   console.log(`here: ${names.join(", ")}`);

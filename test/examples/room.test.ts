@@ -7,8 +7,8 @@ import { runExample } from "./run-example.ts";
 test("somebody is in the room until the last of their devices has gone", async () => {
   await using cluster = await createTestCluster({ functions });
   const [phone, laptop] = [await cluster.connect(), await cluster.connect()];
-  await phone.get("room", "r").join({ device: "phone", name: "ann" });
-  await laptop.get("room", "r").join({ device: "laptop", name: "ann" });
+  await phone.get("room", "r").join("ann");
+  await laptop.get("room", "r").join("ann");
   for (const [device, names] of [
     [phone, ["ann"]],
     [laptop, []],
