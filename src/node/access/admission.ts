@@ -74,6 +74,8 @@ export class Admission implements MessageHandlers {
   #ask(token: string | undefined): void {
     if (this.#isAsked) return;
     this.#isAsked = true;
+    // They came in time; the check has a time limit of its own.
+    if (this.#next === undefined) this.#timer?.cancel();
     const { access, channel } = this.#options;
     const { headers, remoteAddress } = channel;
     access.admit({ token, headers, remoteAddress }).then(
@@ -108,7 +110,11 @@ export class Admission implements MessageHandlers {
       }
       this.#options.channel.send({ type: "renew" });
       this.#timer = timers.after(renewMs, () => {
-        this.#refuse(new LatticeError("unauthenticated", "your credentials have expired"));
+        this.#refuse(
+          this.#isAsked
+            ? new LatticeError("unavailable", "your new credentials are not checked yet: try again")
+            : new LatticeError("unauthenticated", "your credentials have expired"),
+        );
       });
     });
   }

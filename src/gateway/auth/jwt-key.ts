@@ -1,0 +1,46 @@
+/** The option `key` of `jwtAuth`, which is a string if it comes from the environment. */
+import { invalid } from "../../definition/options.ts";
+import { publicKeyOf } from "../../platform/node/public-key.ts";
+
+/** The address of a key set, a key object, or the bytes of a shared secret. */
+export type JwtKey = URL | { readonly type: "private" | "public" | "secret" } | Uint8Array;
+
+/** RFC 7518, 3.2. It also keeps a file name or a placeholder from being taken for a secret. */
+const secretBytesMin = 32;
+const pemMark = "-----BEGIN ";
+const kinds = "the URL of a key set (JWKS), a public key, or a shared secret";
+
+/** @throws LatticeError `invalid_argument`, which never repeats what it was given */
+export function checkJwtKey(key: unknown): JwtKey {
+  if (typeof key === "string") return keyOfText(key);
+  if (key instanceof Uint8Array) {
+    // As a secret, a public key would let everybody who has it sign tokens.
+    const text = new TextDecoder().decode(key);
+    return text.includes(pemMark) ? keyOfPem(text) : key;
+  }
+  if (typeof key === "object" && key !== null) return key as JwtKey;
+  throw invalid("jwtAuth", `key must be ${kinds}, got ${key === null ? "null" : typeof key}`);
+}
+
+function keyOfText(text: string): JwtKey {
+  if (text.includes(pemMark)) return keyOfPem(text);
+  if (/^\s*https?:\/\//i.test(text) && URL.canParse(text)) return new URL(text);
+  const bytes = new TextEncoder().encode(text);
+  // JSON, addresses, file names and the base64 of a public key are no secrets.
+  const looksPublic = /^\s*(\{|MII[A-Z]|MFkw|MCow)|:\/\/|\/\.well-known\/|\.(json|pem|crt|pub)\s*$/;
+  if (bytes.length >= secretBytesMin && !looksPublic.test(text)) return bytes;
+  throw invalid(
+    "jwtAuth",
+    "as a string, key must be an http(s) URL, a public key in PEM format, or a random secret of " +
+      `at least ${String(secretBytesMin)} bytes; pass any other secret as new TextEncoder().encode(secret)`,
+  );
+}
+
+function keyOfPem(text: string): JwtKey {
+  try {
+    // Environment variables often have their line breaks escaped.
+    return publicKeyOf(text.replaceAll("\\n", "\n"));
+  } catch {
+    throw invalid("jwtAuth", "key looks like PEM, but holds no public key or certificate");
+  }
+}

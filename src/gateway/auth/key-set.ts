@@ -1,0 +1,74 @@
+/**
+ * Verifies tokens with the keys that their issuer publishes (JWKS). A token is refused only by a set
+ * that was fetched after the token arrived, so a key that has just been rotated in works at once.
+ */
+import type * as jose from "jose";
+import { LatticeError } from "../../model/error.ts";
+import { sleep } from "../../platform/node/real-time.ts";
+
+/** Between two fetches for unknown keys, however many forged tokens arrive. */
+const refetchPauseMs = 1_000;
+
+export class KeySet {
+  readonly #jose: typeof jose;
+  readonly #keys: ReturnType<typeof jose.createRemoteJWKSet>;
+  #pause: Promise<void> = Promise.resolve();
+  #nextFetch: Promise<void> | undefined;
+
+  constructor(url: URL, library: typeof jose) {
+    this.#jose = library;
+    // During its own cooldown, `jose` would refuse a new key without looking.
+    this.#keys = library.createRemoteJWKSet(url, { cooldownDuration: Infinity });
+  }
+
+  /** @throws LatticeError `unavailable` if the set cannot be fetched; errors of `jose` for the token */
+  async verify(token: string, rules: jose.JWTVerifyOptions): Promise<jose.JWTVerifyResult> {
+    if (!this.#keys.fresh) await this.#fetch();
+    try {
+      return await this.#verify(token, rules);
+    } catch (error) {
+      if (!this.#isOfOtherKey(error)) throw error;
+      await (this.#nextFetch ??= this.#fetchAfterPause());
+      return this.#verify(token, rules);
+    }
+  }
+
+  async #verify(token: string, rules: jose.JWTVerifyOptions): Promise<jose.JWTVerifyResult> {
+    const { jwtVerify, errors } = this.#jose;
+    try {
+      return await jwtVerify(token, this.#keys, rules);
+    } catch (error) {
+      if (!(error instanceof errors.JWKSMultipleMatchingKeys)) throw error;
+      // The token has no `kid`, and the old key is published beside the new one.
+      for await (const key of error) {
+        try {
+          return await jwtVerify(token, key, rules);
+        } catch (refusal) {
+          if (!this.#isOfOtherKey(refusal)) throw refusal;
+        }
+      }
+      throw new errors.JWSSignatureVerificationFailed();
+    }
+  }
+
+  #isOfOtherKey(error: unknown): boolean {
+    const { JWKSNoMatchingKey, JWSSignatureVerificationFailed } = this.#jose.errors;
+    return error instanceof JWKSNoMatchingKey || error instanceof JWSSignatureVerificationFailed;
+  }
+
+  async #fetchAfterPause(): Promise<void> {
+    await this.#pause;
+    this.#nextFetch = undefined;
+    this.#pause = sleep(refetchPauseMs);
+    await this.#fetch();
+  }
+
+  async #fetch(): Promise<void> {
+    try {
+      await this.#keys.reload();
+    } catch (cause) {
+      const message = "the token cannot be checked, because the key set is unavailable: try again";
+      throw new LatticeError("unavailable", message, { cause });
+    }
+  }
+}
