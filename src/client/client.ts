@@ -23,7 +23,7 @@ import { traced } from "../platform/traced-call.ts";
 import { partitionOf } from "../ring/partition.ts";
 import { RoutingTable } from "../routing/routing-table.ts";
 import type { Transport } from "../transport/transport.ts";
-import type { Message, TableMessage, WelcomeMessage } from "../wire/messages.ts";
+import type { Message, RefusedMessage, TableMessage, WelcomeMessage } from "../wire/messages.ts";
 import { catalogueEntry, encodeInput } from "./call-preparation.ts";
 import { Caller } from "./caller.ts";
 import { ClusterTime } from "./cluster-time.ts";
@@ -156,8 +156,11 @@ export class Connection implements NodeLinksEvents {
   readonly #watches: Watches;
   /** Join addresses that belong to another cluster or version, with the reason. */
   readonly #misfits = new Map<string, string>();
-  #opening: { resolve: () => void; reject: (error: LatticeError) => void } | undefined;
+  #opening:
+    { resolve: () => void; reject: (error: LatticeError) => void; isOwnNode: boolean } | undefined;
   #openTimer: Timer | undefined;
+  /** A node has refused this client, so there is one. */
+  #wasRefused = false;
   #closing: Promise<void> | undefined;
   readonly #endLooks: (() => void) | undefined;
 
@@ -237,9 +240,10 @@ export class Connection implements NodeLinksEvents {
     );
   }
 
-  opened(): Promise<void> {
+  /** @param isOwnNode it is that of this process, which does not come back once it leaves */
+  opened({ isOwnNode = false } = {}): Promise<void> {
     return new Promise((resolve, reject) => {
-      this.#opening = { resolve, reject };
+      this.#opening = { resolve, reject, isOwnNode };
       this.#openTimer = this.platform.timers.after(this.#settings.timeoutMs, () => {
         this.#openFailed(this.#unreachable());
       });
@@ -315,16 +319,23 @@ export class Connection implements NodeLinksEvents {
   }
 
   ended(link: NodeLink, end: LinkEnd): void {
-    const { refused } = end;
-    if (refused?.code === "cluster_mismatch" || refused?.code === "protocol_mismatch") {
-      this.#misfits.set(link.address, refused.message);
-    }
-    if (refused?.code === "unauthenticated") this.#denied(refused.message);
+    if (end.refused !== undefined) this.#refused(link, end.refused);
     if (this.#opening !== undefined) this.#giveUpIfHopeless();
     this.#watches.linkEnded(link);
     this.#caller.linkEnded(link);
     const isAwaited = this.#opening !== undefined || this.#caller.pendingCount > 0;
     if (isAwaited && !this.links.isConnected) this.links.hurry();
+  }
+
+  #refused(link: NodeLink, { code, message }: RefusedMessage): void {
+    this.#wasRefused = true;
+    if (code === "cluster_mismatch" || code === "protocol_mismatch") {
+      this.#misfits.set(link.address, message);
+    } else if (code === "unauthenticated") {
+      this.#denied(message);
+    } else if (code === "leaving" && this.#opening?.isOwnNode === true) {
+      this.#openFailed(new LatticeError("unavailable", message));
+    }
   }
 
   /** Nobody knows this client: its calls would wait in vain, unless another link is open. */
@@ -344,10 +355,13 @@ export class Connection implements NodeLinksEvents {
 
   #unreachable(): LatticeError {
     const { nodes, timeoutMs } = this.#settings;
+    const [outcome, advice] = this.#wasRefused
+      ? ["let this client in within", "try again, or allow more time with timeoutMs"]
+      : ["answered in", "start a node there, or give the address of a running one"];
     return new LatticeError(
       "unavailable",
-      `connect: none of ${nodes.join(", ")} answered in ${String(timeoutMs)} ms ` +
-        `(${this.links.problem()}); start a node there, or give the address of a running one`,
+      `connect: none of ${nodes.join(", ")} ${outcome} ${String(timeoutMs)} ms ` +
+        `(${this.links.problem()}); ${advice}`,
       { retryAfterMs: timeoutMs },
     );
   }

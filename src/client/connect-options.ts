@@ -8,7 +8,8 @@ export interface ConnectOptions {
   /**
    * Addresses of one or more nodes of the cluster, `ws://host:port`. One that answers is enough;
    * the client finds the others through it. At most 64. An address with a path,
-   * `wss://app.example.org/lattice`, is that of an application to which a node is attached.
+   * `wss://app.example.org/lattice`, is that of a proxy, or of an application to which a node is
+   * attached. `http:` and `https:` stand for `ws:` and `wss:`.
    */
   readonly nodes: readonly string[];
   /** Refuse clusters with another name with `incompatible`. @default any name */
@@ -129,8 +130,9 @@ function hasPath(address: string): boolean {
 }
 
 function checkAddress(address: unknown): string {
-  if (typeof address === "string" && /^wss?:\/\/[^\s/?#]+(\/[^\s?#]*)?$/.test(address)) {
-    return address.endsWith("/") ? address.slice(0, -1) : address;
+  if (typeof address === "string" && /^(ws|http)s?:\/\/[^\s/?#]+(\/[^\s?#]*)?$/.test(address)) {
+    // A path stays as it is: a proxy may serve /grid/ and not /grid.
+    return address.replace(/^http/, "ws").replace(/(\/\/[^/]+)\/$/, "$1");
   }
   const shown = typeof address === "string" ? `'${address.slice(0, 128)}'` : typeof address;
   throw invalid("connect", `${shown} is not the address of a node; write ws://host:port`);

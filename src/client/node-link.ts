@@ -7,6 +7,7 @@
  *                 └───────refused, failed, silent──▲
  * ```
  */
+import { utf8Length } from "../codec/utf8.ts";
 import { limits } from "../model/limits.ts";
 import type { NodeId } from "../model/ids.ts";
 import type { Platform, Timer } from "../platform/platform.ts";
@@ -41,6 +42,8 @@ const patienceMs = 500;
 const bytesBetweenChecks = 64 * 1024;
 /** Fewer calls are not worth a frame of their own while others are being made. */
 const smallestSplit = 32;
+/** What a message with credentials takes beside the token: its type and two lengths. */
+const credentialsEnvelopeBytes = 5;
 
 export interface LinkOwner {
   /** The id under which the client calls. */
@@ -299,13 +302,27 @@ export class NodeLink {
     Promise.resolve()
       .then(auth)
       .then((token) => {
-        if (hello !== undefined) channel?.send(hello);
-        channel?.send({ type: "credentials", token });
+        if (channel === undefined || channel !== this.#channel) return;
+        if (hello !== undefined) channel.send(hello);
+        const bytes = utf8Length(token);
+        const takenBytes = hello === undefined ? 0 : channel.bufferedBytes;
+        const bytesMax = limits.helloFrameBytesMax - takenBytes - credentialsEnvelopeBytes;
+        if (bytes <= bytesMax) channel.send({ type: "credentials", token });
+        else this.#refuseToken(bytes, bytesMax);
       })
       .catch((error: unknown) => {
         this.problem = `the option auth failed: ${String(error)}`;
         channel?.terminate();
       });
+  }
+
+  /** Every node would close the connection without a word, which looks like an outage. */
+  #refuseToken(bytes: number, bytesMax: number): void {
+    this.problem =
+      `the token is too long: it has ${String(bytes)} bytes, and ${String(bytesMax)} fit; ` +
+      "leave claims such as groups out of it, or use a cookie";
+    this.#refused = { type: "refused", code: "unauthenticated", message: this.problem };
+    this.#channel?.terminate();
   }
 
   #receive(message: Message): void {

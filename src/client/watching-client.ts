@@ -10,6 +10,6 @@ export async function connectToWatch(
   world: ClientWorld,
 ): Promise<Pick<HandleCallee, "call" | "watch"> & { close(): Promise<void> }> {
   const connection = new Connection(checkConnectOptions({ nodes: [address], auth }), world);
-  await connection.opened();
+  await connection.opened({ isOwnNode: true });
   return { call: connection.call, watch: connection.watch, close: () => connection.close() };
 }

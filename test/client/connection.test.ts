@@ -135,7 +135,7 @@ test("another cluster's name is refused at once", async () => {
 
 for (const [what, options, message] of [
   ["no addresses", { nodes: [] }, /nodes must be a list/],
-  ["an address of another kind", { nodes: ["http://a:1"] }, /write ws:\/\/host:port/],
+  ["an address of another kind", { nodes: ["tcp://a:1"] }, /write ws:\/\/host:port/],
   ["an unknown option", { nodes: ["ws://a:1"], timeout: 1 }, /did you mean 'timeoutMs'/],
   ["a time that is none", { nodes: ["ws://a:1"], timeoutMs: 0 }, /timeoutMs/],
   ["a cluster name that cannot be", { nodes: ["ws://a:1"], cluster: "a b" }, /cluster name/],
