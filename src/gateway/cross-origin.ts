@@ -1,7 +1,6 @@
 /**
- * Lets web pages of other origins read what they are answered (CORS). The port refuses requests of
- * pages that may not call, so all that come here are allowed. Cookies are not: such a page says who
- * asks in `Authorization`.
+ * Lets web pages of other origins read what they are answered (CORS). Only requests of pages that may
+ * call come here. They may send cookies, as they can on a WebSocket anyway.
  */
 import type { HttpHandler, HttpRequest } from "../transport/http.ts";
 
@@ -12,7 +11,11 @@ export function answeringPages(answer: HttpHandler): HttpHandler {
   return async (request) => {
     const { origin } = request.headers;
     if (typeof origin !== "string") return answer(request);
-    const allowed = { "access-control-allow-origin": origin, vary: "origin" };
+    const allowed = {
+      "access-control-allow-origin": origin,
+      "access-control-allow-credentials": "true",
+      vary: "origin",
+    };
     if (isPreflight(request)) {
       const asked = request.headers["access-control-request-headers"];
       const headers = {

@@ -4,10 +4,12 @@
  */
 import { hash53 } from "../codec/hash53.ts";
 import { valueToJson } from "../codec/value-json.ts";
+import { LatticeError } from "../model/error.ts";
 import type { Value } from "../model/value.ts";
 import type { Follower } from "../node/calls/shared-watches.ts";
 import type { Timer, Timers } from "../platform/platform.ts";
-import { problemOf } from "./problem.ts";
+import type { HttpAnswer } from "../transport/http.ts";
+import { problemOf, retryAfterMsDefault, statusOf } from "./problem.ts";
 
 export interface StreamEvent {
   /** The same for the same state. */
@@ -27,7 +29,34 @@ export function eventOf(value: unknown): StreamEvent {
  * node's port.
  */
 export const keepAliveMs = 15_000;
-const keepAlive = ":\n\n";
+export const keepAlive = ":\n\n";
+
+export const streamHeaders = Object.freeze({
+  "content-type": "text/event-stream",
+  // Middleware that compresses would hold events back, and so would nginx.
+  "cache-control": "no-store, no-transform",
+  "x-accel-buffering": "no",
+});
+
+/**
+ * "Try again" for an `EventSource`, which gives up for good at any status but 200 (HTML standard,
+ * 9.2.3): a stream that names the problem and ends.
+ */
+export function retryAnswer(error: LatticeError): HttpAnswer {
+  const retryMs = Math.ceil(error.retryAfterMs ?? retryAfterMsDefault);
+  return {
+    status: 200,
+    // On the same connection the reader would come back to this node, even after it has stopped.
+    headers: { ...streamHeaders, connection: "close" },
+    body: `retry: ${String(retryMs)}\n\n${problemEvent(error).text}`,
+  };
+}
+
+/**
+ * An `EventSource` reconnects whenever a stream ends. After a refusal that a repetition would not
+ * change, it is given this id, and is told to stop when it comes back with it.
+ */
+export const refusedId = "refused-for-good";
 
 export class EventStream implements AsyncIterableIterator<string>, Follower<StreamEvent> {
   readonly #timers: Timers;
@@ -37,8 +66,8 @@ export class EventStream implements AsyncIterableIterator<string>, Follower<Stre
   #waiting: ((result: IteratorResult<string>) => void) | undefined;
   #timer: Timer | undefined;
   #isOver = false;
-  /** Called once, if the reader leaves. */
-  onLeft: (() => void) | undefined;
+  /** Called once, when the reader leaves or no more will come. */
+  onEnd: (() => void) | undefined;
 
   /** @param seenId the id of the last event that the reader got before his connection broke, or "" */
   constructor(timers: Timers, seenId: string) {
@@ -52,7 +81,9 @@ export class EventStream implements AsyncIterableIterator<string>, Follower<Stre
   }
 
   end(error?: unknown): void {
+    if (this.#isOver) return;
     this.#isOver = true;
+    this.onEnd?.();
     if (error !== undefined) this.#newest = problemEvent(error);
     if (this.#waiting !== undefined) this.#answer(this.#ready() ?? over);
   }
@@ -70,10 +101,7 @@ export class EventStream implements AsyncIterableIterator<string>, Follower<Stre
 
   return(): Promise<IteratorResult<string>> {
     this.#newest = undefined;
-    if (!this.#isOver) {
-      this.onLeft?.();
-      this.end();
-    }
+    this.end();
     return Promise.resolve(over);
   }
 
@@ -104,5 +132,13 @@ const over: IteratorResult<string> = Object.freeze({ value: undefined, done: tru
 
 /** Not called `error`, since browsers call a broken connection that. */
 function problemEvent(error: unknown): StreamEvent {
-  return { id: "", text: `event: problem\ndata: ${JSON.stringify(problemOf(error))}\n\n` };
+  const problem = `event: problem\ndata: ${JSON.stringify(problemOf(error))}\n\n`;
+  const end = isFinal(error) ? `event: end\nid: ${refusedId}\ndata: null\n\n` : "";
+  return { id: "", text: problem + end };
+}
+
+/** Credentials that have expired may have been renewed when the reader comes back. */
+function isFinal(error: unknown): boolean {
+  if (!(error instanceof LatticeError) || error.retryable) return false;
+  return statusOf[error.code] < 500 && error.code !== "unauthenticated";
 }

@@ -4,11 +4,13 @@
  */
 import { LatticeError } from "../model/error.ts";
 import type { LatticeNode } from "../node/lattice-node.ts";
+import { refusedPagesLog } from "../node/refused-pages.ts";
 import type { Platform } from "../platform/platform.ts";
-import type { HttpHandler } from "../transport/http.ts";
+import { acceptsEvents, type HttpHandler } from "../transport/http.ts";
 import { answerExchange } from "../transport/node/http-exchange.ts";
 import type { RequestHandler } from "../transport/node/websocket-listener.ts";
 import type { SocketRoute } from "../transport/node/websocket-transport.ts";
+import { AllowedOrigins } from "../transport/origins.ts";
 import { demand, principalOf, type AdmittedRequest } from "./admission.ts";
 import { answerAdmin } from "./admin/admin-route.ts";
 import { answerCall } from "./call-route.ts";
@@ -19,32 +21,36 @@ import { answerKeys } from "./keys-route.ts";
 import { MetricsPage } from "./metrics.ts";
 import { answerOpenApi } from "./openapi.ts";
 import { checkMethod, Router, type Route } from "./router.ts";
-import { wantsEvents, WatchRoute } from "./watch-route.ts";
-import { answerFetch } from "./web-fetch.ts";
+import { WatchRoute } from "./watch-route.ts";
+import { answerFetch, guardingCookies } from "./web-fetch.ts";
 import { YjsRoute } from "./yjs/yjs-route.ts";
 
 export class Gateway {
   readonly router: Router;
+  readonly #platform: Platform;
   readonly #answerPages: HttpHandler;
+  #answerPassedOn: HttpHandler;
   readonly #yjs: YjsRoute;
   #node: LatticeNode | undefined;
 
   constructor(platform: Platform) {
+    this.#platform = platform;
     this.router = new Router((error) => {
       platform.logger.error("a defect: a request could not be answered", { error });
     });
     this.#answerPages = answeringPages(this.router.answer);
+    this.#answerPassedOn = this.#guarded([]);
     this.#yjs = new YjsRoute(platform);
     const watches = new WatchRoute(platform);
     this.#add("fn", (node, request) => {
       const { length } = request.path;
-      const isPlainRead = request.http.method !== "POST" && !wantsEvents(request);
+      const isPlainRead = request.http.method !== "POST" && !acceptsEvents(request.http);
       if (length === 1 && isPlainRead) return answerKeys(node, request);
       if (length !== 2 && length !== 3) {
         const form = "/fn/{function}/{key}/{handler}, with / in a key written as %2F";
         throw new LatticeError("not_found", `the path has not the form ${form}`);
       }
-      if (wantsEvents(request)) return watches.follow(node, request);
+      if (acceptsEvents(request.http)) return watches.follow(node, request);
       return length === 3 ? answerCall(node, request) : watches.state(node, request);
     });
     this.router.add("healthz", (request) => {
@@ -73,26 +79,30 @@ export class Gateway {
   /** The node has started: requests reach it from now on. */
   open(node: LatticeNode): void {
     this.#node = node;
+    this.#answerPassedOn = this.#guarded(node.parts.settings.allowedOrigins);
     this.#yjs.open(node);
   }
 
   readonly onSocket: SocketRoute = (request) => this.#yjs.onSocket(request);
 
-  /** Takes the requests that have a route. */
+  /** Takes every request, so that an unknown path is answered as by `fetch`. */
   readonly onRequest: RequestHandler = (request, response) => {
-    if (!this.router.has(request.url ?? "")) return false;
     void answerExchange(this.#answerPages, request, response);
     return true;
   };
 
   /** Answers at any path: frameworks may or may not take away the one where they have it. */
-  readonly fetch = (request: Request): Promise<Response> => {
-    const { pathname, search } = new URL(request.url);
-    return answerFetch(this.router.answer, request, `${this.router.routed(pathname)}${search}`);
-  };
+  readonly fetch = (request: Request): Promise<Response> =>
+    answerFetch(this.#answerPassedOn, request, (path) => this.router.routed(path));
+
+  #guarded(allowedOrigins: readonly string[]): HttpHandler {
+    const allowed = new AllowedOrigins(allowedOrigins);
+    return guardingCookies(this.router.answer, allowed, refusedPagesLog(this.#platform));
+  }
 
   get #started(): LatticeNode {
     if (this.#node === undefined) throw new LatticeError("unavailable", "this node is starting");
+    if (this.#node.isStopped) throw new LatticeError("unavailable", "this node has stopped");
     return this.#node;
   }
 

@@ -1,10 +1,12 @@
 /** `GET /fn/{function}?prefix=&after=&limit=`: one page of its keys, as `client.keys` lists them. */
+import { mergeCallOptions, noCallOptions } from "../definition/call-options.ts";
 import { limits } from "../model/limits.ts";
 import { searchOperation } from "../model/readings.ts";
 import type { LatticeNode } from "../node/lattice-node.ts";
 import type { HttpAnswer } from "../transport/http.ts";
 import type { KeysView } from "../views/views.ts";
 import { demand, type AdmittedRequest } from "./admission.ts";
+import { callOptionsOf } from "./call-headers.ts";
 import { jsonAnswer } from "./json.ts";
 import { checkMethod } from "./router.ts";
 
@@ -16,6 +18,7 @@ export async function answerKeys(node: LatticeNode, request: AdmittedRequest): P
   const [functionName = ""] = request.path;
   const given = Object.fromEntries(new URLSearchParams(request.query));
   demand(request, "list", functionName, given["prefix"]);
+  const { timeoutMs } = mergeCallOptions(noCallOptions, callOptionsOf(request.http.headers) ?? {});
   const options = { ...given, limit: Number(given["limit"] ?? limitDefault) };
   const { items, hasMore } = await node.parts.requests.ask<{ items: string[]; hasMore: boolean }>(
     node.identity.id,
@@ -23,7 +26,7 @@ export async function answerKeys(node: LatticeNode, request: AdmittedRequest): P
       operation: searchOperation,
       functionName,
       input: { type: "keys", where: {}, options },
-      timeoutMs: limits.deadlineMsDefault,
+      timeoutMs: timeoutMs ?? limits.deadlineMsDefault,
       isWanted: () => true,
     },
   );

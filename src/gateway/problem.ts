@@ -28,7 +28,7 @@ export const statusOf: Readonly<Record<ErrorCode, number>> = {
 };
 
 /** Where an error that is worth a repetition does not say when. */
-const retryAfterMsDefault = 1_000;
+export const retryAfterMsDefault = 1_000;
 
 /** An error for which HTTP has a status of its own. */
 export class HttpProblem extends LatticeError {

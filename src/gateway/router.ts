@@ -3,7 +3,13 @@
  * problem.
  */
 import { LatticeError } from "../model/error.ts";
-import type { HttpAnswer, HttpHandler, HttpRequest } from "../transport/http.ts";
+import {
+  acceptsEvents,
+  type HttpAnswer,
+  type HttpHandler,
+  type HttpRequest,
+} from "../transport/http.ts";
+import { retryAnswer } from "./event-stream.ts";
 import { HttpProblem, problemAnswer } from "./problem.ts";
 
 /** A request to a route. */
@@ -32,11 +38,6 @@ export class Router {
     this.#routes.set(name, route);
   }
 
-  /** Whether a route has this path. */
-  has(target: string): boolean {
-    return this.#routes.has(firstPart(target));
-  }
-
   /** The part of a path that begins with a route, or all of it if there is none. */
   routed(path: string): string {
     for (let at = 0; at >= 0; at = path.indexOf("/", at + 1)) {
@@ -56,6 +57,7 @@ export class Router {
       return await route({ http, path: path.split("/").slice(2).map(decodePart), query });
     } catch (error) {
       if (!(error instanceof LatticeError)) this.#failed(error);
+      else if (error.retryable && acceptsEvents(http)) return retryAnswer(error);
       return problemAnswer(error);
     }
   };
@@ -63,7 +65,9 @@ export class Router {
   #notFound(target: string): LatticeError {
     const paths = [...this.#routes.keys()].map((name) => `/${name}`).join(", ");
     const path = target.split("?", 1)[0]!.slice(0, 128);
-    return new LatticeError("not_found", `nothing is served at ${path}; there is ${paths}`);
+    const hint =
+      path === "/" ? ". Clients open a WebSocket here, whose Upgrade a proxy has to pass on" : "";
+    return new LatticeError("not_found", `nothing is served at ${path}; there is ${paths}${hint}`);
   }
 }
 

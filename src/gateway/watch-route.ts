@@ -3,7 +3,7 @@
  * query its results. An event's id names what it shows, so that a reader who comes back, to any node,
  * gets nothing that he has.
  */
-import type { CallOptions } from "../definition/call-options.ts";
+import { mergeCallOptions, noCallOptions, type CallOptions } from "../definition/call-options.ts";
 import { LatticeError } from "../model/error.ts";
 import { limits } from "../model/limits.ts";
 import type { Principal } from "../model/principal.ts";
@@ -12,9 +12,10 @@ import type { LatticeNode } from "../node/lattice-node.ts";
 import type { Clock, Platform, Timer, Timers } from "../platform/platform.ts";
 import type { HttpAnswer } from "../transport/http.ts";
 import { demand, type AdmittedRequest } from "./admission.ts";
-import { eventOf, EventStream } from "./event-stream.ts";
+import { callOptionsOf } from "./call-headers.ts";
+import { eventOf, EventStream, refusedId, streamHeaders } from "./event-stream.ts";
 import { inputOfQuery, jsonAnswer } from "./json.ts";
-import { checkMethod, type RoutedRequest } from "./router.ts";
+import { checkMethod } from "./router.ts";
 
 /** A handle of any function with state. */
 interface Watchable {
@@ -23,10 +24,6 @@ interface Watchable {
 }
 
 const timerMsMax = 2 ** 31 - 1;
-
-export function wantsEvents({ http }: RoutedRequest): boolean {
-  return http.method === "GET" && http.headers["accept"]?.includes("text/event-stream") === true;
-}
 
 export class WatchRoute {
   readonly #clock: Clock;
@@ -44,12 +41,15 @@ export class WatchRoute {
     const [, , operation] = path;
     const handle = watchableOf(node, request);
     const input = operation === undefined ? undefined : inputOfQuery(query);
-    const stream = new EventStream(this.#timers, String(http.headers["last-event-id"] ?? ""));
+    checkWatchOptions(request);
+    const seenId = String(http.headers["last-event-id"] ?? "");
+    if (seenId === refusedId) return { status: 204, headers: {}, body: "" };
+    const stream = new EventStream(this.#timers, seenId);
     // A query may look at who asks.
     const name = JSON.stringify([path, query, operation === undefined ? "" : principal.id]);
     const leave = this.#watches.follow(name, () => handle.watch(operation, input), stream);
     const expiry = this.#endWith(principal, stream);
-    stream.onLeft = () => {
+    stream.onEnd = () => {
       expiry?.cancel();
       leave();
     };
@@ -62,7 +62,6 @@ export class WatchRoute {
     // Longer than a timer lasts, and than any connection.
     if (leftMs > timerMsMax) return undefined;
     return this.#timers.after(Math.max(0, leftMs), () => {
-      stream.onLeft?.();
       stream.end(new LatticeError("unauthenticated", "your credentials have expired"));
     });
   }
@@ -71,8 +70,9 @@ export class WatchRoute {
   async state(node: LatticeNode, request: AdmittedRequest): Promise<HttpAnswer> {
     checkMethod(request, "GET");
     const handle = watchableOf(node, request);
+    const { timeoutMs = limits.deadlineMsDefault } = checkWatchOptions(request);
     const late = new AbortController();
-    const timer = this.#timers.after(limits.deadlineMsDefault, () => {
+    const timer = this.#timers.after(timeoutMs, () => {
       late.abort();
     });
     try {
@@ -110,9 +110,22 @@ function watchableOf(node: LatticeNode, request: AdmittedRequest): Watchable {
   return node.get(functionName, key, { principal: request.principal.id });
 }
 
-const streamHeaders = Object.freeze({
-  "content-type": "text/event-stream",
-  "cache-control": "no-store",
-  // Asks nginx to pass on each event at once.
-  "x-accel-buffering": "no",
-});
+/**
+ * A watch shows what the primary has, or a lone survivor. A request for more than that is refused:
+ * its sender would rely on a guarantee that it does not get.
+ * @throws LatticeError `invalid_argument`
+ */
+function checkWatchOptions({ http }: AdmittedRequest): CallOptions {
+  const options = mergeCallOptions(noCallOptions, callOptionsOf(http.headers) ?? {});
+  const { readFrom = "primary", whenSplit } = options;
+  if ((readFrom === "primary" || readFrom === "any") && whenSplit !== "refuse") return options;
+  const header =
+    whenSplit === "refuse"
+      ? "Lattice-When-Split: refuse"
+      : `Lattice-Read-From: ${String(readFrom)}`;
+  throw new LatticeError(
+    "invalid_argument",
+    `${header} does not apply to a whole state or an event stream: call a query instead, ` +
+      "GET /fn/{function}/{key}/{query}",
+  );
+}

@@ -1,23 +1,51 @@
 /** Lets an `HttpHandler` answer a `Request` of the Fetch API, as frameworks pass it on. */
 import { bodyText, bodyTooLarge } from "../transport/http-body.ts";
-import type { HttpHandler } from "../transport/http.ts";
+import type { HttpHandler, HttpHeaders } from "../transport/http.ts";
+import { foreignPageText, isTrustedPage, type AllowedOrigins } from "../transport/origins.ts";
+import { answeringPages } from "./cross-origin.ts";
 
-/** @param target path and query of the request as `handler` knows them */
+/**
+ * Answers trusted pages as the port does. Of other pages it refuses only those with cookies, and adds
+ * no CORS headers for the rest: the application may have put its own CORS in front.
+ */
+export function guardingCookies(
+  answer: HttpHandler,
+  allowed: AllowedOrigins,
+  onRefused: (headers: HttpHeaders, text: string) => void,
+): HttpHandler {
+  const answerPage = answeringPages(answer);
+  return async (request) => {
+    const { headers } = request;
+    if (headers["origin"] === undefined) return answer(request);
+    if (isTrustedPage(headers, allowed)) return answerPage(request);
+    if (headers["cookie"] === undefined) return answer(request);
+    onRefused(headers, foreignPageText);
+    return { status: 403, headers: { "content-type": "text/plain" }, body: foreignPageText };
+  };
+}
+
+/** @param routed returns the part of a path that `handler` knows */
 export async function answerFetch(
   handler: HttpHandler,
   request: Request,
-  target: string,
+  routed: (path: string) => string,
 ): Promise<Response> {
   const { method } = request;
+  const { host, pathname, search } = new URL(request.url);
   const { status, headers, body } = await handler({
-    ...{ method, target },
-    headers: Object.fromEntries(request.headers),
+    method,
+    target: routed(pathname) + search,
+    headers: { host, ...Object.fromEntries(request.headers) },
     remoteAddress: "",
     readText: (bytesMax) => readText(request, bytesMax),
   });
   if (typeof body === "string" || ArrayBuffer.isView(body)) {
     const hasBody = body !== "" && method !== "HEAD";
     return new Response(hasBody ? body : null, { status, headers });
+  }
+  if (method === "HEAD") {
+    void body[Symbol.asyncIterator]().return?.();
+    return new Response(null, { status, headers });
   }
   const bytes = ReadableStream.from(body).pipeThrough(new TextEncoderStream());
   return new Response(bytes, { status, headers });

@@ -51,8 +51,9 @@ export interface NetworkOptions {
    */
   readonly tls?: CertificateSource | undefined;
   /**
-   * Web pages of other machines that may call this node, such as `https://app.example.org`.
-   * @default only those that the node itself serves over TLS
+   * Origins of other web pages and apps that may call this node: `https://app.example.org`,
+   * `https://*.example.org`, `capacitor://localhost`.
+   * @default only pages of this machine, and of the host that they call
    */
   readonly allowedOrigins?: readonly string[] | undefined;
   /**
@@ -103,7 +104,7 @@ export const networkRules = {
   },
   tls: undefined,
   allowedOrigins: {
-    wanted: 'a list such as ["https://app.example.org"], without paths',
+    wanted: 'a list such as ["https://app.example.org", "capacitor://localhost"], without paths',
     accepts: (value: unknown): value is readonly string[] =>
       Array.isArray(value) && value.every(isOrigin),
     got: hidden,
@@ -150,8 +151,9 @@ function areSecrets(values: readonly unknown[]): boolean {
   );
 }
 
+/** Not `null`, which any page can give itself by a sandboxed frame. */
 function isOrigin(value: unknown): boolean {
-  return typeof value === "string" && /^https?:\/\/[^/\s]+$/.test(value);
+  return typeof value === "string" && /^([a-z][a-z\d+.-]*:\/\/[^/\s]+|file:\/\/)$/i.test(value);
 }
 
 /** Never repeats what it was given, which may be the key itself. */

@@ -7,20 +7,31 @@ import {
   WebSocketTransport,
   type WebSocketTransportOptions,
 } from "../transport/node/websocket-transport.ts";
+import { AllowedOrigins } from "../transport/origins.ts";
 import type { NodeSettings } from "./options.ts";
+import { refusedPagesLog } from "./refused-pages.ts";
 
 export function nodeTransport(
   settings: NodeSettings,
-  platform: Pick<Platform, "timers" | "logger">,
+  platform: Pick<Platform, "clock" | "timers" | "logger">,
   { onRequest, onSocket }: Pick<WebSocketTransportOptions, "onRequest" | "onSocket"> = {},
 ): WebSocketTransport {
-  const { secrets, cluster, tls, auth, allowedOrigins, insecure } = settings;
+  const { secrets, cluster, tls, auth, insecure } = settings;
+  const allowedOrigins = new AllowedOrigins(settings.allowedOrigins);
+  if (allowedOrigins.unusable.length > 0) {
+    platform.logger.warn(
+      "some entries of allowedOrigins match no page: write https://app.example.org, " +
+        "https://*.example.org or http://example.org:*",
+      { entries: allowedOrigins.unusable },
+    );
+  }
   const policy: PortPolicy = {
     secret: secrets.length === 0 ? undefined : new ClusterSecret(secrets, cluster),
     certificate: tls === undefined ? undefined : new Certificate(tls, platform),
     servesClients: auth !== undefined,
     allowedOrigins,
     insecure,
+    onRefused: refusedPagesLog(platform),
   };
-  return new WebSocketTransport(platform.timers, { policy, onRequest, onSocket });
+  return new WebSocketTransport(platform.timers, { policy, onRequest, onSocket, hangsUp: true });
 }

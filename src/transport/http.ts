@@ -34,5 +34,14 @@ export interface HttpAnswer {
   readonly body: string | Uint8Array | AsyncIterable<string>;
 }
 
+/** Whether a request asks for server-sent events, as an `EventSource` does. */
+export function acceptsEvents(request: {
+  readonly method?: string | undefined;
+  readonly headers: HttpHeaders;
+}): boolean {
+  const { method, headers } = request;
+  return method === "GET" && headers["accept"]?.includes("text/event-stream") === true;
+}
+
 /** Answers a request; never rejects. */
 export type HttpHandler = (request: HttpRequest) => Promise<HttpAnswer>;

@@ -19,7 +19,7 @@ export const requestTimeoutMs = 30_000;
 export const silentMsDefault = 15_000;
 /** A peer that does not answer the ping within this time is dropped. */
 export const pongTimeoutMsDefault = 10_000;
-/** How long a close handshake may take. */
+/** How long a close handshake may take, and a connection may outlive its node. */
 export const closeTimeoutMs = 3000;
 /** Accepted sockets per node that have not finished the HTTP handshake; the oldest make room. */
 export const unfinishedHandshakeCountMax = 1024;
@@ -27,7 +27,13 @@ export const unfinishedHandshakeCountMax = 1024;
 export const handshakeTimeoutMs = 5000;
 /** Open connections per listener; more are answered 503. */
 export const connectionCountMax = 10_000;
-export const maxHeaderBytes = 8 * 1024;
+/** Twice what nginx passes on by default; cookies and tokens of large organizations come close to that. */
+export const maxHeaderBytes = 64 * 1024;
+/**
+ * An idle connection is closed after so long. Proxies keep theirs for one or two minutes, and answer
+ * 502 if the node closes one just as they use it again.
+ */
+export const idleConnectionMs = 125_000;
 /** Our own ends send a frame in one piece; browsers may fragment large ones. */
 export const fragmentCountMax = 1024;
 /**

@@ -132,6 +132,11 @@ export class MessageChannel {
   }
 
   /** See `Connection`. */
+  get isRelayed(): boolean {
+    return this.#connection?.isRelayed === true;
+  }
+
+  /** See `Connection`. */
   get headers(): HttpHeaders {
     return this.#connection?.headers ?? {};
   }

@@ -82,6 +82,8 @@ export interface Connection {
   readonly bufferedBytes: number;
   /** The other end has proved that it knows the cluster's secret: it is a node, or belongs to one. */
   readonly isProven?: boolean;
+  /** It came from a web page, through a proxy or through an application: a node only if proven. */
+  readonly isRelayed?: boolean;
   /** The connection keeps a reference: the caller must not write to these bytes again. Ignored unless open. */
   send(frame: Uint8Array): void;
   /**

@@ -23,6 +23,7 @@ import { scalarBytesMax } from "../../src/state/scope.ts";
 import { leasesMax, timerInputBytesMax, timersMax } from "../../src/state/timers.ts";
 import { editorLimits } from "../../src/model/documents.ts";
 import { historyBytesMax } from "../../src/state/document-draft.ts";
+import { maxHeaderBytes } from "../../src/transport/limits.ts";
 
 const kibi = 1024;
 
@@ -79,6 +80,7 @@ export const statedLimits: Readonly<Record<string, string>> = {
   "connections that have not said hello": count(limits.greetingConnectionsMax),
   "time for a hello": seconds(limits.helloDeadlineMs),
   "the hello, the first frame": bytes(limits.helloFrameBytesMax),
+  "headers of an HTTP request": bytes(maxHeaderBytes),
   "calls in flight, per connection": count(limits.callsPerConnectionMax),
   "calls in flight": count(limits.callsPerNodeMax),
   "results kept for retries": `${count(limits.retryHeapShare * 100)} % of its heap`,

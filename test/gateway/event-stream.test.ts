@@ -32,7 +32,7 @@ function makeWatches() {
     source,
     follow: () => {
       const stream = new EventStream(timers as unknown as Timers, "");
-      stream.onLeft = watches.follow("it", watch, stream);
+      stream.onEnd = watches.follow("it", watch, stream);
       return stream;
     },
     show: async (value: unknown) => {
@@ -82,6 +82,17 @@ test("what is followed is watched once, and until the last reader leaves", async
   assert.deepEqual(watches(), [1, 0]);
   await follow().return();
   assert.deepEqual(watches()[0], 2);
+});
+
+test("a stream that its node ends is cleaned up, so that no timer keeps the process alive", async () => {
+  const { follow, source } = makeWatches();
+  const reader = follow();
+  let endCount = 0;
+  reader.onEnd = () => (endCount += 1);
+  source.emit("end");
+  assert.deepEqual(await reader.next(), { value: undefined, done: true });
+  await reader.return();
+  assert.equal(endCount, 1);
 });
 
 test("readers learn why there is no more", async () => {

@@ -205,6 +205,14 @@ test("a large paste arrives with the next connection", async () => {
   assert.deepEqual(ann.closeCodes, [1009]);
 });
 
+test("a paste above the limit is refused for good, instead of being sent again and again", async () => {
+  using ann = editor("ann", "picture");
+  await ann.synced;
+  ann.body.insert(0, "x".repeat(5 * 1024 * 1024));
+  await soon(() => ann.closeCodes.length > 0);
+  assert.deepEqual([ann.closeCodes, ann.provider.shouldConnect], [[4413], false]);
+});
+
 test("a connection ends with its credentials", async () => {
   using brief = editor("brief", "brief");
   await soon(() => brief.closeCodes.length > 0);

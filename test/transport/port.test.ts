@@ -13,7 +13,7 @@ import { WebSocket } from "ws";
 import { ClusterSecret } from "../../src/platform/node/cluster-secret.ts";
 import { nodePlatform } from "../../src/platform/node/node-platform.ts";
 import { Recorder } from "../../src/testing/conformance/recorder.ts";
-import { unfinishedHandshakeCountMax } from "../../src/transport/limits.ts";
+import { maxHeaderBytes, unfinishedHandshakeCountMax } from "../../src/transport/limits.ts";
 import { Certificate } from "../../src/transport/node/certificate.ts";
 import type { PortPolicy } from "../../src/transport/node/port-policy.ts";
 import { nodeTlsOptions } from "../../src/transport/node/port.ts";
@@ -206,7 +206,7 @@ test("headers that are too long or never end cut a connection", requires("loopba
     return new Promise((resolve) => socket.once("close", resolve));
   };
   const begun = "GET / HTTP/1.1\r\nHost: localhost\r\nX: ";
-  await cutAfter(`${begun}${"x".repeat(10_000)}`);
+  await cutAfter(`${begun}${"x".repeat(maxHeaderBytes)}`);
   await cutAfter(begun);
   await listener.close();
 });

@@ -10,7 +10,7 @@ import { WebSocket } from "ws";
 import { nodePlatform } from "../../src/platform/node/node-platform.ts";
 import type { BrowserSocketConstructor } from "../../src/transport/browser/websocket-transport.ts";
 import { BrowserWebSocketTransport } from "../../src/transport/browser/websocket-transport.ts";
-import { unfinishedHandshakeCountMax } from "../../src/transport/limits.ts";
+import { maxHeaderBytes, unfinishedHandshakeCountMax } from "../../src/transport/limits.ts";
 import type { WebSocketListener } from "../../src/transport/node/websocket-listener.ts";
 import { WebSocketTransport } from "../../src/transport/node/websocket-transport.ts";
 import type { WebSocketTransportOptions } from "../../src/transport/node/websocket-transport.ts";
@@ -360,7 +360,7 @@ describe("the HTTP server of a node", () => {
     const { listener, accepted } = await listenAlone();
     const port = portOf(listener);
     assert.match(await knock(port, "\u0000\u0001garbage\r\n\r\n"), / 400 /);
-    const flood = `GET / HTTP/1.1\r\nHost: localhost\r\nX: ${"x".repeat(10_000)}\r\n\r\n`;
+    const flood = `GET / HTTP/1.1\r\nHost: localhost\r\nX: ${"x".repeat(maxHeaderBytes)}\r\n\r\n`;
     assert.match(await knock(port, flood), / 431 /);
     assert.match(await knock(port, upgradeHeaders("localhost").replace("13", "1")), / 400 /);
     assert.match(await knock(port, upgradeHeaders("localhost").replace("dGhl", "")), / 400 /);

@@ -2,15 +2,12 @@
 import type { NodeEvent } from "../../node/events/node-event.ts";
 import type { Timers } from "../../platform/platform.ts";
 import type { HttpAnswer } from "../../transport/http.ts";
-
-/** Proxies, and the node itself, close a connection on which nothing moves. */
-const keepAliveMs = 15_000;
-const keepAlive = ":\n\n";
+import { keepAlive, keepAliveMs, streamHeaders } from "../event-stream.ts";
 
 export function eventLines(events: AsyncIterableIterator<NodeEvent>, timers: Timers): HttpAnswer {
   return {
     status: 200,
-    headers: { "content-type": "text/event-stream", "cache-control": "no-store" },
+    headers: streamHeaders,
     body: { [Symbol.asyncIterator]: () => new EventLines(events, timers) },
   };
 }

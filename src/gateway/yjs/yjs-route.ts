@@ -81,6 +81,8 @@ export class YjsRoute {
     const { clock, timers } = this.#platform;
     return {
       maxFrameBytes: editorLimits.updateBytesMax,
+      // After 1009 the client would connect again, and send the same for ever.
+      tooLargeCode: closeCodes.tooLarge,
       accept: (connection) => {
         const leftMs = Math.max(0, Math.min(timerMsMax, expiresAt - clock.wallNow()));
         const expiry = timers.after(leftMs, () =>

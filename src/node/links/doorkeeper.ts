@@ -151,7 +151,7 @@ export class Doorkeeper {
       channel.close(closeCodes.handshake, "the first message must be hello");
       return undefined;
     }
-    if (message.node !== undefined && this.#options.hasSecret) {
+    if (message.node !== undefined && (this.#options.hasSecret || channel.isRelayed)) {
       if (!channel.isProven) {
         channel.close(closeCodes.unauthenticated, secretMissingText);
         return undefined;

@@ -18,12 +18,16 @@ export async function answerExchange(
 ): Promise<void> {
   const { status, headers, body } = await handler(new IncomingRequest(request));
   if (typeof body === "string" || ArrayBuffer.isView(body)) {
-    response.writeHead(status, { ...headers, "content-length": Buffer.byteLength(body) });
+    // RFC 9110, 8.6: a 204 has no length.
+    if (status === 204) response.writeHead(status, headers);
+    else response.writeHead(status, { ...headers, "content-length": Buffer.byteLength(body) });
     response.end(request.method === "HEAD" ? undefined : body);
     // Without a listener, Node.js ends a connection whose time is up.
     if (response.writableLength > 0) response.setTimeout(stuckMsDefault);
     return;
   }
+  // When it ends, the reader has to dial again, and so finds a node that runs.
+  if (headers["content-type"] === "text/event-stream") response.shouldKeepAlive = false;
   response.writeHead(status, headers);
   if (request.method === "HEAD") {
     response.end();

@@ -1,12 +1,14 @@
 /**
  * Who may reach a node's port, and how:
  *
- *   this machine      as `http:` and `ws:`, if Host and Origin are loopback names (`../loopback.ts`)
+ *   this machine      as `http:` and `ws:`, if Host is a loopback name (`../loopback.ts`); with `auth`
+ *                     or `insecure` under any name, as a proxy passes it on
  *   other machines    only if the node listens to them, over TLS: nodes, which have to prove the
  *                     cluster's secret, and clients if the node tells them apart (`auth`)
  *   with `insecure`   clients of other machines too, with and without TLS
  *
- * A web page may come from this machine, from an allowed origin or, over TLS, from the node itself.
+ * A web page may come from this machine, from an allowed origin, or from the host that it calls
+ * (`../origins.ts`).
  */
 import type { IncomingHttpHeaders, IncomingMessage } from "node:http";
 import { TLSSocket } from "node:tls";
@@ -17,6 +19,7 @@ import {
   isLoopbackHostHeader,
   isLoopbackOrigin,
 } from "../loopback.ts";
+import { foreignPageText, isOwnPage, isTrustedPage, type AllowedOrigins } from "../origins.ts";
 import type { Certificate } from "./certificate.ts";
 import { proofHeader } from "./link-proof.ts";
 
@@ -28,8 +31,9 @@ export interface PortPolicy {
   readonly certificate?: Certificate | undefined;
   /** Whether clients of other machines are served. */
   readonly servesClients?: boolean | undefined;
-  /** Web pages that may call, as `https://app.example.org`. */
-  readonly allowedOrigins?: readonly string[] | undefined;
+  readonly allowedOrigins?: AllowedOrigins | undefined;
+  /** Is told of every request that is refused, with the text of the answer. */
+  readonly onRefused?: ((headers: IncomingHttpHeaders, text: string) => void) | undefined;
 }
 
 /** Whether a port on this host speaks TLS with other machines. */
@@ -42,9 +46,11 @@ export interface Refusal {
   readonly text: string;
 }
 
-const foreign: Refusal = {
+const foreignHost: Refusal = {
   status: "403 Forbidden",
-  text: "This node serves this machine only: Host and Origin must be 127.0.0.1, localhost or [::1].\n",
+  text:
+    "Without the option auth, this node serves this machine only: Host must be 127.0.0.1, " +
+    "localhost or [::1]. Behind a proxy, start it with auth.\n",
 };
 const unencrypted: Refusal = {
   status: "426 Upgrade Required",
@@ -54,10 +60,7 @@ const noClients: Refusal = {
   status: "403 Forbidden",
   text: "This node serves no clients of other machines: start it with the option auth.\n",
 };
-const foreignPage: Refusal = {
-  status: "403 Forbidden",
-  text: "Pages of this origin may not call this node: name it in the option allowedOrigins.\n",
-};
+const foreignPage: Refusal = { status: "403 Forbidden", text: foreignPageText };
 
 /** Where a request arrived. */
 interface Place {
@@ -73,15 +76,38 @@ export function refusalOf(
   place: Place,
   policy: PortPolicy,
 ): Refusal | undefined {
-  const { socket, headers } = request;
-  const isPageAllowed = mayCall(request, policy);
-  const isOpen = !isLoopbackHost(place.host) && policy.insecure === true;
-  if (!isOpen && !(socket instanceof TLSSocket)) {
-    if (!isLoopbackAddress(socket.remoteAddress ?? "")) return unencrypted;
-    return isLoopbackHostHeader(headers.host) && isPageAllowed ? undefined : foreign;
-  }
-  if (!isOpen && !isServed(headers, place, policy)) return noClients;
-  return isPageAllowed ? undefined : foreignPage;
+  const refusal = senderRefusal(request, place, policy) ?? pageRefusal(request, policy);
+  if (refusal !== undefined) policy.onRefused?.(request.headers, refusal.text);
+  return refusal;
+}
+
+function senderRefusal(
+  { socket, headers }: IncomingMessage,
+  place: Place,
+  policy: PortPolicy,
+): Refusal | undefined {
+  if (policy.insecure === true) return undefined;
+  if (socket instanceof TLSSocket) return isServed(headers, place, policy) ? undefined : noClients;
+  if (!isLoopbackAddress(socket.remoteAddress ?? "")) return unencrypted;
+  const isHere = isLoopbackHostHeader(headers.host);
+  return isHere || policy.servesClients === true ? undefined : foreignHost;
+}
+
+/** Requests of programs have no Origin. */
+function pageRefusal(
+  { headers, socket }: IncomingMessage,
+  policy: PortPolicy,
+): Refusal | undefined {
+  const { origin, host } = headers;
+  if (origin === undefined || isLoopbackOrigin(origin)) return undefined;
+  if (policy.allowedOrigins?.has(origin) === true) return undefined;
+  // Anybody can point a name of theirs here (DNS rebinding), but has neither a certificate of this
+  // node for it nor the credentials of its users.
+  const mayBeOwn =
+    socket instanceof TLSSocket
+      ? !origin.startsWith("http:")
+      : policy.servesClients === true || isLoopbackHostHeader(host);
+  return mayBeOwn && isOwnPage(headers) ? undefined : foreignPage;
 }
 
 function isServed(headers: IncomingHttpHeaders, place: Place, policy: PortPolicy): boolean {
@@ -98,23 +124,25 @@ export function refusalThrough(
   { socket, headers }: IncomingMessage,
   policy: PortPolicy,
 ): Refusal | undefined {
-  const { origin, host } = headers;
   const isOpen = policy.servesClients === true || policy.insecure === true;
-  if (!isOpen && !(isLoopbackAddress(socket.remoteAddress ?? "") && isLoopbackHostHeader(host))) {
-    return noClients;
+  const isHere = (): boolean =>
+    isLoopbackAddress(socket.remoteAddress ?? "") && isLoopbackHostHeader(headers.host);
+  let refusal: Refusal | undefined;
+  if (!isOpen && !isHere()) refusal = noClients;
+  else if (headers.origin !== undefined && !isTrustedPage(headers, policy.allowedOrigins)) {
+    refusal = foreignPage;
   }
-  const isOwn =
-    origin === undefined ||
-    headers["sec-fetch-site"] === "same-origin" ||
-    origin.replace(/^https?:\/\//, "") === host;
-  return isOwn || policy.allowedOrigins?.includes(origin) === true ? undefined : foreignPage;
+  if (refusal !== undefined) policy.onRefused?.(headers, refusal.text);
+  return refusal;
 }
 
-/** Requests of programs have no Origin. */
-function mayCall({ headers, socket }: IncomingMessage, policy: PortPolicy): boolean {
-  const { origin, host = "" } = headers;
-  if (origin === undefined || isLoopbackOrigin(origin)) return true;
-  if (policy.allowedOrigins?.includes(origin) === true) return true;
-  // Without a certificate for the name, it could be anybody's that points here (DNS rebinding).
-  return socket instanceof TLSSocket && origin === `https://${host}`;
+const relayHeaders = ["origin", "forwarded", "x-forwarded-for", "x-forwarded-host", "via"];
+
+/**
+ * Whether a link to the node's own port came from a web page or through a proxy. It then only seems
+ * to come from this machine, which is all that a node without a secret knows about its peers.
+ */
+export function isRelayed({ headers }: IncomingMessage, policy: PortPolicy): boolean {
+  if (policy.insecure === true) return false;
+  return !isLoopbackHostHeader(headers.host) || relayHeaders.some((name) => name in headers);
 }

@@ -11,13 +11,17 @@ import { createServer as createHttpServer, type Server } from "node:http";
 import { createServer as createHttpsServer } from "node:https";
 import { createServer, type Server as PortServer, type Socket } from "node:net";
 import type { ConnectionOptions, TlsOptions } from "node:tls";
+import type { Timers } from "../../platform/platform.ts";
 import {
   handshakeTimeoutMs,
+  idleConnectionMs,
   maxHeaderBytes,
   requestTimeoutMs,
   unfinishedHandshakeCountMax,
 } from "../limits.ts";
 import type { Certificate } from "./certificate.ts";
+import { Stragglers } from "./stragglers.ts";
+import { ignoreUpgrades, isWebSocket } from "./upgrades.ts";
 
 const checkIntervalMs = 1000;
 /** The first byte of a TLS connection (RFC 8446, 5.1: `handshake`). */
@@ -48,21 +52,21 @@ export interface Port {
   readonly speakers: readonly Server[];
   /** Stops accepting; what was upgraded and running responses stay. */
   readonly close: () => void;
+  /** After `close`: ends each connection when it falls idle, and the rest within seconds. */
+  readonly hangUp: (timers: Timers) => void;
 }
 
 export function openPort(hasTls: boolean, certificate: Certificate | undefined): Port {
   const options = {
     headersTimeout: handshakeTimeoutMs,
     requestTimeout: requestTimeoutMs,
+    keepAliveTimeout: idleConnectionMs,
     connectionsCheckingInterval: checkIntervalMs,
     maxHeaderSize: maxHeaderBytes,
     noDelay: true,
   };
   const plain = createHttpServer(options);
-  if (!hasTls) {
-    limitUnfinished(plain, [plain]);
-    return { server: plain, speakers: [plain], close: () => closeAll([plain]) };
-  }
+  if (!hasTls) return portOf(plain, [plain]);
   const encrypted = createHttpsServer({ ...options, ...acceptingTlsOptions, ...certificate?.pair });
   const forget = certificate?.watch((pair) => {
     encrypted.setSecureContext({ ...acceptingTlsOptions, ...pair });
@@ -71,16 +75,31 @@ export function openPort(hasTls: boolean, certificate: Certificate | undefined):
     dispatch(socket, plain, encrypted);
   });
   const speakers = [plain, encrypted];
-  limitUnfinished(server, speakers);
   server.once("listening", () => {
     // They watch their time limits from then on.
     for (const speaker of speakers) speaker.emit("listening");
   });
+  return portOf(server, speakers, forget);
+}
+
+function portOf(server: PortServer, speakers: readonly Server[], closed?: () => void): Port {
+  const unfinished = limitUnfinished(server, speakers);
+  const sockets = new Stragglers();
+  server.on("connection", (socket) => {
+    sockets.add(socket);
+  });
+  for (const speaker of speakers) ignoreUpgrades(speaker, (request) => !isWebSocket(request));
   return {
     ...{ server, speakers },
     close() {
-      forget?.();
-      closeAll([server, ...speakers]);
+      closed?.();
+      for (const one of new Set([server, ...speakers])) one.close();
+      for (const socket of unfinished.values()) socket.destroy();
+    },
+    hangUp(timers) {
+      sockets.end(timers, () => {
+        for (const speaker of speakers) speaker.closeIdleConnections();
+      });
     },
   };
 }
@@ -108,9 +127,12 @@ function dispatch(socket: Socket, plain: Server, encrypted: Server): void {
 
 /**
  * Protects against a flood of sockets that never finish their handshake: beyond the limit the oldest
- * has to go, because it had the most time.
+ * has to go, because it had the most time. Returns those sockets.
  */
-function limitUnfinished(server: PortServer, speakers: readonly Server[]): void {
+function limitUnfinished(
+  server: PortServer,
+  speakers: readonly Server[],
+): ReadonlyMap<string, Socket> {
   const unfinished = new Map<string, Socket>();
   server.on("connection", (socket: Socket) => {
     const name = peerOf(socket);
@@ -132,15 +154,9 @@ function limitUnfinished(server: PortServer, speakers: readonly Server[]): void 
     speaker.on("request", finish);
     speaker.on("upgrade", finish);
   }
+  return unfinished;
 }
 
 function peerOf({ remoteAddress = "", remotePort = 0 }: Socket): string {
   return `${remoteAddress} ${String(remotePort)}`;
-}
-
-function closeAll(servers: readonly PortServer[]): void {
-  for (const server of servers) {
-    server.close();
-    if ("closeIdleConnections" in server) (server as Server).closeIdleConnections();
-  }
 }

@@ -6,12 +6,20 @@
  */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Duplex } from "node:stream";
+import type { Timers } from "../../platform/platform.ts";
+import { acceptsEvents } from "../http.ts";
 import { refusalThrough, type PortPolicy } from "./port-policy.ts";
+import { Stragglers } from "./stragglers.ts";
+import { ignoreUpgrades, isWebSocket } from "./upgrades.ts";
 import {
   answer,
   emptyText,
+  fullText,
   ignoreReset,
+  isLinkTarget,
+  plainTarget,
   refuseUpgrade,
+  type LinkHandler,
   type RequestHandler,
   type UpgradeHandler,
 } from "./websocket-listener.ts";
@@ -21,45 +29,66 @@ export interface HttpServer {
   emit(event: string, ...args: unknown[]): boolean;
   on(event: "upgrade", listener: (...args: unknown[]) => void): unknown;
   off(event: "upgrade", listener: (...args: unknown[]) => void): unknown;
-  listenerCount(event: string): number;
+  listenerCount(event: string, listener?: (...args: unknown[]) => void): number;
 }
 
 /** Who takes what. Urls begin after the path, as on the node's own port. */
 export interface Takers {
   readonly policy: PortPolicy;
   readonly onRequest: RequestHandler | undefined;
-  readonly acceptLink: UpgradeHandler;
+  readonly acceptLink: LinkHandler;
   readonly acceptOther: UpgradeHandler;
 }
 
 /**
  * @param path begins with a slash and does not end with one
- * @returns a function that gives the path back
+ * @returns a function that gives the path back, and ends what is in use within seconds
  */
-export function shareServer(server: HttpServer, path: string, takers: Takers): () => void {
+export function shareServer(
+  server: HttpServer,
+  path: string,
+  takers: Takers,
+  timers: Timers,
+): () => void {
   const emit = server.emit.bind(server);
+  const inUse = new Stragglers();
   let isShared = true;
   server.emit = (event, ...args) => {
-    if (!isShared || (event !== "request" && event !== "upgrade")) return emit(event, ...args);
+    if (event !== "request" && event !== "upgrade") return emit(event, ...args);
     const request = args[0] as IncomingMessage;
     const url = below(path, request.url ?? "");
-    if (url === undefined) return emit(event, ...args);
+    // The application's 404 would end an EventSource for good, before the next node is attached.
+    if (url === undefined || !(isShared || acceptsEvents(request))) return emit(event, ...args);
     request.url = url;
+    inUse.add(args[1] as ServerResponse | Duplex);
     if (event === "request") takeRequest(takers, request, args[1] as ServerResponse);
     else takeUpgrade(takers, request, args[1] as Duplex, args[2] as Buffer);
     return true;
   };
   // Without a listener Node.js upgrades nothing; with one, somebody has to answer the others.
-  const refuseOthers = (_: unknown, socket: unknown): void => {
-    if (server.listenerCount("upgrade") > 1) return;
-    (socket as Duplex).on("error", ignoreReset);
-    refuseUpgrade(socket as Duplex, "404 Not Found", "");
-  };
-  server.on("upgrade", refuseOthers);
+  server.on("upgrade", refuseUntaken);
+  ignoreUpgrades(server, (request) => {
+    if (!isShared || isWebSocket(request)) return false;
+    return below(path, request.url ?? "") !== undefined || !hasOwnUpgrades(server);
+  });
   return () => {
     isShared = false;
-    server.off("upgrade", refuseOthers);
+    server.off("upgrade", refuseUntaken);
+    inUse.end(timers);
   };
+}
+
+/** Whether the application listens to upgrades itself. */
+function hasOwnUpgrades(server: HttpServer): boolean {
+  return server.listenerCount("upgrade") > server.listenerCount("upgrade", refuseUntaken);
+}
+
+/** Registered once for each node that shares the server. */
+function refuseUntaken(this: HttpServer, ...args: unknown[]): void {
+  const socket = args[1] as Duplex;
+  if (hasOwnUpgrades(this) || socket.writableEnded) return;
+  socket.on("error", ignoreReset);
+  refuseUpgrade(socket, "404 Not Found", "");
 }
 
 function takeRequest(
@@ -81,16 +110,15 @@ function takeUpgrade(
   socket.on("error", ignoreReset);
   const refused = refusalThrough(request, policy);
   if (refused !== undefined) refuseUpgrade(socket, refused.status, refused.text);
-  else if (request.url !== "/") {
+  else if (!isLinkTarget(request.url ?? "")) {
     if (!acceptOther(request, socket, head)) refuseUpgrade(socket, "404 Not Found", emptyText);
-  } else if (!acceptLink(request, socket, head))
-    refuseUpgrade(socket, "503 Service Unavailable", "");
+  } else if (!acceptLink(request, socket, head, true))
+    refuseUpgrade(socket, "503 Service Unavailable", fullText);
 }
 
 /** The url after the path, if it is below it. */
 function below(path: string, url: string): string | undefined {
   if (!url.startsWith(path)) return undefined;
   const rest = url.slice(path.length);
-  if (rest === "" || rest.startsWith("?")) return `/${rest}`;
-  return rest.startsWith("/") ? rest : undefined;
+  return /^([/?]|$)/.test(rest) ? plainTarget(rest) : undefined;
 }

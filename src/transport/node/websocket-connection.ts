@@ -39,6 +39,7 @@ const frameOptions = { binary: true, compress: false, fin: true };
 export class WebSocketConnection implements Connection {
   readonly remoteAddress: string;
   isProven = false;
+  isRelayed = false;
   headers: HttpHeaders | undefined = undefined;
   readonly #socket: WebSocket;
   readonly #limits: ConnectionLimits;

@@ -8,16 +8,25 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { AddressInfo, Server } from "node:net";
 import type { Duplex } from "node:stream";
+import type { Timers } from "../../platform/platform.ts";
 import { checkHost, checkPort, hostDefault } from "../binding.ts";
 import type { Listener } from "../transport.ts";
 import { listenFailure } from "./failure.ts";
-import { isEncrypted, refusalOf, type PortPolicy } from "./port-policy.ts";
+import { isEncrypted, isRelayed, refusalOf, type PortPolicy } from "./port-policy.ts";
 import { openPort } from "./port.ts";
 
 /** Returns whether it takes the request. If so, it must end the response. */
 export type RequestHandler = (request: IncomingMessage, response: ServerResponse) => boolean;
 /** Returns whether it takes the socket. If so, it owns the socket and its errors. */
 export type UpgradeHandler = (request: IncomingMessage, socket: Duplex, head: Buffer) => boolean;
+
+/** Takes a link unless there are too many. @param isRelayed as in `Connection` */
+export type LinkHandler = (
+  request: IncomingMessage,
+  socket: Duplex,
+  head: Buffer,
+  isRelayed: boolean,
+) => boolean;
 
 export interface WebSocketListener extends Listener {
   /**
@@ -28,12 +37,16 @@ export interface WebSocketListener extends Listener {
   onUpgrade(handler: UpgradeHandler): () => void;
 }
 
-/** @throws `permission_denied` for an address that the policy does not protect, `invalid_argument`
- *    for a bad port, `failed_precondition` when the port is taken. */
+/**
+ * @param hangUpTimers if given, open connections end with the listener
+ * @throws `permission_denied` for an address that the policy does not protect, `invalid_argument`
+ *   for a bad port, `failed_precondition` when the port is taken
+ */
 export async function listenHttp(
   options: { readonly host?: string; readonly port: number },
   policy: PortPolicy,
-  acceptLink: UpgradeHandler,
+  acceptLink: LinkHandler,
+  hangUpTimers: Timers | undefined,
 ): Promise<WebSocketListener> {
   const { host = hostDefault, port } = options;
   const hasTls = isEncrypted(host, policy);
@@ -41,12 +54,13 @@ export async function listenHttp(
   checkPort(port);
   const requestHandlers: RequestHandler[] = [];
   const upgradeHandlers: UpgradeHandler[] = [];
-  const { server, speakers, close } = openPort(
+  const { server, speakers, close, hangUp } = openPort(
     hasTls || policy.certificate !== undefined,
     policy.certificate,
   );
   for (const speaker of speakers) {
     speaker.on("request", (request, response) => {
+      request.url = plainTarget(request.url ?? "");
       const refused = refusalOf(request, { host, isLink: false }, policy);
       if (refused !== undefined) answer(response, parseInt(refused.status), refused.text);
       else if (!requestHandlers.some((take) => take(request, response)))
@@ -54,11 +68,12 @@ export async function listenHttp(
     });
     speaker.on("upgrade", (request, socket: Duplex, head) => {
       socket.on("error", ignoreReset);
-      const isLink = request.url === "/";
+      request.url = plainTarget(request.url ?? "");
+      const isLink = isLinkTarget(request.url);
       const refused = refusalOf(request, { host, isLink }, policy);
       if (refused !== undefined) refuseUpgrade(socket, refused.status, refused.text);
       else if (isLink) {
-        if (acceptLink(request, socket, head)) return;
+        if (acceptLink(request, socket, head, isRelayed(request, policy))) return;
         refuseUpgrade(socket, "503 Service Unavailable", fullText);
       } else if (!upgradeHandlers.some((take) => take(request, socket, head))) {
         refuseUpgrade(socket, "404 Not Found", emptyText);
@@ -72,7 +87,10 @@ export async function listenHttp(
     onUpgrade: (handler) => register(upgradeHandlers, handler),
     close() {
       // The descriptor is closed within the call; open connections only delay the server's event.
-      if (server.listening) close();
+      if (server.listening) {
+        close();
+        if (hangUpTimers !== undefined) hangUp(hangUpTimers);
+      }
       return Promise.resolve();
     },
   };
@@ -80,7 +98,20 @@ export async function listenHttp(
 
 export const emptyText =
   "Nothing is served at this path. Links of nodes and clients are WebSockets at /.\n";
-const fullText = "Too many connections.\n";
+export const fullText = "Too many connections.\n";
+
+/**
+ * The path and query of a request, with one slash in front. A base URL that ends in a slash makes
+ * two, and some proxies send the whole URL (RFC 9112, 3.2.2).
+ */
+export function plainTarget(target: string): string {
+  if (target.startsWith("/") && target[1] !== "/") return target;
+  return target.replace(/^(https?:\/\/[^/?]*)?\/*/i, "/");
+}
+
+export function isLinkTarget(target: string): boolean {
+  return target === "/" || target.startsWith("/?");
+}
 
 function bind(server: Server, host: string, port: number): Promise<void> {
   return new Promise((resolve, reject) => {

@@ -24,7 +24,7 @@ import type {
   ListenOptions,
   Transport,
 } from "../transport.ts";
-import { abnormalCode } from "../close-code.ts";
+import { abnormalCode, tooLargeCode } from "../close-code.ts";
 import { isLinkLocal } from "../../model/link-local.ts";
 import { parseAddress } from "../address.ts";
 import { linkRules } from "../../wire/link-rules.ts";
@@ -36,7 +36,12 @@ import { addressesBehind, lookupReachable } from "./name-lookup.ts";
 import type { PortPolicy } from "./port-policy.ts";
 import { WebSocketConnection } from "./websocket-connection.ts";
 import { shareServer, type HttpServer } from "./shared-server.ts";
-import type { RequestHandler, UpgradeHandler, WebSocketListener } from "./websocket-listener.ts";
+import type {
+  LinkHandler,
+  RequestHandler,
+  UpgradeHandler,
+  WebSocketListener,
+} from "./websocket-listener.ts";
 import { listenHttp, refuseUpgrade } from "./websocket-listener.ts";
 
 const clientFrameBytesMax = linkRules["from-client"].frameBytesMax;
@@ -45,6 +50,8 @@ export type SocketRequest = Pick<HttpRequest, "target" | "headers" | "remoteAddr
 
 export interface SocketTaker {
   readonly maxFrameBytes: number;
+  /** Closes a connection whose frame exceeds that. @default 1009 */
+  readonly tooLargeCode?: number;
   readonly accept: Accept;
 }
 
@@ -65,6 +72,8 @@ export interface WebSocketTransportOptions {
   readonly stuckMs?: number;
   /** If more bytes wait and the peer reads none, it is dropped within seconds. @default 128 MiB */
   readonly maxBufferedBytes?: number;
+  /** Whether accepted connections end within seconds when the listener closes. @default false */
+  readonly hangsUp?: boolean;
   /** Answers requests that are no links. @default all are answered 404 */
   readonly onRequest?: RequestHandler | undefined;
   readonly onSocket?: SocketRoute | undefined;
@@ -77,15 +86,17 @@ export class WebSocketTransport implements Transport {
   readonly #policy: PortPolicy | undefined;
   readonly #onRequest: RequestHandler | undefined;
   readonly #onSocket: SocketRoute | undefined;
-  /** Sockets that wait for it. */
+  readonly #hangsUp: boolean;
+  /** Sockets that wait for `#onSocket`. */
   #undecidedCount = 0;
-  #acceptLink: UpgradeHandler = () => false;
+  #acceptLink: LinkHandler = () => false;
 
   constructor(timers: Timers, options: WebSocketTransportOptions = {}) {
     this.#timers = timers;
     this.#policy = options.policy;
     this.#onRequest = options.onRequest;
     this.#onSocket = options.onSocket;
+    this.#hangsUp = options.hangsUp ?? false;
     this.#connections = new ConnectionSet(timers, {
       silentMs: options.silentMs ?? silentMsDefault,
       pongTimeoutMs: options.pongTimeoutMs ?? pongTimeoutMsDefault,
@@ -154,8 +165,13 @@ export class WebSocketTransport implements Transport {
       proofs.set(request, proof);
       headers.push(`${proofHeader}: ${proof.header}`);
     });
-    const acceptSocket = (socket: WebSocket, request: IncomingMessage): void => {
+    const acceptSocket = (
+      socket: WebSocket,
+      request: IncomingMessage,
+      isRelayed: boolean,
+    ): void => {
       const connection = this.#accepted(socket, request);
+      connection.isRelayed = isRelayed;
       const handlers = accept(connection);
       const proof = proofs.get(request);
       if (maxFirstFrameBytes === undefined && proof === undefined) connection.attach(handlers);
@@ -167,13 +183,16 @@ export class WebSocketTransport implements Transport {
         });
       }
     };
-    this.#acceptLink = (request, socket, head) => {
+    this.#acceptLink = (request, socket, head, isRelayed) => {
       if (this.#connections.size >= connectionCountMax) return false;
       const taker = proofHeader in request.headers ? server : clientServer;
-      taker.handleUpgrade(request, socket, head, acceptSocket);
+      taker.handleUpgrade(request, socket, head, (upgraded) => {
+        acceptSocket(upgraded, request, isRelayed);
+      });
       return true;
     };
-    const listener = await listenHttp(options, this.#policy ?? {}, this.#acceptLink);
+    const hangUpTimers = this.#hangsUp ? this.#timers : undefined;
+    const listener = await listenHttp(options, this.#policy ?? {}, this.#acceptLink, hangUpTimers);
     if (this.#onRequest !== undefined) listener.onRequest(this.#onRequest);
     listener.onUpgrade(this.#acceptOther);
     return listener;
@@ -185,12 +204,13 @@ export class WebSocketTransport implements Transport {
    * @returns a function that ends this
    */
   share(server: HttpServer, path: string): () => void {
-    return shareServer(server, path, {
+    const takers = {
       policy: this.#policy ?? {},
       onRequest: this.#onRequest,
       acceptLink: this.#acceptLink,
       acceptOther: this.#acceptOther,
-    });
+    };
+    return shareServer(server, path, takers, this.#timers);
   }
 
   #accepted(socket: WebSocket, request: IncomingMessage): WebSocketConnection {
@@ -213,9 +233,10 @@ export class WebSocketTransport implements Transport {
     const decided = this.#onSocket?.({ target, headers, remoteAddress: peerOf(request) });
     if (decided === undefined) return false;
     this.#undecidedCount += 1;
-    void decided.then(({ maxFrameBytes, accept }) => {
+    void decided.then(({ maxFrameBytes, tooLargeCode: code, accept }) => {
       this.#undecidedCount -= 1;
       socketServer(maxFrameBytes).handleUpgrade(request, socket, head, (upgraded) => {
+        if (code !== undefined) replaceTooLargeCode(upgraded, code);
         const connection = this.#accepted(upgraded, request);
         connection.attach(accept(connection));
       });
@@ -255,6 +276,15 @@ export class WebSocketTransport implements Transport {
 
 function peerOf({ socket: { remoteAddress = "", remotePort = 0 } }: IncomingMessage): string {
   return `${remoteAddress}:${String(remotePort)}`;
+}
+
+/** `ws` has no option for this. It closes by itself, and is the only one to give no reason. */
+function replaceTooLargeCode(socket: WebSocket, replacement: number): void {
+  const close = socket.close.bind(socket);
+  socket.close = (code, reason) => {
+    if (code === tooLargeCode && reason === undefined) close(replacement, "message too large");
+    else close(code, reason);
+  };
 }
 
 function socketServer(maxFrameBytes: number): WebSocketServer {
