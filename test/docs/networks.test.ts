@@ -24,6 +24,9 @@ test("the certificate that the page makes is one for a node", requires("openssl"
   assert.ok(made.verify(authority.publicKey));
   assert.equal(made.checkHost("node-1.example.org"), "node-1.example.org");
   assert.ok(!made.ca);
+  // As strictly as Python 3.13 does by default.
+  const verify = ["verify", "-x509_strict", "-purpose", "sslserver", "-CAfile", "ca.crt"];
+  await promisify(execFile)("openssl", [...verify, "node-1.crt"], { cwd: folder });
   platform.close();
   await rm(folder, { recursive: true });
 });
