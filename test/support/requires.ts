@@ -8,7 +8,17 @@ import { tmpdir } from "node:os";
 import { chromiumPath } from "./chromium-path.ts";
 
 export type Need =
-  "chromium" | "curl" | "loopbacks" | "netns" | "openssl" | "systemd" | "tmpfs" | "user" | "wget";
+  | "caddy"
+  | "chromium"
+  | "curl"
+  | "loopbacks"
+  | "netns"
+  | "nginx"
+  | "openssl"
+  | "systemd"
+  | "tmpfs"
+  | "user"
+  | "wget";
 
 /** Options for `test`: empty when all needs are met, else `skip` with the reason. */
 export function requires(...needs: readonly Need[]): { skip?: string } {
@@ -24,6 +34,8 @@ const checks: Readonly<Record<Need, () => string | undefined>> = {
     chromiumPath() === undefined ? "no Chromium or Chrome is on the path" : undefined,
   // Only macOS binds 127.0.0.1 alone of the addresses of its loopback.
   loopbacks: () => (process.platform === "darwin" ? "127.0.0.2 is not bound" : undefined),
+  caddy: () => spawnSync("caddy", ["version"]).error?.message,
+  nginx: () => spawnSync("nginx", ["-v"]).error?.message,
   curl: () => spawnSync("curl", ["--version"]).error?.message,
   openssl: () => spawnSync("openssl", ["version"]).error?.message,
   systemd: () => spawnSync("systemd-analyze", ["--version"]).error?.message,

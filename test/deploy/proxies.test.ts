@@ -1,0 +1,162 @@
+/** The configurations of `docs/proxies.md`, run by nginx and Caddy in front of a node. */
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import path from "node:path";
+import { test } from "node:test";
+import { EventSource } from "eventsource";
+import { repositoryRoot } from "../../scripts/checks/source-files.ts";
+import { patienceMs } from "../../scripts/cluster/patience.ts";
+import { until } from "../../scripts/cluster/until.ts";
+import { connect } from "../../src/entry/client.ts";
+import { startNode, type Principal } from "../../src/entry/node.ts";
+import { tallyOptions, type TallyFunctions } from "../gateway/support/tally.ts";
+import { makeCertificates } from "../support/make-certificate.ts";
+import { strangerHost, visitPage } from "../support/open-page.ts";
+import { pickPorts } from "../support/pick-ports.ts";
+import { requires } from "../support/requires.ts";
+import { yjsClient } from "../support/yjs-client.ts";
+
+const manual = await readFile(path.join(repositoryRoot, "docs/proxies.md"), "utf8");
+const soon = (holds: () => boolean | Promise<boolean>) => until(String(holds), patienceMs, holds);
+const ann: Principal = { id: "ann", grants: [{ may: ["call", "query", "watch", "observe"] }] };
+
+/** A block of the page, with other addresses and files. */
+function blockOf(language: string, changes: Readonly<Record<string, string>>): string {
+  let block = manual.split(`\`\`\`${language}\n`)[1]!.split("```", 1)[0]!;
+  for (const [from, to] of Object.entries(changes)) {
+    assert.ok(block.includes(from), from);
+    block = block.replace(from, to);
+  }
+  return block;
+}
+
+/** Each writes its configuration into a folder, and returns its arguments. */
+const proxies = {
+  async nginx(folder: string, port: number, upstream: string): Promise<string[]> {
+    const certificates = await makeCertificates();
+    const pair = await certificates.make("app", ["DNS:app.example.org"]);
+    await writeFile(path.join(folder, "app.pem"), [
+      await readFile(pair.cert),
+      await readFile(pair.key),
+    ]);
+    await certificates.remove();
+    const site = blockOf("nginx", {
+      "127.0.0.1:7400": upstream,
+      "443 ssl": `127.0.0.1:${String(port)}`,
+      "/etc/ssl/app.crt": "app.pem",
+      "/etc/ssl/app.key": "app.pem",
+    });
+    const kinds = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"];
+    const paths = kinds.map((kind) => `${kind}_temp_path ${kind};`).join(" ");
+    const main = "daemon off; master_process off; pid nginx.pid; events {}";
+    await writeFile(
+      path.join(folder, "nginx.conf"),
+      `${main} http { access_log off; ${paths} ${site} }`,
+    );
+    return ["-p", folder, "-c", "nginx.conf", "-e", "stderr"];
+  },
+  async caddy(folder: string, port: number, upstream: string): Promise<string[]> {
+    const site = blockOf("caddyfile", {
+      "127.0.0.1:7400": upstream,
+      "app.example.org {": `http://:${String(port)} {\n\tbind 127.0.0.1`,
+    });
+    await writeFile(path.join(folder, "Caddyfile"), `{\n\tadmin off\n\tauto_https off\n}\n${site}`);
+    return ["run", "--config", "Caddyfile"];
+  },
+};
+
+async function startBehind(name: keyof typeof proxies) {
+  const [port = 0, nodePort = 0] = await pickPorts(2);
+  const folder = await mkdtemp(path.join(tmpdir(), "proxy-"));
+  const words = await proxies[name](folder, port, `127.0.0.1:${String(nodePort)}`);
+  const env = { ...process.env, XDG_CONFIG_HOME: folder, XDG_DATA_HOME: folder };
+  const proxy = spawn(name, words, { cwd: folder, env, stdio: ["ignore", "ignore", "pipe"] });
+  const exited = once(proxy, "close");
+  let said = "";
+  proxy.stderr.on("data", (text: Buffer) => (said += text.toString()));
+  const base = `http://127.0.0.1:${String(port)}/lattice`;
+  await soon(async () => {
+    assert.equal(proxy.exitCode, null, said);
+    return (await fetch(`${base}/healthz/live`).catch(() => undefined)) !== undefined;
+  });
+  return {
+    base,
+    start: () =>
+      startNode({
+        ...{ ...tallyOptions, listen: { port: nodePort }, secret: "s".repeat(43) },
+        auth: () => ann,
+      }),
+    async [Symbol.asyncDispose]() {
+      proxy.kill("SIGKILL");
+      await exited;
+      await rm(folder, { recursive: true });
+    },
+  };
+}
+
+for (const name of ["nginx", "caddy"] as const) {
+  const needs = [name, "openssl"] as const;
+
+  test(`calls, clients and editors get through ${name}`, requires(...needs), async () => {
+    await using proxy = await startBehind(name);
+    await using node = await proxy.start();
+    const key = "a/b ü//%2F?";
+    const added = await fetch(`${proxy.base}/fn/tally/${encodeURIComponent(key)}/add`, {
+      method: "POST",
+      headers: { authorization: `Bearer ${"t".repeat(12_000)}` },
+      body: "2",
+    });
+    assert.equal(await added.text(), "2");
+    await using client = await connect<TallyFunctions>({ nodes: [`${proxy.base}/`] });
+    assert.equal(await client.get("tally", key).add(1), 3);
+    using editor = yjsClient(proxy.base, `note/${encodeURIComponent(key)}`);
+    editor.body.insert(0, "typed");
+    await soon(async () => (await node.get("note", key).body()) === "typed");
+  });
+
+  test(`behind ${name} an EventSource comes through a restart`, requires(...needs), async (t) => {
+    await using proxy = await startBehind(name);
+    await using first = await proxy.start();
+    const source = new EventSource(`${proxy.base}/fn/tally/a`);
+    t.after(() => source.close());
+    let shown = "";
+    let openCount = 0;
+    source.addEventListener("message", ({ data }) => (shown = String(data)));
+    source.addEventListener("open", () => (openCount += 1));
+    await soon(() => shown === '{"count":0}');
+    await first.leave();
+    await soon(() => openCount > 1 || source.readyState === source.CLOSED);
+    assert.equal(openCount, 2, "the proxy has answered for the node");
+    assert.equal((await fetch(source.url)).status, 502);
+    await using second = await proxy.start();
+    await second.get("tally", "a").add(7);
+    await soon(() => shown === '{"count":7}');
+  });
+
+  test(
+    `behind ${name} the console works, and the site's pages may call`,
+    requires(...needs, "chromium"),
+    async () => {
+      await using proxy = await startBehind(name);
+      await using node = await proxy.start();
+      const base = proxy.base.replace("127.0.0.1", strangerHost);
+      await using browser = await visitPage(`${base}/console/#state?function=tally&key=a%2Fb`);
+      const { page, complaints } = browser;
+      page.setDefaultTimeout(patienceMs);
+      await page.getByRole("cell", { name: "primary" }).waitFor();
+      await node.get("tally", "a/b").add(4711);
+      await page.getByText("count: 4711").waitFor();
+      const call = `fetch("${base}/fn/tally/a/touch", { method: "POST" }).then((a) => a.status)`;
+      assert.equal(await page.evaluate(call), 204);
+      const dial = `new Promise((done) => {
+        const socket = new WebSocket("${base.replace("http", "ws")}/");
+        socket.onopen = socket.onerror = ({ type }) => done(type);
+      })`;
+      assert.equal(await page.evaluate(dial), "open");
+      assert.deepEqual(complaints, []);
+    },
+  );
+}
