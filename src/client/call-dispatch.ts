@@ -169,7 +169,7 @@ export class CallDispatch {
       settled: call.number === 0 ? 0 : this.#engine.settled,
       retry: attempts?.mayHaveRun === true,
       degradedAllowed: call.degradedAllowed,
-      piped: request.isPiped === true,
+      piped: request.laterStages !== undefined,
       seen: this.#session?.seenOf(call.partition),
       input: call.input,
     });

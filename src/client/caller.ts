@@ -6,6 +6,7 @@ import { decodeValue } from "../codec/value-bytes.ts";
 import { checkStatelessCall } from "../definition/call-options.ts";
 import type { HandleCall } from "../definition/handle.ts";
 import type { Reply } from "../definition/reply.ts";
+import { chainDeadlineMs } from "../definition/pipe.ts";
 import { assert } from "../model/assert.ts";
 import { LatticeError, withDetails } from "../model/error.ts";
 import { limits } from "../model/limits.ts";
@@ -148,6 +149,7 @@ export class Caller implements CallOwner {
     const sequence = this.#engine.nextNumber();
     const isKeyed = options.idempotencyKey !== undefined;
     const isNumbered = this.#protection && !query && !isKeyed && !entry.stateless;
+    const deadlineMs = chainDeadlineMs(entry.deadlineMs, request, this.#deadlineMsOf);
     return new PendingCall({
       owner: this,
       request,
@@ -158,11 +160,14 @@ export class Caller implements CallOwner {
       number: isNumbered ? sequence : 0,
       sequence,
       startedAt: this.#platform.clock.now(),
-      totalMs: totalMsOf(entry.deadlineMs, options.timeoutMs),
+      totalMs: totalMsOf(deadlineMs, options.timeoutMs),
       resolve,
       reject,
     });
   }
+
+  readonly #deadlineMsOf = (functionName: string): number | undefined =>
+    this.#table.functions.get(functionName)?.deadlineMs;
 
   #listen(call: PendingCall, signal: AbortSignal): void {
     call.stopListening = this.#aborts.add(signal, () => {

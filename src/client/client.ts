@@ -159,6 +159,8 @@ export class Connection implements NodeLinksEvents {
   #opening:
     { resolve: () => void; reject: (error: LatticeError) => void; isOwnNode: boolean } | undefined;
   #openTimer: Timer | undefined;
+  /** As the settings name it, or else the first node that answered. */
+  #cluster: string;
   /** A node has refused this client, so there is one. */
   #wasRefused = false;
   #closing: Promise<void> | undefined;
@@ -169,6 +171,7 @@ export class Connection implements NodeLinksEvents {
     this.platform = platform;
     const table = this.table;
     const { nodes, cluster, direct, protection, session, auth } = settings;
+    this.#cluster = cluster;
     const links = new NodeLinks({
       caller: platform.ids.unique(),
       platform,
@@ -252,9 +255,10 @@ export class Connection implements NodeLinksEvents {
   }
 
   welcomed(link: NodeLink, welcome: WelcomeMessage): void {
-    const { cluster } = this.#settings;
-    if (cluster === "" || welcome.cluster === cluster) return;
-    const message = `it belongs to cluster "${welcome.cluster}", not to "${cluster}"`;
+    // Later, the address of a dead node may belong to a stranger.
+    this.#cluster ||= welcome.cluster;
+    if (welcome.cluster === this.#cluster) return;
+    const message = `it belongs to cluster "${welcome.cluster}", not to "${this.#cluster}"`;
     this.#misfits.set(link.address, message);
     throw new LatticeError("incompatible", message);
   }
@@ -342,7 +346,9 @@ export class Connection implements NodeLinksEvents {
   #denied(why: string): void {
     const error = new LatticeError("unauthenticated", why);
     this.#openFailed(error);
-    if (!this.links.isConnected) this.#caller.denied(error);
+    if (this.links.isConnected) return;
+    this.#caller.denied(error);
+    if (this.#settings.hasFixedToken) this.#watches.fail(error);
   }
 
   /** Waiting is pointless if every join address belongs to another cluster. */

@@ -12,7 +12,7 @@ export interface ConnectOptions {
    * attached. `http:` and `https:` stand for `ws:` and `wss:`.
    */
   readonly nodes: readonly string[];
-  /** Refuse clusters with another name with `incompatible`. @default any name */
+  /** Refuse clusters with another name with `incompatible`. @default that of the first node that answers */
   readonly cluster?: string | undefined;
   /**
    * How long `connect` tries before it fails with `unavailable`, in milliseconds, 1 … 300,000.
@@ -63,6 +63,8 @@ export interface ConnectSettings {
   /** `undefined`: the calls are in no session. */
   readonly session: SessionMarks | undefined;
   readonly auth: Credentials | undefined;
+  /** `auth` was given as a string, so a refusal of it is final. */
+  readonly hasFixedToken: boolean;
 }
 
 /** Gets what tells the cluster who the client is. */
@@ -102,6 +104,7 @@ export function checkConnectOptions(options: ConnectOptions): ConnectSettings {
     direct: direct ?? !nodes.some(hasPath),
     session: marksOf(session, options.token),
     auth: typeof auth === "string" ? () => auth : auth,
+    hasFixedToken: typeof auth === "string",
   };
 }
 

@@ -332,7 +332,7 @@ export class NodeLink {
       else if (message.type === "renew") this.#renew();
       else if (message.type === "refused") this.#refusedBy(message);
       else this.#owner.message(this, message);
-    } else if (this.#state === "opening") {
+    } else if (this.#state === "opening" && this.#channel?.isOpen === true) {
       this.#greeted(message);
     }
     // Closed: messages that still arrive are ignored.

@@ -231,6 +231,11 @@ export class Watches {
     session.link = undefined;
   }
 
+  /** Ends all watches with this error. */
+  fail(error: LatticeError): void {
+    for (const session of [...this.#sessions.values()]) session.values.end({ error });
+  }
+
   /** Ends all watches; their loops end normally. */
   close(): void {
     this.#isClosed = true;

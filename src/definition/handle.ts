@@ -111,8 +111,8 @@ export interface HandleCall {
   /** As the caller gave it, unchecked; `undefined` when there is none. */
   readonly input: unknown;
   readonly options: CallOptions;
-  /** It is the first stage of a chain: the input contains the others. */
-  readonly isPiped?: boolean;
+  /** For the first stage of a chain, whose input contains the others: their functions. */
+  readonly laterStages?: readonly string[];
 }
 
 export interface HandleWatch {

@@ -5,7 +5,7 @@
 import { LatticeError } from "../model/error.ts";
 import { limits } from "../model/limits.ts";
 import { noCallOptions } from "./call-options.ts";
-import { refuseArguments, stageOf, type HandleStage } from "./handle.ts";
+import { refuseArguments, stageOf, type HandleCall, type HandleStage } from "./handle.ts";
 import { losesArguments } from "./one-input.ts";
 
 /** A handler of a handle. */
@@ -51,13 +51,25 @@ export function pipe<F extends Stage, S extends readonly [Stage, ...Stage[]]>(
     if (stage.options !== noCallOptions) throw invalid("options belong to the first stage");
   }
   const then = stages.map((stage) => [stage.functionName, stage.key, stage.operation]);
+  const laterStages = stages.map((stage) => stage.functionName);
   const run = (input: unknown, ...extra: unknown[]): Promise<unknown> => {
     if (losesArguments(input, extra)) return refuseArguments(head);
     const piped = { input, then };
-    return source.call({ functionName, key, operation, input: piped, options, isPiped: true });
+    return source.call({ functionName, key, operation, input: piped, options, laterStages });
   };
   // The result type follows from the types of the stages, which are not known here.
   return run as unknown as (...args: Parameters<F>) => never;
+}
+
+/** The time of a whole call: each stage of a chain has the deadline of its own function. */
+export function chainDeadlineMs(
+  firstMs: number,
+  { laterStages }: Pick<HandleCall, "laterStages">,
+  deadlineMsOf: (functionName: string) => number | undefined,
+): number {
+  if (laterStages === undefined) return firstMs;
+  const totalMs = laterStages.reduce((sum, name) => sum + (deadlineMsOf(name) ?? 0), firstMs);
+  return Math.min(totalMs, limits.deadlineMsMax);
 }
 
 function describe(method: Stage): HandleStage {

@@ -125,6 +125,11 @@ export class Registry {
     return this.#functions.get(functionName)?.settings.whenSplit ?? "serve";
   }
 
+  /** `undefined` for a function that this node does not have. */
+  deadlineMsOf(functionName: string): number | undefined {
+    return this.#functions.get(functionName)?.settings.deadlineMs;
+  }
+
   /** Who follows the events of a function: subscriptions by the name of the follower. */
   followersOf(functionName: string): RegisteredFunction["followers"] {
     return this.#functions.get(functionName)?.followers ?? new Map();

@@ -354,8 +354,12 @@ export class Turns implements TurnWatcher, TurnEnds {
     const deadlineAt = isUnattended(request) ? Infinity : turn.deadlineAt;
     const { partition } = request.address;
     const retryAfterMs = this.#services.moves?.retryAfterMs(partition, operation, deadlineAt) ?? 0;
-    if (retryAfterMs === 0 || turn.isNested) this.#begin(turn, queue, now);
-    else this.settle(turn, failed(failures.moving(turn, retryAfterMs)));
+    if (retryAfterMs === 0 || turn.isNested) {
+      this.#begin(turn, queue, now);
+      return;
+    }
+    // Not metered: the call comes again, and has not failed.
+    this.#report(turn, failed(failures.moving(turn, retryAfterMs)));
   }
 
   /** Starts a turn; `queue` is that of its entity, if there is one. */
@@ -460,10 +464,6 @@ export class Turns implements TurnWatcher, TurnEnds {
   }
 
   settle(turn: Turn, outcome: TurnOutcome): void {
-    turn.phase = "settled";
-    this.#inFlightCount -= 1;
-    if (turn.openId > 0) this.#open.delete(turn.openId);
-    this.#wheel.cancel(turn);
     const { isInternal } = turn.operation;
     const resultBytes = outcome.type === "ok" ? outcome.value.length : 0;
     if (outcome.type === "ok") {
@@ -472,10 +472,18 @@ export class Turns implements TurnWatcher, TurnEnds {
       if (!isInternal) this.meter.succeeded(turn, resultBytes);
     } else if (outcome.type === "failed" && !isInternal) this.meter.failed(turn, outcome.error);
     this.#noteLatency(turn);
-    turn.span?.end(outcome);
     // A call that is offered degraded service will be repeated, and is counted then.
-    turn.request.settle(named(turn, outcome));
+    this.#report(turn, outcome);
     if (isInternal || resultBytes > largeResultBytes) this.meter.skip();
+  }
+
+  #report(turn: Turn, outcome: TurnOutcome): void {
+    turn.phase = "settled";
+    this.#inFlightCount -= 1;
+    if (turn.openId > 0) this.#open.delete(turn.openId);
+    this.#wheel.cancel(turn);
+    turn.span?.end(outcome);
+    turn.request.settle(named(turn, outcome));
   }
 
   #noteLatency({ operation, request }: Turn): void {

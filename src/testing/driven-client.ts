@@ -37,7 +37,7 @@ export function drivenHandle(
     key,
     call: (call) => {
       const run = inner.with(call.options)[call.operation] as (input: unknown) => Promise<unknown>;
-      const stage = call.isPiped === true ? stageOf(run) : undefined;
+      const stage = call.laterStages === undefined ? undefined : stageOf(run);
       return time.settled(stage === undefined ? run(call.input) : stage.source.call(call));
     },
     lacks: (_, operation) => stageOf(inner[operation] as () => unknown) === undefined,

@@ -55,6 +55,7 @@ const principals: Record<string, Principal | undefined> = {
   reader: { id: "reader", grants: [{ may: ["query", "watch"], functions: "room" }] },
 };
 const seen: Credentials[] = [];
+const revoked = new Set<string>();
 
 let nodes: Node<typeof functions>[] = [];
 
@@ -63,6 +64,7 @@ before(async () => {
     seen.push(credentials);
     const { token = "" } = credentials;
     if (token === "broken") throw new Error("the database is away");
+    if (revoked.has(token)) return undefined;
     if (token.startsWith("short")) return { id: "short", expiresAt: Date.now() + 600 };
     return principals[token];
   };
@@ -164,6 +166,16 @@ test("whoever shows no new credentials is refused once the old ones have expired
   await assert.rejects(
     async () => {
       for (;;) await client.get("room", "long").vote();
+    },
+    { code: "unauthenticated" },
+  );
+});
+
+test("a watch ends when the client's only token is refused, instead of dialling for ever", async () => {
+  await using client = await connectAs("short-lived");
+  await assert.rejects(
+    async () => {
+      for await (const _ of client.get("room", "revoked").watch()) revoked.add("short-lived");
     },
     { code: "unauthenticated" },
   );

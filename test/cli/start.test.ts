@@ -1,6 +1,8 @@
 /** Nodes as they run in production, and clients that have to say who they are. */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { after, test } from "node:test";
@@ -8,7 +10,8 @@ import { pathToFileURL } from "node:url";
 import type { KnownToken } from "latticework/node";
 import { bundle } from "../../scripts/programs/bundle.ts";
 import { functionsFile } from "../../src/cli/init/template.ts";
-import { CliProcess, runCli } from "./cli-process.ts";
+import { requires } from "../support/requires.ts";
+import { CliProcess, program, runCli } from "./cli-process.ts";
 
 const folder = mkdtempSync(path.join(tmpdir(), "latticework-start-"));
 after(() => {
@@ -49,6 +52,21 @@ for (const [index, [phase, lines, flags, sign]] of phases.entries()) {
     assert.equal((await node.ended).how, 0);
   });
 }
+
+test("SIGTERM ends any command as process 1, as in a container", requires("pidns"), async () => {
+  const file = await moduleWith("first.mjs", "");
+  const node = new CliProcess(["start", file, "--port", "0"]);
+  const [, address = ""] = await node.said(/(ws:\S+) {2}cluster/);
+  const words = [program, "watch", "cart/alice", "total", "--node", address];
+  const box = spawn("unshare", ["--pid", "--kill-child", process.execPath, ...words]);
+  await once(box.stdout, "data");
+  const pid = String(box.pid);
+  process.kill(parseInt(readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8")), "SIGTERM");
+  await once(box, "exit");
+  node.signal("SIGKILL");
+  await node.ended;
+  assert.equal(box.exitCode, 143);
+});
 
 test("a node that its cluster has forgotten ends with an error", async () => {
   const file = await moduleWith("forgotten.mjs", "setInterval(() => {}, 1000);");

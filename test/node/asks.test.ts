@@ -159,6 +159,7 @@ function ownerOf(time: VirtualTime, sent: CallMessage[]): NodeCallOwner {
     endAfter: (remainingMs) => remainingMs,
     whenSplitOf: () => "serve",
     chooseTarget: () => "other",
+    unavailable: () => assert.fail("there is a node"),
     submit: () => assert.fail("it is not led here"),
     serve: () => assert.fail("it is a turn and no more"),
     send: (_node, message) => sent.push(message),

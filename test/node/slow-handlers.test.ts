@@ -1,7 +1,7 @@
 /** Handlers that take seconds: they get their deadline however they are reached, and moves wait for them. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { crdt, defineFunction, on } from "latticework";
+import { crdt, defineFunction, on, pipe } from "latticework";
 import { createTestCluster } from "latticework/testing";
 import { z } from "zod";
 
@@ -41,6 +41,7 @@ const chat = defineFunction({
       if (to === "") ctx.send(stateless, ctx.key).work(job);
       else ctx.send(worker, to).work(job);
     },
+    pass: (_ctx, job: Job) => job,
     emit(ctx, job: Job) {
       ctx.emit("asked", job);
     },
@@ -76,6 +77,15 @@ test("a handler has all of its deadline when it is sent, follows an event or is 
   await client.get("worker", "d").later({ id: "timer", ms });
   await cluster.advance(ms + 5_000);
   assertEachRanOnce(["sent", "stateless", "event", "timer"]);
+});
+
+test("a later stage of a chain has its own deadline, not that of the first", async () => {
+  await using cluster = await start(3);
+  for (const [id, caller] of Object.entries({ a: cluster.client, b: cluster.node("node-1") })) {
+    const chain = pipe(caller.get("chat", id).pass, caller.get("worker", id).work);
+    await chain({ id, ms: 100_000 });
+  }
+  assertEachRanOnce(["a", "b"]);
 });
 
 test("time in a key's queue is not taken from a sent call or a timer", async () => {
@@ -139,6 +149,9 @@ for (const [move, perform] of Object.entries(moves)) {
     await Promise.all([...calls, moved]);
     assertEachRanOnce(made);
     assert.ok(slowestMs < 1_000, `${String(slowestMs)} virtual ms`);
+    for (const node of running) {
+      assert.equal(node.stats({ function: "worker" }).functions[0]?.failures, 0, node.id);
+    }
   });
 }
 

@@ -30,6 +30,20 @@ for (const [what, settings] of strangers) {
   });
 }
 
+test("a client does not take a stranger at the address of a dead node for its cluster", async () => {
+  const cluster = new VirtualCluster(5);
+  await cluster.form(["a"]);
+  const client = await cluster.client("client", ["a"]);
+  const ledger = client.get("ledger", "k").with({ timeoutMs: 20_000 });
+  await cluster.settled(ledger.add(1));
+  cluster.crash("a");
+  const { node } = await cluster.begin("a", { cluster: "blog" });
+  await assert.rejects(cluster.settled(ledger.add(1)), /belongs to cluster "blog"/);
+  assert.equal(node.status().entities, 0);
+  await cluster.settled(client.close());
+  await cluster.end();
+});
+
 test("a newcomer joins although one of its addresses belongs to a stranger", async () => {
   const cluster = new VirtualCluster(2);
   await cluster.form(["a"]);

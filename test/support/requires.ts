@@ -15,6 +15,7 @@ export type Need =
   | "netns"
   | "nginx"
   | "openssl"
+  | "pidns"
   | "systemd"
   | "tmpfs"
   | "user"
@@ -38,6 +39,7 @@ const checks: Readonly<Record<Need, () => string | undefined>> = {
   nginx: () => spawnSync("nginx", ["-v"]).error?.message,
   curl: () => spawnSync("curl", ["--version"]).error?.message,
   openssl: () => spawnSync("openssl", ["version"]).error?.message,
+  pidns: () => problemOf(spawnSync("unshare", ["--pid", "--fork", "true"], { encoding: "utf8" })),
   systemd: () => spawnSync("systemd-analyze", ["--version"]).error?.message,
   tmpfs: () =>
     problemOf(

@@ -6,6 +6,7 @@ import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
 import { checkStatelessCall } from "../../definition/call-options.ts";
 import type { Handle, HandleCall, HandleCallee } from "../../definition/handle.ts";
 import { createHandle } from "../../definition/handle.ts";
+import { chainDeadlineMs } from "../../definition/pipe.ts";
 import type { Reply } from "../../definition/reply.ts";
 import type { AnyFunction } from "../../definition/function-definition.ts";
 import { isInternalName } from "../../functions/internal-name.ts";
@@ -314,12 +315,14 @@ export class NodeCaller implements Calls, NodeCallOwner {
   }
 
   #make(
-    { functionName, key, options, isPiped }: HandleCall,
+    call: HandleCall,
     { name: operation, isQuery, function: { settings } }: RegisteredOperation,
     { input, isProtected, session, principal = "", isUnconnected }: CallParts,
     done: (end: NodeCallEnd) => void,
   ): void {
-    const timeoutMs = options.timeoutMs ?? settings.deadlineMs;
+    const { functionName, key, options } = call;
+    const timeoutMs =
+      options.timeoutMs ?? chainDeadlineMs(settings.deadlineMs, call, this.#deadlineMsOf);
     const idempotencyKey = isProtected ? options.idempotencyKey : "";
     const isNumbered = idempotencyKey === undefined;
     const bytes = input === undefined ? noBytes : encodeValue(input);
@@ -335,12 +338,15 @@ export class NodeCaller implements Calls, NodeCallOwner {
       terms: termsOfCall(name, { principal, inSession: session !== undefined }, options, isQuery),
       timeoutMs,
       numbers: isNumbered ? this.engine : noNumbers,
-      isPiped,
+      isPiped: call.laterStages !== undefined,
       isOrdered: options.ordered,
       isRetry: false,
       session,
     });
   }
+
+  readonly #deadlineMsOf = (functionName: string): number | undefined =>
+    this.#options.registry.deadlineMsOf(functionName);
 
   /** Makes a call that also ends when `signal` is aborted. */
   callUntil(

@@ -197,11 +197,9 @@ export class OutboxDriver {
   }
 
   #timeoutOf({ functionName, operation }: OutboxEntry): number {
-    const { registry } = this.#options;
     // A handler that only other nodes have may take as long as any; a relay of events runs none.
     const unknownMs = isInternalName(operation) ? 0 : limits.deadlineMsMax;
-    const isKnown = registry.has(functionName);
-    const deadlineMs = isKnown ? registry.find(functionName).settings.deadlineMs : unknownMs;
+    const deadlineMs = this.#options.registry.deadlineMsOf(functionName) ?? unknownMs;
     return Math.min(deliveryWaitMs + deadlineMs, this.#timeoutMsMax);
   }
 
