@@ -1,14 +1,27 @@
 /** Inputs and results as people and shells write them. */
 import type { Value } from "latticework";
+import { checkJsonNumbers } from "../codec/json-numbers.ts";
 import { valueFromJson, valueToJson, type JsonValue } from "../codec/value-json.ts";
+import { quoted } from "../views/wording.ts";
+import { UsageError } from "./usage-error.ts";
 
-/** JSON, or the word itself: `tea` needs no quotes within quotes. */
+/**
+ * JSON, or the word itself: `tea` needs no quotes within quotes.
+ * @throws UsageError for a number that would arrive as another
+ */
 export function inputOf(word: string): Value {
   let json: unknown;
   try {
-    json = JSON.parse(word);
+    // `"$(cat input.json)"` passes a byte-order mark on.
+    json = JSON.parse(word.replace(/^\uFEFF/, ""));
   } catch {
     return word;
+  }
+  try {
+    checkJsonNumbers(word);
+  } catch (error) {
+    const inShell = typeof json === "number" ? ` (in a shell: ${quoted(`"${word}"`)})` : "";
+    throw new UsageError(`${(error as Error).message}${inShell}`);
   }
   return valueFromJson(json, "input");
 }

@@ -1,4 +1,5 @@
 /** Inputs and results as JSON. */
+import { checkJsonNumbers } from "../codec/json-numbers.ts";
 import { valueFromJson, valueToJson } from "../codec/value-json.ts";
 import { LatticeError } from "../model/error.ts";
 import type { Value } from "../model/value.ts";
@@ -17,11 +18,13 @@ export function inputOf(text: string): Value | undefined {
   if (text === "") return undefined;
   let json: unknown;
   try {
-    json = JSON.parse(text);
+    // A body that comes from a file may begin with a byte-order mark.
+    json = JSON.parse(text.startsWith("\uFEFF") ? text.slice(1) : text);
   } catch (error) {
     const why = error instanceof Error ? error.message : String(error);
     throw new LatticeError("invalid_argument", `the input is not JSON: ${why}`, { cause: error });
   }
+  checkJsonNumbers(text);
   return valueFromJson(json, "input");
 }
 

@@ -66,6 +66,14 @@ test("numbers read the same in any notation, or are refused", () => {
     assert.throws(() => numberIn(text), /^LatticeError: (it is no JSON|-?\d+ has more digits)/);
 });
 
+test("a number that would become another is refused in any notation, and in a line of any length", () => {
+  const filler = "x".repeat(200_000);
+  for (const number of ["912345678901234567", "9007199254740993.0", "1e-400"]) {
+    const line = `{"function":"f","key":"k","state":{"a":"${filler}","n":${number}}}`;
+    assert.throws(() => entryOf(line), /write it as a string/);
+  }
+});
+
 test("what is wrong in a line is said", () => {
   const known = '"function":"f","key":"k","state":{}';
   for (const [line, says] of [

@@ -3,6 +3,7 @@
  *
  *     {"function":"cart","key":"alice","state":{"items":{"tea":2}},"changedAt":"2026-12-24T17:40:48.123Z"}
  */
+import { checkJsonNumbers } from "../../codec/json-numbers.ts";
 import { valueFromJson, valueToJson } from "../../codec/value-json.ts";
 import { isRecord } from "../../definition/options.ts";
 import { LatticeError } from "../../model/error.ts";
@@ -44,7 +45,7 @@ export function entryOf(line: string): AnyEntry {
   if (!isRecord(json)) throw invalid(`it must be an object, got ${shown(json)}`);
   const { state, image } = json;
   if (image !== undefined) return imageFrom(json);
-  checkNumbers(line);
+  checkJsonNumbers(line);
   if (!isRecord(state)) throw invalid(`state must be an object, got ${shown(state)}`);
   // Some programs write what is missing as null.
   const { timers = null, expiresAt = null, changedAt = null, ...entry } = json;
@@ -59,20 +60,6 @@ export function entryOf(line: string): AnyEntry {
 
 function expiryOf(value: unknown): number {
   return value === never ? Infinity : timeOf("expiresAt", value);
-}
-
-/** Whole numbers of so many digits may be more exact than JavaScript's, and would become others. */
-const longNumber = /(?<![\d.])-?\d{16,}(?![\d.e])/gi;
-const anyText = /"[^"\\]*(?:\\.[^"\\]*)*"/g;
-/** What is longer has not been typed. */
-const typedLengthMax = 100_000;
-
-function checkNumbers(line: string): void {
-  if (line.length > typedLengthMax || line.search(longNumber) < 0) return;
-  for (const [number] of line.replace(anyText, '""').matchAll(longNumber)) {
-    if (String(Number(number)) === number) continue;
-    throw invalid(`${number} has more digits than a number can keep: write it as a text`);
-  }
 }
 
 function imageFrom(json: object): ImageEntry {
