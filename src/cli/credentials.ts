@@ -2,19 +2,33 @@
  * What tells a cluster who its user is: `LATTICEWORK_TOKEN`, or a file named by
  * `LATTICEWORK_TOKEN_FILE`. No flag, because other users of the machine can read those.
  */
-import { readFileSync } from "node:fs";
+import { readTextFile } from "./text-file.ts";
 import { UsageError } from "./usage-error.ts";
 
-/** Undefined if there is none. @throws UsageError if the file cannot be read */
+/** Undefined if there is none. @throws UsageError if the file cannot be read or is empty */
 export function tokenFromEnvironment(): string | undefined {
-  const { LATTICEWORK_TOKEN: token = "", LATTICEWORK_TOKEN_FILE: file = "" } = process.env;
-  if (token !== "") return token;
+  const { LATTICEWORK_TOKEN: given = "", LATTICEWORK_TOKEN_FILE: file = "" } = process.env;
+  if (given.trim() !== "") return given.trim();
   if (file === "") return undefined;
+  let token: string;
   try {
-    return readFileSync(file, "utf8").trim();
+    token = readTextFile(file).trim();
   } catch (error) {
     throw new UsageError(`LATTICEWORK_TOKEN_FILE cannot be read: ${(error as Error).message}`);
   }
+  if (token === "") throw new UsageError(`LATTICEWORK_TOKEN_FILE names an empty file: ${file}`);
+  return token;
+}
+
+/** For requests by HTTP. @throws UsageError for a token that no header can carry */
+export function authorizationHeaders(): Readonly<Record<string, string>> {
+  const token = tokenFromEnvironment();
+  if (token === undefined) return {};
+  if (/^[ -~\u00A0-\u00FF]+$/.test(token)) return { authorization: `Bearer ${token}` };
+  throw new UsageError(
+    "the token contains a line break or another character that HTTP cannot carry: " +
+      "LATTICEWORK_TOKEN or LATTICEWORK_TOKEN_FILE must hold the token and nothing else",
+  );
 }
 
 /** What a person has typed, for the rest of this process. */

@@ -116,10 +116,17 @@ test("a minted token opens a cluster that wants to know its clients", async () =
   assert.match(stranger.stderr, /unauthenticated/);
   const tokenFile = path.join(folder, "token");
   writeFileSync(tokenFile, `${token}\n`);
-  for (const env of [{ LATTICEWORK_TOKEN: token }, { LATTICEWORK_TOKEN_FILE: tokenFile }]) {
+  const wideFile = path.join(folder, "token-of-powershell");
+  writeFileSync(wideFile, `\uFEFF${token}\r\n`, "utf16le");
+  const files = [tokenFile, wideFile].map((each) => ({ LATTICEWORK_TOKEN_FILE: each }));
+  for (const env of [{ LATTICEWORK_TOKEN: token }, ...files]) {
     const called = await runCli(words, { env });
     assert.equal(called.how, 0, called.stderr);
   }
+  writeFileSync(tokenFile, `${token}\nand more\n`);
+  const status = await runCli(["status", "--node", address], { env: files[0]! });
+  assert.equal(status.how, 2);
+  assert.match(status.stderr, /must hold the token and nothing else/);
   const watched = await runCli(["watch", "cart/alice", "--node", address], {
     env: { LATTICEWORK_TOKEN: token },
   });

@@ -3,8 +3,8 @@
  * `LATTICEWORK_SECRET_FILE`, a file that holds it. Two of them, while it is being changed, are
  * separated by white space, the new one first. `startNode` itself reads neither.
  */
-import { readFileSync } from "node:fs";
 import { LatticeError } from "../../model/error.ts";
+import { readTextFile } from "../text-file.ts";
 
 type Secret = string | readonly [string, string];
 
@@ -20,7 +20,7 @@ export function secretFromEnvironment(
   if (file === undefined || file === "") return undefined;
   const where = `LATTICEWORK_SECRET_FILE ${file}`;
   try {
-    return secretsIn(readFileSync(file, "utf8"), where);
+    return secretsIn(readTextFile(file), where);
   } catch (cause) {
     if (cause instanceof LatticeError) throw cause;
     throw new LatticeError("invalid_argument", `${where} cannot be read`, { cause });

@@ -7,11 +7,12 @@
  */
 import { createHash } from "node:crypto";
 import { createReadStream, createWriteStream } from "node:fs";
-import { mkdtemp, open, readFile, rm, stat } from "node:fs/promises";
+import { mkdtemp, open, rm, stat } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { pipeline } from "node:stream/promises";
 import { createGunzip } from "node:zlib";
+import { readTextFile } from "../text-file.ts";
 import { UsageError } from "../usage-error.ts";
 import { lastLineIn } from "./last-line.ts";
 
@@ -76,7 +77,7 @@ export async function openBackup(from: string, show: (share: number) => void): P
   const file = isFolder ? path.join(from, linesName) : from;
   if (!isFolder && (await isPacked(file)))
     return unpacked([createReadStream(file), createGunzip()], show);
-  const manifest = manifestIn(isFolder ? await manifestOf(from) : await lastLineOf(file), from);
+  const manifest = manifestIn(isFolder ? manifestOf(from) : await lastLineOf(file), from);
   await check(file, manifest, show);
   return { manifest, file, close: () => Promise.resolve() };
 }
@@ -107,9 +108,9 @@ async function isPacked(name: string): Promise<boolean> {
   return buffer.readUInt16BE() === 0x1f8b;
 }
 
-async function manifestOf(folder: string): Promise<string> {
+function manifestOf(folder: string): string {
   try {
-    return await readFile(path.join(folder, manifestName), "utf8");
+    return readTextFile(path.join(folder, manifestName));
   } catch {
     const why = `${manifestName} is missing, which is written last: the backup was interrupted`;
     throw new UsageError(`${folder} holds no whole backup: ${why}`);

@@ -1,0 +1,15 @@
+/** Small text files as editors and shells save them: PowerShell's `>` writes UTF-16, for example. */
+import { readFileSync } from "node:fs";
+
+/** The text without a byte-order mark, and with `\n` as its line ends. @throws as `readFileSync` */
+export function readTextFile(file: string): string {
+  const bytes = readFileSync(file);
+  return new TextDecoder(encodingOf(bytes)).decode(bytes).replaceAll(/\r\n?/g, "\n");
+}
+
+/** Without a mark, UTF-16 shows in the zero byte of a first character from ASCII. */
+function encodingOf([first, second]: Uint8Array): string {
+  if ((first === 0xff && second === 0xfe) || second === 0) return "utf-16le";
+  if ((first === 0xfe && second === 0xff) || first === 0) return "utf-16be";
+  return "utf-8";
+}
