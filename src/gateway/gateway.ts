@@ -13,6 +13,7 @@ import type { SocketRoute } from "../transport/node/websocket-transport.ts";
 import { AllowedOrigins } from "../transport/origins.ts";
 import { demand, principalOf, type AdmittedRequest } from "./admission.ts";
 import { answerAdmin } from "./admin/admin-route.ts";
+import { answerExports } from "./admin/forwarded-export.ts";
 import { answerCall } from "./call-route.ts";
 import { ConsoleRoute } from "./console-route.ts";
 import { answeringPages } from "./cross-origin.ts";
@@ -81,6 +82,7 @@ export class Gateway {
     this.#node = node;
     this.#answerPassedOn = this.#guarded(node.parts.settings.allowedOrigins);
     this.#yjs.open(node);
+    answerExports(node);
   }
 
   readonly onSocket: SocketRoute = (request) => this.#yjs.onSocket(request);

@@ -19,6 +19,7 @@ export function statusOf(
     leaving: life.leaving,
     members: [...parts.cluster.members.values()].map((member) => ({
       id: member.id,
+      boot: member.boot,
       address: member.address,
       status: member.status,
       leaving: member.leaving,

@@ -77,6 +77,8 @@ export interface UndefinedFunction {
 
 export interface MemberState {
   readonly id: NodeId;
+  /** Tells its process from any other with the same id. Nodes of version 0.1.0 do not report it. */
+  readonly boot?: number;
   readonly address: string;
   readonly status: MemberStatus;
   readonly leaving: boolean;

@@ -18,7 +18,9 @@ export function undefinedFunctionsOf({
       if (name.startsWith(defined)) continue;
       const { functionName } = splitEntityName(name);
       if (registry.has(functionName)) defined = `${functionName}/`;
-      else counts.set(functionName, (counts.get(functionName) ?? 0) + 1);
+      // A deleted key is remembered for a while.
+      else if (replica.stateBytes(name) > 0)
+        counts.set(functionName, (counts.get(functionName) ?? 0) + 1);
     }
   }
   counts.delete(relayFunction);

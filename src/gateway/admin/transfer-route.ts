@@ -5,21 +5,24 @@
  *          ?function=cart             only of this function; may be given again
  *          &after=cart/alice          only those behind this one, in the order of their names
  *          &form=images               as backups have them
+ *          &forward                   at any node: it asks the one that leads the partition
  *   POST /admin/import                writes the keys in the body, at any node
  *          ?replace-before=TIME       also over later changes, if they were made before this time
  *          &dry-run                   only says what would become of them
  *          &no-timers                 leaves out timers and expiry
+ *          &delete                    deletes these keys instead, if no node defines their function
  */
 import { LatticeError } from "../../model/error.ts";
 import type { PartitionId } from "../../model/ids.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
-import type { AnyEntry } from "../../node/transfer/state-entry.ts";
-import type { WriteOptions } from "../../node/transfer/write-state.ts";
 import type { HttpAnswer } from "../../transport/http.ts";
 import { isoTime, parseIsoTime } from "../../platform/iso-time.ts";
 import type { Adoption } from "../../state/whole-state.ts";
 import { demand, type AdmittedRequest } from "../admission.ts";
-import { entryOf, lineOf } from "./state-lines.ts";
+import { deleteKey } from "./delete-key.ts";
+import { forwardedLines } from "./forwarded-export.ts";
+import { partitionLines } from "./partition-lines.ts";
+import { entryOf } from "./state-lines.ts";
 
 /** What has become of the lines of a body. */
 export interface WrittenLines {
@@ -56,17 +59,18 @@ export async function exportPartition(
   demand(request, "operate");
   const options = new URLSearchParams(request.query);
   const functions = options.getAll("function");
-  const slices = node.readPartition(partitionOf(node, partition), {
+  const read = options.has("forward") ? forwardedLines : partitionLines;
+  const texts = read(node, partitionOf(node, partition), {
     functions: functions.length === 0 ? undefined : functions,
     after: options.get("after") ?? "",
     form: options.get("form") === "images" ? "images" : "values",
   });
   // Whoever does not lead it says so before there is an answer.
-  const first = await slices.next();
+  const first = await texts.next();
   return {
     status: 200,
     headers: { "content-type": "application/x-ndjson", "cache-control": "no-store" },
-    body: linesOf(first, slices),
+    body: joined(first, texts),
   };
 }
 
@@ -77,18 +81,12 @@ function partitionOf(node: LatticeNode, text: string): PartitionId {
   throw new LatticeError("not_found", `there is no partition '${text.slice(0, 64)}'; ${wanted}`);
 }
 
-type Entries = readonly AnyEntry[];
-
-async function* linesOf(
-  first: IteratorResult<Entries>,
-  others: AsyncIterable<Entries>,
+async function* joined(
+  first: IteratorResult<string>,
+  others: AsyncIterable<string>,
 ): AsyncGenerator<string> {
-  if (first.done !== true) yield textOf(first.value);
-  for await (const slice of others) yield textOf(slice);
-}
-
-function textOf(entries: Entries): string {
-  return entries.map((entry) => `${lineOf(entry)}\n`).join("");
+  if (first.done !== true) yield first.value;
+  yield* others;
 }
 
 export async function importLines(
@@ -102,6 +100,8 @@ export async function importLines(
     leavesTimers: options.has("no-timers"),
     isOneOfMany: true,
   };
+  const apply = (text: string): Promise<Adoption> =>
+    options.has("delete") ? deleteKey(node, text, how) : node.writeState(entryOf(text), how);
   const { clusterClock, foundation } = node.parts;
   const { clock, timers } = foundation.platform;
   const time = isoTime(clusterClock.read(clock.now()));
@@ -109,9 +109,7 @@ export async function importLines(
   const ends: (Adoption | FailedLine | undefined)[] = [];
   for (let from = 0; from < lines.length; from += atOnce) {
     const some = lines.slice(from, from + atOnce);
-    ends.push(
-      ...(await Promise.all(some.map((text, at) => write(node, text, from + at + 1, how)))),
-    );
+    ends.push(...(await Promise.all(some.map((text, at) => write(text, from + at + 1, apply)))));
     await new Promise<void>((resolve) => {
       timers.afterPoll(resolve);
     });
@@ -127,14 +125,13 @@ export async function importLines(
 
 /** `undefined` for a blank line. */
 async function write(
-  node: LatticeNode,
   text: string,
   line: number,
-  options: WriteOptions,
+  apply: (text: string) => Promise<Adoption>,
 ): Promise<Adoption | FailedLine | undefined> {
   if (text.trim() === "") return undefined;
   try {
-    return await node.writeState(entryOf(text), options);
+    return await apply(text);
   } catch (error) {
     if (!(error instanceof LatticeError)) throw error;
     const { code, message, retryable, indeterminate } = error;

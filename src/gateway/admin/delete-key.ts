@@ -1,0 +1,65 @@
+/**
+ * Deletes a key of a function that was removed, which no handler can reach. It imports an empty state
+ * over the key, so primaries of every version can do it.
+ */
+import { isRecord } from "../../definition/options.ts";
+import { adoptOperation, type AdoptInput } from "../../functions/adopt-operation.ts";
+import { LatticeError } from "../../model/error.ts";
+import { entityName } from "../../model/ids.ts";
+import { checkFunctionName, checkKey } from "../../model/names.ts";
+import type { Value } from "../../model/value.ts";
+import type { LatticeNode } from "../../node/lattice-node.ts";
+import type { Adoption } from "../../state/whole-state.ts";
+
+/**
+ * @param line `{"function":"cart","key":"alice"}`
+ * @throws LatticeError `invalid_argument`, `failed_precondition` while a node defines the function;
+ *   others where trying again helps
+ */
+export async function deleteKey(
+  { parts }: LatticeNode,
+  line: string,
+  { isDryRun }: { readonly isDryRun: boolean },
+): Promise<Adoption> {
+  const { functionName, key } = targetOf(line);
+  if (parts.registry.catalogue("all").some(({ name }) => name === functionName)) {
+    throw new LatticeError(
+      "failed_precondition",
+      `${functionName} is still defined: remove it from all nodes first, or delete its keys from a handler`,
+    );
+  }
+  const state = { fields: {}, changedAt: 0 };
+  const input: AdoptInput = {
+    state,
+    before: Number.MAX_SAFE_INTEGER,
+    isOneOfMany: false,
+    isDryRun,
+  };
+  const name = entityName(functionName, key);
+  const options = { isProtected: false };
+  return (await parts.caller.change(
+    name,
+    adoptOperation,
+    input as unknown as Value,
+    options,
+  )) as Adoption;
+}
+
+function targetOf(line: string): { readonly functionName: string; readonly key: string } {
+  let json: unknown;
+  try {
+    json = JSON.parse(line);
+  } catch {
+    json = undefined;
+  }
+  const { function: functionName, key } = isRecord(json) ? json : {};
+  if (typeof functionName !== "string" || typeof key !== "string") {
+    throw new LatticeError(
+      "invalid_argument",
+      'it must look like {"function":"cart","key":"alice"}',
+    );
+  }
+  checkFunctionName(functionName);
+  checkKey(key);
+  return { functionName, key };
+}

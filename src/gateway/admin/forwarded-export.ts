@@ -1,0 +1,114 @@
+/**
+ * Exports a partition through a node that does not lead it, for a command that can reach only that
+ * node. One line may be larger than a frame, so the leader keeps the export open and hands out its
+ * bytes page by page. No page is asked for twice: after a failure the command begins a new export
+ * behind its last whole line. The node that asks has checked the grants.
+ */
+import { LatticeError } from "../../model/error.ts";
+import type { NodeId, PartitionId } from "../../model/ids.ts";
+import type { LatticeNode } from "../../node/lattice-node.ts";
+import type { ReadOptions } from "../../node/transfer/read-partition.ts";
+import type { Timer } from "../../platform/platform.ts";
+import { partitionLines } from "./partition-lines.ts";
+
+interface PageRequest {
+  /** Of the export; chosen by the node that asks. */
+  readonly id: string;
+  /** Only in the first request. */
+  readonly begin?: ReadOptions & { readonly partition: PartitionId };
+}
+
+interface Page {
+  readonly bytes: Uint8Array;
+  readonly isLast: boolean;
+}
+
+const operation = "(export)";
+const pageBytes = 256 * 1024;
+/** Longer than a leader waits for its partition to commit. */
+const timeoutMs = 15_000;
+/** An export is closed when nobody has asked for its next page for so long. */
+const idleMsMax = 60_000;
+/** One command has four open at most. */
+const openMax = 256;
+
+/**
+ * Pieces of text that need not end with a line.
+ * @throws LatticeError `failed_precondition` if the leader is too old for this; others where
+ *   trying again helps
+ */
+export async function* forwardedLines(
+  { parts }: LatticeNode,
+  partition: PartitionId,
+  options: ReadOptions,
+): AsyncGenerator<string, void> {
+  const leader = parts.routes.primaryOf(partition);
+  if (leader === "") {
+    throw new LatticeError("unavailable", `partition ${String(partition)} has no leader`);
+  }
+  const id = parts.foundation.platform.ids.unique();
+  const decoder = new TextDecoder();
+  const isWanted = (): boolean => !parts.isStopped;
+  for (let request: PageRequest = { id, begin: { ...options, partition } }; ; request = { id }) {
+    const input = JSON.stringify(request);
+    const { bytes, isLast } = await parts.requests
+      .ask<Page>(leader, { operation, functionName: "", input, timeoutMs, isWanted })
+      .catch((error: unknown) => {
+        throw explained(error as LatticeError, leader);
+      });
+    yield decoder.decode(bytes, { stream: !isLast });
+    if (isLast) return;
+  }
+}
+
+/** A node that does not know the request takes it for a call with an invalid name. */
+function explained(error: LatticeError, leader: NodeId): LatticeError {
+  if (error.code !== "invalid_argument") return error;
+  return new LatticeError(
+    "failed_precondition",
+    `${leader} runs a version that cannot export through another node: upgrade it, or run the ` +
+      "command where all nodes can be reached",
+    { cause: error },
+  );
+}
+
+/** Lets other nodes read the partitions that this one leads. */
+export function answerExports(node: LatticeNode): void {
+  const { requests, timers } = node.parts;
+  const open = new Map<
+    string,
+    { readonly pages: AsyncGenerator<Page, Page>; readonly idle: Timer }
+  >();
+  const pagesFor = ({ id, begin }: PageRequest): AsyncGenerator<Page, Page> => {
+    const known = open.get(id);
+    if (known !== undefined) {
+      known.idle.cancel();
+      open.delete(id);
+      return known.pages;
+    }
+    if (begin === undefined) throw new LatticeError("unavailable", "the export was idle too long");
+    if (open.size >= openMax) throw new LatticeError("overloaded", "too many exports are open");
+    return pagesOf(partitionLines(node, begin.partition, begin));
+  };
+  requests.respondTo(operation, async ({ input }) => {
+    const request = JSON.parse(input as string) as PageRequest;
+    const pages = pagesFor(request);
+    const { value: page } = await pages.next();
+    if (!page.isLast) {
+      const idle = timers.after(idleMsMax, () => open.delete(request.id));
+      open.set(request.id, { pages, idle });
+    }
+    return page;
+  });
+}
+
+async function* pagesOf(texts: AsyncIterable<string>): AsyncGenerator<Page, Page> {
+  let rest = Buffer.alloc(0);
+  for await (const text of texts) {
+    rest = Buffer.concat([rest, Buffer.from(text)]);
+    for (; rest.length > pageBytes; rest = rest.subarray(pageBytes)) {
+      yield { bytes: rest.subarray(0, pageBytes), isLast: false };
+    }
+  }
+  return { bytes: rest, isLast: true };
+}

@@ -1,0 +1,16 @@
+/** The keys of a partition that this node leads, as lines of JSON. */
+import type { PartitionId } from "../../model/ids.ts";
+import type { LatticeNode } from "../../node/lattice-node.ts";
+import type { ReadOptions } from "../../node/transfer/read-partition.ts";
+import { lineOf } from "./state-lines.ts";
+
+/** Some whole lines at a time. @throws LatticeError as `readPartition` does */
+export async function* partitionLines(
+  node: LatticeNode,
+  partition: PartitionId,
+  options: ReadOptions,
+): AsyncGenerator<string, void> {
+  for await (const entries of node.readPartition(partition, options)) {
+    yield entries.map((entry) => `${lineOf(entry)}\n`).join("");
+  }
+}
