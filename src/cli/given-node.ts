@@ -1,11 +1,11 @@
 /** What a following command needs to reach the same cluster: nothing for the usual address. */
-import { addressesOf } from "./connected.ts";
+import { addressesOf } from "./addresses.ts";
 import type { Invocation } from "./verb.ts";
 
 const usual = "ws://127.0.0.1:7400";
 
 export function givenNode({ options }: Invocation): readonly string[] {
-  const [address = usual] = addressesOf(options["node"]);
-  const [known] = addressesOf(process.env["LATTICEWORK_NODE"]?.split(",") ?? usual);
-  return address === known ? [] : ["--node", address];
+  const given = addressesOf(options["node"]).join(",");
+  const known = addressesOf(process.env["LATTICEWORK_NODE"]?.split(",") ?? usual).join(",");
+  return given === known ? [] : ["--node", given];
 }

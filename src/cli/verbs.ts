@@ -47,7 +47,7 @@ export const verbs: readonly Verb[] = [
     group: "Begin",
     summary: "Run your functions on several nodes, and reload them when you save",
     details:
-      "FILE is TypeScript or JavaScript and exports `functions`, or each function by its name. Nodes keep their state when the functions are reloaded. Ctrl-C ends them.",
+      "FILE is TypeScript or JavaScript and exports `functions`, or each function by its name. Saving it, a file that it imports or .env reloads the functions and keeps their state. A node that dies is restarted. Ctrl-C ends all nodes.",
     options: settings([
       { flags: "--nodes <count>", says: "how many nodes", default: "3" },
       {
@@ -57,10 +57,15 @@ export const verbs: readonly Verb[] = [
       },
       join,
       cluster,
+      {
+        flags: "--data-dir <folder>",
+        says: "keep the state in this folder between runs (default: in memory only)",
+      },
       logLevel,
     ]),
     examples: [
       ["dev functions.ts", "three nodes on ports 7400 to 7402"],
+      ["dev functions.ts --data-dir data", "with state that survives Ctrl-C"],
       ["dev functions.ts --nodes 1 --port 7403 --join ws://127.0.0.1:7400", "one more"],
     ],
     load: () => import("./dev/dev.ts"),
@@ -70,7 +75,13 @@ export const verbs: readonly Verb[] = [
     group: "Begin",
     summary: "One node of dev",
     isInternal: true,
-    options: [{ flags: "--port <port>", says: "port" }, join, cluster, logLevel],
+    options: [
+      { flags: "--port <port>", says: "port" },
+      { flags: "--data-dir <folder>", says: "its own" },
+      join,
+      cluster,
+      logLevel,
+    ],
     examples: [],
     load: () => import("./dev/dev-node.ts"),
   },
@@ -401,6 +412,15 @@ export const verbs: readonly Verb[] = [
       ["state restore - < monday.ndjson", "from what went to standard output"],
     ],
     load: () => import("./state/restore.ts"),
+  },
+  {
+    usage: "state delete <function>",
+    group: "Operate",
+    summary: "Delete all keys of a function that was removed",
+    details: "Refused while any node defines the function. This cannot be undone.",
+    options: [anyNode, { flags: "--yes", says: "do not ask" }],
+    examples: [["state delete cart", "after a deploy without cart"]],
+    load: () => import("./state/delete.ts"),
   },
   {
     usage: "secret new",

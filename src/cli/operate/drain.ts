@@ -4,29 +4,38 @@ import { LatticeError } from "latticework";
 import { givenNode } from "../given-node.ts";
 import type { RunVerb } from "../verb.ts";
 import { memberOf } from "./member-of.ts";
-import { Operator } from "./operator.ts";
+import { allNodes, Operator } from "./operator.ts";
 
 const pollMs = 250;
 
 export const run: RunVerb = async (invocation, terminal) => {
   const entry = await Operator.reach(invocation);
-  const { id, address } = await memberOf(entry, invocation.words[0]);
-  const leaving = new Operator(address);
-  await leaving.post("drain");
-  for (let left = await copiesOf(leaving); left !== undefined; left = await copiesOf(leaving)) {
-    terminal.progress(`${id} is handing over; partitions left: ${String(left)}`);
+  const { id } = await memberOf(entry, invocation.words[0]);
+  const { status, nodes } = await allNodes(entry);
+  // Behind a tunnel its address leads nowhere, or to another node: then `entry` passes the order on.
+  const direct = nodes.find(({ member }) => member.id === id)?.reached?.operator;
+  await (direct?.post("drain") ?? entry.post(`drain/${encodeURIComponent(id)}`));
+  const progress = (): Promise<string | undefined> =>
+    direct === undefined ? progressSeenBy(entry, id) : progressOf(direct);
+  for (let text = await progress(); text !== undefined; text = await progress()) {
+    terminal.progress(`${id} is handing over${text}`);
     await pause(pollMs);
   }
   terminal.result({ drained: id }, () => `${id} has handed over and stopped`);
-  terminal.next(["status", ...(entry.address === address ? [] : givenNode(invocation))]);
+  terminal.next(["status", ...(status.node === id ? [] : givenNode(invocation))]);
 };
 
 /** Undefined once the node has stopped. */
-async function copiesOf(node: Operator): Promise<number | undefined> {
+async function progressOf(node: Operator): Promise<string | undefined> {
   try {
-    return (await node.status()).copies;
+    return `; partitions left: ${String((await node.status()).copies)}`;
   } catch (error) {
     if (error instanceof LatticeError && error.code === "unavailable") return undefined;
     throw error;
   }
+}
+
+async function progressSeenBy(other: Operator, id: string): Promise<string | undefined> {
+  const member = (await other.status()).members.find((each) => each.id === id);
+  return member?.status === "alive" || member?.status === "suspect" ? "" : undefined;
 }

@@ -1,9 +1,10 @@
 /** Asks nodes what operators want to know, over HTTP on their own port (`/admin/…`). */
+import { setTimeout as pause } from "node:timers/promises";
 import { LatticeError, type ErrorCode } from "latticework";
 import type { MemberState, NodeStatus } from "latticework/node";
 import type { Views } from "../../views/views.ts";
-import { tokenFromEnvironment } from "../credentials.ts";
-import { addressesOf } from "../connected.ts";
+import { entrancesOf, restartWaitMs } from "../addresses.ts";
+import { authorizationHeaders } from "../credentials.ts";
 import type { Invocation } from "../verb.ts";
 
 /** A node that does not answer for so long is not waited for. */
@@ -13,6 +14,7 @@ const answerTimeoutMs = 5_000;
 const workTimeoutMs = 60_000;
 /** An answer that stops for so long is given up. */
 const silenceMsMax = 20_000;
+const restartLookMs = 200;
 
 interface Sending {
   readonly timeoutMs?: number;
@@ -27,55 +29,75 @@ interface Problem {
 
 /** One node that answers. */
 export class Operator {
-  /** `ws://host:port` */
-  readonly address: string;
+  #address: string;
+  /** Finds the address of another node of the same cluster. */
+  #findOther: (() => Promise<string>) | undefined;
 
   constructor(address: string) {
-    this.address = address;
+    this.#address = address;
+  }
+
+  /** `ws://host:port` */
+  get address(): string {
+    return this.#address;
   }
 
   /**
-   * The first node of `--node` that answers.
+   * The first node of `--node` that answers. If it dies, questions go to the next one.
+   * @param timeoutMs for the first answer of each
    * @throws LatticeError `unavailable` with what each address said
    */
-  static async reach({ options }: Invocation): Promise<Operator> {
-    const failures: string[] = [];
-    for (const address of addressesOf(options["node"])) {
-      const operator = new Operator(address);
-      try {
-        await operator.get("status");
-        return operator;
-      } catch (error) {
-        if (!(error instanceof LatticeError) || error.code !== "unavailable") throw error;
-        failures.push(error.message);
-      }
-    }
-    throw new LatticeError("unavailable", failures.join("; "));
+  static async reach(invocation: Invocation, timeoutMs = answerTimeoutMs): Promise<Operator> {
+    const { address, cluster } = await firstToAnswer(invocation, timeoutMs);
+    const operator = new Operator(address);
+    operator.#findOther = async () => (await firstToAnswer(invocation, timeoutMs, cluster)).address;
+    return operator;
   }
 
   /** @param page what comes after `/admin/` */
-  async get<T>(page: string): Promise<T> {
-    return (await (await this.#fetch("GET", page, { timeoutMs: answerTimeoutMs })).json()) as T;
+  get<T>(page: string): Promise<T> {
+    return this.#ask(page, answerTimeoutMs);
   }
 
-  async post<T>(page: string): Promise<T> {
-    return (await (await this.#fetch("POST", page, { timeoutMs: answerTimeoutMs })).json()) as T;
+  post<T>(page: string): Promise<T> {
+    return this.#json("POST", page, { timeoutMs: answerTimeoutMs });
   }
 
   /** What this node finds out about the whole cluster. */
-  async view<N extends keyof Views>(name: N, ...words: readonly string[]): Promise<Views[N]> {
-    const page = [name, ...words].map(encodeURIComponent).join("/");
-    const answer = await this.#fetch("GET", page, { timeoutMs: workTimeoutMs });
-    return (await answer.json()) as Views[N];
+  view<N extends keyof Views>(name: N, ...words: readonly string[]): Promise<Views[N]> {
+    return this.#ask([name, ...words].map(encodeURIComponent).join("/"), workTimeoutMs);
   }
 
-  status(): Promise<NodeStatus> {
-    return this.get<NodeStatus>("status");
+  status(timeoutMs = answerTimeoutMs): Promise<NodeStatus> {
+    return this.#ask("status", timeoutMs);
   }
 
-  /** The objects of an event stream, until it ends or `signal` aborts it. */
+  /**
+   * The objects of an event stream, until `signal` aborts it or the node ends it and no other is left.
+   * @throws LatticeError `unavailable` if it breaks off and no other node answers
+   */
   async *stream<T>(page: string, signal: AbortSignal): AsyncIterable<T> {
-    const { body } = await this.#fetch("GET", page, { signal });
+    for (;;) {
+      let isBroken = false;
+      try {
+        yield* this.#objectsOf<T>(await this.#fetch("GET", page, { signal }));
+      } catch (error) {
+        if (signal.aborted || (error instanceof LatticeError && !isUnavailable(error))) throw error;
+        if (this.#findOther === undefined) throw this.#unreachable(error);
+        isBroken = true;
+      }
+      if (this.#findOther === undefined) return;
+      try {
+        await pause(restartLookMs, undefined, { signal });
+        this.#address = await this.#findOther();
+      } catch (error) {
+        if (isBroken) throw error;
+        return;
+      }
+    }
+  }
+
+  async *#objectsOf<T>({ body }: Response): AsyncIterable<T> {
     if (body === null) return;
     let rest = "";
     for await (const text of body.pipeThrough(new TextDecoderStream())) {
@@ -111,9 +133,29 @@ export class Operator {
   }
 
   /** Sends a text that takes a while to be worked on. */
-  async send<T>(page: string, body: string): Promise<T> {
-    const answer = await this.#fetch("POST", page, { timeoutMs: workTimeoutMs, body });
-    return (await answer.json()) as T;
+  send<T>(page: string, body: string): Promise<T> {
+    return this.#json("POST", page, { timeoutMs: workTimeoutMs, body });
+  }
+
+  /** Unlike an order, a question can be repeated at another node. */
+  async #ask<T>(page: string, timeoutMs: number): Promise<T> {
+    try {
+      return await this.#json<T>("GET", page, { timeoutMs });
+    } catch (error) {
+      if (this.#findOther === undefined || !isUnavailable(error)) throw error;
+      this.#address = await this.#findOther();
+      return this.#json("GET", page, { timeoutMs });
+    }
+  }
+
+  async #json<T>(method: string, page: string, sending: Sending): Promise<T> {
+    const response = await this.#fetch(method, page, sending);
+    try {
+      return (await response.json()) as T;
+    } catch (error) {
+      // The node died in the middle of its answer, or this is some other server.
+      throw this.#unreachable(error instanceof SyntaxError ? "the answer is not JSON" : error);
+    }
   }
 
   async #fetch(
@@ -124,10 +166,9 @@ export class Operator {
     // `ws:` becomes `http:`, and `wss:` `https:`.
     const url = `${this.address.replace(/^ws/, "http")}/admin/${page}`;
     const until = timeoutMs === undefined ? signal : AbortSignal.timeout(timeoutMs);
-    const token = tokenFromEnvironment();
     const response = await fetch(url, {
       method,
-      headers: token === undefined ? {} : { authorization: `Bearer ${token}` },
+      headers: authorizationHeaders(),
       ...(body === undefined ? {} : { body }),
       ...(until === undefined ? {} : { signal: until }),
     }).catch((error: unknown) => {
@@ -150,22 +191,92 @@ export class Operator {
   }
 }
 
-/** A member of the cluster, and what it says of itself. */
-export interface AskedNode {
-  readonly member: MemberState;
-  /** Undefined if it does not answer. */
-  readonly status: NodeStatus | undefined;
+function isUnavailable(error: unknown): error is LatticeError {
+  return error instanceof LatticeError && error.code === "unavailable";
 }
 
-/** All nodes that `operator` knows and that have not left, each asked by itself. */
-export async function allNodes(operator: Operator): Promise<readonly AskedNode[]> {
-  const { members } = await operator.status();
-  const present = members.filter(({ status }) => status !== "left" && status !== "gone");
-  return Promise.all(
-    present.map(async (member) => {
-      if (member.status === "dead") return { member, status: undefined };
-      const status = await new Operator(member.address).status().catch(() => undefined);
-      return { member, status };
-    }),
-  );
+/** @param cluster nodes of any other are passed over */
+async function firstToAnswer(
+  invocation: Invocation,
+  timeoutMs: number,
+  cluster?: string,
+): Promise<{ readonly address: string; readonly cluster: string }> {
+  const until = performance.now() + restartWaitMs;
+  for (;;) {
+    const { addresses, areRestarted } = entrancesOf(invocation);
+    const failures: string[] = [];
+    for (const address of addresses) {
+      try {
+        const found = (await new Operator(address).status(timeoutMs)).cluster;
+        if (found === (cluster ?? found)) return { address, cluster: found };
+        failures.push(`${address} belongs to another cluster, "${found}"`);
+      } catch (error) {
+        if (!isUnavailable(error)) throw error;
+        failures.push(error.message);
+      }
+    }
+    if (!areRestarted || performance.now() > until) {
+      throw new LatticeError("unavailable", failures.join("; "));
+    }
+    await pause(restartLookMs);
+  }
+}
+
+/** A node that this machine can talk to. */
+export interface ReachedNode {
+  readonly operator: Operator;
+  readonly status: NodeStatus;
+}
+
+/** A cluster as one of its nodes knows it. */
+export interface AllNodes {
+  /** Of that node. */
+  readonly status: NodeStatus;
+  /** The members that have not left. */
+  readonly nodes: readonly {
+    readonly member: MemberState;
+    readonly reached: ReachedNode | undefined;
+  }[];
+}
+
+/** Asks each member that `entry` knows. @param timeoutMs for the answer of each */
+export async function allNodes(entry: Operator, timeoutMs = answerTimeoutMs): Promise<AllNodes> {
+  const status = await entry.status();
+  const self = { operator: new Operator(entry.address), status };
+  const present = status.members.filter(({ status }) => status !== "left" && status !== "gone");
+  const nodes = (await withBoots(present, entry)).map(async (member) => {
+    const isSelf = member.id === status.node;
+    if (isSelf && member.address === entry.address) return { member, reached: self };
+    const reached = await reachMember(member, status.cluster, timeoutMs);
+    return { member, reached: reached ?? (isSelf ? self : undefined) };
+  });
+  return { status, nodes: await Promise.all(nodes) };
+}
+
+/** Version 0.1.0 reports them only in a view, which is slower. */
+async function withBoots(
+  members: readonly MemberState[],
+  entry: Operator,
+): Promise<readonly MemberState[]> {
+  if (members.every(({ boot }) => boot !== undefined)) return members;
+  const { nodes } = await entry.view("overview");
+  const boots = new Map(nodes.map(({ node, boot }) => [node, boot]));
+  return members.map((member) => ({ ...member, boot: boots.get(member.id) ?? 0 }));
+}
+
+/**
+ * Undefined unless this very process answers. From here its address may lead to another node, even one
+ * with the same id and cluster name, for example when the cluster is reached through a tunnel.
+ */
+async function reachMember(
+  member: MemberState,
+  cluster: string,
+  timeoutMs: number,
+): Promise<ReachedNode | undefined> {
+  if (member.status === "dead") return undefined;
+  const operator = new Operator(member.address);
+  const status = await operator.status(timeoutMs).catch(() => undefined);
+  const isSame =
+    status?.cluster === cluster && status.node === member.id && status.boot === member.boot;
+  return isSame ? { operator, status } : undefined;
 }

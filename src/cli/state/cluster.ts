@@ -1,101 +1,108 @@
 /**
- * A cluster for the length of a long task. Nodes may come and go meanwhile: any that was ever heard of
- * may tell who is there.
+ * A cluster for the length of a long task. Nodes may come and go meanwhile, and some may be out of
+ * reach from here, as behind a tunnel: the others then forward.
  */
 import { setTimeout as pause } from "node:timers/promises";
 import { LatticeError } from "latticework";
-import { allNodes, Operator } from "../operate/operator.ts";
+import { allNodes, Operator, type AllNodes, type ReachedNode } from "../operate/operator.ts";
 import type { Invocation } from "../verb.ts";
 
 /** What fails for so long, without any progress, fails for good. */
 const patienceMs = 60_000;
 const retryMs = 250;
 
+/** Where to ask for the keys of a partition. */
+export interface Source {
+  readonly operator: Operator;
+  /** It does not lead the partition, and has to ask the node that does. */
+  readonly forwards: boolean;
+}
+
 export class Cluster {
-  /** Of all nodes that were ever heard of; those that answered last come first. */
-  #known: readonly string[];
-  #answering: readonly string[];
+  readonly name: string;
+  readonly partitionCount: number;
+  /** The node that `--node` named. */
+  readonly #entry: Operator;
+  /** Never empty: the node that told of them is among them. */
+  #reached: readonly ReachedNode[] = [];
+  #isAllReached = false;
   #leaders: ReadonlyMap<number, Operator> = new Map();
-  #name = "";
-  #partitionCount = 0;
-  #keyCount = 0;
   #turn = 0;
 
-  private constructor(entry: Operator) {
-    this.#known = [entry.address];
-    this.#answering = this.#known;
+  private constructor(entry: Operator, all: AllNodes) {
+    this.name = all.status.cluster;
+    this.partitionCount = all.status.partitionCount;
+    this.#entry = entry;
+    this.#note(all);
   }
 
   /** @throws LatticeError `unavailable` if no node of `--node` answers */
   static async reach(invocation: Invocation): Promise<Cluster> {
-    const cluster = new Cluster(await Operator.reach(invocation));
-    await cluster.look();
-    return cluster;
+    const entry = await Operator.reach(invocation);
+    return new Cluster(entry, await allNodes(entry));
   }
 
-  get name(): string {
-    return this.#name;
+  /** Whether no node holds a key. */
+  async isEmpty(): Promise<boolean> {
+    if (this.#reached.some(({ status }) => status.entities > 0)) return false;
+    if (this.#isAllReached) return true;
+    const { nodes } = await this.next().view("overview");
+    return nodes.every(({ keys = 0 }) => keys === 0);
   }
 
-  get partitionCount(): number {
-    return this.#partitionCount;
-  }
-
-  get isEmpty(): boolean {
-    return this.#keyCount === 0;
-  }
-
-  /** The node that leads a partition. @throws LatticeError `unavailable` if none is known */
-  leaderOf(partition: number): Operator {
+  /** @throws LatticeError `unavailable` if the partition is out of reach */
+  sourceOf(partition: number): Source {
     const leader = this.#leaders.get(partition);
-    if (leader !== undefined) return leader;
+    if (leader !== undefined) return { operator: leader, forwards: false };
+    const forwarder = this.#reached.find(({ status }) => status.members[0]?.boot !== undefined);
+    // The version that reports boots is the one that forwards.
+    if (forwarder !== undefined) return { operator: forwarder.operator, forwards: true };
     const message =
-      `partition ${String(partition)} is led by no node that answers here: run latticework status, and run this ` +
-      "where all nodes can be reached";
+      `partition ${String(partition)} is led by no node that answers here: run latticework status, ` +
+      "and run this where all nodes can be reached";
     throw new LatticeError("unavailable", message);
   }
 
   /** One node after the other, to share the work. */
   next(): Operator {
     this.#turn += 1;
-    return new Operator(this.#answering[this.#turn % this.#answering.length]!);
+    return this.#reached[this.#turn % this.#reached.length]!.operator;
   }
 
   /** Finds out anew who is there. @throws LatticeError `unavailable` if nobody answers */
   async look(): Promise<void> {
-    let failure: unknown;
-    for (const address of this.#known) {
-      try {
-        this.#note(await allNodes(new Operator(address)));
-        return;
-      } catch (error) {
-        failure = error;
-      }
+    for (const { operator, status } of this.#reached) {
+      const all = await allNodes(operator).catch(() => undefined);
+      // Another process at this address may be a stranger.
+      if (all?.status.boot !== status.boot) continue;
+      this.#note(all);
+      return;
     }
-    throw failure;
+    const all = await allNodes(this.#entry);
+    if (all.status.cluster === this.name) this.#note(all);
+    else {
+      const other = `${this.#entry.address} belongs to another cluster, "${all.status.cluster}"`;
+      throw new LatticeError("incompatible", other);
+    }
   }
 
-  #note(views: Awaited<ReturnType<typeof allNodes>>): void {
+  #note({ nodes }: AllNodes): void {
+    const reached = nodes.flatMap((node) => node.reached ?? []);
+    if (reached.length === 0) {
+      throw new LatticeError("unavailable", `${this.#entry.address} has left its cluster`);
+    }
     const terms = new Map<number, number>();
     const leaders = new Map<number, Operator>();
-    const answering: string[] = [];
-    this.#keyCount = 0;
-    for (const { member, status } of views) {
-      if (status === undefined) continue;
-      answering.push(member.address);
-      this.#name = status.cluster;
-      this.#partitionCount = status.partitionCount;
-      this.#keyCount += status.entities;
+    for (const { operator, status } of reached) {
       for (const { partition, term } of status.primaries) {
         if ((terms.get(partition) ?? 0) >= term) continue;
         terms.set(partition, term);
-        leaders.set(partition, new Operator(member.address));
+        leaders.set(partition, operator);
       }
     }
+    this.#reached = reached;
+    this.#isAllReached = reached.length === nodes.length;
     this.#leaders = leaders;
-    this.#known = [...new Set([...answering, ...this.#known])];
-    // Behind a tunnel only the node that was named can be reached.
-    this.#answering = answering.length > 0 ? answering : this.#known.slice(0, 1);
   }
 }
 
@@ -118,6 +125,8 @@ export class Patience {
     const isPassing = error instanceof LatticeError && error.retryable;
     if (!isPassing || performance.now() > this.#since + patienceMs) throw error;
     await pause(retryMs);
-    await this.#cluster.look().catch(() => undefined);
+    await this.#cluster.look().catch((failure: unknown) => {
+      if (failure instanceof LatticeError && failure.code === "incompatible") throw failure;
+    });
   }
 }

@@ -72,9 +72,10 @@ async function* readPartition(
     const query = new URLSearchParams({ form, after });
     for (const name of functions) query.append("function", name);
     try {
-      const leader = cluster.leaderOf(partition);
+      const { operator, forwards } = cluster.sourceOf(partition);
+      if (forwards) query.set("forward", "");
       for await (const lines of wholeLines(
-        leader.read(`export/${String(partition)}?${query.toString()}`),
+        operator.read(`export/${String(partition)}?${query.toString()}`),
       )) {
         last = lines;
         patience.renew();

@@ -16,7 +16,7 @@ import { Refusals } from "./refusals.ts";
 export const run: RunVerb = async (invocation, terminal) => {
   const [from = "-"] = invocation.words;
   const cluster = await Cluster.reach(invocation);
-  if (!cluster.isEmpty && invocation.options["resume"] !== true) {
+  if (invocation.options["resume"] !== true && !(await cluster.isEmpty())) {
     const way = "start a new one, or add --resume if an interrupted restore has left them";
     throw new UsageError(`a backup founds a new cluster, and this one has keys already: ${way}`);
   }

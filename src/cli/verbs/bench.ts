@@ -1,7 +1,7 @@
 /** `latticework bench cart add`: how fast your own functions are, from one client. */
 import type { Functions } from "latticework";
 import type { Client } from "latticework/client";
-import { connected } from "../connected.ts";
+import { connectedToAll } from "../connected.ts";
 import { givenNode } from "../given-node.ts";
 import { Latencies } from "../latencies.ts";
 import { operationOf } from "../operation-of.ts";
@@ -33,19 +33,24 @@ export const run: RunVerb = async (invocation, terminal) => {
   };
   const [functionName = ""] = invocation.words;
   const tally = { latencies: new Latencies(), failures: new Map<string, number>() };
-  const startedAt = performance.now();
-  const timer = setInterval(() => {
-    const passed = Math.round((performance.now() - startedAt) / 1_000);
-    terminal.progress(
-      `${String(passed)} of ${String(load.seconds)} s, ${String(tally.latencies.count)} calls`,
-    );
-  }, 1_000);
-  await connected(invocation, (client) => apply(client, invocation.words, load, tally)).finally(
-    () => {
+  const seconds = await connectedToAll(invocation, async (client, isForwarded) => {
+    if (isForwarded) {
+      terminal.comment(
+        `${terminal.paint("yellow", "●")} One node forwards these calls. To call all nodes ` +
+          "directly, run this where they can be reached, with the grant observe.",
+      );
+    }
+    const startedAt = performance.now();
+    const passed = (): number => (performance.now() - startedAt) / 1_000;
+    const timer = setInterval(() => {
+      const time = `${String(Math.round(passed()))} of ${String(load.seconds)} s`;
+      terminal.progress(`${time}, ${String(tally.latencies.count)} calls`);
+    }, 1_000);
+    await apply(client, invocation.words, load, tally).finally(() => {
       clearInterval(timer);
-    },
-  );
-  const seconds = (performance.now() - startedAt) / 1_000;
+    });
+    return passed();
+  });
   const { latencies, failures } = tally;
   const result = {
     callsPerSecond: Math.round(latencies.count / seconds),

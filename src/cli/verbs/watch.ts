@@ -1,5 +1,5 @@
 /** `latticework watch cart/alice`: a state, or the result of a query, and each new one until Ctrl-C. */
-import { connected } from "../connected.ts";
+import { connectedToAll } from "../connected.ts";
 import { targetOf } from "../target.ts";
 import type { RunVerb } from "../verb.ts";
 import { inputOf, jsonOf, textOf } from "../values.ts";
@@ -12,7 +12,7 @@ interface Watchable {
 export const run: RunVerb = async (invocation, terminal) => {
   const [target, query, input] = invocation.words;
   const { functionName, key } = targetOf(target);
-  await connected(invocation, async (client) => {
+  await connectedToAll(invocation, async (client) => {
     const handle = client.get(functionName, key) as unknown as Watchable;
     const value = input === undefined ? undefined : inputOf(input);
     const states = handle.watch(query, value)[Symbol.asyncIterator]();

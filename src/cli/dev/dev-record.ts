@@ -1,0 +1,68 @@
+/**
+ * Tells other commands which nodes belong to one `dev`, so that `--node` may name one that has just
+ * been killed. `dev` keeps a small file for each of its ports in the temporary folder.
+ */
+import { readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import path from "node:path";
+
+interface DevRecord {
+  /** Of `dev`, which leaves its files behind if it is killed. */
+  readonly pid: number;
+  readonly addresses: readonly string[];
+}
+
+/**
+ * Never throws: without the files, commands only lack the other addresses.
+ * @param own all addresses of this `dev`
+ * @param running those at which a node of it serves
+ */
+export function writeDevRecord(own: readonly string[], running: readonly string[]): void {
+  for (const address of own) {
+    const record: DevRecord = { pid: process.pid, addresses: [address, ...running] };
+    try {
+      const file = fileOf(address)!;
+      // The folder is shared, so never write through a link that somebody else has put there.
+      rmSync(file, { force: true });
+      writeFileSync(file, JSON.stringify(record), { flag: "wx", mode: 0o600 });
+    } catch {
+      continue;
+    }
+  }
+}
+
+export function removeDevRecord(own: readonly string[]): void {
+  for (const address of own) {
+    if (recordOf(address)?.pid === process.pid) rmSync(fileOf(address)!, { force: true });
+  }
+}
+
+/** The nodes of the `dev` that has this address; none if no such `dev` runs. */
+export function devAddressesOf(address: string): readonly string[] {
+  return recordOf(address)?.addresses ?? [];
+}
+
+function recordOf(address: string): DevRecord | undefined {
+  const file = fileOf(address);
+  if (file === undefined) return undefined;
+  try {
+    if (statSync(file).uid !== userId()) return undefined;
+    const record = JSON.parse(readFileSync(file, "utf8")) as DevRecord;
+    // Throws if there is no such process.
+    process.kill(record.pid, 0);
+    return record;
+  } catch {
+    return undefined;
+  }
+}
+
+function fileOf(address: string): string | undefined {
+  const [, port] = /^ws:\/\/(?:127\.0\.0\.1|localhost):(\d+)$/.exec(address) ?? [];
+  if (port === undefined) return undefined;
+  return path.join(tmpdir(), `latticework-dev-${String(userId())}-${port}.json`);
+}
+
+/** Windows has no such ids, and gives each user a temporary folder. */
+function userId(): number {
+  return process.getuid?.() ?? 0;
+}
