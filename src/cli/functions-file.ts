@@ -3,8 +3,10 @@
  * `jiti`, because Node loads a module only once and, before version 22.18, no TypeScript. The file's
  * `latticework` is the running copy, so that it also works in a folder where nothing is installed.
  */
-import { existsSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
+import { isBuiltin } from "node:module";
 import path from "node:path";
+import { fileURLToPath } from "node:url";
 import { createJiti, type Jiti } from "jiti";
 import * as latticework from "latticework";
 import * as client from "latticework/client";
@@ -12,56 +14,129 @@ import * as node from "latticework/node";
 import { programOf, type NodeProgram } from "./node-program.ts";
 import { UsageError } from "./usage-error.ts";
 
+type Exports = Readonly<Record<string, unknown>>;
+
+/**
+ * `jiti` leaves JavaScript to Node, which never forgets a module, and has no option against that. So
+ * each translated file begins by replacing `jitiImport`, the function that its imports have become.
+ */
+const importerModule = "latticework/(importer)";
+const importerCode = `jitiImport = require("${importerModule}")(require);`;
+
 export class FunctionsFile {
   readonly #file: string;
   readonly #jiti: Jiti;
-  #sources: readonly string[];
+  readonly #imported: () => void;
+  /** What this process had loaded before. */
+  readonly #foreign: ReadonlySet<string>;
+  /** Also files that failed to load, which no cache has. */
+  readonly #tried = new Set<string>();
+  #missing: (() => boolean)[] = [];
 
-  /** @throws UsageError if there is no such file */
-  constructor(file: string) {
+  /**
+   * @param imported is called when `sources` may have grown, as by an `import()` in a handler
+   * @throws UsageError if there is no such file
+   */
+  constructor(file: string, imported: () => void = () => undefined) {
     this.#file = path.resolve(file);
+    this.#imported = imported;
     if (!existsSync(this.#file)) throw new UsageError(`there is no file ${file}`);
-    this.#sources = [this.#file];
+    const plain = createJiti(this.#file, { interopDefault: false });
     this.#jiti = createJiti(this.#file, {
       interopDefault: false,
+      // `plain` caches the translations, without the added code.
+      fsCache: false,
+      transform: (options) => ({
+        code: plain.transform(options).replace(/^(?:"use strict";)?/, `$&${importerCode}`),
+      }),
       virtualModules: {
         latticework,
         "latticework/client": client,
         "latticework/node": node,
+        [importerModule]: (from: Jiti) => (id: unknown) => this.#import(from, String(id)),
       },
     });
+    this.#foreign = new Set(Object.keys(this.#jiti.cache));
   }
 
-  /** What the last load read of the user's own files. */
+  /** The user's own files that were read since the last load began. */
   get sources(): readonly string[] {
-    return this.#sources;
+    const files = [this.#file, ...this.#tried, ...this.#cached()];
+    return [...new Set(files.map((file) => path.resolve(file)))];
+  }
+
+  /** Whether a file or package exists by now that the last load could not find. */
+  get hasFoundMissing(): boolean {
+    return this.#missing.some((exists) => exists());
   }
 
   /** @throws UsageError that says what is wrong with the file */
   async load(): Promise<NodeProgram> {
-    const { cache } = this.#jiti;
-    for (const source of this.#sources) Reflect.deleteProperty(cache, source);
-    const known = new Set(Object.keys(cache));
-    let exported: Readonly<Record<string, unknown>>;
+    for (const file of this.#cached()) Reflect.deleteProperty(this.#jiti.cache, file);
+    this.#tried.clear();
+    this.#missing = [];
+    let exported: Exports;
     try {
-      exported = await this.#jiti.import(this.#file);
+      exported = (await this.#import(this.#jiti, this.#file)) as Exports;
     } catch (error) {
       throw new UsageError(`${this.#file} cannot be loaded: ${reasonOf(error)}`);
-    } finally {
-      const loaded = Object.keys(cache).filter((file) => !known.has(file) && isOwn(file));
-      this.#sources = [...new Set([this.#file, ...loaded])];
     }
     return programOf(this.#file, exported);
   }
+
+  #cached(): readonly string[] {
+    const files = Object.keys(this.#jiti.cache).filter((file) => !this.#foreign.has(file));
+    // An addon cannot be loaded twice.
+    return files.filter((file) => isOwn(file) && !file.endsWith(".node"));
+  }
+
+  /** @param from resolves as the importing file does */
+  async #import(from: Jiti, id: string): Promise<unknown> {
+    if (isBuiltin(id) || /^(?:latticework(?:\/|$)|data:)/.test(id)) return from.import(id);
+    const file = resolved(from, id);
+    if (file === undefined) this.#missing.push(() => resolved(from, id) !== undefined);
+    if (file === undefined || (id !== this.#file && !isOwn(file))) return from.import(id);
+    const isNew = !this.#tried.has(file);
+    this.#tried.add(file);
+    try {
+      return await importOwn(from, file);
+    } finally {
+      if (isNew) this.#imported();
+    }
+  }
+}
+
+/** Loads the file into the cache of `require`, from which it can be removed. */
+async function importOwn(from: Jiti, file: string): Promise<unknown> {
+  if (file.endsWith(".cjs")) return withDefault(from(file));
+  if (!/\.m?js$/.test(file)) return from.import(file);
+  const options = { filename: file, async: true, forceTranspile: true };
+  const exported: unknown =
+    from.cache[file]?.exports ?? (await from.evalModule(readFileSync(file, "utf8"), options));
+  return (exported as Exports | null)?.["__esModule"] === true ? exported : withDefault(exported);
+}
+
+/** A CommonJS module as `import` sees it. */
+function withDefault(exported: unknown): Exports {
+  return { ...(exported as Exports), default: exported };
+}
+
+/** With forward slashes on Windows too, as `jiti` names files in its cache. */
+function resolved(from: Jiti, id: string): string | undefined {
+  const url = from.esmResolve(id, { try: true });
+  if (url?.startsWith("file:") !== true) return undefined;
+  return fileURLToPath(url).replaceAll(path.sep, "/");
 }
 
 function isOwn(file: string): boolean {
-  return !file.split(path.sep).includes("node_modules");
+  return !file.split(/[\\/]/).includes("node_modules");
 }
 
-/** With the line that threw, which is the first of the stack. */
+/** With the line that threw: the first of the stack that is in a user's file. */
 function reasonOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
-  const place = error.stack?.split("\n").find((line) => line.trimStart().startsWith("at "));
+  const place = error.stack
+    ?.split("\n")
+    .find((line) => /^\s+at (?!.*(?:node:|file:|node_modules|<anonymous>\)))/.test(line));
   return place === undefined ? error.message : `${error.message}\n${place}`;
 }
