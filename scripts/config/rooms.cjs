@@ -157,7 +157,8 @@ exports.rooms = {
       "entry/testing",
     ],
     globals: ["process", "Buffer", "fetch", ...timeAndChance],
-    builtins: ["*", "crypto", "timers/promises"],
+    // `net` only to pick free ports for the nodes of `dev`.
+    builtins: ["*", "crypto", "net", "timers/promises"],
     libraries: ["commander", "jiti"],
   },
   /** Runs in browsers, and knows a node only by HTTP. */

@@ -1,7 +1,7 @@
 /**
  * `newcomer-cli`: somebody who has only the packed package and an empty folder types one command,
  * `latticework init`, and from then on pastes what the command line prints after "Next:". So he
- * starts three nodes, calls, watches, kills a node, replaces it, calls again and asks the doctor.
+ * starts three nodes, calls, watches, kills a node, calls again and asks the doctor.
  *
  * Control: the project loses its file of functions, so that the printed step cannot work.
  */
@@ -74,22 +74,21 @@ async function story(
   const watch = paste(startWatch, inProject);
   await watch.said(/\{"items":\{"tea":1\}\}/);
 
-  const [, pid = ""] = await dev.said(/pid \d+\n.*pid (\d+)\n/);
+  // The first one, which the printed commands name.
+  const [, pid = ""] = await dev.said(/pid (\d+)\n/);
   say(`kill -9 ${pid}`);
   process.kill(Number(pid), "SIGKILL");
-  const [, replace] = await dev.said(/To replace it:\nNext: (.+)/);
   const again = paste(call.line.slice(inProject.length), inProject);
   await again.said(next);
   await watch.said(/\{"items":\{"tea":2\}\}/);
-  const replacement = paste(replace, inProject);
-  await replacement.said(next);
+  await dev.said(/is back/);
   const doctor = paste(`npx latticework doctor --node 127.0.0.1:${portOf(dev)}`, inProject);
   const [, look] = await doctor.said(next);
   const last = paste(look, inProject);
   const ends = [init, call, again, doctor, last].map((command) => command.ended);
   const codes = await Promise.all(ends);
-  for (const running of [watch, replacement, dev]) running.signal("SIGINT");
-  await Promise.all([watch.ended, replacement.ended, dev.ended]);
+  for (const running of [watch, dev]) running.signal("SIGINT");
+  await Promise.all([watch.ended, dev.ended]);
   return {
     figures: [
       exactly("exit codes of the commands that end", codes.join(" "), "0 0 0 0 0"),

@@ -4,6 +4,7 @@
  */
 import type { Logger, LogLevel } from "../../platform/platform.ts";
 import { readableFields } from "../../platform/readable-fields.ts";
+import { logText } from "./log-text.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -19,9 +20,7 @@ export function devLogger(
   const write = (of: LogLevel) => {
     return (message: string, fields: Fields = {}): void => {
       if (levels.indexOf(of) < levels.indexOf(settings.level)) return;
-      const details = Object.entries(readableFields(fields));
-      const texts = details.map(([name, value]) => `${name}=${JSON.stringify(value)}`);
-      process.stderr.write(`  ${[...source, of, message, ...texts].join("  ")}\n`);
+      process.stderr.write(`${logText([...source, of, message], readableFields(fields))}\n`);
     };
   };
   return {

@@ -1,73 +1,137 @@
 /** One node of `dev`: a process that runs the functions of a file, and loads them anew when told. */
+import path from "node:path";
 import { startNode } from "latticework/node";
 import type { LogLevel } from "../../platform/platform.ts";
+import { exitCodes, type ExitCode } from "../exit-codes.ts";
+import { reportFailure } from "../failure.ts";
 import { FunctionsFile } from "../functions-file.ts";
+import type { NodeProgram } from "../node-program.ts";
 import { outliveHandlers } from "../start/outlive-handlers.ts";
 import type { Invocation, RunVerb } from "../verb.ts";
 import { devLogger } from "./dev-logger.ts";
+import { EnvFile } from "./env-file.ts";
 import { exampleCall } from "./example-call.ts";
-import type { FromNode, ToNode } from "./messages.ts";
+import type { FromNode, Reloaded, ToNode } from "./messages.ts";
+import { stateChanges } from "./state-changes.ts";
 
-export const run: RunVerb = async (invocation) => {
+/** A missing import may turn up in a folder that nobody watches yet. */
+const missingLookMs = 300;
+
+export const run: RunVerb = async (invocation, terminal) => {
   // Nobody is left who could end it.
-  const orphaned = (): never => process.exit(1);
+  const orphaned = (): never => process.exit(exitCodes.failed);
+  if (!process.connected) orphaned();
   process.once("disconnect", orphaned);
-  try {
-    await runNode(invocation);
-  } finally {
-    process.off("disconnect", orphaned);
-    if (process.connected) process.disconnect();
-  }
-};
-
-async function runNode({ words: [name = ""], options }: Invocation): Promise<void> {
-  const file = new FunctionsFile(name);
-  outliveHandlers();
   // Ctrl-C reaches all processes of a terminal, but `dev` decides when its nodes leave.
   process.on("SIGINT", () => undefined);
-  const { functions, auth } = await file.load();
+  outliveHandlers();
+  const code = await runNode(invocation).catch((error: unknown) => reportFailure(error, terminal));
+  // A timer or a database connection of the user's code would keep the process alive.
+  process.exit(code);
+};
+
+async function runNode({ words: [name = ""], options }: Invocation): Promise<ExitCode> {
+  const loader = new Loader(name);
+  let program = await loader.load();
+  const { functions, auth } = program;
   const port = String(options["port"]);
+  const source = [port];
   const log = { level: options["log"] as LogLevel };
   const node = await startNode({
     functions,
-    auth,
+    auth: auth && ((credentials) => (program.auth ?? auth)(credentials)),
     cluster: options["cluster"] as string,
     listen: { port: Number(port) },
     join: (options["join"] ?? []) as readonly string[],
+    dataDir: options["dataDir"] as string | undefined,
     exposeErrors: true,
-    logger: devLogger(log, [port]),
+    logger: devLogger(log, source),
   });
-  const tell = (message: FromNode): void => void process.send?.(message);
-  const leave = (): void => void node.leave();
-  const reload = async (): Promise<string | undefined> => {
+  // With port 0 it is known only now.
+  source[0] = new URL(node.address).port;
+  const reload = async (): Promise<Reloaded> => {
     try {
-      await node.reload((await file.load()).functions);
-      return undefined;
+      const next = await loader.load();
+      await node.reload(next.functions);
+      const warnings = [...stateChanges(program.functions, next.functions)];
+      if ((auth === undefined) !== (next.auth === undefined)) {
+        warnings.push("adding or removing auth takes effect when you start dev again");
+      }
+      program = next;
+      return { warnings };
     } catch (error) {
-      return error instanceof Error ? error.message : String(error);
+      return { problem: error instanceof Error ? error.message : String(error), warnings: [] };
     }
   };
-  process.on("SIGTERM", leave);
-  process.on("message", ({ type }: ToNode) => {
-    if (type === "leave") {
+  const leaving = { isOrdered: false };
+  const leave = (): void => {
+    leaving.isOrdered = true;
+    void node.leave();
+  };
+  process.once("SIGTERM", leave);
+  process.on("message", (message: ToNode) => {
+    if (message.type === "leave") {
       // All nodes end together: that the data goes with them is no news.
       log.level = "error";
       leave();
-    } else if (type === "status") {
-      tell({ type, status: node.status() });
-    } else {
-      void reload().then((problem) => {
-        const reloaded = { type: "reloaded", sources: file.sources } as const;
-        tell({ ...reloaded, ...(problem === undefined ? {} : { problem }) });
-      });
+      return;
     }
+    const { type, id } = message;
+    const asked = type === "status" ? Promise.resolve(node.status()) : reload();
+    void asked.then((answer) => tell({ type: "answer", id, answer }));
   });
-  tell({
-    type: "ready",
-    address: node.address,
-    example: exampleCall(functions),
-    functions: Object.keys(functions),
-    sources: file.sources,
-  });
+  const example = exampleCall(functions);
+  await tell({ type: "ready", address: node.address, example, functions: Object.keys(functions) });
   await node.stopped;
+  if (leaving.isOrdered) return exitCodes.ok;
+  // It could not go on, and has logged why.
+  if (!node.status().leaving) return exitCodes.failed;
+  await tell({ type: "drained" });
+  return exitCodes.ok;
+}
+
+/** Loads `.env` and the functions, and tells `dev` which files they depend on. */
+class Loader {
+  readonly #environment = new EnvFile(path.resolve(".env"));
+  readonly #file: FunctionsFile;
+  #look: NodeJS.Timeout | undefined;
+  #isLoading = false;
+
+  constructor(name: string) {
+    this.#file = new FunctionsFile(name, () => {
+      if (!this.#isLoading) void this.#tellSources();
+    });
+  }
+
+  async load(): Promise<NodeProgram> {
+    clearInterval(this.#look);
+    this.#isLoading = true;
+    try {
+      this.#environment.load();
+      return await this.#file.load();
+    } catch (error) {
+      this.#look = setInterval(() => {
+        if (!this.#file.hasFoundMissing) return;
+        clearInterval(this.#look);
+        void tell({ type: "found" });
+      }, missingLookMs);
+      throw error;
+    } finally {
+      this.#isLoading = false;
+      await this.#tellSources();
+    }
+  }
+
+  #tellSources(): Promise<void> {
+    return tell({ type: "sources", files: [this.#environment.path, ...this.#file.sources] });
+  }
+}
+
+/** Resolves when it is sent, or `dev` has gone. */
+function tell(message: FromNode): Promise<void> {
+  return new Promise((resolve) => {
+    process.send?.(message, undefined, undefined, () => {
+      resolve();
+    });
+  });
 }

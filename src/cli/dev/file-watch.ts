@@ -11,7 +11,7 @@ const quietMs = 50;
 export class FileWatch {
   readonly #saved: () => void;
   readonly #failed: (error: Error) => void;
-  readonly #folders = new Map<string, FSWatcher>();
+  readonly #watchers: FSWatcher[] = [];
   #files: ReadonlySet<string> = new Set();
   #timer: NodeJS.Timeout | undefined;
 
@@ -25,25 +25,21 @@ export class FileWatch {
   follow(files: readonly string[]): void {
     this.#files = new Set(files);
     const folders = new Set(files.map((file) => path.dirname(file)));
-    for (const [folder, watcher] of this.#folders) {
-      if (folders.has(folder)) continue;
-      watcher.close();
-      this.#folders.delete(folder);
-    }
-    for (const folder of folders) {
-      if (!this.#folders.has(folder)) this.#watch(folder);
-    }
+    // All anew: a watcher hears nothing from a folder that was deleted and made again.
+    const before = this.#watchers.splice(0);
+    for (const folder of folders) this.#watch(folder);
+    for (const watcher of before) watcher.close();
   }
 
   #watch(folder: string): void {
     try {
       const watcher = watch(folder, (_, name) => {
-        if (name !== null && this.#files.has(path.join(folder, name))) this.#soon();
+        if (name !== null && this.#files.has(path.join(folder, name))) this.soon();
       });
       watcher.on("error", this.#failed);
-      this.#folders.set(folder, watcher);
+      this.#watchers.push(watcher);
     } catch (error) {
-      this.#failed(error as Error);
+      if ((error as NodeJS.ErrnoException).code !== "ENOENT") this.#failed(error as Error);
     }
   }
 
@@ -52,7 +48,8 @@ export class FileWatch {
     this.follow([]);
   }
 
-  #soon(): void {
+  /** As if a file had been saved. */
+  soon(): void {
     clearTimeout(this.#timer);
     this.#timer = setTimeout(this.#saved, quietMs);
   }

@@ -1,11 +1,15 @@
 /** What `dev` and its nodes, which are processes of their own, say to each other by IPC. */
 import type { NodeStatus } from "latticework/node";
 
-export interface ToNode {
-  readonly type: "reload" | "status" | "leave";
-}
+export type ToNode =
+  { readonly type: "reload" | "status"; readonly id: number } | { readonly type: "leave" };
 
-export type FromNode = Ready | Reloaded | Status;
+export type FromNode =
+  | Ready
+  | News
+  | { readonly type: "answer"; readonly id: number; readonly answer: Reloaded | NodeStatus }
+  /** It has stopped because an operator told it to. */
+  | { readonly type: "drained" };
 
 export interface Ready {
   readonly type: "ready";
@@ -13,18 +17,17 @@ export interface Ready {
   /** Words of a command that works with its functions. */
   readonly example: readonly string[];
   readonly functions: readonly string[];
-  /** The user's files from which they came. */
-  readonly sources: readonly string[];
 }
+
+export type News =
+  /** The user's files from which the functions came. */
+  | { readonly type: "sources"; readonly files: readonly string[] }
+  /** What the last reload could not find exists by now. */
+  | { readonly type: "found" };
 
 export interface Reloaded {
-  readonly type: "reloaded";
   /** Why the node keeps its present functions; left out if it has taken the new ones. */
   readonly problem?: string;
-  readonly sources: readonly string[];
-}
-
-export interface Status {
-  readonly type: "status";
-  readonly status: NodeStatus;
+  /** What has not carried over. */
+  readonly warnings: readonly string[];
 }

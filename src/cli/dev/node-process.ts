@@ -1,29 +1,41 @@
 /** A node of `dev` as the process that started it sees it. */
 import { fork, type ChildProcess } from "node:child_process";
 import type { NodeStatus } from "latticework/node";
-import type { FromNode, Ready, Reloaded, Status, ToNode } from "./messages.ts";
+import type { FromNode, News, Ready, Reloaded, ToNode } from "./messages.ts";
+
+/** The exit code, or the name of a signal. */
+export type Ending = number | string;
 
 export class NodeProcess {
   readonly #child: ChildProcess;
   /** Undefined if it ended before; it has then said why. */
   readonly ready: Promise<Ready | undefined>;
-  /** How it ended: the exit code, or the name of a signal. */
-  readonly ended: Promise<number | string>;
-  #answered: ((answer: FromNode | undefined) => void) | undefined;
+  readonly ended: Promise<Ending>;
+  readonly #asked = new Map<number, (answer: unknown) => void>();
+  #askedCount = 0;
+  #isReady = false;
+  #isDrained = false;
 
   /** @param words of the command that is the node */
-  constructor(words: readonly string[]) {
+  constructor(words: readonly string[], heard: (news: News) => void) {
     this.#child = fork(process.argv[1]!, words);
     this.ended = new Promise((resolve) => {
-      this.#child.once("exit", (code, signal) => {
+      // Unlike `exit`, this comes after its last message.
+      this.#child.once("close", (code, signal) => {
         resolve(code ?? signal ?? 1);
-        this.#answered?.(undefined);
+        for (const answered of this.#asked.values()) answered(undefined);
       });
     });
+    // It could not be started, or has died while a message was on its way: `close` follows.
+    this.#child.on("error", () => undefined);
     this.ready = new Promise((resolve) => {
       this.#child.on("message", (message: FromNode) => {
-        if (message.type === "ready") resolve(message);
-        else this.#answered?.(message);
+        if (message.type === "ready") {
+          this.#isReady = true;
+          resolve(message);
+        } else if (message.type === "answer") this.#asked.get(message.id)?.(message.answer);
+        else if (message.type === "drained") this.#isDrained = true;
+        else heard(message);
       });
       void this.ended.then(() => {
         resolve(undefined);
@@ -31,41 +43,47 @@ export class NodeProcess {
     });
   }
 
-  get pid(): number | undefined {
-    return this.#child.pid;
+  get pid(): number {
+    return this.#child.pid ?? 0;
   }
 
-  get isRunning(): boolean {
-    return this.#child.connected;
+  /** It has become ready, and has not ended. */
+  get isServing(): boolean {
+    return this.#isReady && this.#child.connected;
+  }
+
+  /** An operator has told it to stop. */
+  get isDrained(): boolean {
+    return this.#isDrained;
   }
 
   reload(): Promise<Reloaded | undefined> {
-    return this.#ask<Reloaded>("reload");
+    return this.#ask("reload");
   }
 
-  async status(): Promise<NodeStatus | undefined> {
-    return (await this.#ask<Status>("status"))?.status;
+  status(): Promise<NodeStatus | undefined> {
+    return this.#ask("status");
   }
 
-  /** Hands over and ends. */
+  /** Hands over and ends; at once if it is still starting, and so has nothing to hand over. */
   leave(): void {
-    this.#send("leave");
+    if (this.isServing) this.#child.send({ type: "leave" } satisfies ToNode);
+    else this.kill();
   }
 
   kill(): void {
     this.#child.kill("SIGKILL");
   }
 
-  /** Ask again only when it has answered. Undefined if it ended meanwhile. */
-  #ask<A extends FromNode>(type: ToNode["type"]): Promise<A | undefined> {
-    return new Promise((resolve) => {
-      this.#answered = resolve as (answer: FromNode | undefined) => void;
-      this.#send(type);
+  /** Undefined unless it serves until it has answered. */
+  async #ask<A>(type: "reload" | "status"): Promise<A | undefined> {
+    if (!this.isServing) return undefined;
+    const id = this.#askedCount++;
+    const answer = await new Promise((resolve) => {
+      this.#asked.set(id, resolve);
+      this.#child.send({ type, id } satisfies ToNode);
     });
-  }
-
-  #send(type: ToNode["type"]): void {
-    if (this.#child.connected) this.#child.send({ type } satisfies ToNode);
-    else this.#answered?.(undefined);
+    this.#asked.delete(id);
+    return answer as A | undefined;
   }
 }

@@ -1,0 +1,48 @@
+/** A node that starts has no copies yet, and whoever is shown it may kill another one at once. */
+import { setTimeout as pause } from "node:timers/promises";
+import type { NodeStatus } from "latticework/node";
+
+/** Under calls some copy always lags a little, so the wait has an end. */
+export const copiesWaitMsMax = 15_000;
+const lookMs = 50;
+
+/** `unled`: some partitions have no node that leads them. */
+export type Copies = "whole" | "lacking" | "unled";
+
+export interface WatchedNodes {
+  /** Of the nodes that serve at this moment; `undefined` for one that has just ended. */
+  statuses(): Promise<readonly (NodeStatus | undefined)[]>;
+  /** Whether `dev` runs the node at this address. */
+  isOwn(address: string): boolean;
+}
+
+/** Waits until every partition has all its copies, no node is left, or the time is up. */
+export async function copiesMade(nodes: WatchedNodes, waitMs = copiesWaitMsMax): Promise<Copies> {
+  const ending = new AbortController();
+  const timeUp = pause(waitMs, undefined, { signal: ending.signal }).catch(() => undefined);
+  let copies: Copies = "lacking";
+  while (copies !== "whole") {
+    // A node that is stuck in a handler never answers.
+    const statuses = await Promise.race([timeUp, pause(lookMs).then(() => nodes.statuses())]);
+    if (statuses === undefined || statuses.length === 0) break;
+    copies = copiesOf(statuses, nodes);
+  }
+  ending.abort();
+  return copies;
+}
+
+function copiesOf(all: readonly (NodeStatus | undefined)[], nodes: WatchedNodes): Copies {
+  if (!all.every((status) => status !== undefined)) return "lacking";
+  const led = new Set(all.flatMap(({ primaries }) => primaries.map(({ partition }) => partition)));
+  // Nodes that others have started lead partitions too, and cannot be asked here.
+  const hasOthers = all.some(({ members }) =>
+    members.some(({ address, status }) => status === "alive" && !nodes.isOwn(address)),
+  );
+  if (!hasOthers && all.some(({ partitionCount }) => led.size < partitionCount)) return "unled";
+  const isWhole = all.every(({ node, members, copies, underReplicated }) => {
+    const own = members.filter(({ address, status }) => status === "alive" && nodes.isOwn(address));
+    const hasShare = copies > 0 || own.some(({ id, resting }) => id === node && resting);
+    return own.length === all.length && hasShare && underReplicated.length === 0;
+  });
+  return isWhole ? "whole" : "lacking";
+}

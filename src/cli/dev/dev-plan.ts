@@ -1,0 +1,64 @@
+/** The options of `dev`, checked and turned into what each of its nodes is started with. */
+import { once } from "node:events";
+import { existsSync } from "node:fs";
+import { createServer, type AddressInfo } from "node:net";
+import path from "node:path";
+import { addressesOf } from "../addresses.ts";
+import { UsageError } from "../usage-error.ts";
+import type { Invocation } from "../verb.ts";
+
+const nodesMax = 16;
+const portMax = 65_535;
+
+export interface DevPlan {
+  readonly file: string;
+  /** Of the command `dev-node`, but for its port and whom it joins. */
+  readonly nodes: readonly { readonly port: number; readonly words: readonly string[] }[];
+  /** Nodes of others. */
+  readonly join: readonly string[];
+  readonly hasDisks: boolean;
+  /** The data folders hold an earlier run. */
+  readonly isResumed: boolean;
+}
+
+/** @throws UsageError */
+export async function planOf({ words: [file = ""], options }: Invocation): Promise<DevPlan> {
+  const count = wholeNumberOf("nodes", options["nodes"], 1, nodesMax);
+  const port = wholeNumberOf("port", options["port"], 0, portMax - count + 1);
+  const dataDir = options["dataDir"] as string | undefined;
+  const folderOf = (index: number): string => path.join(dataDir ?? "", `node-${String(index + 1)}`);
+  let storedCount = 0;
+  while (dataDir !== undefined && existsSync(folderOf(storedCount))) storedCount += 1;
+  if (storedCount > count) {
+    const stored = String(storedCount);
+    throw new UsageError(
+      `${dataDir ?? ""} holds the data of ${stored} nodes: add --nodes ${stored}, or name another folder`,
+    );
+  }
+  // Nodes that resume start together, so they must know each other's ports beforehand.
+  const picked = port === 0 && storedCount > 0 ? await freePorts(count) : [];
+  const nodes = Array.from({ length: count }, (_, index) => ({
+    port: port === 0 ? (picked[index] ?? 0) : port + index,
+    words: [
+      ...["dev-node", file, "--cluster", String(options["cluster"])],
+      ...["--log", String(options["log"])],
+      ...(dataDir === undefined ? [] : ["--data-dir", folderOf(index)]),
+    ],
+  }));
+  const join = addressesOf(options["join"] ?? []);
+  return { file, nodes, join, hasDisks: dataDir !== undefined, isResumed: storedCount > 0 };
+}
+
+function wholeNumberOf(name: string, text: unknown, min: number, max: number): number {
+  const number = Number(text);
+  if (Number.isInteger(number) && number >= min && number <= max) return number;
+  throw new UsageError(`--${name} takes a whole number from ${String(min)} to ${String(max)}`);
+}
+
+async function freePorts(count: number): Promise<readonly number[]> {
+  const servers = Array.from({ length: count }, () => createServer().listen(0, "127.0.0.1"));
+  await Promise.all(servers.map((server) => once(server, "listening")));
+  const ports = servers.map((server) => (server.address() as AddressInfo).port);
+  await Promise.all(servers.map((server) => once(server.close(), "close")));
+  return ports;
+}

@@ -1,0 +1,36 @@
+/** A `.env` file, read into `process.env` as often as it changes. */
+import { parseEnv } from "node:util";
+import { readTextFile } from "../text-file.ts";
+import { UsageError } from "../usage-error.ts";
+
+export class EnvFile {
+  readonly path: string;
+  readonly #environment: NodeJS.ProcessEnv;
+  /** The variables that came from the file. */
+  #names: readonly string[] = [];
+
+  constructor(path: string, environment = process.env) {
+    this.path = path;
+    this.#environment = environment;
+  }
+
+  /** Variables that the environment has itself keep their values. @throws UsageError */
+  load(): void {
+    const variables = Object.entries(parseEnv(this.#text()) as NodeJS.Dict<string>);
+    for (const name of this.#names) Reflect.deleteProperty(this.#environment, name);
+    const added = variables.filter(([name]) => this.#environment[name] === undefined);
+    for (const [name, value] of added) this.#environment[name] = value;
+    this.#names = added.map(([name]) => name);
+  }
+
+  #text(): string {
+    try {
+      return readTextFile(this.path);
+    } catch (error) {
+      const { code, message } = error as NodeJS.ErrnoException;
+      // A folder of this name is usually Python's.
+      if (code === "ENOENT" || code === "EISDIR") return "";
+      throw new UsageError(`${this.path} cannot be read: ${message}`);
+    }
+  }
+}

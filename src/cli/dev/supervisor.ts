@@ -1,0 +1,200 @@
+/** Keeps the nodes of `dev` running: starts them, restarts those that die, and ends them all. */
+import type { NodeStatus } from "latticework/node";
+import type { WatchedNodes } from "./copies-made.ts";
+import type { DevPlan } from "./dev-plan.ts";
+import { removeDevRecord, writeDevRecord } from "./dev-record.ts";
+import type { News, Ready, Reloaded } from "./messages.ts";
+import { NodeProcess, type Ending } from "./node-process.ts";
+
+/** A node that dies so often in a row, each time soon after its start, waits for a change. */
+const crashesMax = 5;
+const steadyMs = 10_000;
+/** A node that is stuck in a handler never leaves. Handing over to others may take 30 s. */
+const leaveMsMax = { alone: 5_000, joined: 35_000 };
+
+/** What becomes of a node that has ended. `waits`: until the next change of a file. */
+export type Fate = "restarts" | "waits" | "drained";
+
+export interface SupervisorEvents {
+  heard(news: News): void;
+  /** @param isLast no other node serves */
+  ended(address: string, how: Ending, fate: Fate, isLast: boolean): void;
+  /** @param isStale a file has changed since it began to start */
+  restarted(address: string, node: NodeProcess, isStale: boolean): void;
+}
+
+/** One node over all its processes. */
+interface Slot {
+  readonly words: readonly string[];
+  /** 0 until its first process has picked one. */
+  port: number;
+  process: NodeProcess | undefined;
+  ready: Ready | undefined;
+  fate: Fate;
+  crashCount: number;
+}
+
+export class Supervisor implements WatchedNodes {
+  readonly #plan: DevPlan;
+  readonly #events: SupervisorEvents;
+  readonly #slots: readonly Slot[];
+  #phase: "starting" | "running" | "ending" = "starting";
+  /** The nodes have refused the files as they are, and a new process would run other code than they. */
+  #isRefused = false;
+  #reloadCount = 0;
+  #failure: Ending | undefined;
+  #started!: (ready: Ready | undefined) => void;
+  #finished!: (failure: Ending | undefined) => void;
+  /** Resolves when no process is left, with the ending of a node that could not start. */
+  readonly finished = new Promise<Ending | undefined>((resolve) => (this.#finished = resolve));
+
+  constructor(plan: DevPlan, events: SupervisorEvents) {
+    this.#plan = plan;
+    this.#events = events;
+    this.#slots = plan.nodes.map((node) => ({
+      ...node,
+      ...{ process: undefined, ready: undefined, fate: "restarts", crashCount: 0 },
+    }));
+  }
+
+  get isEnding(): boolean {
+    return this.#phase === "ending";
+  }
+
+  /** None once they are being ended. */
+  get serving(): readonly { readonly address: string; readonly node: NodeProcess }[] {
+    if (this.isEnding) return [];
+    return this.#slots.flatMap((slot) =>
+      slot.process?.isServing === true ? { address: addressOf(slot), node: slot.process } : [],
+    );
+  }
+
+  statuses(): Promise<readonly (NodeStatus | undefined)[]> {
+    return Promise.all(this.serving.map(({ node }) => node.status()));
+  }
+
+  isOwn(address: string): boolean {
+    return this.#slots.some((slot) => addressOf(slot) === address);
+  }
+
+  /** Resolves when all nodes serve; with `undefined` if they are ended before. */
+  start(): Promise<Ready | undefined> {
+    return new Promise((resolve) => {
+      this.#started = resolve;
+      this.#tend();
+    });
+  }
+
+  /** Has all nodes load the files anew, and starts those that wait. `undefined` if none serves. */
+  async reload(): Promise<Reloaded | undefined> {
+    this.#reloadCount += 1;
+    const answers = await Promise.all(this.serving.map(({ node }) => node.reload()));
+    const given = answers.filter((answer) => answer !== undefined);
+    const answer = given.find(({ problem }) => problem !== undefined) ?? given[0];
+    this.#isRefused = answer?.problem !== undefined;
+    for (const slot of this.#slots) {
+      if (slot.fate === "waits" && !this.#isRefused) slot.fate = "restarts";
+      slot.crashCount = 0;
+    }
+    this.#tend();
+    return answer;
+  }
+
+  /** Lets the nodes hand over, and kills those that take too long. */
+  leave(): void {
+    const graceMs = this.#plan.join.length === 0 ? leaveMsMax.alone : leaveMsMax.joined;
+    setTimeout(() => {
+      this.kill();
+    }, graceMs).unref();
+    this.#end((node) => {
+      node.leave();
+    });
+  }
+
+  kill(): void {
+    this.#end((node) => {
+      node.kill();
+    });
+  }
+
+  #end(end: (node: NodeProcess) => void): void {
+    this.#phase = "ending";
+    removeDevRecord(this.#slots.map(addressOf));
+    this.#started(undefined);
+    for (const slot of this.#slots) if (slot.process !== undefined) end(slot.process);
+    this.#tend();
+  }
+
+  /** Starts what is missing. */
+  #tend(): void {
+    const isAnyAlive = (): boolean => this.#slots.some((slot) => slot.process !== undefined);
+    if (this.#phase === "ending") {
+      if (!isAnyAlive()) this.#finished(this.#failure);
+      return;
+    }
+    const serving = this.serving.map(({ address }) => address);
+    // Nodes that resume from their disks need each other to become ready. Others must not: two that
+    // start with nobody to join would create two clusters.
+    const isResuming = this.#phase === "running" ? this.#plan.hasDisks : this.#plan.isResumed;
+    for (const slot of this.#slots) {
+      if (slot.process !== undefined || slot.fate !== "restarts") continue;
+      const others = this.#slots.filter((other) => other !== slot);
+      if (isResuming) this.#launch(slot, others.map(addressOf));
+      else if (serving.length > 0 || !isAnyAlive()) this.#launch(slot, serving);
+    }
+    if (this.#phase === "running") writeDevRecord(this.#slots.map(addressOf), serving);
+  }
+
+  #launch(slot: Slot, siblings: readonly string[]): void {
+    const join = [...siblings, ...this.#plan.join].flatMap((address) => ["--join", address]);
+    const node = new NodeProcess([...slot.words, "--port", String(slot.port), ...join], (news) => {
+      this.#events.heard(news);
+    });
+    const reloadCount = this.#reloadCount;
+    const startedAt = performance.now();
+    slot.process = node;
+    slot.ready = undefined;
+    void node.ready.then((ready) => {
+      if (ready !== undefined) this.#becameReady(slot, ready, reloadCount !== this.#reloadCount);
+    });
+    void node.ended.then((how) => {
+      slot.crashCount = performance.now() - startedAt < steadyMs ? slot.crashCount + 1 : 0;
+      this.#ended(slot, how);
+    });
+  }
+
+  #becameReady(slot: Slot, ready: Ready, isStale: boolean): void {
+    slot.ready = ready;
+    slot.port = Number(new URL(ready.address).port);
+    if (this.#phase === "running") this.#events.restarted(ready.address, slot.process!, isStale);
+    else if (this.#phase === "starting" && this.#slots.every((each) => each.ready !== undefined)) {
+      this.#phase = "running";
+      this.#started(ready);
+    }
+    this.#tend();
+  }
+
+  #ended(slot: Slot, how: Ending): void {
+    const { isDrained } = slot.process!;
+    slot.process = undefined;
+    if (this.#phase === "starting") {
+      this.#failure = how;
+      this.kill();
+      return;
+    }
+    if (this.#phase === "running") {
+      const isLast = this.serving.length === 0;
+      // It has said why it cannot start; a signal is no fault of the files.
+      const hasFailed = slot.ready === undefined && typeof how === "number";
+      const isInVain = hasFailed || slot.crashCount >= crashesMax || (this.#isRefused && !isLast);
+      slot.fate = isDrained ? "drained" : isInVain ? "waits" : "restarts";
+      this.#events.ended(addressOf(slot), how, slot.fate, isLast);
+      if (this.#slots.every(({ fate }) => fate === "drained")) this.kill();
+    }
+    this.#tend();
+  }
+}
+
+function addressOf({ port }: Slot): string {
+  return `ws://127.0.0.1:${String(port)}`;
+}

@@ -1,0 +1,65 @@
+/** What `dev` reads and prints, without its processes. */
+import assert from "node:assert/strict";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import path from "node:path";
+import { test } from "node:test";
+import type { NodeStatus } from "latticework/node";
+import { addressesOf } from "../../src/cli/addresses.ts";
+import { copiesMade } from "../../src/cli/dev/copies-made.ts";
+import { EnvFile } from "../../src/cli/dev/env-file.ts";
+import { logText } from "../../src/cli/dev/log-text.ts";
+import { readableFields } from "../../src/platform/readable-fields.ts";
+
+test(".env is read in every encoding, and never overrides the environment", (t) => {
+  const folder = mkdtempSync(path.join(tmpdir(), "latticework-env-"));
+  t.after(() => rmSync(folder, { recursive: true }));
+  const environment = { OWN: "shell" };
+  const file = new EnvFile(path.join(folder, ".env"), environment);
+  const text = `KEY="süß #1"\r\n# a comment\r\nOWN=file\r\nexport LAST=2\r\n`;
+  for (const each of [text, `\uFEFF${text}`]) {
+    const wide = Buffer.from(each, "utf16le");
+    for (const bytes of [Buffer.from(each), wide, Buffer.from(wide).swap16()]) {
+      writeFileSync(file.path, bytes);
+      file.load();
+      assert.deepEqual(environment, { OWN: "shell", KEY: "süß #1", LAST: "2" });
+    }
+  }
+  rmSync(file.path);
+  file.load();
+  assert.deepEqual(environment, { OWN: "shell" });
+});
+
+test("an error is printed with the user's frames and its cause, and cannot steer the terminal", () => {
+  const error = new TypeError("no \u001B[2Jtea", { cause: "empty" });
+  error.stack = "TypeError\n    at add (/shop/cart.ts:3:9)\n    at run (node:internal/x:1:1)";
+  assert.deepEqual(logText(["7400", "failed"], readableFields({ error, n: 1 })).split("\n"), [
+    "  7400  failed  n=1",
+    "    TypeError: no \\u001b[2Jtea",
+    "      at add (/shop/cart.ts:3:9)",
+    `    caused by "empty"`,
+  ]);
+});
+
+test("the wait for copies ends with what is missing, even if a node never answers", async () => {
+  const isOwn = (): boolean => true;
+  const status = {
+    ...{ node: "a", members: [{ id: "a", status: "alive" }], copies: 1, partitionCount: 1 },
+    ...{ primaries: [{ partition: 0 }], underReplicated: [] },
+  } as unknown as NodeStatus;
+  const ending = (last: NodeStatus): Promise<string> => {
+    const answers = [[last], []];
+    return copiesMade({ isOwn, statuses: () => Promise.resolve(answers.shift()!) });
+  };
+  assert.equal(await ending(status), "whole");
+  assert.equal(await ending({ ...status, underReplicated: [0] }), "lacking");
+  assert.equal(await ending({ ...status, primaries: [] }), "unled");
+  const statuses = (): Promise<never> => new Promise(() => undefined);
+  assert.equal(await copiesMade({ isOwn, statuses }, 1), "lacking");
+});
+
+test("an address is understood as it is typed or pasted", () => {
+  const plain = ["host:7400", " ws://host:7400/", "http://host:7400", "HTTP://host:7400/"];
+  assert.deepEqual(new Set(addressesOf(plain)), new Set(["ws://host:7400"]));
+  assert.deepEqual(addressesOf("https://[::1]/lattice/"), ["wss://[::1]/lattice"]);
+});
