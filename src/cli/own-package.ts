@@ -4,6 +4,7 @@ import { readFileSync } from "node:fs";
 interface OwnPackage {
   readonly version: string;
   readonly dependencies: Readonly<Record<string, string>>;
+  readonly devDependencies: Readonly<Record<string, string>>;
 }
 
 export function ownPackage(): OwnPackage {

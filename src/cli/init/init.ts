@@ -1,13 +1,14 @@
 /** `latticework init hello`: a project with a function and a client, ready to run. */
 import { spawn } from "node:child_process";
-import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import path from "node:path";
+import { quoted } from "../../views/wording.ts";
 import { exitCodes } from "../exit-codes.ts";
 import { ownPackage } from "../own-package.ts";
 import { UsageError } from "../usage-error.ts";
 import type { RunVerb } from "../verb.ts";
 import { ownSource } from "./own-source.ts";
-import { clientFile, functionsFile, packageFile, typescriptFile } from "./template.ts";
+import { clientFile, functionsFile, ignoreFile, packageFile, typescriptFile } from "./template.ts";
 
 /** For npm and its like: somebody is waiting, and what this command came with is at hand. */
 const quick = {
@@ -16,35 +17,42 @@ const quick = {
   npm_config_fund: "false",
 };
 
+/** A project gets them in the versions that this package is tested with. */
+const tools = ["@types/node", "jiti", "typescript"];
+
 export const run: RunVerb = async ({ words: [name = ""], options }, terminal) => {
   const folder = path.resolve(name);
   mkdirSync(folder, { recursive: true });
   if (readdirSync(folder).some((file) => !file.startsWith("."))) {
     throw new UsageError(`${name} has files in it: name a new folder`);
   }
-  const { version, dependencies } = ownPackage();
+  const { version, dependencies, devDependencies } = ownPackage();
+  const own = { ...devDependencies, ...dependencies };
   const versions = {
-    latticework: ownSource(folder, version),
-    jiti: dependencies["jiti"] ?? "latest",
+    dependencies: { latticework: ownSource(folder, version) },
+    devDependencies: Object.fromEntries(tools.map((tool) => [tool, own[tool] ?? "latest"])),
   };
   const files = {
     "package.json": packageFile(packageName(folder), versions),
     "functions.ts": functionsFile,
     "client.ts": clientFile,
     "tsconfig.json": typescriptFile,
+    // A fresh clone of the user's repository may have one.
+    ...(existsSync(path.join(folder, ".gitignore")) ? {} : { ".gitignore": ignoreFile }),
   };
   for (const [file, text] of Object.entries(files)) {
     writeFileSync(path.join(folder, file), text);
     terminal.result({ file: path.join(name, file) }, () => path.join(name, file));
   }
   const next = ["dev", "functions.ts"];
+  const enter = `cd ${quoted(name)}`;
   if (options["install"] === false) {
-    terminal.next(next, `cd ${name} && npm install`);
+    terminal.next(next, `${enter} && npm install`);
     return exitCodes.ok;
   }
   terminal.comment("Installing …");
   if (!(await install(folder))) return exitCodes.failed;
-  terminal.next(next, path.resolve(".") === folder ? undefined : `cd ${name}`);
+  terminal.next(next, path.resolve(".") === folder ? undefined : enter);
   return exitCodes.ok;
 };
 

@@ -1,5 +1,5 @@
 /** How a new project depends on the package that runs: from wherever that was installed. */
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 
@@ -14,11 +14,12 @@ interface InstalledPackages {
 /** For `dependencies` of a project in `folder`. @param version of the package that runs */
 export function ownSource(folder: string, version: string): string {
   const modules = path.dirname(path.resolve(root));
-  // A clone, which npm links.
-  if (path.basename(modules) !== "node_modules") return fileFrom(folder, root);
-  const { packages } = JSON.parse(
-    readFileSync(path.join(modules, ".package-lock.json"), "utf8"),
-  ) as InstalledPackages;
+  const lockfile = path.join(modules, ".package-lock.json");
+  // A clone, which npm links; or an installation that keeps no record of its origin, as a global one.
+  if (path.basename(modules) !== "node_modules" || !existsSync(lockfile)) {
+    return fileFrom(folder, root);
+  }
+  const { packages } = JSON.parse(readFileSync(lockfile, "utf8")) as InstalledPackages;
   const resolved = packages[`node_modules/${name}`]?.resolved;
   if (resolved === undefined || fromRegistry.test(resolved)) return `^${version}`;
   if (!resolved.startsWith("file:")) return resolved;

@@ -21,37 +21,48 @@ export const clientFile = `/** Calls the functions from another program: npm run
 import { connect } from "latticework/client";
 import type * as functions from "./functions.ts";
 
-const client = await connect<typeof functions>({ nodes: ["ws://127.0.0.1:7400"] });
+// One node that answers is enough.
+const nodes = ["ws://127.0.0.1:7400", "ws://127.0.0.1:7401", "ws://127.0.0.1:7402"];
+const client = await connect<typeof functions>({ nodes });
 const alice = client.get("cart", "alice");
 await alice.add("coffee");
 console.log(await alice.items());
 await client.close();
 `;
 
-/** What editors need to check the types of the files. */
+/** `npx tsc` checks the types, and writes the JavaScript that `start` runs to `dist`. */
 export const typescriptFile = `{
   "compilerOptions": {
     "module": "NodeNext",
     "target": "ES2023",
+    "lib": ["ES2023", "ESNext.Disposable"],
+    "types": ["node"],
     "strict": true,
-    "noEmit": true,
-    "allowImportingTsExtensions": true
+    "skipLibCheck": true,
+    "rewriteRelativeImportExtensions": true,
+    "rootDir": ".",
+    "outDir": "dist"
   }
 }
+`;
+
+export const ignoreFile = `node_modules/
+dist/
+/data/
+.env
 `;
 
 /** @param versions of the packages that it needs */
 export function packageFile(
   name: string,
-  versions: { readonly latticework: string; readonly jiti: string },
+  versions: Readonly<Record<"dependencies" | "devDependencies", Readonly<Record<string, string>>>>,
 ): string {
   const content = {
     name,
     private: true,
     type: "module",
-    scripts: { dev: "latticework dev functions.ts", client: "jiti client.ts" },
-    dependencies: { latticework: versions.latticework },
-    devDependencies: { jiti: versions.jiti },
+    scripts: { dev: "latticework dev functions.ts", client: "jiti client.ts", build: "tsc" },
+    ...versions,
   };
   return `${JSON.stringify(content, undefined, 2)}\n`;
 }

@@ -1,0 +1,28 @@
+/** The project that `init` makes. */
+import assert from "node:assert/strict";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import path from "node:path";
+import { after, test } from "node:test";
+import { runCli } from "./cli-process.ts";
+
+const folder = mkdtempSync(path.join(tmpdir(), "latticework-init-"));
+after(() => rmSync(folder, { recursive: true }));
+const read = (file: string): string => readFileSync(path.join(folder, file), "utf8");
+
+test("a project has its own compiler, and keeps secrets and builds out of git", async () => {
+  const { stderr } = await runCli(["init", "my shop", "--no-install"], { cwd: folder });
+  assert.match(stderr, /Next: cd 'my shop' && npm install/);
+  const { devDependencies } = JSON.parse(read("my shop/package.json")) as {
+    devDependencies: object;
+  };
+  assert.deepEqual(Object.keys(devDependencies), ["@types/node", "jiti", "typescript"]);
+  assert.match(read("my shop/.gitignore"), /^node_modules\/\ndist\/\n[^]*^\.env$/m);
+});
+
+test("a .gitignore that is there already is kept", async () => {
+  mkdirSync(path.join(folder, "cloned"));
+  writeFileSync(path.join(folder, "cloned/.gitignore"), "mine\n");
+  assert.equal((await runCli(["init", "cloned", "--no-install"], { cwd: folder })).how, 0);
+  assert.equal(read("cloned/.gitignore"), "mine\n");
+});
