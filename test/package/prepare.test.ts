@@ -1,6 +1,6 @@
 /**
  * What npm does with a checkout: it runs `prepare`, on the way from a git address into a project (of which
- * `npm pack` is the second half) and after an installation. The sources are two small files.
+ * `npm pack` is the second half) and after an installation. The sources are three small files.
  */
 import assert from "node:assert/strict";
 import {
@@ -9,6 +9,7 @@ import {
   mkdtempSync,
   readFileSync,
   rmSync,
+  statSync,
   symlinkSync,
   writeFileSync,
 } from "node:fs";
@@ -26,6 +27,7 @@ for (const name of ["package.json", "tsconfig.json", "src/tsconfig.json", "scrip
 }
 mkdirSync(path.join(root, "src/entry"));
 writeFileSync(path.join(root, "src/entry/main.ts"), "export const answer: number = 42;\n");
+writeFileSync(path.join(root, "src/entry/cli.ts"), "export {};\n");
 mkdirSync(path.join(root, "src/console"));
 writeFileSync(path.join(root, "src/console/main.tsx"), "document.title = 'built';\n");
 
@@ -36,6 +38,9 @@ test("a checkout without the compiler is installed as it is", async () => {
 test("npm pack builds what it packs", async () => {
   symlinkSync(path.join(repositoryRoot, "node_modules"), path.join(root, "node_modules"));
   const packed = await runNpm(["pack", "--silent"], { cwd: root });
+  // npx does not make it so again in a second clone at the same path.
+  const { mode } = statSync(path.join(root, "dist/entry/cli.js"));
+  assert.ok(process.platform === "win32" || (mode & 0o100) !== 0, "the command is executable");
   const user = path.join(root, "user");
   mkdirSync(user);
   writeFileSync(path.join(user, "package.json"), `{ "type": "module" }`);
