@@ -21,7 +21,10 @@ export const run: RunVerb = async (invocation, terminal) => {
     cluster,
     query: new URLSearchParams({ delete: "" }),
     refused: ({ text }, problem) => {
-      const why = problem?.message ?? "it was changed meanwhile";
+      const why =
+        problem?.code === "invalid_argument"
+          ? "a node runs a version that cannot delete keys; upgrade it, and run this again"
+          : (problem?.message ?? "it was changed meanwhile");
       throw new LatticeError("failed_precondition", `${text} was not deleted: ${why}`);
     },
   });

@@ -2,6 +2,7 @@
  * Everything that a cluster holds, as lines: partition after partition, each from the node that leads it.
  * If that node dies, the next one goes on behind the last line.
  */
+import { LatticeError } from "latticework";
 import { Patience, type Cluster } from "./cluster.ts";
 
 export interface Wanted {
@@ -83,9 +84,18 @@ async function* readPartition(
       }
       return;
     } catch (error) {
+      if (query.has("forward") && isLeaderTooOld(error)) {
+        // The leader may have been unknown only for a moment.
+        await cluster.look();
+        if (!cluster.sourceOf(partition).forwards) continue;
+      }
       await patience.after(error);
     }
   }
+}
+
+function isLeaderTooOld(error: unknown): boolean {
+  return error instanceof LatticeError && error.code === "failed_precondition";
 }
 
 async function* wholeLines(source: AsyncIterable<Uint8Array>): AsyncGenerator<Buffer> {
