@@ -32,7 +32,8 @@ test(".env is read in every encoding, and never overrides the environment", (t) 
 
 test("an error is printed with the user's frames and its cause, and cannot steer the terminal", () => {
   const error = new TypeError("no \u001B[2Jtea", { cause: "empty" });
-  error.stack = "TypeError\n    at add (/shop/cart.ts:3:9)\n    at run (node:internal/x:1:1)";
+  const frames = ["add (/shop/cart.ts:3:9)", "read (/node_modules/ws/a.js:1:1)", "node:net:1:1"];
+  error.stack = ["TypeError", ...frames].join("\n    at ");
   assert.deepEqual(logText(["7400", "failed"], readableFields({ error, n: 1 })).split("\n"), [
     "  7400  failed  n=1",
     "    TypeError: no \\u001b[2Jtea",

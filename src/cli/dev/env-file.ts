@@ -16,7 +16,7 @@ export class EnvFile {
 
   /** Variables that the environment has itself keep their values. @throws UsageError */
   load(): void {
-    const variables = Object.entries(parseEnv(this.#text()) as NodeJS.Dict<string>);
+    const variables = Object.entries(parseEnv(this.#text()));
     for (const name of this.#names) Reflect.deleteProperty(this.#environment, name);
     const added = variables.filter(([name]) => this.#environment[name] === undefined);
     for (const [name, value] of added) this.#environment[name] = value;

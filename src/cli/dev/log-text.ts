@@ -3,9 +3,8 @@ import { isRecord } from "../../definition/options.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** Frames of Node.js and of this package, which say nothing about the user's code. */
-const ownFolder = new URL("../..", import.meta.url);
-const foreignFrame = /[( ]node:|\(<anonymous>\)$|[\\/]node_modules[\\/]jiti[\\/]/;
+const ownFolder = new URL("../..", import.meta.url).href;
+const frameOfNode = /[( ]node:|\(<anonymous>\)$/;
 
 /** @param fields as `readableFields` returns them */
 export function logText(words: readonly string[], fields: Fields): string {
@@ -24,10 +23,6 @@ function errorLines(
   { type, message, stack, cause, errors, ...others }: Fields,
   lead: string,
 ): string[] {
-  const frames = String(stack)
-    .split("\n")
-    .filter((line) => /^\s+at /.test(line));
-  const users = frames.filter((line) => !foreignFrame.test(line) && !line.includes(ownFolder.href));
   const inner = [cause, errors].flat().filter((each) => each !== undefined);
   const heading = [
     `${lead}${String(type)}: ${String(message)}`,
@@ -35,11 +30,19 @@ function errorLines(
   ];
   return [
     ...heading.join("  ").split("\n"),
-    ...(users.length > 0 ? users : frames).map((line) => `  ${line.trim()}`),
+    ...framesOf(String(stack)).map((line) => `  ${line.trim()}`),
     ...inner.flatMap((each) =>
       isError(each) ? errorLines(each, "caused by ") : `caused by ${JSON.stringify(each)}`,
     ),
   ];
+}
+
+/** Those of the user's code and what it called; all if it has no part in the error. */
+function framesOf(stack: string): readonly string[] {
+  const frames = stack.split("\n").filter((line) => /^\s+at /.test(line));
+  const others = frames.filter((line) => !line.includes(ownFolder) && !frameOfNode.test(line));
+  const users = others.slice(0, others.findLastIndex((line) => !line.includes("node_modules")) + 1);
+  return users.length > 0 ? users : frames;
 }
 
 function pairsOf(entries: readonly (readonly [string, unknown])[]): string[] {
