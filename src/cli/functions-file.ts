@@ -4,7 +4,7 @@
  * `latticework` is the running copy, so that it also works in a folder where nothing is installed.
  */
 import { existsSync, readFileSync } from "node:fs";
-import { isBuiltin } from "node:module";
+import { createRequire, isBuiltin } from "node:module";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { createJiti, type Jiti } from "jiti";
@@ -108,7 +108,7 @@ export class FunctionsFile {
 
 /** Loads the file into the cache of `require`, from which it can be removed. */
 async function importOwn(from: Jiti, file: string): Promise<unknown> {
-  if (file.endsWith(".cjs")) return withDefault(from(file));
+  if (file.endsWith(".cjs")) return withDefault(createRequire(file)(file));
   if (!/\.m?js$/.test(file)) return from.import(file);
   const options = { filename: file, async: true, forceTranspile: true };
   const exported: unknown =

@@ -71,6 +71,23 @@ test("a module is loaded once for all its importers, also in a cycle, and a pack
   assert.equal(first["pool"], second["pool"]);
 });
 
+test("a JavaScript module may make its own require and __dirname", async (t) => {
+  const write = project(t, "module");
+  const own = write(
+    "main.js",
+    `#!/usr/bin/env node
+     import { createRequire } from "node:module";
+     const require = createRequire(import.meta.url);
+     const __dirname = import.meta.dirname;
+     export const functions = [require("./n.json"), __dirname];`,
+  );
+  const file = new FunctionsFile(own);
+  for (const n of [1, 2]) {
+    write("n.json", String(n));
+    assert.deepEqual((await file.load()).functions, [n, path.dirname(own)]);
+  }
+});
+
 test("a file that a handler imports later becomes a source", async (t) => {
   const write = project(t, "module");
   let toldCount = 0;
