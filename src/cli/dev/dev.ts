@@ -123,7 +123,7 @@ class Dev implements SupervisorEvents {
       this.#terminal.comment(
         "  No node is left, so the state is lost. --data-dir keeps it on disk.",
       );
-    } else if (!isLast) this.#terminal.comment("  Kill another one only when this one is back.");
+    } else if (!isLast) this.#terminal.comment("  Wait for it before you kill another one.");
   }
 
   restarted(address: string, node: NodeProcess, isStale: boolean): void {
