@@ -84,8 +84,8 @@ async function runNode({ words: [name = ""], options }: Invocation): Promise<Exi
   await tell({ type: "ready", address: node.address, example, functions: Object.keys(functions) });
   await node.stopped;
   if (leaving.isOrdered) return exitCodes.ok;
-  // It could not go on, and has logged why.
-  if (!node.status().leaving) return exitCodes.failed;
+  // It has logged why.
+  if (node.failure !== undefined) return exitCodes.failed;
   await tell({ type: "drained" });
   return exitCodes.ok;
 }

@@ -1,5 +1,6 @@
 /** A log entry as a person reads it: one line, followed by the stack of each error in it. */
 import { isRecord } from "../../definition/options.ts";
+import { printable } from "../../views/wording.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -12,7 +13,7 @@ export function logText(words: readonly string[], fields: Fields): string {
   const plain = entries.filter(([, value]) => !isError(value));
   const errors = entries.flatMap(([, value]) => (isError(value) ? errorLines(value, "") : []));
   const lines = [[...words, ...pairsOf(plain)].join("  "), ...errors.map((line) => `  ${line}`)];
-  return lines.map((line) => `  ${withoutControls(line)}`).join("\n");
+  return lines.map((line) => `  ${printable(line)}`).join("\n");
 }
 
 function isError(value: unknown): value is Fields {
@@ -47,11 +48,4 @@ function framesOf(stack: string): readonly string[] {
 
 function pairsOf(entries: readonly (readonly [string, unknown])[]): string[] {
   return entries.map(([name, value]) => `${name}=${JSON.stringify(value)}`);
-}
-
-/** Keys and messages may come from callers, who must not steer the terminal. */
-function withoutControls(line: string): string {
-  return line.replaceAll(/\p{Cc}/gu, (character) => {
-    return `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;
-  });
 }
