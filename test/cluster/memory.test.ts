@@ -14,10 +14,11 @@ interface Filled {
   readonly isThere: boolean;
 }
 
-async function fill(name: "note" | "page"): Promise<Filled> {
+async function fill(name: "note" | "page", semiSpaceMiB = 16): Promise<Filled> {
   const [script = ""] = await bundle(["test/cluster/fill-memory.ts"]);
   const args = ["--max-old-space-size=96", script, name];
-  const { code, output } = await runProgram(process.execPath, args, { cwd: repositoryRoot });
+  const env = { NODE_OPTIONS: `--max-semi-space-size=${String(semiSpaceMiB)}` };
+  const { code, output } = await runProgram(process.execPath, args, { cwd: repositoryRoot, env });
   assert.equal(code, 0, output);
   return JSON.parse(output) as Filled;
 }
@@ -27,6 +28,11 @@ test("new keys are refused before memory runs out, and those that are there are 
   assert.deepEqual(refused, { code: "overloaded", retryable: true });
   assert.deepEqual([full, isThere], [true, true]);
   assert.ok(served > 0 && written > 1_000, String(written));
+});
+
+test("the same holds with young spaces as large as those of Node.js 24", async () => {
+  const { refused, isThere } = await fill("note", 64);
+  assert.deepEqual([refused, isThere], [{ code: "overloaded", retryable: true }, true]);
 });
 
 test("of a cache old keys make room for new ones, which are not refused", async () => {

@@ -98,7 +98,16 @@ test("memory is read with every few hundred new keys too: a loop of calls leaves
 });
 
 test("the container counts where it has less room than the heap", () => {
-  const use = { heapUsed: 300, heapMax: 1_000, external: 100, base: 50 };
+  const use = { heapUsed: 300, heapMax: 1_000, semiSpace: 0, external: 100, base: 50 };
   assert.equal(memoryShare({ ...use, containerMax: Infinity }), 0.3);
   assert.equal(memoryShare({ ...use, containerMax: 500 }), 0.9);
+});
+
+test("large young spaces need room in the old part of the heap, and all need it in the container", () => {
+  const mebibyte = 1024 * 1024;
+  const use = { heapUsed: 64 * mebibyte, heapMax: 256 * mebibyte, external: 0, base: 0 };
+  const shareWith = (semiSpace: number, container = Infinity): number =>
+    memoryShare({ ...use, semiSpace: semiSpace * mebibyte, containerMax: container * mebibyte });
+  assert.deepEqual([shareWith(16), shareWith(64), shareWith(512)], [0.25, 0.4, 0.5]);
+  assert.equal(shareWith(16, 128), 0.75);
 });

@@ -24,8 +24,8 @@ export const ampleShare = 0.65;
 const brimShare = 0.9;
 /** A fall by this much shows that garbage was collected. */
 const collectedShare = 0.03;
-/** So many keys may begin between two looks. */
-const keysPerLook = 256;
+/** So many keys may begin between two looks. Each may bring a mebibyte. */
+const keysPerLook = 16;
 
 /** What is to be done about caches. */
 export interface RoomMaker {

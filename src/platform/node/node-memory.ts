@@ -1,16 +1,15 @@
 /** How much of its memory the process uses. */
-import { totalmem } from "node:os";
 import { getHeapSpaceStatistics, getHeapStatistics } from "node:v8";
 import type { MemoryGauge } from "../platform.ts";
-
-/** `heap_size_limit` includes three young semi-spaces of 16 MiB, where no state stays. */
-const youngBytes = 3 * 16 * 1024 * 1024;
+import { containerBytesMax } from "./heap-limit.ts";
 
 /** In bytes. */
 export interface MemoryUse {
   /** The old part of the heap: what is in use, and garbage that no full collection has found yet. */
   readonly heapUsed: number;
   readonly heapMax: number;
+  /** The present size of a young semi-space: one collection may move so much to the old part. */
+  readonly semiSpace: number;
   /** Buffers and the like, outside the heap. */
   readonly external: number;
   /** What the process needed for its code before there was any state. */
@@ -19,38 +18,48 @@ export interface MemoryUse {
   readonly containerMax: number;
 }
 
+/** A node counts as full early enough for semi-spaces up to this size, that of Node.js 20. */
+const harmlessSemiSpace = 16 * 1024 * 1024;
+/**
+ * Larger ones need room in the old part: their survivors are not counted yet, and V8 collects without a
+ * pause, and then gives up, once they would not fit. At most half of it is set aside.
+ */
+const reservedSemiSpaces = 1.5;
+const reserveShareMax = 0.5;
+
 /** The share of the heap or of the container, whichever is the larger. */
 export function memoryShare(use: MemoryUse): number {
-  const { heapUsed, heapMax, external, base, containerMax } = use;
-  return Math.max(heapUsed / heapMax, (heapUsed + external + base) / containerMax);
+  const { heapUsed, heapMax, semiSpace, external, base, containerMax } = use;
+  const wanted = semiSpace > harmlessSemiSpace ? reservedSemiSpaces * semiSpace : 0;
+  const reserve = Math.min(wanted, reserveShareMax * heapMax);
+  const all = heapUsed + 2 * semiSpace + external + base;
+  return Math.max(heapUsed / (heapMax - reserve), all / containerMax);
 }
 
-export function nodeMemory(): MemoryGauge {
-  let fixed: Pick<MemoryUse, "heapMax" | "base" | "containerMax"> | undefined;
+/** @param heapMax of the old part of the heap, in bytes */
+export function nodeMemory(heapMax: number): MemoryGauge {
+  let fixed: Pick<MemoryUse, "base" | "containerMax"> | undefined;
   return {
     share() {
       fixed ??= fixedPart();
-      const { external } = process.memoryUsage();
-      return memoryShare({ ...fixed, heapUsed: oldHeapBytes(), external });
+      const external = getHeapStatistics().external_memory;
+      return Math.min(1, memoryShare({ ...fixed, ...heapPart(), heapMax, external }));
     },
   };
 }
 
-function fixedPart(): Pick<MemoryUse, "heapMax" | "base" | "containerMax"> {
+function fixedPart(): Pick<MemoryUse, "base" | "containerMax"> {
   const { rss, heapTotal, external } = process.memoryUsage();
-  const limit = process.constrainedMemory();
-  return {
-    heapMax: Math.max(youngBytes, getHeapStatistics().heap_size_limit - youngBytes),
-    base: Math.max(0, rss - heapTotal - external),
-    // Without a limit the system names 0, or one far above the memory of the machine.
-    containerMax: limit > 0 && limit <= totalmem() ? limit : Infinity,
-  };
+  return { base: Math.max(0, rss - heapTotal - external), containerMax: containerBytesMax() };
 }
 
-function oldHeapBytes(): number {
-  let bytes = 0;
-  for (const { space_name: name, space_used_size: used } of getHeapSpaceStatistics()) {
-    if (!name.startsWith("new_")) bytes += used;
+function heapPart(): Pick<MemoryUse, "heapUsed" | "semiSpace"> {
+  let heapUsed = 0;
+  let semiSpace = 0;
+  for (const space of getHeapSpaceStatistics()) {
+    const { space_name: name, space_used_size: used, space_available_size: available } = space;
+    if (name === "new_space") semiSpace = used + available;
+    else if (!name.startsWith("new_")) heapUsed += used;
   }
-  return bytes;
+  return { heapUsed, semiSpace };
 }

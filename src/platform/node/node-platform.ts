@@ -2,12 +2,12 @@
 import { randomBytes } from "node:crypto";
 // Imported, because the global is a getter, which takes as long as reading the clock.
 import { performance } from "node:perf_hooks";
-import { getHeapStatistics } from "node:v8";
 import type { Clock, Logger, LogLevel, NodePlatform, Tracer } from "../platform.ts";
 import { randomFrom } from "../seeded-random.ts";
 import { traceIdsFrom } from "../trace-ids.ts";
 import { SteadyLogger } from "../steady-logger.ts";
 import { uniqueIds } from "../unique-ids.ts";
+import { ownOldSpaceMax } from "./heap-limit.ts";
 import { nodeLoopDelay } from "./node-loop-delay.ts";
 import { nodeMemory } from "./node-memory.ts";
 import { nodeTimers } from "./node-timers.ts";
@@ -28,6 +28,7 @@ export interface RealPlatform extends NodePlatform {
 
 export function nodePlatform(options: NodePlatformOptions = {}): RealPlatform {
   const loopDelay = nodeLoopDelay();
+  const heapBytesMax = ownOldSpaceMax();
   return {
     clock: nodeClock,
     timers: nodeTimers(nodeClock),
@@ -37,8 +38,8 @@ export function nodePlatform(options: NodePlatformOptions = {}): RealPlatform {
     loopDelay,
     tracer: options.tracer,
     traceIds: traceIdsFrom(randomFromSystem()),
-    heapBytesMax: getHeapStatistics().heap_size_limit,
-    memory: nodeMemory(),
+    heapBytesMax,
+    memory: nodeMemory(heapBytesMax),
     close() {
       loopDelay.close();
     },
