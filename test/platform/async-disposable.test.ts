@@ -28,6 +28,8 @@ void test("it also does where JavaScript has no symbol for that yet, as in Safar
   const stdin = { contents: source, resolveDir: process.cwd(), loader: "ts" } as const;
   const bundle = await build({ stdin, bundle: true, write: false, target: "safari17" });
   const realm: { run?: () => Promise<unknown[]> } = {};
-  runInNewContext(`delete Symbol.asyncDispose; ${bundle.outputFiles[0]!.text}`, realm);
+  // Where the engine has the symbol, it cannot be deleted.
+  const older = "Symbol = { for: Symbol.for, iterator: Symbol.iterator };";
+  runInNewContext(`${older} ${bundle.outputFiles[0]!.text}`, realm);
   assert.deepEqual([...(await realm.run!())].flat(), ["undefined", 1]);
 });
