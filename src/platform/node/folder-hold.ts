@@ -84,7 +84,8 @@ function holdOf(descriptor: number, file: string): FolderHold {
         fstat(descriptor),
         stat(file).catch(() => undefined),
       ]);
-      return held.ino === named?.ino && held.dev === named.dev;
+      // On Windows the two calls may name one volume differently.
+      return held.ino === named?.ino && (process.platform === "win32" || held.dev === named.dev);
     },
     end: () => close(descriptor),
   };

@@ -5,6 +5,7 @@
 import { mkdir, open, readdir, rename, rm, stat, statfs, type FileHandle } from "node:fs/promises";
 import { constants } from "node:fs";
 import path from "node:path";
+import { setTimeout } from "node:timers/promises";
 import type { AppendedFile, Folder, FolderEntry } from "../folder.ts";
 import { holdFolder, type FolderHold } from "./folder-hold.ts";
 
@@ -20,6 +21,11 @@ const createFlags =
   constants.O_EXCL |
   constants.O_APPEND |
   (syncsItself ? constants.O_DSYNC : 0);
+
+const heldCodes: ReadonlySet<string> = new Set(["EPERM", "EACCES", "EBUSY"]);
+/** The pauses grow by this much, and add up to about two seconds. */
+const heldPauseMs = 10;
+const heldAttemptsMax = 20;
 
 /** @param root its path, absolute or relative to the working directory */
 export function nodeFolder(root: string): Folder {
@@ -91,11 +97,11 @@ class NodeFolder implements Folder {
   }
 
   async rename(from: string, to: string): Promise<void> {
-    await rename(this.#at(from), this.#at(to));
+    await outlastingScanners(() => rename(this.#at(from), this.#at(to)));
   }
 
   async remove(entry: string): Promise<void> {
-    await rm(this.#at(entry), { recursive: true });
+    await outlastingScanners(() => rm(this.#at(entry), { recursive: true }));
   }
 
   async freeBytes(): Promise<number> {
@@ -163,12 +169,30 @@ async function syncFolder(folder: string): Promise<void> {
   }
 }
 
-/** And brings their names to the disk, or the new folder might be gone after a power cut. */
+/**
+ * And brings their names to the disk, or the new folder might be gone after a power cut. One recursive
+ * `mkdir` would not do: on Windows it refuses the root of a drive, and names what it made in another form.
+ */
 async function makeFolders(folder: string): Promise<void> {
-  const first = await mkdir(folder, { recursive: true });
-  if (first === undefined) return;
-  for (let made = folder; ; made = path.dirname(made)) {
-    await syncFolder(path.dirname(made));
-    if (made === first) return;
+  const found = await stat(folder).catch(() => undefined);
+  if (found?.isDirectory() === true) return;
+  const parent = path.dirname(folder);
+  if (parent !== folder) await makeFolders(parent);
+  // Recursive, so that it does not fail if another node has just made it.
+  await mkdir(folder, { recursive: true });
+  await syncFolder(parent);
+}
+
+/** On Windows, virus scanners and indexers keep new files open for a moment, which blocks a rename. */
+async function outlastingScanners(change: () => Promise<void>): Promise<void> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      await change();
+      return;
+    } catch (error) {
+      const isHeld = heldCodes.has((error as NodeJS.ErrnoException).code ?? "");
+      if (process.platform !== "win32" || !isHeld || attempt === heldAttemptsMax) throw error;
+    }
+    await setTimeout(attempt * heldPauseMs);
   }
 }
