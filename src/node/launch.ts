@@ -123,7 +123,7 @@ function identityOf(
   const address = advertisedAddress(settings, bound);
   return {
     id: settings.nodeId ?? owner?.node ?? address.slice(address.indexOf("//") + 2),
-    boot: Math.max(newBootId(platform), 1 + (owner?.lives.at(-1) ?? 0)),
+    boot: newBootId(platform, owner?.lives.at(-1) ?? 0),
     address,
     zone: settings.zone,
     weight: settings.weight,
@@ -160,8 +160,11 @@ function checkOwner(
   }
 }
 
-function newBootId({ clock, random }: NodePlatform): BootId {
-  return Math.floor(clock.wallNow()) * bootsPerMs + randomBelow(random, bootsPerMs);
+/** @param last the newest one on its disk */
+function newBootId({ clock, random }: NodePlatform, last: BootId): BootId {
+  const boot = Math.floor(clock.wallNow()) * bootsPerMs + randomBelow(random, bootsPerMs);
+  // The clock was set back. Not simply the next id: a start on a full disk may have used that unrecorded.
+  return boot > last ? boot : last + 1 + randomBelow(random, bootsPerMs ** 2);
 }
 
 /** Whoever dials tries again. */

@@ -30,6 +30,7 @@ import {
   everyOwner,
   hasDisks,
   hasMajority,
+  leadsFromMemory,
   twoAreEnough,
   voiceOf,
 } from "./owner-sets.ts";
@@ -107,6 +108,7 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
   /** Commits wait for disks, or replaced owner sets do. */
   #needsDisks = false;
   #settledUpTo: number | undefined;
+  readonly #beganInMemory: boolean;
   /** When acknowledgements must be looked at again. */
   resyncAt = Infinity;
 
@@ -120,6 +122,8 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
     this.#flow = flow;
     this.#disk = disk;
     this.tips = new Tips(entities, copy);
+    this.#beganInMemory = leadsFromMemory(copy.owners, this.term.process, peers);
+    if (this.#beganInMemory) disk.ask(copy.at);
   }
 
   /** Owners that are not proven dead. */
@@ -185,6 +189,11 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
     return holds !== undefined && sameTerm(holds.synced, this.term) ? holds.position : -1;
   }
 
+  /** Rule 30: a crash would leave no trace of this term, so no other process may get a copy of it. */
+  get #isInMemory(): boolean {
+    return this.#beganInMemory && this.#ownPosition < 0;
+  }
+
   /**
    * The link to a follower, made if there is none; `before`: where its copy stands, as far as
    * known.
@@ -225,6 +234,7 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
 
   /** Sends full snapshots to those who do not follow yet. */
   invite(wanted: readonly ProcessId[], now: number): void {
+    if (this.#isInMemory) return;
     for (const process of wanted) {
       if (process === this.term.process || this.link(process) !== undefined) continue;
       if (this.#flow?.mayInvite(process, !this.stands.has(process)) === false) continue;
@@ -508,6 +518,7 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
 
   /** How many positions a majority of the owners holds, and of each uncommitted predecessor. */
   #committedCount(): number {
+    if (this.#isInMemory) return this.#copy.position + 1;
     const { owners, position } = this.#copy;
     const needed = majority(owners.processes.length);
     let best = this.copiesAt(position) >= needed ? position : -1;

@@ -2,7 +2,7 @@
 import type { NodeId, ProcessId } from "../model/ids.ts";
 import { nodeOf } from "../model/ids.ts";
 import type { Copy } from "./copy.ts";
-import { agrees, hasDisks, hasMajority } from "./owner-sets.ts";
+import { agrees, diskFails, hasDisks, hasMajority } from "./owner-sets.ts";
 import type { Peers } from "./peers.ts";
 import type { Leadership } from "./leadership.ts";
 import { limits } from "./timing.ts";
@@ -64,13 +64,21 @@ function nextOwners(
   if (hasDead && !keepsSeats && possible(living)) return living;
   if (degraded || !isSettled(copy) || table.length === 0) return undefined;
   const missing = wanted.filter((process) => !present.includes(process));
-  const ready = missing.filter(caughtUp);
+  const ready = missing.filter(caughtUp).filter((process) => mayJoin(process, present, peers));
   if (hasDead && keepsSeats && ready.length > 0) return seated(ready[0]!, present, living);
   const steps =
     missing.length > 0
       ? ready.map((process) => [...present, process])
       : smaller(present, wanted.filter(caughtUp), self, around);
   return steps.find(possible);
+}
+
+/** Rule 30: a disk that fails may lack the id of its process, and a set can spare only one such member. */
+function mayJoin(process: ProcessId, present: readonly ProcessId[], peers: Peers): boolean {
+  if (!diskFails(process, peers)) return true;
+  const isInDoubt = (owner: ProcessId): boolean =>
+    peers.provenDead(owner) ? peers.diskOf(owner).type === "lost" : diskFails(owner, peers);
+  return !present.some((owner) => nodeOf(owner) !== nodeOf(process) && isInDoubt(owner));
 }
 
 /** The last change is committed, and no earlier set counts. */

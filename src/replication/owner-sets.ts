@@ -69,6 +69,18 @@ export function hasDisks(set: Set, peers: Peers): boolean {
   return set.some((process) => peers.keepsDisk(process));
 }
 
+/** It keeps a disk, and cannot write to it now. */
+export function diskFails(process: ProcessId, peers: Peers): boolean {
+  return peers.keepsDisk(process) && !peers.writesDisk(process);
+}
+
+/** Rule 30: its disk fails, and no other disk has a say. */
+export function leadsFromMemory(owners: Owners, self: ProcessId, peers: Peers): boolean {
+  return (
+    diskFails(self, peers) && everyOwner(owners).every((owner) => voiceOf(owner, peers) === self)
+  );
+}
+
 /** The living process that speaks for this one: itself, or whoever goes on with its disk. */
 export function voiceOf(process: ProcessId, peers: Peers): ProcessId | undefined {
   if (!peers.provenDead(process)) return process;

@@ -15,7 +15,7 @@ import { askPrimary } from "./forking.ts";
 import { beginLeadership, endLeadership, lead, moveOwners, waitForPrimary } from "./leading.ts";
 import { stepDown, learnOwners, learnPrimary, sameGenesis } from "./meeting.ts";
 import { presentProcesses } from "./owner-changes.ts";
-import { everyOwner, hasDisks, voiceOf } from "./owner-sets.ts";
+import { diskFails, everyOwner, hasDisks, leadsFromMemory, voiceOf } from "./owner-sets.ts";
 import type { PartitionState } from "./partition-state.ts";
 import { limits, timing } from "./timing.ts";
 
@@ -275,7 +275,8 @@ export function awaitedNodes(s: PartitionState): readonly NodeId[] {
   const { peers } = s.options;
   const isMissing = (owner: ProcessId): boolean => {
     const voice = voiceOf(owner, peers);
-    return voice === undefined ? peers.diskOf(owner).type !== "gone" : !peers.reachable(voice);
+    if (voice === undefined) return peers.diskOf(owner).type !== "gone";
+    return !peers.reachable(voice) || diskFails(voice, peers);
   };
   const owners = isHeir(s) ? (s.copy?.owners.processes ?? []) : [];
   return owners.filter(isMissing).map(nodeOf);
@@ -355,6 +356,13 @@ function startElection(s: PartitionState, handover: boolean, now: number): void 
   // Above the term of a leap that failed only another leap is heard.
   const isLate = eraOf({ number: s.highest, process: "" }) > eraOf(copy.synced);
   const leap = isLate || s.needsLeap || s.disksDecide(copy.owners);
+  const { peers } = s.options;
+  // Rule 30: it could not win, and would take the promises from those who can.
+  if (leap && diskFails(s.self, peers) && !leadsFromMemory(copy.owners, s.self, peers)) {
+    s.election = undefined;
+    waitForPrimary(s, now);
+    return;
+  }
   s.highest = leap ? nextEra(s.highest) : s.highest + 1;
   s.attempts++;
   const patience = leap ? timing.leapPatience : 1;
@@ -418,6 +426,7 @@ function mayLead(s: PartitionState, election: Election, best: Offer): boolean {
     if (!askWitnesses(s, election, best.owners)) return false;
   }
   if (!leap || s.options.journal === undefined) return true;
+  if (leadsFromMemory(best.owners, s.self, s.options.peers)) return true;
   if (hasPromised) return ownMark === 0;
   // Its own promise comes last: until then, it can follow whoever is quicker.
   s.promised = term;
@@ -442,6 +451,8 @@ function askWitnesses(s: PartitionState, election: Election, owners: Owners): bo
   let isAnswered = true;
   for (const process of presentProcesses([...nodes], s.self, s.options.peers)) {
     ask(s, election, process);
+    // Rule 30: its promise cannot come.
+    if (election.leap && diskFails(process, s.options.peers)) continue;
     isAnswered &&= election.hasAnswerOf(process);
   }
   return isAnswered;

@@ -18,7 +18,7 @@ import type { Folder } from "../platform/folder.ts";
 import type { Platform } from "../platform/platform.ts";
 import { Backlog, type Group } from "./backlog.ts";
 import { Cleaning } from "./cleaning.ts";
-import { storageFailure } from "./failure.ts";
+import { isFull, storageFailure } from "./failure.ts";
 import { findLogs, findSegments, partOf, removeLeftovers } from "./log-folders.ts";
 import type { ReadOutcome, RecordKind, RecordVisitor } from "./records.ts";
 import { newMarker, recover, type LogPlace } from "./recovery.ts";
@@ -126,7 +126,8 @@ export class DiskLog {
 
   /**
    * Holds the folder and replays the log; the first thing to do. Blocks the event loop for some 10 ms
-   * at a time, and needs memory for one group.
+   * at a time, and needs memory for one group. A full disk can still be read: then it resolves, and
+   * `onFailed` is told.
    * @param progress called now and then
    * @throws `failed_precondition` when another process uses the folder, or it cannot be read
    */
@@ -147,8 +148,13 @@ export class DiskLog {
       }
       const writer = this.#open(place);
       this.#isRead = true;
-      if (lastGroup !== undefined) await writer.write(lastGroup);
-      await writer.remove(unneeded);
+      try {
+        if (lastGroup !== undefined) await writer.write(lastGroup);
+        await writer.remove(unneeded);
+      } catch (error) {
+        if (!isFull(storageFailure(folder.path, error))) throw error;
+        this.#fail(error);
+      }
       return outcome;
     } catch (error) {
       this.#stop();

@@ -9,6 +9,7 @@ const texts: Readonly<Record<string, readonly [string, string]>> = {
   ],
   ENOSPC: ["the disk is full", "Make room there"],
   EDQUOT: ["the disk quota is used up", "Make room there, or raise the quota"],
+  EFBIG: ["its files may not grow", "Raise the limit on the size of files (ulimit -f)"],
   EACCES: ["no permission", "Let the user that this process runs as read and write there"],
   EPERM: ["no permission", "Let the user that this process runs as read and write there"],
   EROFS: [
@@ -30,6 +31,13 @@ const sameAs: Readonly<Record<string, string>> = {
   ENOTCONN: "ENOENT",
   ESTALE: "ENOENT",
 };
+
+const fullCodes: ReadonlySet<unknown> = new Set(["ENOSPC", "EDQUOT", "EFBIG"]);
+
+/** Whether the disk works and only lacks room. Unlike a wrong permission, that may pass by itself. */
+export function isFull(failure: LatticeError): boolean {
+  return fullCodes.has((failure.cause as { code?: unknown } | undefined)?.code);
+}
 
 /** @param path of the folder */
 export function storageFailure(path: string, cause: unknown): LatticeError {

@@ -8,6 +8,10 @@ import { format } from "node:util";
 import { LatticeError } from "latticework";
 
 export function outliveHandlers(): void {
+  // Nor must output that cannot be written: it often goes to a file on the disk that has filled up.
+  for (const stream of [process.stdout, process.stderr]) {
+    stream.removeAllListeners("error").on("error", () => undefined);
+  }
   process.on("unhandledRejection", (reason) => {
     say("a handler left a rejected promise behind:", reason);
   });

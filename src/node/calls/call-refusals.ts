@@ -33,7 +33,8 @@ export function notServed(
     return new LatticeError(
       "unavailable",
       `${nameOf(call)}: waits for the disk of ${nodes}, which may know more than the others: start ` +
-        `that node, or, if its disk is gone for good, run latticework forget; nothing took effect`,
+        `that node, make room on its disk, or, if its disk is gone for good, run latticework forget; ` +
+        "nothing took effect",
       { node: self, data: { waitingFor: [...awaited] }, retryAfterMs: restartRetryMs },
     );
   }

@@ -1,6 +1,6 @@
 /**
  * The disk of a node: reads what its earlier processes wrote down, and writes what this one's copies
- * are told (rules 22–25 of `replication/README.md`).
+ * are told (rules 22–25 and 30 of `replication/README.md`).
  */
 import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
 import { LatticeError } from "../../model/error.ts";
@@ -12,6 +12,7 @@ import type { Journal, JournalEntry } from "../../replication/journal.ts";
 import type { Replay } from "../../replication/replay.ts";
 import type { Entity } from "../../state/entity.ts";
 import { DiskLog, type LogFigures } from "../../storage/disk-log.ts";
+import { isFull } from "../../storage/failure.ts";
 import { ofNode, type ReadOutcome } from "../../storage/records.ts";
 import type { MemberIdentity } from "../../wire/membership-messages.ts";
 import { encodeEntry } from "./entry-codec.ts";
@@ -60,7 +61,7 @@ class PartitionJournal implements Journal {
   readonly partition: PartitionId;
   readonly #log: DiskLog;
   readonly #ask: (journal: PartitionJournal, mark: number) => void;
-  #written = 0;
+  #written: number;
   /** The first and the last mark that it has asked about, until that one is on disk. */
   firstAsked: number | undefined = undefined;
   lastAsked = 0;
@@ -69,10 +70,12 @@ class PartitionJournal implements Journal {
     partition: PartitionId,
     log: DiskLog,
     ask: (journal: PartitionJournal, mark: number) => void,
+    firstMark: number,
   ) {
     this.partition = partition;
     this.#log = log;
     this.#ask = ask;
+    this.#written = firstMark;
   }
 
   write(entry: JournalEntry): void {
@@ -94,8 +97,13 @@ export class NodeDisk {
   #asking: PartitionJournal[] = [];
   #owner: DiskOwner | undefined;
   #events: DiskEvents | undefined;
+  #hasEarlierLife = false;
   #readMs = 0;
   #syncedMark = 0;
+  /** Of this process's id. Until that is on disk nothing counts as synced, not even what was read. */
+  #firstMark = 0;
+  /** The last failure, until a new log has replaced the one that failed. */
+  #failure: LatticeError | undefined;
   #isTelling = false;
   #restartTimer: Timer | undefined;
   #imageTimer: Timer | undefined;
@@ -160,7 +168,7 @@ export class NodeDisk {
 
   /** Why nothing reaches the disk at present. */
   get failure(): LatticeError | undefined {
-    return this.#log.failure;
+    return this.#log.failure ?? this.#failure;
   }
 
   /** No protected call runs that ended before it: in milliseconds of the cluster's time. */
@@ -180,18 +188,26 @@ export class NodeDisk {
     return this.#log.figures;
   }
 
-  /** From now on this process writes it; it may speak to others once that is on disk (rule 25). */
+  /**
+   * From now on this process writes it. Resolves when its id is on disk (rule 25), or when the disk turns
+   * out to be full: the process then begins like one whose disk has failed (rule 30).
+   * @throws LatticeError `failed_precondition` for other failures, and for a full disk without an earlier
+   *   life, which has nothing to serve
+   */
   async begin(owner: DiskOwner, events: DiskEvents): Promise<void> {
     this.#events = events;
     this.#owner = owner;
-    const mark = this.#writeOwner();
+    this.#firstMark = this.#writeOwner();
     const { timers } = this.#options.platform;
-    while (this.#syncedMark < mark && this.failure === undefined) {
+    while (this.#syncedMark < this.#firstMark && this.failure === undefined) {
       await new Promise<void>((resolve) => {
         timers.after(1, resolve);
       });
     }
-    if (this.failure !== undefined) throw this.failure;
+    const { failure } = this;
+    if (failure === undefined) return;
+    if (!isFull(failure) || !this.#hasEarlierLife) throw failure;
+    events.changed(failure);
   }
 
   /** The lives that may have to speak: those that a copy names, and the latest. */
@@ -217,7 +233,7 @@ export class NodeDisk {
   }
 
   journalOf(partition: PartitionId): Journal {
-    return new PartitionJournal(partition, this.#log, this.#ask);
+    return new PartitionJournal(partition, this.#log, this.#ask, this.#firstMark);
   }
 
   readonly #ask = (journal: PartitionJournal, mark: number): void => {
@@ -248,6 +264,7 @@ export class NodeDisk {
     }, this.#progress("reading the data folder"));
     this.#judge(outcome);
     if (outcome.type === "damaged") return;
+    this.#hasEarlierLife = this.#owner !== undefined;
     const { size } = found;
     const progress = this.#progress("restoring its keys");
     for (const [partition, records] of found) {
@@ -319,6 +336,7 @@ export class NodeDisk {
 
   #synced(mark: number): void {
     this.#syncedMark = mark;
+    if (this.#failure !== undefined) this.#recovered();
     this.#tell();
     if (this.#imageTimer === undefined) this.#writeImages();
   }
@@ -360,9 +378,18 @@ export class NodeDisk {
 
   #failed(error: LatticeError): void {
     if (this.#isClosed) return;
-    this.#options.platform.logger.error(error.message);
-    this.#events?.changed(error);
+    const before = this.#failure;
+    this.#failure = error;
+    if (error.message !== before?.message) this.#options.platform.logger.error(error.message);
+    if (before === undefined) this.#events?.changed(error);
     this.#restartLater();
+  }
+
+  /** Not as soon as a new log is begun: that may fail too, and durable calls would run in vain. */
+  #recovered(): void {
+    this.#failure = undefined;
+    this.#options.platform.logger.info("the data folder can be written again");
+    this.#events?.changed(undefined);
   }
 
   #restartLater(): void {
@@ -380,8 +407,6 @@ export class NodeDisk {
       this.#restartLater();
       return;
     }
-    this.#options.platform.logger.info("the data folder can be written again");
-    this.#events?.changed(undefined);
     if (this.#imageTimer === undefined) this.#writeImages();
   }
 }
