@@ -37,8 +37,13 @@ export function ask(turn: Turn, services: TurnServices, call: TurnAsk): Promise<
   return new TurnPromise({ turn, platform: services.platform, what }, (resolve, reject) => {
     const request = requestOf(turn, services, call);
     const open = turn.beginAsk();
+    const { operations } = services.registry.find(call.functionName);
+    const mayChange = operations.get(call.operation)?.isQuery === false;
+    if (mayChange) turn.countChangingAsk(1);
     open.call = services.calls.ask(request, (end) => {
       turn.endAsk(open);
+      const hasNotRun = end.type === "failed" && end.error.retryable && !end.error.indeterminate;
+      if (mayChange && hasNotRun) turn.countChangingAsk(-1);
       let hasSucceeded = false;
       try {
         if (end.type === "failed") throw turn.passOn(end.error);

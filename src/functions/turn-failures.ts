@@ -5,7 +5,7 @@
 import { refusalCodes } from "../definition/contexts.ts";
 import { isError } from "../model/any-realm.ts";
 import { DataError } from "../model/data-error.ts";
-import { LatticeError, ofCall } from "../model/error.ts";
+import { afterEffects, LatticeError, ofCall } from "../model/error.ts";
 import type { ErrorCode, ErrorDetails } from "../model/error.ts";
 import type { NodeId } from "../model/ids.ts";
 import { limits } from "../model/limits.ts";
@@ -25,10 +25,11 @@ export function failed(error: LatticeError): TurnOutcome {
   return { type: "failed", error };
 }
 
-/** The same outcome; the error of a failure says which call it is about. */
+/** The same outcome; the error of a failure says which call it is about, and admits what its asks did. */
 export function named(turn: Turn, outcome: TurnOutcome): TurnOutcome {
-  if (outcome.type !== "failed" || outcome.error.call !== undefined) return outcome;
-  return failed(ofCall(outcome.error, turn.callId));
+  if (outcome.type !== "failed") return outcome;
+  const error = turn.mayHaveChangedOthers ? afterEffects(outcome.error) : outcome.error;
+  return failed(ofCall(error, turn.callId));
 }
 
 export function turnError(

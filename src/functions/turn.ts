@@ -290,6 +290,17 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
     );
   }
 
+  /** It has asked a handler, which may have taken effect whatever becomes of this turn. */
+  get mayHaveChangedOthers(): boolean {
+    return (this.#extras?.changingAskCount ?? 0) > 0;
+  }
+
+  /** @param by 1 for an ask of a handler, −1 once that is known not to have run */
+  countChangingAsk(by: 1 | -1): void {
+    // Those that are cancelled with the turn may still run.
+    if (!this.#isRevoked) this.#open().changingAskCount += by;
+  }
+
   /** Numbers the asks of one run from 1, the same way in every retry. */
   nextAskNumber(): number {
     const extras = this.#open();
@@ -365,6 +376,7 @@ class TurnExtras {
   /** Without an answer so far. */
   readonly asks: OpenAsk[] = [];
   askNumber = 0;
+  changingAskCount = 0;
   /** What `ctx.fail` threw. */
   refusal: LatticeError | undefined = undefined;
   /** What asks and sends threw into the handler. */

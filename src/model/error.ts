@@ -62,10 +62,14 @@ export class LatticeError extends Error {
   readonly data: unknown;
 
   constructor(code: ErrorCode, message: string, details: ErrorDetails = {}) {
-    super(message, details.cause === undefined ? undefined : { cause: details.cause });
+    const indeterminate = details.indeterminate ?? code === "indeterminate";
+    super(
+      indeterminate ? withoutDenial(message) : message,
+      details.cause === undefined ? undefined : { cause: details.cause },
+    );
     this.code = code;
     this.retryable = retryableCodes.has(code);
-    this.indeterminate = details.indeterminate ?? code === "indeterminate";
+    this.indeterminate = indeterminate;
     this.retryAfterMs = details.retryAfterMs;
     this.node = details.node;
     this.function = details.function;
@@ -73,6 +77,24 @@ export class LatticeError extends Error {
     this.call = details.call;
     this.data = details.data;
   }
+}
+
+/**
+ * A node that refuses an attempt says that nothing took effect. It cannot know of earlier attempts, or of
+ * what its caller did before, so whoever does know corrects the text: people act on it, not on the flag.
+ */
+function withoutDenial(message: string): string {
+  return message.replace(/nothing took effect(, try [^;)]*)?/g, "the call may have taken effect");
+}
+
+/**
+ * The error of a call that was cut short after a part of it may have taken effect. Other errors are the
+ * call's own answer, and stay as they are.
+ */
+export function afterEffects(error: LatticeError): LatticeError {
+  const { code, retryable, indeterminate } = error;
+  const isCutShort = retryable || code === "deadline_exceeded" || code === "cancelled";
+  return isCutShort && !indeterminate ? withDetails(error, { indeterminate: true }) : error;
 }
 
 /** The same error with the id of its call, unless it has one already. */
@@ -86,6 +108,7 @@ export function withDetails(error: LatticeError, changes: ErrorDetails): Lattice
   const { code, message, indeterminate, retryAfterMs, node, key, call, data, cause } = error;
   const details = { indeterminate, retryAfterMs, node, function: error.function, key, call };
   const changed = new LatticeError(code, message, { ...details, data, cause, ...changes });
-  if (error.stack !== undefined) changed.stack = error.stack;
+  if (error.stack !== undefined)
+    changed.stack = error.stack.replace(message, () => changed.message);
   return changed;
 }

@@ -215,6 +215,6 @@ export function errorCodeOf(code: AttemptEnd["code"]): ErrorCode {
 
 function outcomeUnknown(end: AttemptEnd): boolean {
   if (end.code === "link_lost" || end.code === "indeterminate") return true;
-  // A forwarding node that lost its link answers `unavailable`, marked as indeterminate.
-  return end.code === "unavailable" && end.indeterminate;
+  // A forwarding node has lost its link, or a turn was cut short after it had called other handlers.
+  return hasPerhapsBegun.has(end.code) && end.indeterminate;
 }

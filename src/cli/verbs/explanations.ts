@@ -46,7 +46,7 @@ export const explanations: Readonly<Record<ErrorCode, Explanation>> = {
     advice: "A handler refused; or a node was told to listen where it must not.",
   },
   aborted: {
-    effect: "no",
+    effect: "if `indeterminate`",
     retried: "yes",
     advice:
       "Two handlers waited for each other, and this one was younger. If you still see it: use `ctx.send`, or ask in one order.",
@@ -63,7 +63,7 @@ export const explanations: Readonly<Record<ErrorCode, Explanation>> = {
     advice: "You aborted it, closed the client, or used a `ctx` after its handler had ended.",
   },
   overloaded: {
-    effect: "no",
+    effect: "if `indeterminate`",
     retried: "while the retry budget lasts",
     advice:
       "Send less at once, or if the nodes are short of [memory](operations.md#memory), give them more. Retries after `overloaded` are at most a tenth of all calls.",
@@ -81,7 +81,7 @@ export const explanations: Readonly<Record<ErrorCode, Explanation>> = {
       "It ran, but too few copies were confirmed in time. Repeat it under the same protection, or look at the state.",
   },
   not_owner: {
-    effect: "no",
+    effect: "if `indeterminate`",
     retried: "yes",
     advice:
       "Nodes disagreed about who owns the key for as long as the call had time. Look at `node.status()`.",

@@ -14,7 +14,7 @@ import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
 import type { EntityAddress } from "../../functions/entity-address.ts";
 import type { Registry, RegisteredOperation } from "../../functions/registry.ts";
 import { termsOfStage } from "../../model/call-terms.ts";
-import { LatticeError } from "../../model/error.ts";
+import { afterEffects, LatticeError } from "../../model/error.ts";
 import type { NodeId } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
 import { newestMarks } from "../../model/mark.ts";
@@ -193,7 +193,7 @@ class PipedCall implements CallUnderWay {
   #ended(reply: ReplyMessage, end: NodeCallEnd): void {
     const { call, rest, next, at } = this.#parts;
     if (end.type === "failed") {
-      const failure = this.#failureOf(end.error);
+      const failure = this.#failureOf(afterEffects(end.error));
       // Later stages add their own title.
       if (rest.length > 0) this.#settle(failure);
       else this.#settle({ ...failure, message: titled(next, at + 1, at + 1, failure.message) });
