@@ -6,9 +6,11 @@ import { LatticeError } from "../model/error.ts";
 import type { HybridTime } from "../model/time.ts";
 import type { Value } from "../model/value.ts";
 import type { Draft } from "../state/draft.ts";
+import type { Entity } from "../state/entity.ts";
 import { expiryField, followedField, timersField } from "../state/field-tag.ts";
 import type { Adoption, WholeState } from "../state/whole-state.ts";
 import { followAgain } from "./events/pump.ts";
+import { clusterMs } from "./expiry.ts";
 import { internalOperation } from "./internal-operation.ts";
 import type { RegisteredOperation } from "./registry.ts";
 import type { Turn } from "./turn.ts";
@@ -41,7 +43,7 @@ export function adoptionOperation(
     // Only nodes send these.
     const input = values.decode(turn.request.input) as Value & AdoptInput;
     try {
-      const adoption = draft.adopt(input.state, input);
+      const adoption = draft.adopt(replacingExpired(input.state, draft.entity, services), input);
       const { state, isOneOfMany } = input;
       const hasTimers = timersField in state.fields || expiryField in state.fields;
       if (isOneOfMany && hasTimers && adoption === "written") holdTimers?.(address.name);
@@ -55,4 +57,12 @@ export function adoptionOperation(
     }
   };
   return internalOperation(registry, address.functionName, adopt, operation);
+}
+
+/** Fields that a state does not speak of stay, but not those of an expired entity. */
+function replacingExpired(state: WholeState, entity: Entity, services: TurnServices): WholeState {
+  const { expireAt = Infinity, contents } = entity;
+  if (state.about === undefined || expireAt > clusterMs(services)) return state;
+  const held = Array.from(contents.entries(false), ([field]) => field);
+  return { ...state, about: [...state.about, ...held] };
 }

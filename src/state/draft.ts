@@ -497,6 +497,8 @@ export class Draft<S extends Shape = Shape> {
   #renewExpiry(): void {
     // Nobody has used it.
     if (this.#scope.document?.compacts === "if it pays") return;
+    // An import or restore brings its own expiry, which may have passed.
+    if (this.#whole?.fields[expiryField] !== undefined) return;
     const { entity, isBlank } = this.#scope;
     const present = isBlank ? 0 : (entity.expireAt ?? 0);
     if (this.#expiry === undefined && present < this.#keptUntil) this.#expiry = this.#keptUntil;

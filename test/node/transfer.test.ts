@@ -8,6 +8,7 @@ import type { LatticeNode } from "../../src/node/lattice-node.ts";
 import type { AnyEntry, StateEntry } from "../../src/node/transfer/state-entry.ts";
 import type { Adoption } from "../../src/state/whole-state.ts";
 import { SimulatedCluster } from "../../src/testing/simulated-cluster.ts";
+import { collect } from "../support/collect.ts";
 
 const tally = defineFunction({
   state: { count: crdt.counter(), notes: crdt.map<string>() },
@@ -35,7 +36,22 @@ const tally = defineFunction({
   },
   queries: { count: (ctx) => ctx.state.count.value },
 });
-const functions = { tally };
+const session = defineFunction({
+  ttlMs: 60_000,
+  watchState: true,
+  state: { user: crdt.register("") },
+  index: { user: (state) => state.user.value },
+  handlers: {
+    signIn(ctx, user: string) {
+      ctx.state.user.set(user);
+    },
+  },
+  queries: { user: (ctx) => ctx.state.user.value },
+  onExpire(ctx) {
+    ctx.send(tally, "ended").add(1);
+  },
+});
+const functions = { tally, session };
 const partitionCount = 4;
 
 async function started(seed: number): Promise<SimulatedCluster> {
@@ -139,6 +155,66 @@ test("what has expired is in no export, and what will expire expires elsewhere, 
     left.map(({ key }) => key),
     ["kept"],
   );
+});
+
+/** Sessions as everybody can see them: by query, watch, keys, find, total and export. */
+async function seenOfSessions(cluster: SimulatedCluster, key: string): Promise<unknown[]> {
+  const client = await cluster.time.settled(cluster.connect<typeof functions>(["a"]));
+  const look = async (): Promise<unknown[]> => {
+    const handle = client.get("session", key);
+    const [watched] = await collect(handle.watch(), 1);
+    return [
+      await handle.user(),
+      watched?.user,
+      (await collect(client.keys("session"))).length,
+      (await collect(client.find("session", { user: "ann" }))).length,
+      (await client.total("session", {})).count,
+    ];
+  };
+  const seen = await cluster.time.settled(look());
+  await cluster.time.settled(client.close());
+  const exported = await read(cluster, "values");
+  return [...seen, exported.filter((entry) => entry.function === "session").length];
+}
+const nothingSeen = ["", "", 0, 0, 0, 0];
+const annSeen = ["ann", "ann", 1, 1, 1, 1];
+
+for (const form of ["values", "images"] as const) {
+  test(`writing ${form} renews no ttlMs, and what has expired meanwhile is never seen`, async () => {
+    const source = await started(6);
+    const [node] = source.running();
+    await source.time.settled(node!.get<typeof session>("session", "s").signIn("ann"));
+    const [entry] = await read(source, form);
+
+    const early = await started(7);
+    await early.time.sleep(40_000);
+    assert.equal(await write(early, entry!), "written");
+    assert.deepEqual(await seenOfSessions(early, "s"), annSeen);
+    await early.time.sleep(30_000);
+    assert.deepEqual(await seenOfSessions(early, "s"), nothingSeen);
+
+    const late = await started(8);
+    await late.time.sleep(70_000);
+    assert.equal(await write(late, entry!), "written");
+    assert.deepEqual(await seenOfSessions(late, "s"), nothingSeen);
+    await late.time.sleep(20_000);
+    const ended = late.running()[0]!.get<typeof tally>("tally", "ended");
+    assert.equal(await late.time.settled(ended.count()), 1);
+  });
+}
+
+test("an import without timers revives no expired key, and inherits no expiry that has passed", async () => {
+  const cluster = await started(9);
+  const { time } = cluster;
+  const node = cluster.running()[0]!;
+  const line = { function: "session", key: "s", state: { user: "ann" } };
+  await time.settled(node.writeState({ ...line, expiresAt: 5 }, { leavesTimers: true }));
+  assert.deepEqual(await seenOfSessions(cluster, "s"), nothingSeen);
+  await time.settled(node.writeState({ ...line, expiresAt: 0 }));
+  assert.deepEqual(await seenOfSessions(cluster, "s"), nothingSeen);
+  const options = { leavesTimers: true, replaceBefore: Number.MAX_SAFE_INTEGER };
+  await time.settled(node.writeState(line, options));
+  assert.deepEqual(await seenOfSessions(cluster, "s"), annSeen);
 });
 
 test("timers of imported keys wait until the keys that they reach are there, too", async () => {

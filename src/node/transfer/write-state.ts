@@ -35,7 +35,7 @@ import type { AnyEntry, StateEntry, StateTimer } from "./state-entry.ts";
 export interface WriteOptions {
   /** What was changed before this time is written over in any case. @default 0: nothing is */
   readonly replaceBefore?: number;
-  /** Timers and expiry stay as they are; backups have them in any case. */
+  /** Timers and expiry stay as they are, and what has expired is skipped; backups have them in any case. */
   readonly leavesTimers?: boolean;
   /** More keys will come: timers wait until these are there, too (`HeldTimers`). */
   readonly isOneOfMany?: boolean;
@@ -79,6 +79,9 @@ export async function writeState(
     "image" in entry
       ? wholeStateOf(Entity.decode(name, entry.image), fieldsOf(registry, functionName))
       : stateOf(registry.find(functionName), entry, { now: writing.now(), leavesTimers });
+  // Written without its expiry, it would come back to life.
+  if (leavesTimers && "state" in entry && (entry.expiresAt ?? Infinity) <= writing.now())
+    return "same";
   const before = replaceBefore * hybridTicksPerMs;
   const input = { state, before, isOneOfMany, isDryRun } satisfies AdoptInput;
   const adoption = caller.change(name, adoptOperation, input as unknown as Value, {
@@ -109,7 +112,8 @@ function stateOf(
   if (timers.length > 0) hidden[timersField] = timersFrom(definition, timers);
   if (expiresAt !== undefined) {
     demand("expiresAt", expiresAt, 0);
-    hidden[expiryField] = expiryValue(expiresAt);
+    // The stored 0 means "never".
+    hidden[expiryField] = expiryValue(Math.max(1, expiresAt));
   }
   const fields = fieldsFromPlain(definition.shape, plain);
   const about = fieldKeysOf(definition.shape);
