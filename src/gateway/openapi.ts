@@ -4,29 +4,42 @@
  * (https://standardschema.dev/json-schema); anything else is free.
  */
 import type { RegisteredFunction, RegisteredOperation } from "../functions/registry.ts";
+import { isThenable } from "../model/any-realm.ts";
 import { errorCodes } from "../model/error.ts";
 import type { LatticeNode } from "../node/lattice-node.ts";
 import type { HttpAnswer } from "../transport/http.ts";
-
-type Json = Readonly<Record<string, unknown>>;
+import { SharedSchemas, type Json } from "./openapi-schemas.ts";
 
 /** The version that OpenAPI 3.1 uses. */
 const dialect = "draft-2020-12";
+/** By library: a part that JSON Schema cannot express, such as a date or a check in code, is left open. */
+const lenientOptions: Readonly<Record<string, Json>> = {
+  zod: { unrepresentable: "any" },
+  valibot: { errorMode: "ignore" },
+  arktype: { fallback: ({ base }: { readonly base: unknown }) => base },
+};
 
 export function answerOpenApi(node: LatticeNode): HttpAnswer {
   const { registry } = node;
   const functions = registry.names.map((name) => registry.find(name));
+  const shared = new SharedSchemas(Object.keys(components.schemas));
+  const paths = functions.map((one) =>
+    pathsOf(one, !one.isStateless && registry.showsState(one.name), shared),
+  );
+  const { isOpen } = node.access;
   const document = {
     openapi: "3.1.0",
     info: { title: `Functions of the cluster ${node.figures().cluster}`, version: "1" },
     // Relative to this document: the node may be attached to the server of an application.
     servers: [{ url: "." }],
     tags: functions.map(({ name, settings: { description } }) => ({ name, description })),
-    paths: Object.assign(
-      {},
-      ...functions.map((one) => pathsOf(one, !one.isStateless && registry.showsState(one.name))),
-    ) as Json,
-    components,
+    security: isOpen ? [] : [{ token: [] }],
+    paths: Object.assign({}, ...paths) as Json,
+    components: {
+      ...components,
+      schemas: { ...components.schemas, ...shared.all },
+      securitySchemes: isOpen ? undefined : { token: { type: "http", scheme: "bearer" } },
+    },
   };
   return {
     status: 200,
@@ -35,16 +48,20 @@ export function answerOpenApi(node: LatticeNode): HttpAnswer {
   };
 }
 
-function pathsOf({ name, operations, forClients }: RegisteredFunction, showsState: boolean): Json {
+function pathsOf(
+  { name, operations, forClients }: RegisteredFunction,
+  showsState: boolean,
+  shared: SharedSchemas,
+): Json {
   const paths: Record<string, Json> = {};
   const path = `/fn/${name}/{key}`;
   const common = { parameters: [{ $ref: "#/components/parameters/key" }] };
   if (showsState) paths[path] = { ...common, get: watching(name) };
   for (const operation of [...forClients.handlers, ...forClients.queries]) {
     const registered = operations.get(operation)!;
-    const input = inputSchemaOf(registered);
+    const input = shared.add(inputSchemaOf(registered), `${name}.${operation}.input`);
     const methods = registered.isQuery
-      ? { get: getting(registered, input), post: posting(registered, input) }
+      ? { get: getting(registered), post: posting(registered, input) }
       : { post: posting(registered, input) };
     paths[`${path}/${operation}`] = { ...common, ...methods };
   }
@@ -67,17 +84,27 @@ function watching(name: string): Json {
   };
 }
 
-function getting({ function: { name }, name: operation }: RegisteredOperation, input: Json): Json {
-  const parameter = { name: "input", in: "query", content: { "application/json": input } };
-  return { ...called(name, operation, "get"), parameters: [parameter] };
+/**
+ * The input is declared as a string. OpenAPI can say "an object, written as JSON" (`content`), but most
+ * generators ignore that and send `input[sku]=tea`, in which a number cannot be told from a text.
+ */
+function getting(operation: RegisteredOperation): Json {
+  const input = {
+    ...{ name: "input", in: "query", required: needsInput(operation), schema: { type: "string" } },
+    description: "The input as JSON text. The same path takes it as a typed body by POST.",
+  };
+  return {
+    ...called(operation.function.name, operation.name, "get"),
+    parameters: [input, { $ref: "#/components/parameters/timeout" }],
+  };
 }
 
-function posting(operation: RegisteredOperation, input: Json): Json {
+function posting(operation: RegisteredOperation, schema: unknown): Json {
   const options = ["timeout", ...(operation.isQuery ? [] : ["idempotencyKey"])];
   return {
     ...called(operation.function.name, operation.name, "post"),
     parameters: options.map((name) => ({ $ref: `#/components/parameters/${name}` })),
-    requestBody: { content: { "application/json": input } },
+    requestBody: { required: needsInput(operation), content: { "application/json": { schema } } },
   };
 }
 
@@ -94,24 +121,34 @@ function called(functionName: string, operation: string, method: string): Json {
 }
 
 /** The schema of what callers send; everything is allowed if the library cannot tell one. */
-function inputSchemaOf({ schema, name, function: { name: functionName } }: RegisteredOperation): {
-  readonly schema: Json;
-} {
+function inputSchemaOf({ schema }: RegisteredOperation): Json {
   const standard = schema?.["~standard"] as Partial<WithJsonSchema> | undefined;
+  const libraryOptions = lenientOptions[standard?.vendor ?? ""];
   try {
-    const json = standard?.jsonSchema?.input({ target: dialect }) ?? {};
-    // References inside a schema begin at its own root, which only a name of its own makes it.
-    const isRecursive = JSON.stringify(json).includes('"$ref"');
-    return { schema: isRecursive ? { $id: `urn:${functionName}:${name}`, ...json } : json };
+    return standard?.jsonSchema?.input({ target: dialect, libraryOptions }) ?? {};
   } catch {
-    // Such as a date, which JSON does not have.
-    return { schema: {} };
+    return {};
   }
+}
+
+/** JSON Schema cannot say that a value may be missing as a whole, so the schema is asked. */
+function needsInput({ schema }: RegisteredOperation): boolean {
+  try {
+    const result = schema?.["~standard"].validate(undefined);
+    if (!isThenable(result)) return result?.issues !== undefined;
+    Promise.resolve(result).catch(() => undefined);
+  } catch {
+    // The call will say what is wrong with it.
+  }
+  return false;
 }
 
 /** A library that can tell its schemas as JSON Schema. */
 interface WithJsonSchema {
-  readonly jsonSchema: { input(options: { readonly target: string }): Json };
+  readonly vendor: string;
+  readonly jsonSchema: {
+    input(options: { readonly target: string; readonly libraryOptions: Json | undefined }): Json;
+  };
 }
 
 const problem = { $ref: "#/components/responses/problem" };

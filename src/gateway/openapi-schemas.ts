@@ -1,0 +1,134 @@
+/**
+ * The JSON Schemas of inputs, as parts of one OpenAPI document. A schema library gives each input a document
+ * of its own, whose references start at its own root. Generators resolve them from the root of the whole,
+ * whatever `$id` says. So all that is referred to moves to `components/schemas`.
+ */
+import { isRecord } from "../definition/options.ts";
+
+export type Json = Readonly<Record<string, unknown>>;
+
+/** Keywords whose values are data, and those that hold schemas by names which only look like keywords. */
+const dataKeywords = new Set(["const", "default", "enum", "example", "examples"]);
+const namingKeywords = new Set(["properties", "patternProperties", "dependentSchemas"]);
+/** They describe the document that a schema came in. */
+const documentKeywords = new Set(["$schema", "$id", "$defs", "definitions"]);
+/** What Zod, Valibot and ArkType call a schema that has no name. */
+const madeUpName = /^(__schema\d+|\d+|type|(intersection|union|alias)\d+)$/;
+
+export class SharedSchemas {
+  readonly #schemas = new Map<string, unknown>();
+  /** In lower case, since generators make names of types and files from them. */
+  readonly #taken: Set<string>;
+  /** A schema that several inputs use is written once. */
+  readonly #nameByContent = new Map<string, string>();
+
+  /** @param taken names of other schemas in the document */
+  constructor(taken: readonly string[]) {
+    this.#taken = new Set(taken);
+  }
+
+  /** For `components/schemas`. */
+  get all(): Json {
+    return Object.fromEntries(this.#schemas);
+  }
+
+  /**
+   * Returns the schema as it may stand anywhere in the document.
+   * @param fallbackName for parts that have no name of their own
+   */
+  add(root: Json, fallbackName: string): unknown {
+    const fresh: (readonly [name: string, schema: unknown])[] = [];
+    const move = (reference: string): string => {
+      const schema = targetOf(root, reference);
+      if (schema === undefined) return reference;
+      const wanted = ownNameOf(reference) ?? fallbackName;
+      const content = contentOf(root, reference);
+      let name = this.#nameByContent.get(content);
+      if (name === undefined) {
+        name = this.#freeName(wanted);
+        this.#nameByContent.set(content, name);
+        fresh.push([name, schema]);
+      }
+      return `#/components/schemas/${name}`;
+    };
+    const moved = withReferences(root, move);
+    // The list grows meanwhile.
+    for (const [name, schema] of fresh) this.#schemas.set(name, withReferences(schema, move));
+    return moved;
+  }
+
+  #freeName(wanted: string): string {
+    const first = wanted.replaceAll(/[^\w.-]+/g, "_");
+    let name = first;
+    for (let count = 2; this.#taken.has(name.toLowerCase()); count++) {
+      name = `${first}${String(count)}`;
+    }
+    this.#taken.add(name.toLowerCase());
+    return name;
+  }
+}
+
+/** A copy in which each reference is replaced, without the keywords of its document. */
+function withReferences(schema: unknown, replace: (reference: string) => string): unknown {
+  if (Array.isArray(schema)) return schema.map((each) => withReferences(each, replace));
+  if (!isRecord(schema)) return schema;
+  const copyOf = (keyword: string, value: unknown): unknown => {
+    if (keyword === "$ref" && typeof value === "string") return replace(value);
+    if (dataKeywords.has(keyword)) return value;
+    if (!namingKeywords.has(keyword) || !isRecord(value)) return withReferences(value, replace);
+    return Object.fromEntries(
+      Object.entries(value).map(([name, each]) => [name, withReferences(each, replace)]),
+    );
+  };
+  return Object.fromEntries(
+    Object.entries(schema)
+      .filter(([keyword]) => !documentKeywords.has(keyword))
+      .map(([keyword, value]) => [keyword, copyOf(keyword, value)]),
+  );
+}
+
+/** The same text for schemas that are alike, with their names and all that they refer to. */
+function contentOf(root: Json, reference: string): string {
+  const places = new Map([[reference, "0"]]);
+  const placeOf = (next: string): string => {
+    if (!places.has(next)) places.set(next, String(places.size));
+    return places.get(next)!;
+  };
+  const parts: unknown[] = [];
+  for (const next of places.keys()) {
+    parts.push(ownNameOf(next), withReferences(targetOf(root, next) ?? next, placeOf));
+  }
+  return JSON.stringify(parts);
+}
+
+function ownNameOf(reference: string): string | undefined {
+  const [keyword = "", name = "", ...rest] = stepsOf(reference);
+  const isNamed = documentKeywords.has(keyword) && name !== "" && rest.length === 0;
+  return isNamed && !madeUpName.test(name) ? name : undefined;
+}
+
+/** `undefined` if it is not in this document. */
+function targetOf(root: Json, reference: string): unknown {
+  if (reference !== "#" && !reference.startsWith("#/")) return undefined;
+  let part: unknown = root;
+  for (const step of stepsOf(reference)) {
+    if (typeof part !== "object" || part === null || !Object.hasOwn(part, step)) return undefined;
+    part = (part as Json)[step];
+  }
+  return part;
+}
+
+/** Of a JSON Pointer (RFC 6901). */
+function stepsOf(reference: string): readonly string[] {
+  const steps = reference.split("/").slice(1);
+  return steps.map((step) => unescaped(step).replaceAll("~1", "/").replaceAll("~0", "~"));
+}
+
+/** Some libraries leave a percent sign in a name as it is. */
+function unescaped(step: string): string {
+  try {
+    return decodeURIComponent(step);
+  } catch {
+    return step;
+  }
+}
