@@ -53,6 +53,10 @@ const ofNode: Metrics<NodeFigures> = {
   timers: ["timers waiting", ({ timers }) => timers],
   memory_share: ["share of its memory that the node uses", ({ memory }) => memory],
   full: ["1 while the node is short of memory and takes no new keys", ({ full }) => Number(full)],
+  disk_failing: [
+    "1 while the node cannot write to its data folder",
+    ({ disk }) => Number(disk?.problem !== undefined),
+  ],
   evicted_total: ["cached keys that had to make room", ({ counters }) => counters.evicted],
   calls_retried_total: ["calls that came again", ({ counters }) => counters.retried],
   calls_forwarded_total: ["calls passed on to other nodes", ({ counters }) => counters.forwarded],
@@ -93,14 +97,24 @@ export class MetricsPage {
       this.#process = new library.Registry();
       library.collectDefaultMetrics({ register: this.#process });
     }
-    const all = [await this.#process.getMetricsAsJSON(), metricsOf(node)];
-    const registry = library.AggregatorRegistry.aggregate(all);
+    const ofProcess = (await this.#process.getMetricsAsJSON()).map(standardized);
+    const registry = library.AggregatorRegistry.aggregate([ofProcess, metricsOf(node)]);
     return {
       status: 200,
       headers: { "content-type": registry.contentType },
       body: await registry.metrics(),
     };
   }
+}
+
+/**
+ * `prom-client` would leave out the start time, which makes no sum over processes. And it has gauges whose
+ * names end in `_total`, which Prometheus reserves for counters. Dashboards use these names, so they stay
+ * and are declared as untyped.
+ */
+function standardized(given: Prometheus.MetricObject): object {
+  const isMisnamed = String(given.type) === "gauge" && given.name.endsWith("_total");
+  return { ...given, type: isMisnamed ? "untyped" : given.type, aggregator: "first" };
 }
 
 function metricsOf(node: LatticeNode): readonly Metric[] {

@@ -26,6 +26,15 @@ test("a parser of Prometheus reads what the node and its functions did", async (
   for (const { help, name } of families.values()) assert.notEqual(help, "", name);
 });
 
+test("the start time of the process is there, and no gauge is named like a counter", async () => {
+  const families = await scrapeMetrics(origin);
+  const startedAt = Number(families.get("process_start_time_seconds")?.metrics[0]?.value);
+  assert.ok(startedAt > 0 && startedAt <= Date.now() / 1_000 + 1);
+  assert.ok(families.has("nodejs_active_handles_total"));
+  const text = await (await fetch(`${origin}/metrics`)).text();
+  assert.doesNotMatch(text, /^# TYPE \w+_total gauge$/m);
+});
+
 test("whoever asks for health learns yes or no", async () => {
   for (const question of ["live", "ready", "startup"]) {
     const answer = await fetch(`${origin}/healthz/${question}`);
