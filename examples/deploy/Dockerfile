@@ -1,14 +1,18 @@
 # A node in a container. Copy this file into your project, and build it there: docker build -t shop .
 FROM node:24-alpine
-ENV NODE_ENV=production LATTICEWORK_HOST=0.0.0.0
+ENV NODE_ENV=production LATTICEWORK_HOST=0.0.0.0 LATTICEWORK_DATA_DIR=/data
 WORKDIR /app
 
-# Installed anew only when one of these has changed. The .tgz is the package file of Latticework.
+# Reinstalled only when one of these changes. The .tgz is the Latticework package file.
 COPY package.json package-lock.json *.tgz ./
 RUN npm ci --omit=dev
 
-# What the nodes run, and what that imports.
+# Add every file that functions.ts imports.
 COPY functions.ts ./
+
+# The data folder. A new Docker volume takes its owner from here.
+RUN install -d -o node -g node /data
+VOLUME /data
 
 USER node
 EXPOSE 7400

@@ -3,13 +3,25 @@
 #   kubectl create secret generic latticework --from-literal=secret="$(npx latticework secret new)"
 #   kubectl create secret tls latticework-tls --cert=tls.crt --key=tls.key
 #
-# The certificate is for latticework.default.svc and *.latticework.default.svc, where clients connect.
+# Clients connect to wss://latticework-clients.default.svc:7400, and from there to each node. The certificate
+# covers that name, latticework.default.svc and *.latticework.default.svc.
+apiVersion: v1
+kind: Service
+metadata:
+  name: latticework-clients
+spec:
+  # Leads only to nodes that are ready.
+  selector:
+    app: latticework
+  ports:
+    - port: 7400
+---
 apiVersion: v1
 kind: Service
 metadata:
   name: latticework
 spec:
-  # A name that stands for all nodes, and one for each.
+  # For the nodes: one name for all of them, and one for each.
   clusterIP: None
   # They have to find each other before they are ready.
   publishNotReadyAddresses: true
@@ -67,6 +79,9 @@ spec:
       securityContext:
         runAsNonRoot: true
         runAsUser: 1000
+        # Lets that user write to the data volume.
+        fsGroup: 1000
+        fsGroupChangePolicy: OnRootMismatch
         seccompProfile:
           type: RuntimeDefault
       containers:
@@ -91,6 +106,8 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.labels['topology.kubernetes.io/zone']
+            - name: LATTICEWORK_DATA_DIR
+              value: /data
             - name: LATTICEWORK_SECRET
               valueFrom:
                 secretKeyRef:
@@ -133,6 +150,8 @@ spec:
             capabilities:
               drop: [ALL]
           volumeMounts:
+            - name: data
+              mountPath: /data
             - name: tls
               mountPath: /tls
               readOnly: true
@@ -140,3 +159,12 @@ spec:
         - name: tls
           secret:
             secretName: latticework-tls
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests:
+            # The log takes about three times as much as the data, and a new one must fit beside it.
+            storage: 10Gi

@@ -4,11 +4,12 @@ import { spawnSync } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";
 import path from "node:path";
 import { test } from "node:test";
+import type { IService } from "kubernetes-models/v1/Service";
 import { repositoryRoot } from "../../scripts/checks/source-files.ts";
 import { verbs } from "../../src/cli/verbs.ts";
 import { checkNodeOptions } from "../../src/node/options.ts";
 import { requires } from "../support/requires.ts";
-import { complaintsOf, manifests, podSpec } from "./manifests.ts";
+import { complaintsOf, container, manifests, podSpec, statefulSet } from "./manifests.ts";
 
 const folder = path.join(repositoryRoot, "examples/deploy");
 const read = (file: string): string => readFileSync(path.join(folder, file), "utf8");
@@ -40,6 +41,30 @@ test("whoever ends a node gives it the time to hand over", () => {
   for (const given of [Number(seconds), podSpec.terminationGracePeriodSeconds ?? 0]) {
     assert.ok(given * 1_000 > leaveBudgetMs, `${String(given)} s are too few`);
   }
+});
+
+test("every node has a data folder that it may write and that outlasts it", () => {
+  const folderIn = (file: string): string | undefined =>
+    /LATTICEWORK_DATA_DIR=(\S+)/.exec(read(file))?.[1];
+  const [, stateDirectory = ""] = /^StateDirectory=(.+)$/m.exec(read(unit)) ?? [];
+  assert.equal(folderIn(unit), `/var/lib/${stateDirectory}`);
+  assert.equal(folderIn("Dockerfile"), /^VOLUME (.+)$/m.exec(read("Dockerfile"))?.[1] ?? "");
+  const { value } = container.env!.find(({ name }) => name === "LATTICEWORK_DATA_DIR")!;
+  const mount = container.volumeMounts!.find(({ mountPath }) => mountPath === value);
+  const claims = statefulSet.spec!.volumeClaimTemplates!.map(({ metadata }) => metadata?.name);
+  assert.deepEqual(claims, [mount?.name]);
+  assert.equal(podSpec.securityContext?.fsGroup, podSpec.securityContext?.runAsUser);
+});
+
+test("clients are sent to nodes that are ready, and nodes find each other before that", () => {
+  const showsUnready = (service: string | undefined): boolean => {
+    const services = manifests.filter(({ kind }) => kind === "Service") as IService[];
+    const { spec } = services.find(({ metadata }) => metadata?.name === service)!;
+    return spec?.publishNotReadyAddresses === true;
+  };
+  const [, forClients] = /Clients connect to wss:\/\/([\w-]+)/.exec(read("kubernetes.yaml")) ?? [];
+  assert.equal(showsUnready(forClients), false);
+  assert.equal(showsUnready(statefulSet.spec!.serviceName), true);
 });
 
 test("systemd takes the unit", requires("systemd"), () => {

@@ -15,7 +15,9 @@ export interface Image {
 }
 
 /** Of the system, which is another one here. */
-const ofSystem = ["FROM", "WORKDIR", "USER", "EXPOSE"];
+const ofSystem = ["FROM", "WORKDIR", "USER", "EXPOSE", "VOLUME"];
+/** Makes the data folder, for which each pod gets a volume here. */
+const makesVolume = "install -d ";
 
 /**
  * @param context a user's project
@@ -29,6 +31,7 @@ export async function buildImage(context: string, folder: string): Promise<Image
     how,
   }));
   for (const { what, how } of steps) {
+    if (how.startsWith(makesVolume)) continue;
     if (what === "RUN") await runStep(how, folder);
     else if (what === "COPY") await runStep(`cp ${how.replace(/\.\/$/, folder)}`, context);
     else if (![...ofSystem, "ENV", "HEALTHCHECK", "ENTRYPOINT"].includes(what)) {

@@ -15,7 +15,7 @@ export const manifests: readonly Manifest[] = parseAllDocuments(
   readFileSync(path.join(repositoryRoot, "examples/deploy/kubernetes.yaml"), "utf8"),
 ).map((document) => document.toJS() as Manifest);
 
-const statefulSet = manifests.find(({ kind }) => kind === "StatefulSet") as IStatefulSet;
+export const statefulSet = manifests.find(({ kind }) => kind === "StatefulSet") as IStatefulSet;
 export const podSpec = statefulSet.spec!.template.spec!;
 export const container = podSpec.containers[0]!;
 

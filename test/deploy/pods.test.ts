@@ -20,6 +20,7 @@ import { Pod, type Surroundings } from "./pod.ts";
 
 const needs = requires("netns", "openssl", "wget");
 const service = "latticework.default.svc";
+const clientService = "latticework-clients.default.svc";
 /** By the names that Kubernetes gives them, the machines that they run on. */
 const machines = { "latticework-0": "a", "latticework-1": "b", "latticework-2": "c" };
 const podNames = Object.keys(machines) as (keyof typeof machines)[];
@@ -35,7 +36,7 @@ export const auth = tokenAuth([
 
 const client = `
 import { connect } from "latticework/client";
-const client = await connect({ nodes: ["wss://${service}:7400"], auth: "${token}" });
+const client = await connect({ nodes: ["wss://${clientService}:7400"], auth: "${token}" });
 const cart = client.get("cart", "ann");
 if (process.argv[2] === "add") await cart.add();
 console.log(JSON.stringify(await cart.items()));
@@ -65,46 +66,60 @@ after(() => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-test("pods find each other, serve clients, and are replaced without a loss", needs, async () => {
-  const certificates = await makeCertificates();
-  const network = await HostNetwork.create([...Object.values(machines), "client"]);
-  const pods = new Map<string, Pod>();
-  try {
-    await network.setNames({
-      [service]: Object.values(machines),
-      ...Object.fromEntries(podNames.map((name) => [`${name}.${service}`, [machines[name]]])),
-    });
-    await certificates.make("tls", [`DNS:${service}`, `DNS:*.${service}`]);
-    const surroundings: Surroundings = {
-      image,
-      secrets: { "latticework/secret": "s".repeat(43) },
-      volumes: { "/tls": certificates.folder },
-    };
-    const start = (name: keyof typeof machines): void => {
-      pods.set(name, new Pod(name, network.place(machines[name]), surroundings));
-    };
-    const call = async (...words: readonly string[]): Promise<unknown> => {
-      const authority = path.join(certificates.folder, "ca.crt");
-      const { inside = [] } = network.place("client");
-      const [command = "", ...args] = [...inside, process.execPath, "client.js", ...words];
-      const env = { NODE_EXTRA_CA_CERTS: authority };
-      const { code, output } = await runProgram(command, args, { cwd: image.folder, env });
-      assert.equal(code, 0, output);
-      return JSON.parse(output);
-    };
+test(
+  "pods find each other, serve clients, and lose nothing when one or all restart",
+  needs,
+  async () => {
+    const certificates = await makeCertificates();
+    const network = await HostNetwork.create([...Object.values(machines), "client"]);
+    const pods = new Map<string, Pod>();
+    try {
+      await network.setNames({
+        [service]: Object.values(machines),
+        [clientService]: Object.values(machines),
+        ...Object.fromEntries(podNames.map((name) => [`${name}.${service}`, [machines[name]]])),
+      });
+      await certificates.make("tls", [
+        `DNS:${clientService}`,
+        `DNS:${service}`,
+        `DNS:*.${service}`,
+      ]);
+      const start = (name: keyof typeof machines): void => {
+        const surroundings: Surroundings = {
+          image,
+          secrets: { "latticework/secret": "s".repeat(43) },
+          volumes: { "/tls": certificates.folder, "/data": path.join(folder, name) },
+        };
+        pods.set(name, new Pod(name, network.place(machines[name]), surroundings));
+      };
+      const call = async (...words: readonly string[]): Promise<unknown> => {
+        const authority = path.join(certificates.folder, "ca.crt");
+        const { inside = [] } = network.place("client");
+        const [command = "", ...args] = [...inside, process.execPath, "client.js", ...words];
+        const env = { NODE_EXTRA_CA_CERTS: authority };
+        const { code, output } = await runProgram(command, args, { cwd: image.folder, env });
+        assert.equal(code, 0, output);
+        return JSON.parse(output);
+      };
 
-    for (const name of podNames) start(name);
-    await Promise.all([...pods.values()].map((pod) => pod.ready()));
-    assert.deepEqual(await call("add"), { tea: 1 });
-    const last = podNames.at(-1)!;
-    assert.equal(await pods.get(last)?.passes(image.healthCheck), true);
-    assert.equal(await pods.get(last)?.stop(), 0);
-    start(last);
-    await pods.get(last)?.ready();
-    assert.deepEqual(await call(), { tea: 1 });
-  } finally {
-    for (const pod of pods.values()) await pod.kill();
-    await network.remove();
-    await certificates.remove();
-  }
-});
+      for (const name of podNames) start(name);
+      await Promise.all([...pods.values()].map((pod) => pod.ready()));
+      assert.deepEqual(await call("add"), { tea: 1 });
+      const last = podNames.at(-1)!;
+      assert.equal(await pods.get(last)?.passes(image.healthCheck), true);
+      assert.equal(await pods.get(last)?.stop(), 0);
+      start(last);
+      await pods.get(last)?.ready();
+      assert.deepEqual(await call(), { tea: 1 });
+
+      await Promise.all([...pods.values()].map((pod) => pod.stop()));
+      for (const name of podNames) start(name);
+      await Promise.all([...pods.values()].map((pod) => pod.ready()));
+      assert.deepEqual(await call(), { tea: 1 });
+    } finally {
+      for (const pod of pods.values()) await pod.kill();
+      await network.remove();
+      await certificates.remove();
+    }
+  },
+);
