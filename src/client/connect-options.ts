@@ -135,7 +135,7 @@ function hasPath(address: string): boolean {
 function checkAddress(address: unknown): string {
   if (typeof address === "string" && /^(ws|http)s?:\/\/[^\s/?#]+(\/[^\s?#]*)?$/.test(address)) {
     // A path stays as it is: a proxy may serve /grid/ and not /grid.
-    return address.replace(/^http/, "ws").replace(/(\/\/[^/]+)\/$/, "$1");
+    return address.replace(/^http(s?):/, "ws$1:").replace(/(\/\/[^/]+)\/$/, "$1");
   }
   const shown = typeof address === "string" ? `'${address.slice(0, 128)}'` : typeof address;
   throw invalid("connect", `${shown} is not the address of a node; write ws://host:port`);
