@@ -64,21 +64,34 @@ function nextOwners(
   if (hasDead && !keepsSeats && possible(living)) return living;
   if (degraded || !isSettled(copy) || table.length === 0) return undefined;
   const missing = wanted.filter((process) => !present.includes(process));
-  const ready = missing.filter(caughtUp).filter((process) => mayJoin(process, present, peers));
-  if (hasDead && keepsSeats && ready.length > 0) return seated(ready[0]!, present, living);
+  const ready = missing.filter(caughtUp);
+  const isSpared = (next: readonly ProcessId[]): boolean => sparesFailing(present, next, peers);
+  if (hasDead && keepsSeats && ready.length > 0) {
+    return ready.map((heir) => seated(heir, present, living)).find(isSpared);
+  }
   const steps =
     missing.length > 0
       ? ready.map((process) => [...present, process])
       : smaller(present, wanted.filter(caughtUp), self, around);
-  return steps.find(possible);
+  return steps.filter(isSpared).find(possible);
 }
 
-/** Rule 30: a disk that fails may lack the id of its process, and a set can spare only one such member. */
-function mayJoin(process: ProcessId, present: readonly ProcessId[], peers: Peers): boolean {
-  if (!diskFails(process, peers)) return true;
-  const isInDoubt = (owner: ProcessId): boolean =>
-    peers.provenDead(owner) ? peers.diskOf(owner).type === "lost" : diskFails(owner, peers);
-  return !present.some((owner) => nodeOf(owner) !== nodeOf(process) && isInDoubt(owner));
+/**
+ * Rule 30: a disk that fails may lack the id of its process. So half of a set with such a member must have
+ * sound disks. Where disks failed in place, a change must at least make it no worse.
+ */
+function sparesFailing(
+  present: readonly ProcessId[],
+  next: readonly ProcessId[],
+  peers: Peers,
+): boolean {
+  const failing = next.filter((owner) => !peers.provenDead(owner) && diskFails(owner, peers));
+  if (failing.length === 0) return true;
+  const isSound = (owner: ProcessId): boolean =>
+    peers.provenDead(owner) ? peers.diskOf(owner).type === "kept" : peers.writesDisk(owner);
+  const margin = (set: readonly ProcessId[]): number => 2 * set.filter(isSound).length - set.length;
+  const addsFailing = failing.some((owner) => !present.includes(owner));
+  return margin(next) >= (addsFailing ? 0 : Math.min(0, margin(present)));
 }
 
 /** The last change is committed, and no earlier set counts. */

@@ -22,10 +22,11 @@ const partitionCount = 4;
 const three = ["a", "b", "c"];
 
 /** A cluster in which ann has 500 cents. */
-async function started(ids: readonly string[], seed = 1) {
+async function started(ids: readonly string[], { seed = 1, replicas = 3 } = {}) {
   const cluster = await SimulatedCluster.create({
     functions,
     seed,
+    replicas,
     partitionCount,
     hasDisks: true,
   });
@@ -125,6 +126,18 @@ test("no owner set gets a second member whose id is on no disk", async () => {
   for (const id of three) cluster.powerOff(id);
   fill();
   await restart(...three);
+  assert.equal(await cents(), 500);
+});
+
+test("a node that leaves does not make one whose id is on no disk the only owner", async () => {
+  const { cluster, time, cents, fill, restart } = await started(["a", "b"], { replicas: 1 });
+  fill("b");
+  await restart("b");
+  await time.settled(cluster.leave("a"));
+  fill();
+  await restart("a", "b");
+  const held = cluster.running().flatMap(({ parts }) => [...parts.partitions.held()]);
+  assert.equal(held.filter(([, replica]) => replica.role === "primary").length, partitionCount);
   assert.equal(await cents(), 500);
 });
 

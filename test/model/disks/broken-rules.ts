@@ -93,6 +93,14 @@ export const proofs: Readonly<Record<Mutant, SizedProof>> = {
       receive 3 1; receive 1 3; crash 2 0; restart 2; link 1 2; receive 2 1; receive 1 2;
       receive 2 1; receive 1 2; changeOwners 1; receive 2 1; receive 3 1; crash 1 0`,
   },
+  countsOnFull: {
+    promise: "L1",
+    trace: `crash 0 0; takeOver 2; restartFull 0; link 0 2; receive 2 0; receive 0 2; receive 1 2;
+      receive 2 1; receive 0 2; receive 1 2; receive 2 1; receive 2 0; changeOwners 2; receive 1 2;
+      receive 2 1; sync 1; sync 2; receive 0 2; crash 1 0; receive 2 0; receive 2 1; restartFull 1;
+      link 1 2; receive 2 1; receive 1 2; receive 1 2; receive 2 1; changeOwners 2; crash 1 1;
+      crash 0 5`,
+  },
   forgetEarly: { promise: "D1", trace: "run 0; syncSender; deliver; forget; losePower 1 0" },
   sendEarly: { promise: "D2", trace: "run 0; deliver; losePower 0 1" },
 };

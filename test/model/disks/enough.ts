@@ -84,9 +84,15 @@ function memoryAgrees(world: World, primary: Node, set: OwnerSet, position: numb
   );
 }
 
+/** Rule 30: it has leapt on a full disk, so a crash would leave no trace of its term. */
+export function leadsFromMemory({ isFull, loggedPromise, copy, disk }: Node): boolean {
+  return isFull && loggedPromise === copy.stream && loggedPromise > disk.promised;
+}
+
 /** Rule 4: the last position that every owner set agrees to; -1 if not even the snapshot is committed. */
 export function committedPosition(world: World, primary: Node): number {
   const { position, owners } = primary.copy;
+  if (leadsFromMemory(primary)) return position;
   const sets = livingSets(owners);
   for (let at = position; at >= 0; at--) {
     if (sets.every((set) => memoryAgrees(world, primary, set, at))) return at;

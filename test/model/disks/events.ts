@@ -1,6 +1,15 @@
 /** Everything that can happen, one step at a time. */
 import type { Event } from "../exploration/machine.ts";
-import { crash, forget, lookAround, loseDisk, losePower, mayLoseDisk, restart } from "./faults.ts";
+import {
+  crash,
+  forget,
+  lookAround,
+  loseDisk,
+  losePower,
+  makeRoom,
+  mayLoseDisk,
+  restart,
+} from "./faults.ts";
 import { greet } from "./messages.ts";
 import { changeOwners, laggards, nextOwnerStep } from "./owner-changes.ts";
 import { receive } from "./receive.ts";
@@ -17,7 +26,12 @@ export function isOpen({ status }: Call): boolean {
 const worldEvents: Record<string, (world: World, a: number, b: number) => boolean> = {
   restart(world, node) {
     if (world.nodes[node]!.isUp) return false;
-    restart(world, world.nodes[node]!);
+    restart(world, world.nodes[node]!, false);
+    return true;
+  },
+  restartFull(world, node) {
+    if (world.nodes[node]!.isUp) return false;
+    restart(world, world.nodes[node]!, true);
     return true;
   },
   loseDisk(world, node) {
@@ -60,6 +74,11 @@ const nodeEvents: Record<string, (world: World, node: Node, other: number) => bo
   },
   crash(world, node, kept) {
     crash(world, node, kept);
+    return true;
+  },
+  makeRoom(world, node) {
+    if (!node.isFull) return false;
+    makeRoom(world, node);
     return true;
   },
   sync(world, node) {

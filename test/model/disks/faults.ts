@@ -1,7 +1,9 @@
 /** What happens to processes and disks, and when all is well again. */
-import { syncedPosition } from "./log.ts";
+import { append, syncedPosition } from "./log.ts";
 import { keepsLog } from "./lives.ts";
+import { greet } from "./messages.ts";
 import { allSets, countOf, isSettled } from "./owner-sets.ts";
+import { sync } from "./stream.ts";
 import type { Copy, Node, ProcessId, World } from "./world.ts";
 import { bootOf, emptyDisk, newProcess, nodeOf } from "./world.ts";
 
@@ -36,14 +38,26 @@ export function losePower(world: World, kept: readonly number[]): void {
 }
 
 /** Rule 24: a restarted process is new; rule 25: its disk may speak for those before it. */
-export function restart(world: World, { id, disk, isDiskLost, table }: Node): void {
+export function restart(world: World, before: Node, isFull: boolean): void {
   const { rules } = world.bounds;
+  const { id, disk, isDiskLost, table } = before;
   const next = (bootOf(id) + 1) * 8 + nodeOf(id);
   const isBlank = !keepsLog(world, id) || (isDiskLost && rules.blankSpeaks !== true);
-  world.earlier[next] = isBlank ? [] : [...world.earlier[id]!, id];
+  world.earlier[next] = isBlank ? [] : [...world.earlier[id]!, ...(before.isFull ? [] : [id])];
   const node = newProcess(next, disk, world.nodes.length, table);
+  node.isFull = isFull && !isBlank;
+  // Should it die, it is lost: that is the one loss which D1 allows.
+  if (node.isFull) world.mayLoseDisk = false;
   if (rules.keepSeat === true) node.copy = reseat(node.copy, next);
   world.nodes[nodeOf(id)] = node;
+}
+
+/** Rule 30: a new log, with the id of the process and all that it holds, replaces the old one. */
+export function makeRoom(world: World, node: Node): void {
+  node.isFull = false;
+  append(world, node);
+  for (const other of world.nodes.keys()) greet(world, node, other);
+  sync(world, node);
 }
 
 function reseat(copy: Copy, process: ProcessId): Copy {

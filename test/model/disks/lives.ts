@@ -1,4 +1,4 @@
-/** Rules 24, 25 and 29: which processes are dead, and whose disk speaks for them. */
+/** Rules 24, 25, 29 and 30: which processes are dead, and whose disk speaks for them. */
 import type { Node, ProcessId, World } from "./world.ts";
 import { nodeOf } from "./world.ts";
 
@@ -10,6 +10,12 @@ export function newestOn(node: Node, other: number): ProcessId {
 /** Its node says so in `hello`. */
 export function keepsLog(world: World, process: ProcessId): boolean {
   return !world.bounds.withoutLog.includes(nodeOf(process));
+}
+
+/** Rule 30: it keeps a log, and is not known to write it. */
+export function diskFails(world: World, node: Node, process: ProcessId): boolean {
+  if (process === node.id) return node.isFull;
+  return keepsLog(world, process) && node.writers[process] !== true;
 }
 
 /** Rule 8: proven by a newer process on its node, or by an operator's word. */

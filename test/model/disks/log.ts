@@ -6,7 +6,7 @@ import type { Node, World } from "./world.ts";
 export function append(world: World, node: Node): void {
   const { id, copy, unsynced, loggedPromise } = node;
   if (copy.stream >= 0) compareHistory(world, node);
-  if (!keepsLog(world, id)) return;
+  if (!keepsLog(world, id) || node.isFull) return;
   unsynced.push({ ...copy, promised: Math.max(loggedPromise, copy.stream) });
 }
 
@@ -23,8 +23,8 @@ function compareHistory(world: World, { copy }: Node): void {
 }
 
 /** Up to where its disk holds the stream that it is in; -1 for nothing. */
-export function syncedPosition({ copy, disk }: Node): number {
-  return disk.stream === copy.stream ? disk.position : -1;
+export function syncedPosition({ copy, disk, isFull }: Node): number {
+  return !isFull && disk.stream === copy.stream ? disk.position : -1;
 }
 
 /** One `fdatasync`, of all that was appended before it. */

@@ -7,7 +7,7 @@ import { searchOfSends } from "./sends.ts";
 
 export const diskModel: Model = {
   subject: "disks",
-  faults: "crashes, power losses, slow and lost disks",
+  faults: "crashes, power losses, slow, full and lost disks",
   mutants,
   promiseOf: (mutant) => proofs[mutant as Mutant].promise,
   prove: (mutant) => prove(mutant as Mutant),

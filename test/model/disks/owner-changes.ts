@@ -1,6 +1,6 @@
-/** Rules 13 and 26: the owner set follows the table, one seat at a time, and dead owners keep theirs until then. */
-import { committedPosition, heldBy } from "./enough.ts";
-import { isDead, newestOn } from "./lives.ts";
+/** Rules 13, 26 and 30: the owner set follows the table, one seat at a time, and dead owners keep theirs until then. */
+import { committedPosition, heldBy, leadsFromMemory } from "./enough.ts";
+import { diskFails, isDead, isLost, keepsLog, newestOn } from "./lives.ts";
 import { syncedPosition } from "./log.ts";
 import { isLinked } from "./messages.ts";
 import { countOf, isSettled, majority, type OwnerSet } from "./owner-sets.ts";
@@ -62,16 +62,29 @@ function addition(world: World, node: Node, committed: number): OwnerStep | unde
   for (const process of wantedBy(world, node)) {
     if (process === undefined || processes.includes(process)) continue;
     if (heldBy(node, process) < node.copy.position) {
-      if (isBusy(world, node, nodeOf(process))) continue;
+      if (isBusy(world, node, nodeOf(process)) || leadsFromMemory(node)) continue;
       return { type: "invite", process };
     }
     const seat = seatFor(world, node, process);
     const owners = [...processes.filter((owner) => owner !== seat), process];
+    if (!sparesFailing(world, node, owners)) continue;
     if (seat !== undefined || isSafe(world, node, owners, committed)) {
       return { type: "change", owners };
     }
   }
   return undefined;
+}
+
+/** Rule 30: a set must be able to do without those whose id may be on no disk, or come nearer to that. */
+function sparesFailing(world: World, node: Node, next: OwnerSet): boolean {
+  const fails = (owner: ProcessId) => !isDead(node, owner) && diskFails(world, node, owner);
+  if (!next.some(fails) || world.bounds.rules.countsOnFull === true) return true;
+  const isSound = (owner: ProcessId) =>
+    keepsLog(world, owner) && !fails(owner) && !isLost(world, node, owner);
+  const margin = (set: OwnerSet) => 2 * countOf(set, isSound) - set.length;
+  const { processes } = node.copy.owners;
+  const addsFailing = next.some((owner) => fails(owner) && !processes.includes(owner));
+  return margin(next) >= (addsFailing ? 0 : Math.min(0, margin(processes)));
 }
 
 /** The dead owner whose seat it takes, best that of its own node. */
@@ -98,6 +111,7 @@ function removal(world: World, node: Node, committed: number): OwnerStep | undef
   for (const owner of processes) {
     if (owner === id || wanted.includes(owner)) continue;
     const owners = processes.filter((other) => other !== owner);
+    if (!sparesFailing(world, node, owners)) continue;
     if (isSafe(world, node, owners, committed)) return { type: "change", owners };
   }
   return undefined;

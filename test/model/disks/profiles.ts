@@ -19,6 +19,7 @@ interface Plan {
 const usual: Bounds = {
   nodes: 3,
   replicas: 3,
+  beginsAlone: false,
   calls: [true, false, true],
   gone: -1,
   endsInPowerLoss: false,
@@ -110,6 +111,18 @@ const profiles = {
       mix: { weights: isGentle ? { losePower: 0, loseDisk: 0, crash: 2 } : {}, isGentle },
     };
   },
+  /** Nodes come back on full disks; some clusters begin as one node, and some nodes keep no log. */
+  full: (seed) => ({
+    bounds: {
+      nodes: 3 + (seed % 2),
+      replicas: seed % 5 === 0 ? 2 : 3,
+      beginsAlone: seed % 3 === 0,
+      calls: [true, false, true, true, false],
+      withoutLog: seed % 7 === 0 ? [1, 2].slice(seed % 2) : [],
+    },
+    length: 300,
+    mix: { weights: { crash: 2, restart: 2, link: 2, takeOver: 1 }, full: 1 },
+  }),
   gone: (seed) => withoutOne(seed, false),
   /** After a power loss no operator must be needed. */
   goneOut: (seed) => withoutOne(seed, true),
@@ -120,7 +133,14 @@ export const profileNames = Object.keys(profiles) as Profile[];
 
 export function walkOf(profile: Profile, seed: number, rules: Rules): Walk<World> {
   const { bounds, length, mix }: Plan = profiles[profile](seed);
-  const whole: Mix = { weights: {}, callWeight: 0.15, phases: null, isGentle: false, ...mix };
+  const whole: Mix = {
+    weights: {},
+    callWeight: 0.15,
+    phases: null,
+    isGentle: false,
+    full: 0,
+    ...mix,
+  };
   return {
     ...machineOf({ ...usual, ...bounds, rules }),
     length,

@@ -45,6 +45,7 @@ export function receive(world: World, node: Node, message: Message): void {
       if (node.askedFor < 0) acknowledge(world, node, from);
       return;
     case "hello":
+      if (!message.isFull) node.writers[from] = true;
       yieldTo(world, node, message);
       if (node.role !== "primary") return;
       if (audienceOf(node).includes(from)) sendSnapshot(world, node, from);

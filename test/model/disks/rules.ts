@@ -14,6 +14,7 @@ export const mutants = {
   disksAlways: "disks speak although the living could decide",
   firstServes: "whichever disk is back first serves",
   skipsWitnesses: "nobody is asked who may know better than dead owners without a log",
+  countsOnFull: "an owner set may come to depend on processes with full disks",
   forgetEarly: "a sender forgets a send once the target has it in memory",
   sendEarly: "sends leave before their commit is durable",
 } as const;

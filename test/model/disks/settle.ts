@@ -19,6 +19,7 @@ export function heal(world: World): void {
   if (gone >= 0) apply(world, ["crash", gone, 0]);
   if (world.table.includes(gone)) apply(world, ["setTable", there.slice(0, replicas).join()]);
   for (const node of there) apply(world, ["restart", node]);
+  for (const node of there) apply(world, ["makeRoom", node]);
   for (const a of there) {
     for (const b of there.filter((node) => node > a)) {
       apply(world, ["cut", a, b]);

@@ -1,6 +1,6 @@
 /** Rules 7–9 and 28: how a process becomes primary, by the living or by the disks. */
 import { areEnough, isMostlyDead } from "./enough.ts";
-import { isDead, keepsLog, newestOn, speaksFor } from "./lives.ts";
+import { diskFails, isDead, keepsLog, newestOn, speaksFor } from "./lives.ts";
 import { append } from "./log.ts";
 import { isLinked, tell } from "./messages.ts";
 import { agrees, allSets, everyOwner, livingSets, type OwnerSet } from "./owner-sets.ts";
@@ -25,12 +25,18 @@ export function beginTakeover(world: World, node: Node): void {
     (rules.disksAlways === true && copy.owners.processes.some((owner) => isDead(node, owner))) ||
     livingSets(copy.owners).some((set) => isMostlyDead(node, set)) ||
     eraOf(highest) > eraOf(copy.stream);
+  if (isLeap && node.isFull && !isAlone(world, node, copy.owners)) return;
   const term =
     isLeap && rules.noEra !== true
       ? termOf(eraOf(highest) + 1, 1, id)
       : termOf(eraOf(highest), numberOf(highest) + 1, id);
   node.election = { term, isLeap, promises: {}, asked: [] };
   goOn(world, node);
+}
+
+/** Rule 30: no other disk has a say. */
+function isAlone(world: World, { id }: Node, owners: Owners): boolean {
+  return everyOwner(owners).every((owner) => speaksFor(world, id, owner));
 }
 
 /** Asks whom it has not asked, and leads when enough have promised. */
@@ -87,6 +93,7 @@ function isElected(world: World, node: Node, best: Copy): boolean {
   });
   if (!isEnough || (isLeap && !areWitnessesHeard(world, node, sets.flat()))) return false;
   if (term <= node.promised) return false;
+  if (isLeap && node.isFull && !isAlone(world, node, best.owners)) return false;
   if (rules.noEra === true) return true;
   return isLeap ? eraOf(term) > eraOf(best.stream) : eraOf(term) === eraOf(best.stream);
 }
@@ -103,7 +110,11 @@ function areWitnessesHeard(world: World, node: Node, owners: OwnerSet): boolean 
     .filter((other) => isLinked(world, node, other))
     .map((other) => newestOn(node, other));
   ask(world, node, witnesses);
-  return witnesses.every((witness) => witness === node.id || witness in node.election!.promises);
+  const { promises } = node.election!;
+  // Rule 30: the promise of a full disk cannot come.
+  return witnesses.every(
+    (witness) => witness === node.id || witness in promises || diskFails(world, node, witness),
+  );
 }
 
 /** The highest (term, position): one copy, never a union. */
@@ -194,6 +205,7 @@ export function onPrepare(
   node.promised = term;
   node.primary = -1;
   if (isLeap) logPromise(world, node, term);
+  if (isLeap && node.isFull) return;
   tell(world, node, from, { type: "promise", term, copy: node.copy });
 }
 

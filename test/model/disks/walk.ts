@@ -41,6 +41,8 @@ export interface Mix {
   readonly phases: Phases | null;
   /** A node crashes only when all is well. */
   readonly isGentle: boolean;
+  /** How much likelier a restart on a full disk is than another. */
+  readonly full: number;
 }
 
 type Weights = Readonly<Record<Fault | "rate" | "call", number>>;
@@ -122,11 +124,12 @@ function offerCalls(world: World, { lose, call }: Weights, draw: Draw): void {
   }
 }
 
-function offerReturn(world: World, node: Node, { weights, phase }: Mood, draw: Draw): void {
+function offerReturn(world: World, node: Node, { weights, phase, mix }: Mood, draw: Draw): void {
   const self = nodeOf(node.id);
   const { restart, rate, loseDisk } = weights;
-  if (phase === null) draw.offer(restart * Math.max(rate, 0.1), "restart", self);
-  else if (phase.isUp[self]!) draw.offer(2, "restart", self);
+  const weight = phase === null ? restart * Math.max(rate, 0.1) : phase.isUp[self]! ? 2 : 0;
+  if (weight > 0) draw.offer(weight, "restart", self);
+  if (weight * mix.full > 0) draw.offer(weight * mix.full, "restartFull", self);
   if (world.mayLoseDisk && !node.isDiskLost) draw.offer(loseDisk * rate * 0.3, "loseDisk", self);
 }
 
@@ -139,6 +142,7 @@ function offerProcess(world: World, node: Node, mood: Mood, draw: Draw): void {
   }
   const soon = mix.isGentle ? 0 : 0.1;
   draw.offer(weights.crash * rate * (world.isWell ? 0.3 : soon), "crash", self, draw.pick(6));
+  if (node.isFull) draw.offer(0.01, "makeRoom", self);
   if (node.unsynced.length > 0) {
     const pace = phase?.isQuick[self] === true ? 1 : 0.01;
     draw.offer(phase === null ? weights.sync : pace, "sync", self);

@@ -47,7 +47,7 @@ export interface Replay extends Copy {
 
 /** What processes tell each other. */
 export type Content =
-  | { readonly type: "hello"; readonly term: Term }
+  | { readonly type: "hello"; readonly term: Term; readonly isFull: boolean }
   | { readonly type: "prepare"; readonly term: Term; readonly isLeap: boolean }
   | { readonly type: "promise"; readonly term: Term; readonly copy: Copy }
   | { readonly type: "stale"; readonly term: Term }
@@ -121,6 +121,10 @@ export interface Node {
   disk: Replay;
   /** The disk was lost since this process began, and nothing has been written since. */
   isDiskLost: boolean;
+  /** Rule 30: it has found its disk full, and has written nothing, not even its id. */
+  isFull: boolean;
+  /** Processes that have said that their disk works. */
+  readonly writers: Record<string, true>;
   /** What it would find if more had been synced: the replay of every longer beginning of the log. */
   unsynced: Replay[];
   copy: Copy;
@@ -185,6 +189,8 @@ export interface World {
 export interface Bounds {
   readonly nodes: number;
   readonly replicas: number;
+  /** The first node is the only owner until the table changes. */
+  readonly beginsAlone: boolean;
   /** Of each call: whether its answer has to be durable. */
   readonly calls: readonly boolean[];
   /** The node that never comes back in the end; -1 for none. */
@@ -221,7 +227,7 @@ export const emptyDisk: Replay = { ...noCopy, promised: 0 };
 
 export function newWorld(bounds: Bounds): World {
   const all = [...Array(bounds.nodes).keys()];
-  const table = all.slice(0, bounds.replicas);
+  const table = all.slice(0, bounds.beginsAlone ? 1 : bounds.replicas);
   const world: World = {
     bounds,
     nodes: all.map((node) => newOwner(node, table, bounds)),
@@ -235,7 +241,7 @@ export function newWorld(bounds: Bounds): World {
     history: {},
     durable: {},
     inMemory: {},
-    isWell: true,
+    isWell: table.length > 1,
     hasLostMuch: false,
     mayLoseDisk: true,
     leapCount: 0,
@@ -253,6 +259,7 @@ function newOwner(id: number, table: readonly number[], { nodes, withoutLog }: B
   const owners = { processes: table, position: 0, previous: [], unsettled: null };
   const begun = { promised: first, stream: first, position: 0, commits: {}, owners };
   const node = newProcess(id, table.includes(id) ? begun : emptyDisk, nodes, table);
+  for (let other = 0; other < nodes; other++) node.writers[other] = true;
   return { ...node, primary: 0, disk: withoutLog.includes(id) ? emptyDisk : node.disk };
 }
 
@@ -269,6 +276,8 @@ export function newProcess(
     isUp: true,
     disk,
     isDiskLost: false,
+    isFull: false,
+    writers: {},
     unsynced: [],
     copy,
     promised,
