@@ -318,6 +318,7 @@ function follow(s: PartitionState, primary: ProcessId, now: number): void {
   s.attemptAt = Infinity;
   s.attempts = 0;
   s.refusals = 0;
+  s.needsLeap = false;
   s.endDegraded(now);
 }
 

@@ -183,6 +183,13 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
     return (sameTerm(touchedIn, this.term) ? touchedAt : 0) < this.durable;
   }
 
+  /** Whether its own disk holds the present owner set; if not, it asks to hear when it does. */
+  syncOwners(): boolean {
+    if (this.#ownPosition >= this.#copy.owners.position) return true;
+    this.#disk.ask(this.#copy.at);
+    return false;
+  }
+
   /** Up to where this process's own disk holds this term. */
   get #ownPosition(): number {
     const { holds } = this.#disk;

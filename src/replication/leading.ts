@@ -139,6 +139,9 @@ export function moveOwners(s: PartitionState, now: number): void {
     leadership.alignLinks(wanted);
     leadership.invite(wanted, now);
     if (plan.next === undefined || s.handover?.isAsked === true) break;
+    // Rule 28: only its heir could lead after a crash, and needs a copy in which it speaks for an owner.
+    const isLast = plan.next.length === 1 && s.options.journal !== undefined;
+    if (isLast && !leadership.syncOwners()) break;
     const before = copy.owners.processes;
     const owners = leadership.changeOwners(plan.next, now);
     for (const process of before) {

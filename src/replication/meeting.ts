@@ -4,7 +4,7 @@ import type { ProcessId } from "../model/ids.ts";
 import { forkWriter } from "../model/writer.ts";
 import type { Standing } from "../wire/replication-messages.ts";
 import { endLeadership, welcome } from "./leading.ts";
-import { everyOwner } from "./owner-sets.ts";
+import { disksDecide, everyOwner } from "./owner-sets.ts";
 import type { PartitionState } from "./partition-state.ts";
 
 /** Two processes have met, or one asks who leads. */
@@ -36,8 +36,14 @@ export function stepDown(s: PartitionState, standing: Standing, now: number): vo
 export function learnOwners(s: PartitionState, standing: Standing, now: number): void {
   s.see(standing.promised);
   if (s.leadership !== undefined || s.copy === undefined) return;
-  if (compareTerms(standing.synced, s.copy.synced) <= 0) return;
-  if (s.speaksForOne(standing.owners)) return;
+  const order = compareTerms(standing.synced, s.copy.synced);
+  if (order < 0 || (order === 0 && standing.position <= s.copy.position)) return;
+  if (s.speaksForOne(standing.owners)) {
+    // Rule 28: the living owners that its own copy names were removed, and will not stand.
+    s.needsLeap ||= !s.disksDecide(s.copy.owners) && disksDecide(standing.owners, s.options.peers);
+    return;
+  }
+  if (order === 0) return;
   s.excluded = true;
   s.election = undefined;
   s.attemptAt = Infinity;

@@ -260,7 +260,7 @@ export function watchPrimary(s: PartitionState, now: number): void {
 /** An owner, or whoever speaks for a dead one where disks have to decide. */
 function mayStand(s: PartitionState, copy: Copy): boolean {
   if (s.isOwner) return true;
-  return s.disksDecide(copy.owners) && s.speaksForOne(copy.owners.processes);
+  return (s.needsLeap || s.disksDecide(copy.owners)) && s.speaksForOne(copy.owners.processes);
 }
 
 /** Nobody leads, and this process goes on with the disk of an owner: it may be the next to lead. */

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import type { Client } from "../../src/client/client.ts";
 import { crdt, defineFunction } from "../../src/entry/main.ts";
 import type { LatticeError } from "../../src/model/error.ts";
+import { nodeOf } from "../../src/model/ids.ts";
 import { timing } from "../../src/replication/timing.ts";
 import { SimulatedCluster } from "../../src/testing/simulated-cluster.ts";
 
@@ -335,4 +336,27 @@ test("a key expires at its time although all nodes have started again from their
   assert.deepEqual(await time.settled(client.get("log", "x").read()), ["expired", "hello"]);
   assert.equal(await time.settled(client.get("note", "x").text()), "");
   await time.settled(client.close());
+});
+
+test("with one replica, a partition is served again when its new owner crashes right after the move", async () => {
+  const partitionCount = 4;
+  for (let seed = 1; seed <= 6; seed++) {
+    const options = { functions, seed, partitionCount, replicas: 1, hasDisks: true };
+    const cluster = await SimulatedCluster.create(options);
+    const { time } = cluster;
+    const heldBy = (id: string) =>
+      [...(cluster.life(id).node?.parts.partitions.held() ?? [])].map(([, replica]) => replica);
+    const hasMoved = () =>
+      heldBy("a").some(({ owners }) => owners?.processes.map(nodeOf).join() === "b");
+    cluster.start("a", { join: [] });
+    await time.sleep(5_000);
+    cluster.start("b", { join: ["a"] });
+    await time.run({ untilAt: time.now + 30_000, condition: hasMoved });
+    assert.ok(hasMoved());
+    cluster.powerOff("b");
+    cluster.start("b", { join: ["a"] });
+    await time.sleep(20_000);
+    const primaries = ["a", "b"].flatMap(heldBy).filter(({ role }) => role === "primary");
+    assert.equal(primaries.length, partitionCount, `seed ${String(seed)}`);
+  }
 });

@@ -78,6 +78,20 @@ export const proofs: Readonly<Record<Mutant, SizedProof>> = {
     promise: "P1",
     trace: "cut 0 1; call 1 0; arrive 1#1; receive 2 0; receive 0 2; crash 0 0",
   },
+  heirWaits: {
+    promise: "L1",
+    bounds: { nodes: 2, replicas: 1 },
+    trace: `setTable 1; learnTable 0; changeOwners 0; receive 1 0; receive 0 1; learnTable 1;
+      changeOwners 0; receive 1 0; takeOver 1; receive 0 1; receive 0 1; receive 1 0; sync 1;
+      receive 0 1; receive 1 0; changeOwners 1; crash 1 0`,
+  },
+  aloneInMemory: {
+    promise: "L1",
+    bounds: { nodes: 2, replicas: 1 },
+    trace: `setTable 1; learnTable 1; learnTable 0; changeOwners 0; receive 1 0; receive 0 1;
+      changeOwners 0; receive 1 0; takeOver 1; receive 0 1; receive 0 1; receive 1 0; receive 0 1;
+      receive 1 0; changeOwners 1; receive 0 1; losePower 3,0`,
+  },
   firstServes: {
     promise: "D1",
     trace: `call 0 0; arrive 0#1; sync 0; receive 1 0; sync 1; receive 0 1; receive 0 1;

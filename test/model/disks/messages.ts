@@ -11,11 +11,8 @@ export function tell(world: World, from: Node, to: ProcessId, content: Content):
 }
 
 export function greet(world: World, from: Node, to: number): void {
-  tell(world, from, world.nodes[to]!.id, {
-    type: "hello",
-    term: from.promised,
-    isFull: from.isFull,
-  });
+  const { promised: term, copy, isFull } = from;
+  tell(world, from, world.nodes[to]!.id, { type: "hello", term, copy, isFull });
 }
 
 /** Whether the process that it knows on a node can be reached. */

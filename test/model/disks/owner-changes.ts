@@ -112,9 +112,16 @@ function removal(world: World, node: Node, committed: number): OwnerStep | undef
     if (owner === id || wanted.includes(owner)) continue;
     const owners = processes.filter((other) => other !== owner);
     if (!sparesFailing(world, node, owners)) continue;
+    if (owners.length === 1 && !mayBeAlone(world, node)) continue;
     if (isSafe(world, node, owners, committed)) return { type: "change", owners };
   }
   return undefined;
+}
+
+/** Rule 28: only its heir could lead after a crash, and needs a copy in which it speaks for an owner. */
+function mayBeAlone(world: World, node: Node): boolean {
+  if (!keepsLog(world, node.id) || world.bounds.rules.aloneInMemory === true) return true;
+  return syncedPosition(node) >= node.copy.owners.position;
 }
 
 /** Never a set whose majority is not connected and caught up. */

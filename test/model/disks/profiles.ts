@@ -123,6 +123,12 @@ const profiles = {
     length: 300,
     mix: { weights: { crash: 2, restart: 2, link: 2, takeOver: 1 }, full: 1 },
   }),
+  /** One owner, which moves between two nodes. */
+  alone: (seed) => ({
+    bounds: { nodes: 2, replicas: 1 },
+    length: 200,
+    mix: { weights: { setTable: 3, takeOver: 2 }, full: seed % 3 === 0 ? 1 : 0 },
+  }),
   gone: (seed) => withoutOne(seed, false),
   /** After a power loss no operator must be needed. */
   goneOut: (seed) => withoutOne(seed, true),

@@ -9,7 +9,7 @@ import {
   sendSnapshot,
   stepDown,
 } from "./stream.ts";
-import { onPrepare, onPromise } from "./takeover.ts";
+import { learnOwners, onPrepare, onPromise } from "./takeover.ts";
 import type { Message, Node, World } from "./world.ts";
 import { nodeOf } from "./world.ts";
 
@@ -47,7 +47,10 @@ export function receive(world: World, node: Node, message: Message): void {
     case "hello":
       if (!message.isFull) node.writers[from] = true;
       yieldTo(world, node, message);
-      if (node.role !== "primary") return;
+      if (node.role !== "primary") {
+        learnOwners(world, node, message.copy);
+        return;
+      }
       if (audienceOf(node).includes(from)) sendSnapshot(world, node, from);
       else advance(world, node);
       return;

@@ -12,6 +12,8 @@ export const mutants = {
   promiseInMemory: "the promise of a leap is not synced",
   noEra: "a leap takes the next number, not the next era",
   disksAlways: "disks speak although the living could decide",
+  heirWaits: "an heir waits for living owners whom a later copy has removed",
+  aloneInMemory: "a primary becomes the only owner before its disk knows that it is one",
   firstServes: "whichever disk is back first serves",
   skipsWitnesses: "nobody is asked who may know better than dead owners without a log",
   countsOnFull: "an owner set may come to depend on processes with full disks",

@@ -89,10 +89,11 @@ function isGivenRole(world: World, { id, copy }: Node, leader: Node): boolean {
   return isWanted && isNear && leader.waiting.length === 0;
 }
 
-/** Everybody says hello to those who lead, and so do they learn of a newer term. */
+/** Everybody says hello to those who lead, and so do they learn of a newer term; without any, to all (rule 14). */
 function greetLeaders(world: World): void {
+  const isLed = world.nodes.some(({ isUp, role }) => isUp && role === "primary");
   for (const { isUp, role, id } of world.nodes) {
-    if (!isUp || role !== "primary") continue;
+    if (!isUp || (isLed && role !== "primary")) continue;
     for (const other of world.nodes) if (other.isUp) greet(world, other, nodeOf(id));
   }
 }

@@ -34,6 +34,15 @@ export function beginTakeover(world: World, node: Node): void {
   goOn(world, node);
 }
 
+/** Rule 28: by its own copy the living would decide, but a later one shows that they were removed. */
+export function learnOwners(world: World, node: Node, later: Copy): void {
+  if (bestCopy(node.copy, [later]) !== later || world.bounds.rules.heirWaits === true) return;
+  const { processes } = later.owners;
+  const isHeir = processes.some((owner) => speaksFor(world, node.id, owner));
+  const isKnown = livingSets(node.copy.owners).some((set) => isMostlyDead(node, set));
+  if (isHeir && !isKnown && isMostlyDead(node, processes)) node.mustLeap = true;
+}
+
 /** Rule 30: no other disk has a say. */
 function isAlone(world: World, { id }: Node, owners: Owners): boolean {
   return everyOwner(owners).every((owner) => speaksFor(world, id, owner));

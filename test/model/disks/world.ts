@@ -47,7 +47,7 @@ export interface Replay extends Copy {
 
 /** What processes tell each other. */
 export type Content =
-  | { readonly type: "hello"; readonly term: Term; readonly isFull: boolean }
+  | { readonly type: "hello"; readonly term: Term; readonly copy: Copy; readonly isFull: boolean }
   | { readonly type: "prepare"; readonly term: Term; readonly isLeap: boolean }
   | { readonly type: "promise"; readonly term: Term; readonly copy: Copy }
   | { readonly type: "stale"; readonly term: Term }
