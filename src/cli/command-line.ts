@@ -31,9 +31,9 @@ const usages = new WeakMap<Command, string>();
 
 function programOf(all: readonly Verb[]): Command {
   const program = new Command("latticework")
-    .description("Runs functions that remember things, on one machine or many.")
+    .description("Run stateful functions on one machine or many.")
     .version(ownPackage().version, "-V, --version", "print the version")
-    .helpOption("-h, --help", "print help; also for each command")
+    .helpOption("-h, --help", "print help; works with every command")
     .helpCommand(false)
     .showSuggestionAfterError()
     .exitOverride()
@@ -46,7 +46,7 @@ function programOf(all: readonly Verb[]): Command {
           .visibleCommands(command)
           .flatMap((one) => (one.commands.length === 0 ? one : one.commands)),
     })
-    .addHelpText("after", "\nBegin: latticework init hello");
+    .addHelpText("after", "\nTo create a project: latticework init hello");
   for (const verb of all) addVerb(program, verb);
   return program;
 }
@@ -72,7 +72,7 @@ function addVerb(program: Command, verb: Verb): void {
     .addHelpText("after", `\n${examplesOf(verb)}`);
   usages.set(command, verb.usage);
   for (const option of verb.options ?? []) command.addOption(optionOf(option));
-  command.option("--json", "print results as JSON, one a line, and nothing else");
+  command.option("--json", "print only results, as JSON, one per line");
   command.action(async () => {
     const words = command.processedArgs.flat().filter((word) => word !== undefined) as string[];
     await perform(verb, { words, options: command.opts() });

@@ -18,7 +18,7 @@ export interface Verb {
   readonly isInternal?: boolean;
 }
 
-export type VerbGroup = "Begin" | "Use" | "Operate" | "Set up";
+export type VerbGroup = "Get started" | "Use" | "Operate" | "Set up";
 
 export interface VerbOption {
   /** As commander writes them: `--nodes <count>`. */
