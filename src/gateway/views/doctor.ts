@@ -49,7 +49,7 @@ function refusedSends(view: RefusedView): Finding {
   return {
     isGood: false,
     what: `${counted(count, "refused send")}${gap}${example ?? ""}`,
-    advice: "fix the cause and redeliver, or discard; to list them",
+    advice: "fix the cause and redeliver them, or discard them; to list them",
     command: ["refused"],
   };
 }
@@ -60,7 +60,7 @@ function numberOfNodes({ size }: Survey<"setup">): Finding {
   return {
     isGood: false,
     what: `nodes: ${size}; with ${nodesForSafety}, one may crash at any time`,
-    advice: "start another one",
+    advice: "start another node",
     command: ["start", "--help"],
   };
 }
@@ -75,7 +75,7 @@ function sameFunctions(setup: Survey<"setup">): Finding {
   return {
     isGood: false,
     what: `${other.id} runs other functions than ${first!.id}`,
-    advice: "end the deploy, or restart one of them with the functions of the other",
+    advice: "finish the deploy, or restart one of the two so that both run the same functions",
   };
 }
 
@@ -86,7 +86,7 @@ function exposure(setup: Survey<"setup">): Finding {
   return {
     isGood: false,
     what: `other machines may reach ${ids.join(", ")} without protection`,
-    advice: "replace the option insecure by auth, a certificate and a secret",
+    advice: "replace the insecure option with auth, a certificate and a secret; to create a secret",
     command: ["secret", "new"],
   };
 }
@@ -102,6 +102,7 @@ function clocks(setup: Survey<"setup">): Finding {
   return {
     isGood: false,
     what: wrong.join(", "),
-    advice: "set it; if all are off alike, the first node started with a wrong one",
+    advice:
+      "correct the clock; if all are off by the same amount, the first node started with the wrong time",
   };
 }

@@ -19,8 +19,8 @@ export function troublesOf(
 
 function lossOf({ id, status }: MemberUpdate): Remark {
   if (status !== "dead")
-    return { what: `${id} does not answer`, advice: "look at its log, and at the way to it" };
-  const advice = "start it again, or, if it will never return";
+    return { what: `${id} does not answer`, advice: "check its log and its network connection" };
+  const advice = "restart it or, if it will never return, run";
   return { what: `${id} is dead`, advice, command: ["forget", id] };
 }
 
@@ -30,25 +30,29 @@ function troublesOfNode(
 ): readonly Remark[] {
   const awaited = status.awaited.map(({ node, partitions }) => ({
     what: `${id} holds ${String(partitions)} partitions that wait for the disk of ${node}`,
-    advice: `start ${node} again, or, if its disk is gone for good`,
+    advice: `restart ${node} or, if its disk is permanently lost, run`,
     command: ["forget", node],
   }));
   const troubles: readonly (readonly [boolean, string, string])[] = [
     [
       status.disk?.problem !== undefined,
       `cannot write down what it holds: ${status.disk?.problem ?? ""}`,
-      "durable calls are refused while a majority cannot; it tries again every few seconds",
+      "the node retries every few seconds; durable calls are refused while a majority cannot write to disk",
     ],
-    [!status.ready && !status.leaving, "is not ready", "start as many nodes as its minNodes says"],
+    [
+      !status.ready && !status.leaving,
+      "is not ready",
+      "start as many nodes as its minNodes option requires",
+    ],
     [
       status.degraded.length > 0,
       `serves ${String(status.degraded.length)} partitions without a majority`,
-      "start the missing nodes again, or forget those that will not return",
+      "restart the missing nodes, or forget those that will not return",
     ],
     [
       lackingCount > 0,
       `leads ${String(lackingCount)} partitions that lack a copy`,
-      "wait a moment; if that stays, start another node",
+      "wait a moment; if this persists, start another node",
     ],
     [
       status.full,
@@ -58,12 +62,12 @@ function troublesOfNode(
     [
       status.counters.defects > 0,
       `had ${String(status.counters.defects)} internal failures`,
-      "please report what its log says about them",
+      "please report them, with the node's log",
     ],
     [
       damped,
       "rests, because it crashed too often",
-      "find out in its log why; the rest ends by itself",
+      "check its log for the cause; the rest period ends automatically",
     ],
   ];
   const others = troubles
