@@ -78,7 +78,7 @@ export function Frame({ visitor }: Pick<PageProps, "visitor">) {
           <current.Page {...{ visitor, choices, overview, samples, functions }} />
         ) : (
           <p class="notice warning" role="alert">
-            This page needs the grant <code>observe</code>.
+            This page requires the <code>observe</code> grant.
           </p>
         )}
       </main>

@@ -34,7 +34,7 @@ class ProblemError extends Error {
 /** Of anything that a request has thrown. */
 export function problemOf(error: unknown): Problem {
   if (error instanceof ProblemError) return error.problem;
-  return { code: "unavailable", detail: `no node answers at ${base}`, indeterminate: true };
+  return { code: "unavailable", detail: `no response from ${base}`, indeterminate: true };
 }
 
 /** Whether what was shown before must go. */

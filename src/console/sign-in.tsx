@@ -10,7 +10,7 @@ export function SignIn({ refusal }: { readonly refusal: string }) {
         switchToken((new FormData(event.currentTarget).get("token") as string).trim());
       }}
     >
-      <p>This cluster has to know who you are. Your token stays in this tab.</p>
+      <p>This cluster requires a token. The token is stored only in this tab.</p>
       {token !== null && (
         <p class="notice bad" role="alert">
           {refusal}

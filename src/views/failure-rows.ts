@@ -92,7 +92,7 @@ export function refusedNotes(view: RefusedView): readonly string[] {
   const { hiddenCount, notReported, missingPartitions } = view;
   const leaderless = `Not reported: ${counted(missingPartitions, "partition")} without a primary or a majority.`;
   const isLeaderless = missingPartitions > 0 && notReported.length === 0;
-  const grants = `Not shown: ${counted(hiddenCount, "send")} of keys that you may not list.`;
+  const grants = `Not shown: ${counted(hiddenCount, "send")} from keys that you are not allowed to list.`;
   return [
     ...(hiddenCount > 0 ? [grants] : []),
     ...(isLeaderless ? [leaderless] : notReportedNotes(notReported)),
@@ -107,7 +107,7 @@ export function notReportedNotes(nodes: readonly string[]): readonly string[] {
 
 /** Why the pending work of a key is missing. */
 export function notInspectedText({ node }: InspectionView): string {
-  return node === "" ? "Not reported: no node leads this key." : notReportedNotes([node])[0]!;
+  return node === "" ? "Not reported: this key has no primary." : notReportedNotes([node])[0]!;
 }
 
 /** One sentence if the reader's grants hide a cell of these rows, or none. */
@@ -116,8 +116,8 @@ export function hiddenNotes(rows: readonly Row[]): readonly string[] {
     Object.values(row).some((cell) => String(cell).endsWith(hidden)),
   );
   const note =
-    "Keys need the grant list or operate. Messages need operate, or list and watch. " +
-    "Inputs need watch. Watch counts only for functions with watchState.";
+    "To see keys, you need the list or operate grant; for messages, operate or both list and watch; " +
+    "for inputs, watch. The watch grant applies only to functions with watchState.";
   return isHiding ? [note] : [];
 }
 

@@ -46,7 +46,7 @@ export function asksCluster([verb]: readonly string[]): boolean {
 
 export function undefinedFunctionText({ name, entities, nodes }: UndefinedFunctionView): string {
   const keys = entities === 1 ? "1 key keeps its" : `${entities} keys keep their`;
-  return `${nodes.join(", ")} without the function ${name}: ${keys} state there; define it again to use it`;
+  return `function ${name} is not defined on ${nodes.join(", ")}: ${keys} state there; define the function again to use that state`;
 }
 
 export type Tone = "good" | "plain" | "warning" | "bad";
@@ -61,24 +61,24 @@ const meanings: Readonly<Record<string, readonly [Tone, string]>> = {
   "member.suspected": ["warning", "stopped answering"],
   "member.refuted": ["good", "answered again"],
   "member.dead": ["bad", "was declared dead"],
-  "member.leaving": ["plain", "began to leave"],
+  "member.leaving": ["plain", "started leaving"],
   "member.left": ["plain", "left"],
-  "member.resting": ["warning", "began to rest after too many crashes"],
-  "member.rested": ["good", "ended its rest"],
+  "member.resting": ["warning", "started resting after repeated crashes"],
+  "member.rested": ["good", "finished resting"],
   "member.forgotten": ["plain", "was forgotten"],
-  "primary.began": ["plain", "took the lead of #"],
-  "primary.ended": ["plain", "gave up the lead of #"],
-  "degraded.began": ["bad", "began to serve # without a majority"],
+  "primary.began": ["plain", "became primary for #"],
+  "primary.ended": ["plain", "stepped down as primary for #"],
+  "degraded.began": ["bad", "started serving # without a majority"],
   "degraded.ended": ["good", "stopped serving # without a majority"],
-  "fork.merged": ["good", "merged what it changed in # without a majority"],
+  "fork.merged": ["good", "merged the changes it made to # without a majority"],
   "fork.refused": ["bad", "dropped late changes to deleted keys"],
   diverged: ["bad", "replaced differing copies of #"],
   defect: ["bad", "had an internal failure"],
   "outbox.failed": ["warning", "recorded a refused send"],
   "timer.failed": ["warning", "recorded a failed timer"],
-  "clock.skew": ["warning", "noticed a change in how far clocks are apart"],
-  "memory.full": ["bad", "ran short of memory"],
-  "memory.free": ["good", "had memory again"],
+  "clock.skew": ["warning", "detected a change in clock skew"],
+  "memory.full": ["bad", "ran low on memory"],
+  "memory.free": ["good", "had enough memory again"],
 };
 
 /** The text follows the name of the node. */

@@ -43,7 +43,7 @@ test("the status lists functions that are no longer defined, with their keys", a
     [["cart", 3]],
   );
   const { stdout } = await runCli(["status"], { env });
-  assert.match(stdout, /without the function cart: 3 keys keep their state there; define it again/);
+  assert.match(stdout, /function cart is not defined on .+: 3 keys keep their state there/);
   for (const node of [first, second]) await node.reload(functions);
   assert.deepEqual(first.status().undefinedFunctions, []);
   assert.deepEqual(await first.get("cart", "a").total(), 1);

@@ -100,7 +100,7 @@ async function run({ control, smoke, say }: ProofOptions): Promise<Verdict> {
     .waitFor({ state: "detached" });
   const drained = await shop.nodes[2]!.ended;
   shop.nodes[0]!.signal("SIGKILL");
-  await page.getByText("What you see is from before.").waitFor();
+  await page.getByText("The data shown may be out of date.").waitFor();
   await looks.judge(page, "lost");
 
   for (const found of [...errors, ...looks.axeFaults, ...looks.tooWide, ...leaks]) say(found);
@@ -136,7 +136,7 @@ const uses: Readonly<Record<string, (page: Page, shop: Shop) => Promise<void>>> 
   },
   Timeline: async (page) => {
     await row(page, "Events", /node-2 was declared dead/);
-    await row(page, "Events", /node-3 took the lead of \d+ partitions/);
+    await row(page, "Events", /node-3 became primary for \d+ partitions/);
   },
   Functions: async (page) => {
     await row(page, "Functions", /^cart [1-9]/);
@@ -151,7 +151,7 @@ const uses: Readonly<Record<string, (page: Page, shop: Shop) => Promise<void>>> 
   Playground: async (page, { client }) => {
     await type(page, "Key", "bob");
     await press(page, page.getByRole("button", { name: "Watch the state" }));
-    await page.getByText("None since you began to look.").waitFor();
+    await page.getByText("No changes since you started watching.").waitFor();
     await type(page, "sku", inCart);
     await type(page, "quantity", "3\n");
     await page.getByRole("status").getByText("count: 3").waitFor();
@@ -168,8 +168,8 @@ const uses: Readonly<Record<string, (page: Page, shop: Shop) => Promise<void>>> 
   },
   Doctor: (page) => page.getByText("npx latticework forget node-2").waitFor(),
   Overview: async (page) => {
-    await row(page, "Calls a second", /^all [1-9]/);
-    await row(page, "Milliseconds a call", /^p99 \d/);
+    await row(page, "Calls per second", /^all [1-9]/);
+    await row(page, "Milliseconds per call", /^p99 \d/);
   },
 };
 

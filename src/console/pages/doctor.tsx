@@ -13,7 +13,7 @@ export function DoctorPage() {
           <p class={`notice summary ${healthy ? "good" : "bad"}`} role="status">
             {healthy
               ? "All checks pass."
-              : `${counted(findings.filter(({ isGood }) => !isGood).length, "thing")} to mend.`}
+              : `${counted(findings.filter(({ isGood }) => !isGood).length, "problem")} to fix.`}
           </p>
           <Findings findings={findings} />
           <Elsewhere words={["doctor"]} path="admin/doctor" />

@@ -22,7 +22,7 @@ export function FailuresPage({ choices, visitor }: PageProps) {
   return (
     <>
       <p class="links">{name !== "" && <a href="#failures">All functions</a>}</p>
-      <Card title={name === "" ? "Refused sends" : `Refused sends of ${name}`}>
+      <Card title={name === "" ? "Refused sends" : `Refused sends from ${name}`}>
         <Shown asked={usePolled<RefusedView>(path)}>
           {(view) => (
             <>

@@ -45,7 +45,7 @@ export function FunctionsPage({ choices }: PageProps) {
                   label="Busiest keys"
                   by="key"
                   rows={chosen.keys.map(keyRow)}
-                  empty="No calls yet of keys that you may list."
+                  empty="No calls yet to keys that you can list."
                   cells={{
                     key: (key) => (
                       <a href={linkTo("state", { function: chosen.name, key })}>{key}</a>

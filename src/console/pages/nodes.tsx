@@ -16,8 +16,8 @@ export function NodesPage({ visitor }: PageProps) {
   const drain = (node: string, nodes: readonly NodeView[]): void => {
     const isLast = !nodes.some((other) => other.node !== node && mayDrain(other));
     const outcome = isLast
-      ? "No other node can take over: all data that is not on a disk is lost."
-      : "It hands its keys over to the others and stops.";
+      ? "No other node can take over. All data that is not on disk will be lost."
+      : "It will hand its keys over to the other nodes and shut down.";
     if (!confirm(`Drain ${node}? ${outcome}`)) return;
     setProblem(undefined);
     request(pathOf("admin", "drain", node), { method: "POST" }).catch((error: unknown) =>
@@ -50,7 +50,9 @@ export function NodesPage({ visitor }: PageProps) {
           </Card>
           <Card title="Round trips">
             <Table label="Round trips" rows={roundTripRows(view)} />
-            <p class="quiet">Measured the way calls go, so a busy node looks far away.</p>
+            <p class="quiet">
+              Measured along the same path as calls, so a busy node shows longer times.
+            </p>
           </Card>
           <Elsewhere words={["nodes"]} path="admin/nodes" />
         </>

@@ -42,7 +42,7 @@ export function OverviewPage({ overview, samples }: PageProps) {
           <Tiles view={view} />
           <div class="columns">
             <Chart
-              title="Calls a second"
+              title="Calls per second"
               samples={samples}
               series={{
                 all: ({ callsPerS }) => callsPerS,
@@ -50,7 +50,7 @@ export function OverviewPage({ overview, samples }: PageProps) {
               }}
             />
             <Chart
-              title="Milliseconds a call"
+              title="Milliseconds per call"
               samples={samples}
               series={{ p50: ({ p50Ms }) => p50Ms, p99: ({ p99Ms }) => p99Ms }}
             />
@@ -63,7 +63,7 @@ export function OverviewPage({ overview, samples }: PageProps) {
                 cells={{ state: stateCell }}
               />
             </Card>
-            <Card title="Last events">
+            <Card title="Recent events">
               <Shown asked={timeline}>{(moments) => <Moments moments={lastOf(moments)} />}</Shown>
             </Card>
           </div>

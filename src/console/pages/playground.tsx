@@ -88,7 +88,9 @@ export function PlaygroundPage(props: PageProps) {
               >
                 Watch the {isQuery ? "query" : "state"}
               </button>
-              <span class="quiet">{hasTarget ? "Calls are real." : "Name a key first."}</span>
+              <span class="quiet">
+                {hasTarget ? "Calls affect live data." : "Enter a key first."}
+              </span>
             </p>
           </form>
           <div class="stack" role="status">
@@ -150,7 +152,7 @@ function Result({ outcome }: { readonly outcome: Outcome }) {
   return (
     <>
       <p class="notice good">
-        Answered in {rounded(outcome.ms)} ms{outcome.value === undefined && ", without a result"}
+        Answered in {rounded(outcome.ms)} ms{outcome.value === undefined && ", with no result"}
       </p>
       {outcome.value !== undefined && <Tree value={outcome.value} />}
     </>
@@ -159,7 +161,7 @@ function Result({ outcome }: { readonly outcome: Outcome }) {
 
 function Snippets({ call, needsToken }: { readonly call: Call; readonly needsToken: boolean }) {
   return (
-    <Card title="The same call elsewhere">
+    <Card title="The same call in code">
       {Object.entries(snippetsOf({ ...call, key: call.key || "KEY" }, needsToken)).map(
         ([title, text]) => (
           <div key={title}>

@@ -22,13 +22,14 @@ export function RingPage({ choices, functions }: PageProps) {
       {(ring) => (
         <>
           <div class="columns">
-            <Card title="Who leads what">
+            <Card title="Partitions by primary">
               <RingPicture ring={ring} place={place.value} />
               <p class="quiet">
-                Each arc is a node, each bar outside the calls of one partition.
+                Each arc is a node. Each outer bar shows the calls to one partition.
                 {ring.movedSince !== undefined &&
-                  ` Ticks inside mark what is new to its node since the last join, leave or crash, at ${timeText(ring.movedSince)}.`}
-                {place.value && " The line leads to the key's primary, dashes to its copies."}
+                  ` Inner ticks mark partitions that have moved since the last join, leave or crash, at ${timeText(ring.movedSince)}.`}
+                {place.value &&
+                  " The solid line points to the key's primary, and dashed lines to its copies."}
               </p>
             </Card>
             <div class="stack">

@@ -29,7 +29,7 @@ export function StatePage({ choices, functions, visitor }: PageProps) {
         <ChoiceForm page="state" action="Show">
           <Choice label="Function" name="function" value={name} options={names} />
           <Choice label="Key" name="key" value={key} />
-          <Choice label="Or keys that begin with" name="prefix" value={prefix} />
+          <Choice label="Or keys that start with" name="prefix" value={prefix} />
         </ChoiceForm>
       </div>
       {name !== "" &&
@@ -53,7 +53,7 @@ function Keys({ name, choices }: { readonly name: string; readonly choices: Choi
         <Shown asked={usePolled<KeysView>(path, seldomMs)}>
           {({ keys, hasMore }) => (
             <>
-              {keys.length === 0 && <p class="quiet">No such key has state.</p>}
+              {keys.length === 0 && <p class="quiet">No matching key has state.</p>}
               <p class="links">
                 {after !== "" && <a href={link({ after: "" })}>First keys</a>}
                 {hasMore && <a href={link({ after: keys.at(-1)! })}>Next keys</a>}
@@ -117,7 +117,7 @@ function Copies({ target: { function: name, key } }: { readonly target: Target }
                   ),
                 }}
               />
-              <p class="quiet">Copies of a key that is being changed may differ for a moment.</p>
+              <p class="quiet">Copies may differ briefly while the key is being updated.</p>
               <Table label="Differences" rows={copyDifferenceRows(copies)} />
             </>
           )}

@@ -18,7 +18,7 @@ export function TimelinePage({ choices: { node } }: PageProps) {
           <Card title="By node">
             <Lanes moments={moments} />
           </Card>
-          <Card title={node === undefined ? "Events" : `Events of ${node}`}>
+          <Card title={node === undefined ? "Events" : `Events on ${node}`}>
             {node !== undefined && (
               <a class="corner" href="#timeline">
                 Show all
@@ -50,7 +50,7 @@ function Lanes({ moments }: { readonly moments: readonly Moment[] }) {
       {nodes.map((node) => (
         <>
           <a href={linkTo("timeline", { node })}>{node}</a>
-          <div class="lane" role="img" aria-label={`Events of ${node} over time`}>
+          <div class="lane" role="img" aria-label={`Events on ${node} over time`}>
             {moments.filter((moment) => moment.node === node).map(markOf)}
           </div>
         </>

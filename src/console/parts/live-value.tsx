@@ -22,7 +22,7 @@ export function LiveValue({ title, live }: { readonly title: string; readonly li
         <Table
           label="Changes"
           rows={log.map((change) => ({ seen: timeText(change.at), ...changeRow(change) }))}
-          empty="None since you began to look."
+          empty="No changes since you started watching."
           cells={{ before: (text) => <del>{text}</del>, after: (text) => <ins>{text}</ins> }}
         />
       </Card>

@@ -11,7 +11,7 @@ export function Moments({ moments }: { readonly moments: readonly Moment[] }) {
     <Table
       label="Events"
       rows={newest.map((moment) => momentRow(moment, timeText))}
-      empty="Nothing has happened."
+      empty="No events yet."
       cells={{
         what: (text, index) => (
           <span class={`dot prose ${meaningOf(newest[index]!).tone}`}>{text}</span>

@@ -28,7 +28,7 @@ export function RefusedSends({ sends, mayOperate }: RefusedSendsProps) {
         setOutcome(
           order === "discard"
             ? `Discarded ${name}.`
-            : `Sent ${name} again. If it is refused again, it returns with a new id.`,
+            : `Sent ${name} again. If it is refused again, it will reappear with a new id.`,
         ),
       (error: unknown) => {
         setTaken((names) => names.filter((other) => other !== name));

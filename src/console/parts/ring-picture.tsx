@@ -64,7 +64,7 @@ export function RingPicture({
       class="ring"
       viewBox="-200 -200 400 400"
       role="img"
-      aria-label="Partitions by the node that leads them"
+      aria-label="Partitions grouped by their primary node"
     >
       {arcs}
       <text class="figure" y="4">

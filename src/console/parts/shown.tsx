@@ -12,13 +12,16 @@ export function Shown<T>({ asked: { value, problem }, children }: ShownProps<T>)
   if (value === undefined && problem === undefined)
     return (
       <p class="quiet" aria-busy="true">
-        Asking the cluster …
+        Loading …
       </p>
     );
   return (
     <>
       {problem && (
-        <Failure problem={problem} note={value !== undefined && "What you see is from before."} />
+        <Failure
+          problem={problem}
+          note={value !== undefined && "The data shown may be out of date."}
+        />
       )}
       {value !== undefined && children(value)}
     </>
