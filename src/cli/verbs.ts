@@ -37,7 +37,7 @@ export const verbs: readonly Verb[] = [
   {
     usage: "init <folder>",
     group: "Get started",
-    summary: "Make a project with a first function and a client",
+    summary: "Create a project with a sample function and a client",
     options: [{ flags: "--no-install", says: "write the files, but do not install dependencies" }],
     examples: [["init hello", "then: cd hello"]],
     load: () => import("./init/init.ts"),
@@ -45,7 +45,7 @@ export const verbs: readonly Verb[] = [
   {
     usage: "dev <file>",
     group: "Get started",
-    summary: "Run your functions on several nodes, and reload them when you save",
+    summary: "Run your functions on several nodes and reload them when you save",
     details:
       "FILE is a TypeScript or JavaScript module that exports `functions`, or each function by name. When you save FILE, a file it imports, or .env, the functions reload and keep their state. A node that crashes is restarted. Ctrl-C stops all nodes.",
     options: settings([
@@ -101,7 +101,7 @@ export const verbs: readonly Verb[] = [
   {
     usage: "watch <function/key> [query] [input]",
     group: "Use",
-    summary: "Print a state or the result of a query, and each new one",
+    summary: "Print a key's state or a query result each time it changes",
     options: [anyNode],
     examples: [
       ["watch cart/alice", "the whole state, until Ctrl-C"],
@@ -112,7 +112,7 @@ export const verbs: readonly Verb[] = [
   {
     usage: "functions",
     group: "Use",
-    summary: "List the functions and what they can do",
+    summary: "List the functions with their handlers and queries",
     options: [anyNode],
     examples: [["functions", "names, handlers and queries"]],
     load: () => import("./operate/functions.ts"),
@@ -120,7 +120,7 @@ export const verbs: readonly Verb[] = [
   {
     usage: "keys <function> [prefix]",
     group: "Use",
-    summary: "List the keys of a function that have state",
+    summary: "List a function's keys that have state",
     options: [anyNode, { flags: "--limit <count>", says: "maximum number of keys (default: all)" }],
     examples: [["keys cart al", 'keys that start with "al"']],
     load: () => import("./verbs/keys.ts"),
@@ -128,7 +128,7 @@ export const verbs: readonly Verb[] = [
   {
     usage: "where <function/key>",
     group: "Use",
-    summary: "Say which nodes have a key",
+    summary: "Show which nodes hold a key",
     options: [anyNode],
     examples: [["where cart/alice", "its primary and its copies"]],
     load: () => import("./operate/where.ts"),
@@ -136,7 +136,7 @@ export const verbs: readonly Verb[] = [
   {
     usage: "bench <function> <operation> [input]",
     group: "Use",
-    summary: "Measure how fast an operation is",
+    summary: "Measure the throughput and latency of an operation",
     details: "The calls are real: they change the keys bench-0, bench-1 and so on.",
     options: [
       anyNode,
@@ -150,7 +150,7 @@ export const verbs: readonly Verb[] = [
   {
     usage: "explain <code>",
     group: "Use",
-    summary: "Say what an error code means, and what to do",
+    summary: "Explain an error code and what to do about it",
     examples: [["explain unavailable", "look up an error code"]],
     load: () => import("./verbs/explain.ts"),
   },
@@ -207,7 +207,7 @@ export const verbs: readonly Verb[] = [
   {
     usage: "status",
     group: "Operate",
-    summary: "List the nodes, what is wrong, and functions that are missing",
+    summary: "List the nodes, any problems and any missing functions",
     details: "Exits with code 5 if there is a problem.",
     options: [anyNode],
     examples: [["status --json", "print JSON for a script"]],
@@ -216,7 +216,7 @@ export const verbs: readonly Verb[] = [
   {
     usage: "nodes",
     group: "Operate",
-    summary: "Show each node's load, and the round trips between nodes",
+    summary: "Show each node's load and the round-trip times between nodes",
     options: [anyNode],
     examples: [["nodes", "find a slow node"]],
     load: () => import("./operate/nodes.ts"),
@@ -224,7 +224,7 @@ export const verbs: readonly Verb[] = [
   {
     usage: "ring",
     group: "Operate",
-    summary: "Show who leads how many partitions, and the busiest ones",
+    summary: "Show the partitions per node and the busiest partitions",
     options: [anyNode],
     examples: [["ring --json", "list every partition"]],
     load: () => import("./operate/ring.ts"),
@@ -232,7 +232,7 @@ export const verbs: readonly Verb[] = [
   {
     usage: "timeline",
     group: "Operate",
-    summary: "List what has happened to the nodes lately",
+    summary: "List recent events on all nodes",
     options: [anyNode],
     examples: [["timeline", "joins, crashes and moves"]],
     load: () => import("./operate/timeline.ts"),
@@ -240,7 +240,7 @@ export const verbs: readonly Verb[] = [
   {
     usage: "events",
     group: "Operate",
-    summary: "Print what happens to the cluster, as one node sees it",
+    summary: "Stream cluster events as one node sees them",
     options: [anyNode],
     examples: [["events", "until Ctrl-C"]],
     load: () => import("./operate/events.ts"),
@@ -248,7 +248,7 @@ export const verbs: readonly Verb[] = [
   {
     usage: "top [function]",
     group: "Operate",
-    summary: "Show which functions are busy, or which keys of one",
+    summary: "Show the busiest functions, or the busiest keys of one function",
     options: [anyNode],
     examples: [
       ["top", "all functions"],
@@ -270,7 +270,7 @@ export const verbs: readonly Verb[] = [
   {
     usage: "refused [sender]",
     group: "Operate",
-    summary: "List the sends that were refused, oldest first",
+    summary: "List refused sends, oldest first",
     details: "SENDER is a function name or function/key.",
     options: [
       anyNode,
@@ -285,7 +285,7 @@ export const verbs: readonly Verb[] = [
   {
     usage: "redeliver <sender> [id]",
     group: "Operate",
-    summary: "Send a refused send again",
+    summary: "Retry a refused send",
     details: "If the send is refused again, it returns to the list with a new id.",
     options: [anyNode, allRefused],
     examples: [
@@ -297,7 +297,7 @@ export const verbs: readonly Verb[] = [
   {
     usage: "discard <sender> [id]",
     group: "Operate",
-    summary: "Drop a refused send for good",
+    summary: "Drop a refused send permanently",
     options: [anyNode, allRefused, { flags: "--yes", says: "do not ask for confirmation" }],
     examples: [
       ["discard account/ann 1x9k-sg", "use the id from `latticework refused`"],
@@ -316,7 +316,7 @@ export const verbs: readonly Verb[] = [
   {
     usage: "drain <node>",
     group: "Operate",
-    summary: "Let a node hand over to the others and stop",
+    summary: "Move a node's keys to the other nodes and shut it down",
     options: [anyNode],
     examples: [["drain 127.0.0.1:7401", "use the id from `latticework status`"]],
     load: () => import("./operate/drain.ts"),
@@ -324,7 +324,7 @@ export const verbs: readonly Verb[] = [
   {
     usage: "forget <node>",
     group: "Operate",
-    summary: "Go on without a dead node that will not return",
+    summary: "Remove a dead node that will not return",
     details:
       "Data that only this node held is lost. Make sure that the node is down, not just unreachable.",
     options: [anyNode, { flags: "--yes", says: "do not ask for confirmation" }],
@@ -334,7 +334,7 @@ export const verbs: readonly Verb[] = [
   {
     usage: "doctor",
     group: "Operate",
-    summary: "Check the cluster, and say how to mend what is wrong",
+    summary: "Check the cluster for problems and suggest fixes",
     details: "Exits with code 5 if there is a problem.",
     options: [anyNode],
     examples: [["doctor", "run all checks"]],
@@ -343,7 +343,7 @@ export const verbs: readonly Verb[] = [
   {
     usage: "state get <function/key>",
     group: "Operate",
-    summary: "Print a state",
+    summary: "Print a key's state",
     options: [anyNode],
     examples: [["state get cart/alice", "the current state"]],
     load: () => import("./state/get.ts"),
@@ -360,7 +360,7 @@ export const verbs: readonly Verb[] = [
   {
     usage: "state export [file]",
     group: "Operate",
-    summary: "Write all keys to a file, as lines of JSON",
+    summary: "Export all keys to a file as JSON lines",
     details:
       "The cluster keeps serving calls. Each key is captured at some point during the export, with its timers and expiry. Without FILE, the export goes to standard output.",
     options: [
@@ -381,7 +381,7 @@ export const verbs: readonly Verb[] = [
   {
     usage: "state import <file>",
     group: "Operate",
-    summary: "Write the keys of an export into a running cluster",
+    summary: "Import exported keys into a running cluster",
     details:
       "Keys that changed more recently in the cluster than in FILE are kept, so it is safe to repeat an import. Rejected lines do not stop the import and are reported at the end. FILE may be compressed. Use - for standard input.",
     options: [
@@ -404,7 +404,7 @@ export const verbs: readonly Verb[] = [
   {
     usage: "state backup <folder>",
     group: "Operate",
-    summary: "Write all that the cluster holds to a folder, to found a new one",
+    summary: "Back up the cluster to a folder",
     details:
       "The cluster keeps serving calls. Each key is captured at some point during the backup, with its timers and expiry. Pending sends are not included. Use - for standard output.",
     options: [anyNode],
@@ -417,7 +417,7 @@ export const verbs: readonly Verb[] = [
   {
     usage: "state restore <folder>",
     group: "Operate",
-    summary: "Fill a new cluster with a backup",
+    summary: "Restore a backup into a new cluster",
     details:
       "The backup is verified before anything is written. Keep clients out until the restore has finished. Use - for standard input.",
     options: [anyNode, { flags: "--resume", says: "resume an interrupted restore" }],
@@ -430,7 +430,7 @@ export const verbs: readonly Verb[] = [
   {
     usage: "state delete <function>",
     group: "Operate",
-    summary: "Delete all keys of a function that was removed",
+    summary: "Delete all keys of a removed function",
     details:
       "The command is refused while any node still defines the function. Deleting cannot be undone.",
     options: [anyNode, { flags: "--yes", says: "do not ask for confirmation" }],
@@ -440,14 +440,14 @@ export const verbs: readonly Verb[] = [
   {
     usage: "secret new",
     group: "Set up",
-    summary: "Print a new secret for the nodes of a cluster",
+    summary: "Generate a shared secret for the nodes of a cluster",
     examples: [["secret new > secret.txt", "for LATTICEWORK_SECRET_FILE"]],
     load: () => import("./verbs/secret-new.ts"),
   },
   {
     usage: "token mint <id>",
     group: "Set up",
-    summary: "Print a new token for a client, and what the nodes keep of it",
+    summary: "Generate a client token and its entry for the nodes",
     details: "By default, the token can call, query and watch everything.",
     options: [
       {

@@ -17,94 +17,98 @@ export const explanations: Readonly<Record<ErrorCode, Explanation>> = {
     effect: "no",
     retried: "no",
     advice:
-      "Correct the input, key, name or option that the message names. Or a handler refused, or used its state wrongly.",
+      "Fix the input, key, name or option named in the message. Can also mean that a handler refused the call or misused its state.",
   },
   not_found: {
     effect: "no",
     retried: "no",
     advice:
-      "No node has such a function, handler or query: check its name, and which functions your nodes started with. Or a handler refused.",
+      "No node has this function, handler or query, or a handler refused the call. Check the name, and which functions your nodes started with.",
   },
   already_exists: {
     effect: "no",
     retried: "no",
-    advice: "A handler refused.",
+    advice: "A handler refused the call.",
   },
   failed_precondition: {
     effect: "no",
     retried: "no",
-    advice: "A handler refused; or it is not possible now, such as a port that is in use.",
+    advice:
+      "A handler refused the call, or the operation is not possible right now, for example because a port is in use.",
   },
   unauthenticated: {
     effect: "no",
     retried: "no",
-    advice: "A handler refused; or a node has another secret than the others.",
+    advice:
+      "The credentials are missing, invalid or expired, a node's secret differs from the cluster's, or a handler refused the call.",
   },
   permission_denied: {
     effect: "no",
     retried: "no",
-    advice: "A handler refused; or a node was told to listen where it must not.",
+    advice:
+      "The caller lacks a grant, a handler refused the call, or a node is not allowed to listen on its address or port.",
   },
   aborted: {
     effect: "if `indeterminate`",
     retried: "yes",
     advice:
-      "Two handlers waited for each other, and this one was younger. If you still see it: use `ctx.send`, or ask in one order.",
+      "Two handlers waited for each other, and the younger call was aborted. If this persists, use `ctx.send`, or always call keys in the same order.",
   },
   deadline_exceeded: {
     effect: "if `indeterminate`",
     retried: "no",
     advice:
-      "Allow more time by `.with({ timeoutMs })` or the function's `deadlineMs`, or find out why it is slow.",
+      "Allow more time with `.with({ timeoutMs })` or the function's `deadlineMs`, or find out why the call is slow.",
   },
   cancelled: {
     effect: "if `indeterminate`",
     retried: "no",
-    advice: "You aborted it, closed the client, or used a `ctx` after its handler had ended.",
+    advice:
+      "You aborted the call, closed the client, or used a `ctx` after its handler had finished.",
   },
   overloaded: {
     effect: "if `indeterminate`",
     retried: "while the retry budget lasts",
     advice:
-      "Send less at once, or if the nodes are short of [memory](operations.md#memory), give them more. Retries after `overloaded` are at most a tenth of all calls.",
+      "Make fewer concurrent calls, or add memory if the nodes are running low. Retries after `overloaded` are limited to a tenth of all calls.",
   },
   unavailable: {
     effect: "if `indeterminate`",
     retried: "yes",
     advice:
-      'No node that may serve the key was reached, or it has older code. With `whenSplit: "refuse"` or `strictAcks`: start more nodes.',
+      'No node that can serve the key was reachable, or that node runs older code. If you use `whenSplit: "refuse"` or `strictAcks`, start more nodes.',
   },
   indeterminate: {
     effect: "yes",
     retried: "if protected",
     advice:
-      "It ran, but too few copies were confirmed in time. Repeat it under the same protection, or look at the state.",
+      "The call ran, but too few copies were confirmed in time. Retry it under the same protection, or check the state.",
   },
   not_owner: {
     effect: "if `indeterminate`",
     retried: "yes",
     advice:
-      "Nodes disagreed about who owns the key for as long as the call had time. Look at `node.status()`.",
+      "The nodes disagreed about the key's owner until the call timed out. Check `node.status()`.",
   },
   too_large: {
     effect: "no",
     retried: "no",
-    advice: "Send it in parts, or spread the state over more keys.",
+    advice: "Send the data in smaller parts, or spread the state across more keys.",
   },
   incompatible: {
     effect: "no",
     retried: "no",
-    advice: "It belongs to another cluster, version or setting; the message says which.",
+    advice: "The cluster, version or a setting does not match. The message says which.",
   },
   handler_error: {
     effect: "no",
     retried: "no",
     advice:
-      "The handler threw. The log of the node that ran it says what; so does the message with `exposeErrors`.",
+      "The handler threw an exception. See the log of the node that ran it, or set `exposeErrors` to get it in the message.",
   },
   internal: {
     effect: "if `indeterminate`",
     retried: "no",
-    advice: "A fault of Latticework: please report it with the message and the log.",
+    advice: "This is a bug in Latticework. Please report it with the message and the log.",
   },
 };
