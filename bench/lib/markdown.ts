@@ -1,4 +1,4 @@
-/** A report as Markdown, laid out as Prettier does it, for `docs/performance.md`. */
+/** A report as Markdown, laid out as Prettier does it. */
 import type { ClusterReport, Report } from "./report.ts";
 import {
   clusterTable,
