@@ -138,10 +138,7 @@ export function moveOwners(s: PartitionState, now: number): void {
     const wanted = [...plan.wanted, ...voices(copy.owners, peers)];
     leadership.alignLinks(wanted);
     leadership.invite(wanted, now);
-    if (plan.next === undefined || s.handover?.isAsked === true) break;
-    // Rule 28: only its heir could lead after a crash, and needs a copy in which it speaks for an owner.
-    const isLast = plan.next.length === 1 && s.options.journal !== undefined;
-    if (isLast && !leadership.syncOwners()) break;
+    if (plan.next === undefined || !mayChange(s, leadership, plan.next)) break;
     const before = copy.owners.processes;
     const owners = leadership.changeOwners(plan.next, now);
     for (const process of before) {
@@ -152,6 +149,12 @@ export function moveOwners(s: PartitionState, now: number): void {
     leadership.advance(now);
   }
   stepHandover(s, now);
+}
+
+function mayChange(s: PartitionState, leadership: Leadership, next: readonly ProcessId[]): boolean {
+  if (s.handover?.isAsked === true) return false;
+  // Rule 28: only the heir of a sole owner can lead, and it needs a copy in which it speaks for an owner.
+  return next.length > 1 || s.options.journal === undefined || leadership.syncOwners();
 }
 
 /** Whoever goes on with the disk of a dead owner follows the stream as well: that disk may be needed. */
