@@ -154,7 +154,7 @@ const seeds = process.env["CI"] === "true" ? 60 : 6;
 test("durable calls outlast any order of full disks and restarts", async () => {
   for (let seed = 1; seed <= seeds; seed++) {
     const ids = three.slice(0, 1 + (seed % 3));
-    const { cluster, time, ann, cents, fill, restart } = await started(ids, seed);
+    const { cluster, time, ann, cents, fill, restart } = await started(ids, { seed });
     const some = () => ids.filter(() => time.random() < 0.4);
     let [least, most] = [500, 500];
     for (let step = 0; step < 10; step++) {
