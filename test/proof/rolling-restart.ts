@@ -44,7 +44,7 @@ async function run({ control, smoke: isSmoke, say }: ProofOptions): Promise<Verd
   const size = isSmoke ? smoke : full;
   const scale = control ? { ...size, ...controlTimeouts } : size;
   const plant = control ? Plant.create() : undefined;
-  plant?.change("src/cli/start/leave-on-signals.ts", "void node.leave();", "process.exit(0);");
+  plant?.change("src/cli/start/abort-on-signals.ts", "ending.abort();", "process.exit(0);");
   const replicas = control ? 1 : undefined;
   const tallies = await TallyRun.start(scale, { replicas, root: plant?.root, say });
   const restarts: TallyRestart[] = [];
