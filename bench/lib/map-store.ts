@@ -1,6 +1,6 @@
 /** Where turns of benches read and commit, without copies. */
-import type { EntityAddress, OpenEntity } from "../../src/functions/entity-address.ts";
-import type { Confirmed, Release, Store } from "../../src/functions/ports.ts";
+import type { EntityAddress, OpenEntity } from "../../src/runtime/turns/entity-address.ts";
+import type { Confirmed, Release, Store } from "../../src/runtime/turns/ports.ts";
 import type { EntityName } from "../../src/model/ids.ts";
 import type { StateCommit } from "../../src/state/commit.ts";
 import { Entity } from "../../src/state/entity.ts";

@@ -1,8 +1,8 @@
 /** Calls and replies as bytes and back, in batches as they travel. */
 import { encodeValue } from "../../src/codec/value-bytes.ts";
-import { plainTerms } from "../../src/model/call-terms.ts";
-import { LinkDecoder, LinkEncoder } from "../../src/wire/link-codec.ts";
-import { nodeFrameLimits } from "../../src/wire/node-codecs.ts";
+import { plainTerms } from "../../src/model/call-metadata.ts";
+import { LinkDecoder, LinkEncoder } from "../../src/wire/codecs/link-codec.ts";
+import { nodeFrameLimits } from "../../src/wire/codecs/node-codecs.ts";
 import type { CallMessage, Message, ReplyMessage } from "../../src/wire/messages.ts";
 import type { MicroBench } from "../lib/micro.ts";
 

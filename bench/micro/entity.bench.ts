@@ -7,7 +7,7 @@ import { encodeValue } from "../../src/codec/value-bytes.ts";
 import { crdt } from "../../src/entry/main.ts";
 import { Draft } from "../../src/state/draft.ts";
 import { Entity } from "../../src/state/entity.ts";
-import { callDigest } from "../../src/state/outcome.ts";
+import { callDigest } from "../../src/state/envelope/outcome.ts";
 import type { MicroBench } from "../lib/micro.ts";
 
 const shape = { count: crdt.counter() };

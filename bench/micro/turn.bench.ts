@@ -2,12 +2,12 @@
 import assert from "node:assert/strict";
 import { decodeValue, encodeValue } from "../../src/codec/value-bytes.ts";
 import { crdt, defineFunction } from "../../src/entry/main.ts";
-import { EntityAddress } from "../../src/functions/entity-address.ts";
-import { plainTerms } from "../../src/model/call-terms.ts";
-import { Registry } from "../../src/functions/registry.ts";
-import type { TurnRequest } from "../../src/functions/turn-request.ts";
-import { turnSettingsDefault } from "../../src/functions/turn-services.ts";
-import { Turns } from "../../src/functions/turns.ts";
+import { EntityAddress } from "../../src/runtime/turns/entity-address.ts";
+import { plainTerms } from "../../src/model/call-metadata.ts";
+import { Registry } from "../../src/runtime/registry/registry.ts";
+import type { TurnRequest } from "../../src/runtime/turns/turn-request.ts";
+import { turnSettingsDefault } from "../../src/runtime/turns/turn-services.ts";
+import { Turns } from "../../src/runtime/turns/turns.ts";
 import { nodePlatform } from "../../src/platform/node/node-platform.ts";
 import { drawFrom } from "../lib/key-draw.ts";
 import { MapStore } from "../lib/map-store.ts";

@@ -10,7 +10,7 @@ import type { LatticeNode } from "../../src/node/lattice-node.ts";
 import { LatticeError } from "../../src/model/error.ts";
 import { dampingRules } from "../../src/membership/flap-damping.ts";
 import { restartsMax } from "../../src/membership/member.ts";
-import { ThreadPool } from "../../src/node/compute/thread-pool.ts";
+import { ThreadPool } from "../../src/features/compute/thread-pool.ts";
 import { launchNode } from "../../src/node/launch.ts";
 import { nodeTransport } from "../../src/node/node-transport.ts";
 import { checkNodeOptions } from "../../src/node/options.ts";

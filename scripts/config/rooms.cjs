@@ -31,9 +31,8 @@ const allBelowNode = [
   "membership",
   "replication",
   "routing",
-  "live",
-  "search",
-  "functions",
+  "runtime",
+  "features",
   "storage",
   "views",
 ];
@@ -82,10 +81,8 @@ exports.rooms = {
   membership: { imports: ["model", "wire", "codec/utf8"], ...pure },
   replication: { imports: ["model", "wire", "ring", "state"], ...pure },
   routing: { imports: ["model", "wire", "ring/partition"], ...pure },
-  live: { imports: ["model", "wire", "state"], ...pure },
-  search: { imports: ["model", "definition"], ...pure },
-  functions: { imports: ["model", "platform", "definition", "state"] },
-  "functions/call-id": { imports: [], libraries: ["@noble/hashes"] },
+  runtime: { imports: allBelowNode, libraries: ["@noble/hashes"] },
+  features: { imports: allBelowNode, globals: ["Buffer"], builtins: ["*"], libraries: ["piscina"] },
   storage: {
     imports: ["model", "platform", "codec"],
     globals: ["Buffer"],
@@ -96,7 +93,6 @@ exports.rooms = {
     imports: allBelowNode,
     globals: ["Buffer"],
     builtins: ["*"],
-    libraries: ["piscina"],
   },
   client: {
     imports: [
@@ -130,7 +126,8 @@ exports.rooms = {
       "state",
       "transport",
       "transport/node",
-      "functions",
+      "runtime",
+      "features",
       "views",
       "node",
       "client/documents/document-link",

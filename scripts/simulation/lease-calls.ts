@@ -3,7 +3,7 @@
  * it tells a target of every id that it held, and begins anew. So in the end each id has been told of
  * once, whoever led the lease and whatever was called at that moment.
  */
-import type { CallOptions } from "../../src/definition/call-options.ts";
+import type { CallOptions } from "../../src/definition/calling/call-options.ts";
 import { LatticeError } from "../../src/model/error.ts";
 import { entityName, type EntityName } from "../../src/model/ids.ts";
 import { randomBelow } from "../../src/model/random.ts";

@@ -1,7 +1,7 @@
 /** Calls, reads and searches the functions of `motion-functions.ts`, and gathers what their judge needs. */
 import type { Client } from "../../src/client/client.ts";
 import type { Total } from "../../src/definition/search.ts";
-import { relayFunction } from "../../src/functions/events/messages.ts";
+import { relayFunction } from "../../src/features/events/messages.ts";
 import { LatticeError } from "../../src/model/error.ts";
 import type { EntityName } from "../../src/model/ids.ts";
 import { randomBelow, type Random } from "../../src/model/random.ts";

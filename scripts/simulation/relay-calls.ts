@@ -2,7 +2,7 @@
  * Calls of a function without state, which asks one that has some and passes its answer on: any node runs
  * them, also one that is cut off or behind. They are judged by what they asked for.
  */
-import type { CallOptions } from "../../src/definition/call-options.ts";
+import type { CallOptions } from "../../src/definition/calling/call-options.ts";
 import { LatticeError } from "../../src/model/error.ts";
 import { randomBelow } from "../../src/model/random.ts";
 import { seededRandom } from "../../src/platform/seeded-random.ts";

@@ -3,8 +3,8 @@
  * owner; one hands its token on to another, which goes on from there. Judged by `session-judge.ts`.
  */
 import type { Client } from "../../src/client/client.ts";
-import type { CallOptions } from "../../src/definition/call-options.ts";
-import type { Reply } from "../../src/definition/reply.ts";
+import type { CallOptions } from "../../src/definition/calling/call-options.ts";
+import type { Reply } from "../../src/definition/calling/reply.ts";
 import { LatticeError } from "../../src/model/error.ts";
 import type { NodeId } from "../../src/model/ids.ts";
 import { randomBelow, type Random } from "../../src/model/random.ts";

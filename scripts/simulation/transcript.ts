@@ -3,8 +3,8 @@
  * whether two runs were the same; its last lines, decoded, show why a run failed.
  */
 import { crc32 } from "node:zlib";
-import { LinkDecoder } from "../../src/wire/link-codec.ts";
-import { nodeFrameLimits } from "../../src/wire/node-codecs.ts";
+import { LinkDecoder } from "../../src/wire/codecs/link-codec.ts";
+import { nodeFrameLimits } from "../../src/wire/codecs/node-codecs.ts";
 import type { Message } from "../../src/wire/messages.ts";
 
 /** Lines kept; older ones are dropped. */

@@ -4,9 +4,9 @@
  * record is what the cluster is judged by.
  */
 import type { Client } from "../../src/client/client.ts";
-import { pipe } from "../../src/definition/pipe.ts";
-import type { CallOptions } from "../../src/definition/call-options.ts";
-import type { Reply } from "../../src/definition/reply.ts";
+import { pipe } from "../../src/definition/calling/pipe.ts";
+import type { CallOptions } from "../../src/definition/calling/call-options.ts";
+import type { Reply } from "../../src/definition/calling/reply.ts";
 import type { ReadFrom } from "../../src/model/acks.ts";
 import { LatticeError } from "../../src/model/error.ts";
 import { randomBelow, type Random } from "../../src/model/random.ts";

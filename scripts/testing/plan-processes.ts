@@ -11,10 +11,11 @@
 const shared = [
   ["client", "platform", "transport"],
   ["codec", "definition", "model", "ring", "routing", "simulation/judges", "testing", "wire"],
-  ["node", "replication"],
-  ["docs", "live", "membership", "storage"],
+  ["node", "replication", "runtime"],
+  ["docs", "membership", "storage"],
   ["examples"],
-  ["functions", "state"],
+  ["features"],
+  ["state"],
 ];
 
 /** Files of these folders that need a process of their own. */
@@ -24,7 +25,7 @@ const unshared = [
 ];
 
 /** Folders whose tests run for long: they start first, so that two cores end at the same time. */
-const longest = ["test/simulation/", "test/cluster/", "test/proof/", "test/package/"];
+const longest = ["test/simulation/", "test/processes/", "test/proof/", "test/package/"];
 
 /** The test files of each process, in the order in which processes start. */
 export function planProcesses(files: readonly string[]): string[][] {

@@ -13,7 +13,7 @@ const rows: readonly (readonly [readonly Tier[], readonly string[]])[] = [
     [
       // The one failover of real processes.
       "proof/flights.",
-      ...["simulation/seeds.", "storage/power-cuts.", "node/versions."],
+      ...["simulation/seeds.", "storage/power-cuts.", "features/migration/versions."],
     ],
   ],
   [["quick"], ["simulation/judges/", "simulation/regressions."]],
@@ -28,16 +28,13 @@ const rows: readonly (readonly [readonly Tier[], readonly string[]])[] = [
   [
     ["system"],
     [
-      ...["browser/", "cli/", "cluster/", "deploy/", "package/", "released/", "tools/"],
+      ...["browser/", "cli/", "processes/", "deploy/", "package/", "released/", "tools/"],
       ...["examples/pages.", "gateway/console.", "simulation/mutants."],
     ],
   ],
   [
     ["verify"],
-    [
-      ...["proof/", "simulation/", "bench/run.", "support/linearizability/"],
-      ...["model/disks/", "model/replication/", "model/run."],
-    ],
+    [...["proof/", "simulation/", "bench/run.", "support/linearizability/"], "model-checking/"],
   ],
 ];
 

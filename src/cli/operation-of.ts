@@ -1,5 +1,5 @@
 /** A handler or query of a handle by its name, which only the user knows. */
-import { reservedNames } from "../definition/names.ts";
+import { reservedNames } from "../definition/checks/names.ts";
 import { UsageError } from "./usage-error.ts";
 
 export type OperationCall = (input?: unknown) => Promise<unknown>;

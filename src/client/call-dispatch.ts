@@ -2,7 +2,7 @@
  * Assigns calls to links in the order in which they were made: sends them at once if the link has
  * room, otherwise queues them for that link, or, while no node can be reached, for any link.
  */
-import { termsOfCall, type CallTerms } from "../model/call-terms.ts";
+import { termsOfCall, type CallTerms } from "../model/call-metadata.ts";
 import { nextHybridTime } from "../model/time.ts";
 import type { PartitionId } from "../model/ids.ts";
 import type { Random } from "../model/random.ts";

@@ -3,8 +3,8 @@
  * large. So such mistakes cost nodes nothing.
  */
 import { encodeValue } from "../codec/value-bytes.ts";
-import { operationNotFound } from "../definition/handle.ts";
-import { didYouMean, quote } from "../definition/known-names.ts";
+import { operationNotFound } from "../definition/calling/handle.ts";
+import { didYouMean, quote } from "../definition/checks/known-names.ts";
 import { LatticeError } from "../model/error.ts";
 import { limits } from "../model/limits.ts";
 import { isReading, searchOperation } from "../model/readings.ts";

@@ -3,14 +3,14 @@
  * calls, matches answers, and keeps the time of deadlines and back-offs.
  */
 import { decodeValue } from "../codec/value-bytes.ts";
-import { checkStatelessCall } from "../definition/call-options.ts";
-import type { HandleCall } from "../definition/handle.ts";
-import type { Reply } from "../definition/reply.ts";
-import { chainDeadlineMs } from "../definition/pipe.ts";
+import { checkStatelessCall } from "../definition/calling/call-options.ts";
+import type { HandleCall } from "../definition/calling/handle.ts";
+import type { Reply } from "../definition/calling/reply.ts";
+import { chainDeadlineMs } from "../definition/calling/pipe.ts";
 import { assert } from "../model/assert.ts";
 import { LatticeError, withDetails } from "../model/error.ts";
 import { limits } from "../model/limits.ts";
-import type { SeenMark } from "../model/mark.ts";
+import type { SeenMark } from "../model/log-position.ts";
 import type { AbortListeners } from "../platform/abort-listeners.ts";
 import { DeadlineWheel, notInWheel, type WheelEntry } from "../platform/deadline-wheel.ts";
 import type { Platform, Timer } from "../platform/platform.ts";

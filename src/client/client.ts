@@ -12,7 +12,7 @@ import {
   type HandleCall,
   type HandleCallee,
   type HandleOf,
-} from "../definition/handle.ts";
+} from "../definition/calling/handle.ts";
 import type { Searcher } from "../definition/search.ts";
 import { checkKey } from "../model/names.ts";
 import { LatticeError } from "../model/error.ts";

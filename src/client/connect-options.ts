@@ -1,7 +1,7 @@
 /** The options of `connect`, and their check: mistakes are reported before anything is dialled. */
 import { checkClusterName } from "../model/names.ts";
 import { SessionMarks } from "../routing/session-marks.ts";
-import { boolean, checkOptions, invalid, milliseconds } from "../definition/options.ts";
+import { boolean, checkOptions, invalid, milliseconds } from "../definition/checks/options.ts";
 import type { OfflineOptions } from "./offline/offline-options.ts";
 
 export interface ConnectOptions {

@@ -3,8 +3,8 @@
  * cursor. Nodes keep nothing for a reader, so it may be as slow, or away as long, as it likes.
  */
 import type { EntityEvent, EventPage } from "../definition/events.ts";
-import type { HandleCallee, HandleWatch } from "../definition/handle.ts";
-import { checkOptions } from "../definition/options.ts";
+import type { HandleCallee, HandleWatch } from "../definition/calling/handle.ts";
+import { checkOptions } from "../definition/checks/options.ts";
 import { LatticeError } from "../model/error.ts";
 import { limits } from "../model/limits.ts";
 import { eventsOperation } from "../model/readings.ts";

@@ -11,13 +11,13 @@ import { utf8Length } from "../codec/utf8.ts";
 import { limits } from "../model/limits.ts";
 import type { NodeId } from "../model/ids.ts";
 import type { Platform, Timer } from "../platform/platform.ts";
-import { clientDialBackOff, fullJitterMs } from "../routing/back-off.ts";
+import { clientDialBackOff, fullJitterMs } from "../model/back-off.ts";
 import { standings } from "../routing/target.ts";
 import { MessageChannel } from "../transport/message-channel.ts";
 import { highWaterBytes, type CloseReason, type Transport } from "../transport/transport.ts";
 import { protocolMax, protocolMin } from "../wire/agreement.ts";
 import { closeCodes } from "../wire/close-codes.ts";
-import { clientFrameLimits } from "../wire/client-codecs.ts";
+import { clientFrameLimits } from "../wire/codecs/client-codecs.ts";
 import {
   callerFeature,
   credentialsFeature,

@@ -3,7 +3,7 @@
  * call allocates only this object and the user's promise. It is kept small to save garbage
  * collections and cache misses: whatever follows from the user's request is read from there.
  */
-import type { HandleCall } from "../definition/handle.ts";
+import type { HandleCall } from "../definition/calling/handle.ts";
 import type { WhenSplit } from "../model/acks.ts";
 import { callId, entityName } from "../model/ids.ts";
 import { notInWheel, type WheelEntry } from "../platform/deadline-wheel.ts";

@@ -1,7 +1,11 @@
 /** `keys`, `find` and `total`. A node checks the question and merges the answer; this turns its pages. */
-import { mergeCallOptions, noCallOptions, type CallOptions } from "../definition/call-options.ts";
-import type { HandleCallee } from "../definition/handle.ts";
-import { invalid, isRecord } from "../definition/options.ts";
+import {
+  mergeCallOptions,
+  noCallOptions,
+  type CallOptions,
+} from "../definition/calling/call-options.ts";
+import type { HandleCallee } from "../definition/calling/handle.ts";
+import { invalid, isRecord } from "../definition/checks/options.ts";
 import type { Searcher, SearchInput, SearchOptions } from "../definition/search.ts";
 import { hashText } from "../model/hash-text.ts";
 import { limits } from "../model/limits.ts";

@@ -3,11 +3,11 @@
  * that serves it. When that node goes or stops serving it, the watch subscribes elsewhere and
  * states the version it has. It ends with an error only if other nodes would refuse it too.
  */
-import type { HandleWatch } from "../definition/handle.ts";
+import type { HandleWatch } from "../definition/calling/handle.ts";
 import { LatticeError } from "../model/error.ts";
 import type { AbortListeners } from "../platform/abort-listeners.ts";
 import type { Platform, Timer } from "../platform/platform.ts";
-import { fullJitterMs, type BackOff } from "../routing/back-off.ts";
+import { fullJitterMs, type BackOff } from "../model/back-off.ts";
 import type { RoutingTable } from "../routing/routing-table.ts";
 import type {
   CatalogueEntry,

@@ -1,5 +1,5 @@
 /** A client that only reads: nodes use one for their own watches and searches. */
-import type { HandleCallee } from "../definition/handle.ts";
+import type { HandleCallee } from "../definition/calling/handle.ts";
 import { Connection, type ClientWorld } from "./client.ts";
 import { checkConnectOptions } from "./connect-options.ts";
 

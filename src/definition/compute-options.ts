@@ -1,6 +1,6 @@
 /** The options of `ctx.compute`. */
 import { limits } from "../model/limits.ts";
-import { checkOptions, milliseconds } from "./options.ts";
+import { checkOptions, milliseconds } from "./checks/options.ts";
 
 export interface ComputeOptions {
   /**

@@ -6,11 +6,11 @@
  * destructured: `({ state, send }, input) => …`.
  */
 import type { Value } from "../model/value.ts";
-import type { AskHandle } from "./ask-handle.ts";
+import type { AskHandle } from "./calling/ask-handle.ts";
 import type { ComputeOptions } from "./compute-options.ts";
 import type { AnyFunction } from "./function-definition.ts";
 import type { Live, Shape, View } from "./kinds.ts";
-import type { Sender } from "./sender.ts";
+import type { Sender } from "./calling/sender.ts";
 import type { PresenceOptions, ScheduleOptions, TimerView } from "./timers.ts";
 
 export interface QueryContext<S> {

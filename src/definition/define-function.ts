@@ -37,12 +37,12 @@ import type { FunctionOptions, StatefulOption } from "./function-options.ts";
 import { checkFunctionOptions, checkStatelessOptions } from "./function-options.ts";
 import { isStandardSchema } from "./handler.ts";
 import type { Shape } from "./kinds.ts";
-import { quote } from "./known-names.ts";
+import { quote } from "./checks/known-names.ts";
 import { checkMigrate, type Migrate } from "./migration.ts";
-import type { reservedNames } from "./names.ts";
-import { checkFieldName, checkMemberName } from "./names.ts";
+import type { reservedNames } from "./checks/names.ts";
+import { checkFieldName, checkMemberName } from "./checks/names.ts";
 import type { AnyIndex, Index } from "./search.ts";
-import { checkShape } from "./shape.ts";
+import { checkShape } from "./checks/shape.ts";
 
 /** The `ctx` of handlers with the state `S` and the events `E`. */
 export type ContextOf<S, E> = [keyof E] extends [never]

@@ -1,8 +1,8 @@
 /** What a function says about the editors of its texts, lists and documents. */
 import type { Caller } from "./contexts.ts";
 import type { Plain, Shape, View } from "./kinds.ts";
-import { checkOptions, invalid, milliseconds } from "./options.ts";
-import { hasDocument } from "./shape.ts";
+import { checkOptions, invalid, milliseconds } from "./checks/options.ts";
+import { hasDocument } from "./checks/shape.ts";
 import { timerDelayMsMax } from "./timers.ts";
 
 /** Everybody, nobody, or those for whom it returns `true`, at once. Grants apply besides. */

@@ -1,9 +1,9 @@
 /** Events: how a definition declares them, how another one follows them, and what readers get. */
 import type { AnyFunction } from "./function-definition.ts";
 import type { Plain } from "./kinds.ts";
-import type { Arguments } from "./operation-types.ts";
-import { invalid, isRecord } from "./options.ts";
-import type { StandardSchema } from "./standard-schema.ts";
+import type { Arguments } from "./calling/operation-types.ts";
+import { invalid, isRecord } from "./checks/options.ts";
+import type { StandardSchema } from "./checks/standard-schema.ts";
 
 /** The `events` of a definition: the schema of each one's data, by name. */
 export type EventSchemas = Readonly<Record<string, StandardSchema>>;

@@ -5,7 +5,7 @@
 import type { Acks, WhenSplit } from "../model/acks.ts";
 import { limits } from "../model/limits.ts";
 import { shownForNumber } from "../model/shown.ts";
-import { boolean, checkOptions, hidden, integer, invalid, milliseconds } from "./options.ts";
+import { boolean, checkOptions, hidden, integer, invalid, milliseconds } from "./checks/options.ts";
 import { timerDelayMsMax } from "./timers.ts";
 
 /** The options as users write them. */

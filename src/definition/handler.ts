@@ -5,7 +5,7 @@
  */
 import { LatticeError } from "../model/error.ts";
 import { isMarkedInternal } from "./internal.ts";
-import type { SchemaIssue, SchemaResult, StandardSchema } from "./standard-schema.ts";
+import type { SchemaIssue, SchemaResult, StandardSchema } from "./checks/standard-schema.ts";
 
 /** A handler whose callers pass `In` and which receives `Out`. */
 export interface CheckedHandler<C, In, Out, R> {

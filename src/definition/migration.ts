@@ -1,7 +1,7 @@
-/** `migrate` of a definition: what it may be. When it runs is decided in `functions/migration.ts`. */
+/** `migrate` of a definition: what it may be. When it runs is decided in `features/migration/migration.ts`. */
 import { shown } from "../model/shown.ts";
 import type { Live } from "./kinds.ts";
-import { invalid } from "./options.ts";
+import { invalid } from "./checks/options.ts";
 
 /**
  * Brings state that older code has written up to the `version` of the definition.

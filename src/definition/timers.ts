@@ -5,9 +5,9 @@
 import { DataError } from "../model/data-error.ts";
 import { shown } from "../model/shown.ts";
 import type { Value } from "../model/value.ts";
-import { checkKnownNames } from "./known-names.ts";
-import { tooManyArguments } from "./one-input.ts";
-import { isRecord } from "./options.ts";
+import { checkKnownNames } from "./checks/known-names.ts";
+import { tooManyArguments } from "./calling/one-input.ts";
+import { isRecord } from "./checks/options.ts";
 
 /** When a timer is due: exactly one of `inMs`, `at` and `every`, by the cluster's clock. */
 export type ScheduleOptions = (

@@ -15,7 +15,7 @@ export type {
 } from "../client/documents/live-document.ts";
 export type { OfflineOptions, SettledCall } from "../client/offline/offline-options.ts";
 export type { ClientEvent, ClientStatus } from "../client/presence.ts";
-export type { HandleOf } from "../definition/handle.ts";
+export type { HandleOf } from "../definition/calling/handle.ts";
 export { LatticeError } from "../model/error.ts";
 
 /**

@@ -7,11 +7,11 @@ export { event, on } from "../definition/events.ts";
 export { handler } from "../definition/handler.ts";
 export { internal } from "../definition/internal.ts";
 export { crdt } from "../definition/kinds.ts";
-export { pipe } from "../definition/pipe.ts";
+export { pipe } from "../definition/calling/pipe.ts";
 export { LatticeError } from "../model/error.ts";
 
-export type { AskHandle } from "../definition/ask-handle.ts";
-export type { AskOptions, CallOptions } from "../definition/call-options.ts";
+export type { AskHandle } from "../definition/calling/ask-handle.ts";
+export type { AskOptions, CallOptions } from "../definition/calling/call-options.ts";
 export type { ComputeOptions } from "../definition/compute-options.ts";
 export type {
   Caller,
@@ -63,7 +63,7 @@ export type {
   FunctionSettings,
   StatefulOption,
 } from "../definition/function-options.ts";
-export type { Handle, HandleOf } from "../definition/handle.ts";
+export type { Handle, HandleOf } from "../definition/calling/handle.ts";
 export type { CheckedHandler } from "../definition/handler.ts";
 export type { Internal, InternalMark } from "../definition/internal.ts";
 export type {
@@ -106,9 +106,9 @@ export type {
 } from "../definition/kinds.ts";
 export type { DocumentOptions, DocumentRule, Edit, OnEdit } from "../definition/documents.ts";
 export type { AnyMigrate, Migrate } from "../definition/migration.ts";
-export type { Arguments, Result } from "../definition/operation-types.ts";
-export type { Fitting, LastOf, Stage } from "../definition/pipe.ts";
-export type { Reply } from "../definition/reply.ts";
+export type { Arguments, Result } from "../definition/calling/operation-types.ts";
+export type { Fitting, LastOf, Stage } from "../definition/calling/pipe.ts";
+export type { Reply } from "../definition/calling/reply.ts";
 export type {
   FindOptions,
   Group,
@@ -126,8 +126,12 @@ export type {
   TotalOptions,
   Where,
 } from "../definition/search.ts";
-export type { Sender } from "../definition/sender.ts";
-export type { SchemaIssue, SchemaResult, StandardSchema } from "../definition/standard-schema.ts";
+export type { Sender } from "../definition/calling/sender.ts";
+export type {
+  SchemaIssue,
+  SchemaResult,
+  StandardSchema,
+} from "../definition/checks/standard-schema.ts";
 export type { Acks, ReaderCount, ReadFrom, WhenSplit } from "../model/acks.ts";
 export type { PresenceOptions, ScheduleOptions, TimerView } from "../definition/timers.ts";
 export type { ErrorCode, ErrorDetails } from "../model/error.ts";

@@ -2,22 +2,22 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import { searcherOf } from "../client/searcher.ts";
 import { connectToWatch } from "../client/watching-client.ts";
-import type { HandleOf } from "../definition/handle.ts";
+import type { HandleOf } from "../definition/calling/handle.ts";
 import type { Searcher } from "../definition/search.ts";
-import type { Session, SessionOptions } from "../definition/session.ts";
+import type { Session, SessionOptions } from "../definition/calling/session.ts";
 import type { Functions } from "../definition/function-definition.ts";
 import { checkAttachOptions, type AttachOptions } from "../gateway/attach-options.ts";
 import { Gateway } from "../gateway/gateway.ts";
 import type { LatticeError } from "../model/error.ts";
-import { ThreadPool } from "../node/compute/thread-pool.ts";
+import { ThreadPool } from "../features/compute/thread-pool.ts";
 import { launchNode, type NodeWorld } from "../node/launch.ts";
 import { nodeTransport } from "../node/node-transport.ts";
 import { checkNodeOptions, type NodeOptions } from "../node/options.ts";
-import type { FailedSend, FailedSendFilter } from "../node/failed-send.ts";
-import type { NodeEvent } from "../node/events/node-event.ts";
+import type { FailedSend, FailedSendFilter } from "../features/failed-sends/failed-send.ts";
+import type { NodeEvent } from "../runtime/diagnostics/node-event.ts";
 import type { NodeStats, StatsOptions } from "../node/stats.ts";
 import type { NodeStatus } from "../node/status.ts";
-import type { StateEntry } from "../node/transfer/state-entry.ts";
+import type { StateEntry } from "../features/backup/state-entry.ts";
 import { asyncDisposable } from "../platform/async-disposable.ts";
 import { nodeFolder } from "../platform/node/node-folder.ts";
 import { nodePlatform } from "../platform/node/node-platform.ts";
@@ -26,11 +26,11 @@ import type { HttpServer } from "../transport/node/shared-server.ts";
 
 export { jwtAuth, type JwtClaims, type JwtOptions } from "../gateway/auth/jwt-auth.ts";
 export { tokenAuth, type KnownToken } from "../gateway/auth/token-auth.ts";
-export type { Authenticate, Credentials } from "../node/access/access.ts";
+export type { Authenticate, Credentials } from "../runtime/clients/access.ts";
 export type { HttpHeaders } from "../transport/http.ts";
 export type { CertificateSource } from "../transport/node/certificate.ts";
 export type { Grant, Permission, Principal } from "../model/principal.ts";
-export type { Session, SessionOptions } from "../definition/session.ts";
+export type { Session, SessionOptions } from "../definition/calling/session.ts";
 export type { AttachOptions } from "../gateway/attach-options.ts";
 export type {
   EventStats,
@@ -38,11 +38,11 @@ export type {
   IndexStats,
   KeyStats,
   Usage,
-} from "../functions/function-stats.ts";
-export type { FunctionSummary } from "../functions/registry.ts";
+} from "../runtime/metering/function-stats.ts";
+export type { FunctionSummary } from "../runtime/registry/registry.ts";
 export type { KeyPlace } from "../node/where-is.ts";
-export type { NodeEvent } from "../node/events/node-event.ts";
-export type { FailedSend, FailedSendFilter } from "../node/failed-send.ts";
+export type { NodeEvent } from "../runtime/diagnostics/node-event.ts";
+export type { FailedSend, FailedSendFilter } from "../features/failed-sends/failed-send.ts";
 export type { NodeOptions } from "../node/options.ts";
 export type { NodeStats, StatsOptions } from "../node/stats.ts";
 export type {
@@ -52,7 +52,7 @@ export type {
   NodeStatus,
   UndefinedFunction,
 } from "../node/status.ts";
-export type { StateEntry, StateTimer } from "../node/transfer/state-entry.ts";
+export type { StateEntry, StateTimer } from "../features/backup/state-entry.ts";
 export type { Logger, LogLevel } from "../platform/platform.ts";
 export type { HttpServer } from "../transport/node/shared-server.ts";
 export type { MemberStatus } from "../wire/membership-messages.ts";

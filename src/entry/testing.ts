@@ -19,8 +19,8 @@ export type { ConformanceCase } from "../testing/conformance/conformance-case.ts
 export type { TransportSubject } from "../testing/conformance/transport-subject.ts";
 export type { Client } from "../client/client.ts";
 export type { ClientEvent, ClientStatus } from "../client/presence.ts";
-export type { FailedSend, FailedSendFilter } from "../node/failed-send.ts";
-export type { NodeEvent } from "../node/events/node-event.ts";
+export type { FailedSend, FailedSendFilter } from "../features/failed-sends/failed-send.ts";
+export type { NodeEvent } from "../runtime/diagnostics/node-event.ts";
 export type { NodeStats, StatsOptions } from "../node/stats.ts";
 export type { NodeStatus } from "../node/status.ts";
 export type { FrameTap } from "../testing/simulated-network.ts";

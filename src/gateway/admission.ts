@@ -1,6 +1,6 @@
 /** Who makes a request, and whether they may do what it asks for. */
 import { denial, isGranted, type Permission, type Principal } from "../model/principal.ts";
-import { anybody, type Access } from "../node/access/access.ts";
+import { anybody, type Access } from "../runtime/clients/access.ts";
 import type { HttpRequest } from "../transport/http.ts";
 import type { RoutedRequest } from "./router.ts";
 

@@ -1,5 +1,5 @@
 /** The options of `node.attach`. */
-import { checkOptions } from "../definition/options.ts";
+import { checkOptions } from "../definition/checks/options.ts";
 
 export interface AttachOptions {
   /** What comes at and below this path goes to the node. @default "/lattice" */

@@ -2,8 +2,8 @@
  * The options of a call as headers: `Lattice-Timeout-Ms: 500` is `timeoutMs: 500`. Those that every
  * HTTP service has keep their usual names.
  */
-import { callRules, type CallOptions } from "../definition/call-options.ts";
-import { didYouMean } from "../definition/known-names.ts";
+import { callRules, type CallOptions } from "../definition/calling/call-options.ts";
+import { didYouMean } from "../definition/checks/known-names.ts";
 import { LatticeError } from "../model/error.ts";
 import type { HttpHeaders } from "../transport/http.ts";
 

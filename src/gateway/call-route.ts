@@ -2,7 +2,7 @@
  * `/fn/{function}/{key}/{handler}`: calls with JSON. A query may also be called by `GET`, with its
  * input as `?input=`.
  */
-import type { CallOptions } from "../definition/call-options.ts";
+import type { CallOptions } from "../definition/calling/call-options.ts";
 import { limits } from "../model/limits.ts";
 import type { LatticeNode } from "../node/lattice-node.ts";
 import type { HttpAnswer } from "../transport/http.ts";

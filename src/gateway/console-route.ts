@@ -8,7 +8,7 @@ import { promisify } from "node:util";
 import { gzip } from "node:zlib";
 import { LatticeError } from "../model/error.ts";
 import { isGranted } from "../model/principal.ts";
-import type { Access } from "../node/access/access.ts";
+import type { Access } from "../runtime/clients/access.ts";
 import type { HttpAnswer, HttpRequest } from "../transport/http.ts";
 import type { Visitor } from "../views/views.ts";
 import { principalOf } from "./admission.ts";

@@ -6,7 +6,7 @@ import { hash53 } from "../codec/hash53.ts";
 import { valueToJson } from "../codec/value-json.ts";
 import { LatticeError } from "../model/error.ts";
 import type { Value } from "../model/value.ts";
-import type { Follower } from "../node/calls/shared-watches.ts";
+import type { Follower } from "../features/watch/shared-watches.ts";
 import type { Timer, Timers } from "../platform/platform.ts";
 import type { HttpAnswer } from "../transport/http.ts";
 import { problemOf, retryAfterMsDefault, statusOf } from "./problem.ts";

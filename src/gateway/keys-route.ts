@@ -1,5 +1,5 @@
 /** `GET /fn/{function}?prefix=&after=&limit=`: one page of its keys, as `client.keys` lists them. */
-import { mergeCallOptions, noCallOptions } from "../definition/call-options.ts";
+import { mergeCallOptions, noCallOptions } from "../definition/calling/call-options.ts";
 import { limits } from "../model/limits.ts";
 import { searchOperation } from "../model/readings.ts";
 import type { LatticeNode } from "../node/lattice-node.ts";

@@ -3,8 +3,8 @@
  * which is loaded with the first request, writes it down and adds what it knows of the process.
  */
 import type * as Prometheus from "prom-client";
-import type { FunctionStats } from "../functions/function-stats.ts";
-import { latencyBoundsMs, type Latency } from "../functions/latencies.ts";
+import type { FunctionStats } from "../runtime/metering/function-stats.ts";
+import { latencyBoundsMs, type Latency } from "../runtime/metering/latencies.ts";
 import type { LatticeNode } from "../node/lattice-node.ts";
 import type { NodeFigures } from "../node/status.ts";
 import type { HttpAnswer } from "../transport/http.ts";

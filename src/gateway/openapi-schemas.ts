@@ -3,7 +3,7 @@
  * of its own, whose references start at its own root. Generators resolve them from the root of the whole,
  * whatever `$id` says. So all that is referred to moves to `components/schemas`.
  */
-import { isRecord } from "../definition/options.ts";
+import { isRecord } from "../definition/checks/options.ts";
 
 export type Json = Readonly<Record<string, unknown>>;
 

@@ -3,7 +3,7 @@
  * generate their clients. Inputs have a schema where the schema library tells one
  * (https://standardschema.dev/json-schema); anything else is free.
  */
-import type { RegisteredFunction, RegisteredOperation } from "../functions/registry.ts";
+import type { RegisteredFunction, RegisteredOperation } from "../runtime/registry/registry.ts";
 import { isThenable } from "../model/any-realm.ts";
 import { errorCodes } from "../model/error.ts";
 import type { LatticeNode } from "../node/lattice-node.ts";

@@ -3,11 +3,15 @@
  * query its results. An event's id names what it shows, so that a reader who comes back, to any node,
  * gets nothing that he has.
  */
-import { mergeCallOptions, noCallOptions, type CallOptions } from "../definition/call-options.ts";
+import {
+  mergeCallOptions,
+  noCallOptions,
+  type CallOptions,
+} from "../definition/calling/call-options.ts";
 import { LatticeError } from "../model/error.ts";
 import { limits } from "../model/limits.ts";
 import type { Principal } from "../model/principal.ts";
-import { SharedWatches } from "../node/calls/shared-watches.ts";
+import { SharedWatches } from "../features/watch/shared-watches.ts";
 import type { LatticeNode } from "../node/lattice-node.ts";
 import type { Clock, Platform, Timer, Timers } from "../platform/platform.ts";
 import type { HttpAnswer } from "../transport/http.ts";

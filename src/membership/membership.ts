@@ -14,25 +14,25 @@ import type {
   MemberUpdate,
   MembershipMessage,
 } from "../wire/membership-messages.ts";
-import { ClockProbes } from "./clock-probes.ts";
-import type { ClusterClock } from "./cluster-clock.ts";
+import { ClockProbes } from "./clock/clock-probes.ts";
+import type { ClusterClock } from "./clock/cluster-clock.ts";
 import { EffectSink, type MembershipEffect } from "./effects.ts";
 import { dampingRules, FlapDamping, type DampingRules } from "./flap-damping.ts";
-import { Gossip } from "./gossip.ts";
-import { HardEvidence, type LinkEvidence } from "./hard-evidence.ts";
-import { Healer } from "./healer.ts";
+import { Gossip } from "./dissemination/gossip.ts";
+import { HardEvidence, type LinkEvidence } from "./detection/hard-evidence.ts";
+import { Healer } from "./dissemination/healer.ts";
 import { IdHolders, type HelloJudgement } from "./id-holders.ts";
 import { firstStatement, statementOf, isLive, isSound, type Member } from "./member.ts";
 import { MemberTable } from "./member-table.ts";
-import { Pace, probeIntervalMs } from "./pace.ts";
+import { Pace, probeIntervalMs } from "./detection/pace.ts";
 import { PlacementSet } from "./placement.ts";
-import { Prober } from "./prober.ts";
-import { PushPull, pushPullIntervalMs } from "./push-pull.ts";
-import { Relays } from "./relays.ts";
-import { Sequence } from "./sequence.ts";
+import { Prober } from "./detection/prober.ts";
+import { PushPull, pushPullIntervalMs } from "./dissemination/push-pull.ts";
+import { Relays } from "./detection/relays.ts";
+import { Sequence } from "./detection/sequence.ts";
 import { Statements } from "./statements.ts";
-import { Suspicions } from "./suspicions.ts";
-import { Verdicts } from "./verdicts.ts";
+import { Suspicions } from "./detection/suspicions.ts";
+import { Verdicts } from "./detection/verdicts.ts";
 
 /** Pause between passes over what is only kept for a time. */
 const upkeepIntervalMs = 10_000;

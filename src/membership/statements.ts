@@ -13,15 +13,15 @@
 import type { BootId, NodeId } from "../model/ids.ts";
 import type { MemberIdentity, MemberUpdate } from "../wire/membership-messages.ts";
 import type { EffectSink } from "./effects.ts";
-import type { HardEvidence } from "./hard-evidence.ts";
+import type { HardEvidence } from "./detection/hard-evidence.ts";
 import type { Member } from "./member.ts";
 import { firstStatement, isLive, isSound, looksDifferent, statementOf } from "./member.ts";
-import type { Pace } from "./pace.ts";
+import type { Pace } from "./detection/pace.ts";
 import { compareIncarnations, comparePrecedence, refutationsMax } from "./precedence.ts";
 import { sameDamping, type FlapDamping } from "./flap-damping.ts";
-import type { Gossip } from "./gossip.ts";
+import type { Gossip } from "./dissemination/gossip.ts";
 import type { MemberTable } from "./member-table.ts";
-import type { Suspicions } from "./suspicions.ts";
+import type { Suspicions } from "./detection/suspicions.ts";
 
 interface StatementParts {
   readonly table: MemberTable;

@@ -1,6 +1,6 @@
 /**
  * What editors and nodes say to each other, as inputs and results of `documentOperation`. Every request
- * can be repeated without harm. `node/documents/README.md` explains the exchange.
+ * can be repeated without harm. `features/documents/README.md` explains the exchange.
  */
 import { LatticeError } from "./error.ts";
 

@@ -1,6 +1,6 @@
 /** Documents need Yjs, which is loaded before the first turn because turns are synchronous. */
 import type { Functions } from "../definition/function-definition.ts";
-import { hasDocument } from "../definition/shape.ts";
+import { hasDocument } from "../definition/checks/shape.ts";
 import { loadedYjs } from "../state/yjs.ts";
 
 /** Whether these functions keep documents, and Yjs is not loaded yet. */

@@ -3,10 +3,13 @@
  * parts do the work (`node-parts.ts`).
  */
 import type { AnyFunction, Functions } from "../definition/function-definition.ts";
-import type { Handle, HandleCallee } from "../definition/handle.ts";
-import { discardOperation, redeliverOperation } from "../functions/failed-send-operations.ts";
-import type { Latency } from "../functions/latencies.ts";
-import type { Registry } from "../functions/registry.ts";
+import type { Handle, HandleCallee } from "../definition/calling/handle.ts";
+import {
+  discardOperation,
+  redeliverOperation,
+} from "../features/failed-sends/failed-send-operations.ts";
+import type { Latency } from "../runtime/metering/latencies.ts";
+import type { Registry } from "../runtime/registry/registry.ts";
 import { LatticeError } from "../model/error.ts";
 import type { BootId, NodeId, PartitionId } from "../model/ids.ts";
 import { randomBelow } from "../model/random.ts";
@@ -14,14 +17,14 @@ import type { Adoption } from "../state/whole-state.ts";
 import { loadYjs } from "../state/yjs.ts";
 import type { Connection, ConnectionHandlers } from "../transport/transport.ts";
 import type { NodeIdentity } from "../wire/messages.ts";
-import type { Access } from "./access/access.ts";
-import { aliveNodes, hasStayingPeer } from "./living.ts";
+import type { Access } from "../runtime/clients/access.ts";
+import { aliveNodes, hasStayingPeer } from "../runtime/cluster/living.ts";
 import type { NodeFoundation } from "./node-foundation.ts";
 import { NodeParts } from "./node-parts.ts";
-import { EventFeed } from "./events/event-feed.ts";
-import type { EventReader } from "./events/event-reader.ts";
-import type { FailedSend, FailedSendFilter } from "./failed-send.ts";
-import { checkSender, failedSendsOf } from "./failed-sends.ts";
+import { EventFeed } from "../runtime/diagnostics/event-feed.ts";
+import type { EventReader } from "../runtime/diagnostics/event-reader.ts";
+import type { FailedSend, FailedSendFilter } from "../features/failed-sends/failed-send.ts";
+import { checkSender, failedSendsOf } from "../features/failed-sends/failed-sends.ts";
 import { lacksYjs } from "./lacks-yjs.ts";
 import { checkFunctions, type NodeSettings } from "./options.ts";
 import { answerReports } from "./reports/reports.ts";
@@ -30,12 +33,16 @@ import type { NodeStats, StatsOptions } from "./stats.ts";
 import { statusOf } from "./status-of.ts";
 import type { NodeFigures, NodeStatus } from "./status.ts";
 import { undefinedFunctionsOf } from "./undefined-functions.ts";
-import type { Behalf } from "./calls/node-caller.ts";
-import { readPartition, type Reading, type ReadOptions } from "./transfer/read-partition.ts";
-import type { AnyEntry, StateEntry } from "./transfer/state-entry.ts";
-import { writeState, type WriteOptions, type Writing } from "./transfer/write-state.ts";
+import type { Behalf } from "../runtime/calls/node-caller.ts";
+import {
+  readPartition,
+  type Reading,
+  type ReadOptions,
+} from "../features/backup/read-partition.ts";
+import type { AnyEntry, StateEntry } from "../features/backup/state-entry.ts";
+import { writeState, type WriteOptions, type Writing } from "../features/backup/write-state.ts";
 import { whereIs, type KeyPlace } from "./where-is.ts";
-import type { FunctionSummary } from "../functions/registry.ts";
+import type { FunctionSummary } from "../runtime/registry/registry.ts";
 import { SessionMarks } from "../routing/session-marks.ts";
 
 const readyPollMs = 20;

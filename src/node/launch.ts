@@ -2,7 +2,7 @@
  * Starts a node in a given world: binds its port, determines its identity, and waits until it
  * serves. Used by both the real entry point and the simulator.
  */
-import type { Compute } from "../functions/ports.ts";
+import type { Compute } from "../runtime/turns/ports.ts";
 import { LatticeError } from "../model/error.ts";
 import type { BootId } from "../model/ids.ts";
 import { limits } from "../model/limits.ts";
@@ -13,14 +13,14 @@ import type { NodePlatform } from "../platform/platform.ts";
 import { placementVersion } from "../ring/placement.ts";
 import type { Connection, ConnectionHandlers, Transport } from "../transport/transport.ts";
 import type { NodeIdentity } from "../wire/messages.ts";
-import { Access } from "./access/access.ts";
+import { Access } from "../runtime/clients/access.ts";
 import { advertisedAddress } from "./advertised-address.ts";
-import { OwnWatches, type WatchingClient } from "./calls/own-watches.ts";
-import { Defects } from "./defects.ts";
+import { OwnWatches, type WatchingClient } from "./own-watches.ts";
+import { Defects } from "../runtime/diagnostics/defects.ts";
 import { LatticeNode } from "./lattice-node.ts";
 import { lacksYjs } from "./lacks-yjs.ts";
 import type { NodeSettings } from "./options.ts";
-import { NodeDisk, type DiskOwner } from "./storage/node-disk.ts";
+import { NodeDisk, type DiskOwner } from "../runtime/disk/node-disk.ts";
 
 /**
  * A boot id is the wall clock in milliseconds times this, plus a random part: it rises with every

@@ -1,5 +1,5 @@
 /** The options of `startNode` that say where a node is, and who may reach it. */
-import { checkKnownNames } from "../definition/known-names.ts";
+import { checkKnownNames } from "../definition/checks/known-names.ts";
 import {
   boolean,
   checkOption,
@@ -8,7 +8,7 @@ import {
   invalid,
   isRecord,
   type Checked,
-} from "../definition/options.ts";
+} from "../definition/checks/options.ts";
 import type { LatticeError } from "../model/error.ts";
 import { checkNodeId } from "../model/names.ts";
 import { parseAddress } from "../transport/address.ts";

@@ -1,15 +1,15 @@
 /** What the parts of a node are built upon. */
-import type { Compute } from "../functions/ports.ts";
+import type { Compute } from "../runtime/turns/ports.ts";
 import type { LatticeError } from "../model/error.ts";
 import type { BootId } from "../model/ids.ts";
 import type { NodePlatform } from "../platform/platform.ts";
 import type { Listener, Transport } from "../transport/transport.ts";
 import type { NodeIdentity } from "../wire/messages.ts";
-import type { Access } from "./access/access.ts";
-import type { OwnWatches } from "./calls/own-watches.ts";
-import type { Defects } from "./defects.ts";
-import type { EventFeed } from "./events/event-feed.ts";
-import type { NodeDisk } from "./storage/node-disk.ts";
+import type { Access } from "../runtime/clients/access.ts";
+import type { OwnWatches } from "./own-watches.ts";
+import type { Defects } from "../runtime/diagnostics/defects.ts";
+import type { EventFeed } from "../runtime/diagnostics/event-feed.ts";
+import type { NodeDisk } from "../runtime/disk/node-disk.ts";
 
 /** What a node stands on. */
 export interface NodeFoundation {

@@ -2,7 +2,7 @@
  * The options of `startNode`, checked once. Unknown names are refused, because a misspelt option
  * that is ignored fails silently.
  */
-import { callRules } from "../definition/call-options.ts";
+import { callRules } from "../definition/calling/call-options.ts";
 import { isFunctionDefinition, type Functions } from "../definition/function-definition.ts";
 import {
   boolean,
@@ -11,9 +11,9 @@ import {
   integer,
   invalid,
   isRecord,
-} from "../definition/options.ts";
-import type { Authenticate } from "./access/access.ts";
-import type { Buggify } from "./buggify.ts";
+} from "../definition/checks/options.ts";
+import type { Authenticate } from "../runtime/clients/access.ts";
+import type { Buggify } from "../runtime/buggify.ts";
 import type { Acks } from "../model/acks.ts";
 import { checkClusterName, checkFunctionName } from "../model/names.ts";
 import { shown, shownForNumber } from "../model/shown.ts";

@@ -1,7 +1,7 @@
 /** Logs the web pages that a node refuses: a browser does not tell a page why a WebSocket failed. */
 import type { Platform } from "../platform/platform.ts";
 import type { HttpHeaders } from "../transport/http.ts";
-import { RefusalLog } from "./links/refusal-log.ts";
+import { RefusalLog } from "../runtime/links/refusal-log.ts";
 
 const shownLengthMax = 256;
 

@@ -1,8 +1,8 @@
 /** Reads the use of a node's functions off its parts. */
-import { followerOfRelay, relayFunction } from "../functions/events/messages.ts";
-import type { EventStats, FunctionStats } from "../functions/function-stats.ts";
+import { followerOfRelay, relayFunction } from "../features/events/messages.ts";
+import type { EventStats, FunctionStats } from "../runtime/metering/function-stats.ts";
 import { splitEntityName, type EntityName, type PartitionId } from "../model/ids.ts";
-import { Feed } from "../state/feed.ts";
+import { Feed } from "../state/envelope/feed.ts";
 import type { NodeParts } from "./node-parts.ts";
 import { checkStatsOptions, type NodeStats, type StatsOptions } from "./stats.ts";
 

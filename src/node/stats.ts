@@ -2,9 +2,9 @@
  * How much the functions of a node are used: plain data, part of the public types. The counters are
  * per process: add up those of all nodes for the cluster.
  */
-import { checkOptions, hidden, integer } from "../definition/options.ts";
-import type { FunctionStats } from "../functions/function-stats.ts";
-import { topKeysMax } from "../functions/metering.ts";
+import { checkOptions, hidden, integer } from "../definition/checks/options.ts";
+import type { FunctionStats } from "../runtime/metering/function-stats.ts";
+import { topKeysMax } from "../runtime/metering/metering.ts";
 
 export interface NodeStats {
   /** When the counters started, in milliseconds since the epoch: the start of the node. */

@@ -1,5 +1,5 @@
 /** State of functions that a node does not define: nobody there can use it, and it stays. */
-import { relayFunction } from "../functions/events/messages.ts";
+import { relayFunction } from "../features/events/messages.ts";
 import { splitEntityName } from "../model/ids.ts";
 import type { NodeParts } from "./node-parts.ts";
 import type { UndefinedFunction } from "./status.ts";

@@ -1,8 +1,8 @@
 /** Partitions that this node leads and that have fewer copies than they should. */
 import type { Member } from "../membership/member.ts";
 import type { NodeId, PartitionId } from "../model/ids.ts";
-import type { Routes } from "./cluster/routes.ts";
-import type { Partitions } from "./partitions/partitions.ts";
+import type { Routes } from "../runtime/cluster/routes.ts";
+import type { Partitions } from "../runtime/partitions/partitions.ts";
 
 /**
  * Partitions that currently have too few owners, one that lags or is unreachable, or a change of

@@ -1,6 +1,6 @@
 import type { NodeId, PartitionId, ProcessId } from "../model/ids.ts";
 import type { Random } from "../model/random.ts";
-import type { Journal } from "./journal.ts";
+import type { Journal } from "./copy/journal.ts";
 import type { Peers } from "./peers.ts";
 import type { EntityFactory, ReplicatedEntity } from "./replicated-entity.ts";
 

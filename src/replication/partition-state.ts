@@ -7,16 +7,16 @@ import type { NodeId, ProcessId } from "../model/ids.ts";
 import type { Term } from "../model/term.ts";
 import { forkWriter } from "../model/writer.ts";
 import type { Owners, PartitionMessage, Standing } from "../wire/replication-messages.ts";
-import type { Election } from "./election.ts";
-import type { Copy } from "./copy.ts";
+import type { Election } from "./election/election.ts";
+import type { Copy } from "./copy/copy.ts";
 import type { Role, Serving } from "./effect.ts";
-import { Fork } from "./fork.ts";
-import type { Handover } from "./handover.ts";
+import { Fork } from "./copy/fork.ts";
+import type { Handover } from "./primary/handover.ts";
 import type { ReplicaOptions } from "./options.ts";
 import { Outlet } from "./outlet.ts";
-import { OwnDisk } from "./journal.ts";
+import { OwnDisk } from "./copy/journal.ts";
 import { disksDecide, everyOwner, voiceOf } from "./owner-sets.ts";
-import type { Leadership } from "./leadership.ts";
+import type { Leadership } from "./primary/leadership.ts";
 import type { AnyEntity, ReplicatedEntity } from "./replicated-entity.ts";
 
 export class PartitionState<E extends ReplicatedEntity<E> = AnyEntity> {

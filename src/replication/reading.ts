@@ -4,12 +4,12 @@
  */
 import { majority } from "../model/acks.ts";
 import type { EntityName } from "../model/ids.ts";
-import type { Mark } from "../model/mark.ts";
+import type { Mark } from "../model/log-position.ts";
 import { compareTerms } from "../model/term.ts";
 import type { PartitionState } from "./partition-state.ts";
 import type { ReplicatedEntity } from "./replicated-entity.ts";
-import type { Slot } from "./slot.ts";
-import type { Waiter } from "./waiters.ts";
+import type { Slot } from "./copy/slot.ts";
+import type { Waiter } from "./primary/waiters.ts";
 
 /**
  * Whether what is served here (by a follower: the known-committed part) is as new as `mark`. A

@@ -12,27 +12,27 @@
 import { assert } from "../model/assert.ts";
 import { noEffects } from "../model/effect-list.ts";
 import type { EntityName, NodeId, ProcessId, WriterId } from "../model/ids.ts";
-import type { Mark } from "../model/mark.ts";
+import type { Mark } from "../model/log-position.ts";
 import { compareTerms, sameTerm } from "../model/term.ts";
 import type { Term } from "../model/term.ts";
 import type { DiskState } from "../wire/messages.ts";
 import type { Commit, Owners, PartitionMessage, Standing } from "../wire/replication-messages.ts";
-import { Copy } from "./copy.ts";
+import { Copy } from "./copy/copy.ts";
 import type { ReplicationEffect, Role, Serving } from "./effect.ts";
 import * as following from "./following.ts";
-import { extendReach, forgetCalls, reap, type Forgetting } from "./forgetting.ts";
+import { extendReach, forgetCalls, reap, type Forgetting } from "./primary/forgetting.ts";
 import { flushFork, onForked, onMerged } from "./forking.ts";
-import type { Restored } from "./replay.ts";
-import * as leading from "./leading.ts";
-import { onHello } from "./meeting.ts";
+import type { Restored } from "./copy/replay.ts";
+import * as leading from "./primary/leading.ts";
+import { onHello } from "./election/meeting.ts";
 import type { ReplicaOptions } from "./options.ts";
 import { PartitionState } from "./partition-state.ts";
 import * as reading from "./reading.ts";
 import type { ReplicatedEntity } from "./replicated-entity.ts";
-import type { Slot } from "./slot.ts";
-import * as takeover from "./taking-over.ts";
+import type { Slot } from "./copy/slot.ts";
+import * as takeover from "./election/taking-over.ts";
 import { limits, timing } from "./timing.ts";
-import type { Waiter } from "./waiters.ts";
+import type { Waiter } from "./primary/waiters.ts";
 
 type Effects = readonly ReplicationEffect[];
 

@@ -1,7 +1,7 @@
 /**
  * The calls of one caller, a client or a node: their numbers, when each may leave, what follows a
  * failed attempt, and which results the cluster may forget. Promises, timers and links are with the
- * drivers, `client/caller.ts` and `node/calls/node-caller.ts`.
+ * drivers, `client/caller.ts` and `runtime/calls/node-caller.ts`.
  *
  *     begin ─▶ (waits its turn) ─▶ attempt ─▶ answer, deadline, cancellation ─▶ end
  *                                     ▲  └─▶ failed ─ settle ───────────────────┘

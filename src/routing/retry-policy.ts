@@ -27,7 +27,7 @@ import type { WhenSplit } from "../model/acks.ts";
 import type { ErrorCode } from "../model/error.ts";
 import type { Random } from "../model/random.ts";
 import type { FailureCode } from "../wire/messages.ts";
-import { callBackOff, fullJitterMs } from "./back-off.ts";
+import { callBackOff, fullJitterMs } from "../model/back-off.ts";
 import type { RetryBudget } from "./retry-budget.ts";
 
 /** Most attempts in a row without a back-off, in case two nodes keep naming each other. */

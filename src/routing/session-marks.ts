@@ -5,8 +5,8 @@
  */
 import { LatticeError } from "../model/error.ts";
 import type { PartitionId } from "../model/ids.ts";
-import { isNewerMark } from "../model/mark.ts";
-import type { Mark, SeenMark } from "../model/mark.ts";
+import { isNewerMark } from "../model/log-position.ts";
+import type { Mark, SeenMark } from "../model/log-position.ts";
 import { readToken, writeToken } from "../wire/session-token.ts";
 
 export class SessionMarks {

@@ -4,8 +4,8 @@
  */
 import type { EntityName, WriterId } from "../model/ids.ts";
 import type { HybridTime } from "../model/time.ts";
-import { readDelta, writeDelta } from "./delta-bytes.ts";
-import type { WorkingDocument } from "./document-section.ts";
+import { readDelta, writeDelta } from "./encoding/delta-bytes.ts";
+import type { WorkingDocument } from "./documents/document-section.ts";
 import type { CommitBody, CommitLike } from "./commit-like.ts";
 import type { Operation } from "./operation.ts";
 

@@ -2,12 +2,12 @@
  * Joins two copies of an entity, and applies postponed operations whose predecessors are now
  * present.
  */
-import { Contents } from "./contents.ts";
-import { DedupeTable } from "./dedupe.ts";
-import { DocumentSection } from "./document-section.ts";
+import { Contents } from "./crdt/contents.ts";
+import { DedupeTable } from "./envelope/dedupe.ts";
+import { DocumentSection } from "./documents/document-section.ts";
 import type { EntityParts } from "./entity-parts.ts";
 import { performCommit, settleDeferred } from "./operation-effects.ts";
-import { Outbox } from "./outbox.ts";
+import { Outbox } from "./envelope/outbox.ts";
 import { Postponed } from "./postponed.ts";
 
 /** Afterwards `mine` holds the commits of both. */

@@ -5,11 +5,11 @@
  */
 import type { EntityName } from "../model/ids.ts";
 import type { HybridTime } from "../model/time.ts";
-import type { CausalVector } from "./causal-vector.ts";
-import type { Contents } from "./contents.ts";
-import type { DedupeTable } from "./dedupe.ts";
-import type { DocumentSection } from "./document-section.ts";
-import type { Outbox } from "./outbox.ts";
+import type { CausalVector } from "./crdt/causal-vector.ts";
+import type { Contents } from "./crdt/contents.ts";
+import type { DedupeTable } from "./envelope/dedupe.ts";
+import type { DocumentSection } from "./documents/document-section.ts";
+import type { Outbox } from "./envelope/outbox.ts";
 import type { Postponed } from "./postponed.ts";
 
 /** The parts that are stored. */

@@ -4,17 +4,17 @@
  */
 import { utf8Length } from "../codec/utf8.ts";
 import type { MapKind, Shape } from "../definition/kinds.ts";
-import { checkKnownNames } from "../definition/known-names.ts";
-import { isRecord } from "../definition/options.ts";
+import { checkKnownNames } from "../definition/checks/known-names.ts";
+import { isRecord } from "../definition/checks/options.ts";
 import { DataError } from "../model/data-error.ts";
 import { isSharedKind } from "../model/documents.ts";
 import { limits } from "../model/limits.ts";
 import { shown, shownForNumber } from "../model/shown.ts";
 import { setProperty, type Value } from "../model/value.ts";
-import { canonicalKey } from "./canonical-key.ts";
+import { canonicalKey } from "./crdt/canonical-key.ts";
 import { isEmpty } from "./documents/values.ts";
-import type { AnyKind } from "./draft-node.ts";
-import { fieldKey, tagOf } from "./field-tag.ts";
+import type { AnyKind } from "./drafts/draft-node.ts";
+import { fieldKey, tagOf } from "./crdt/field-tag.ts";
 import type { Fields } from "./whole-state.ts";
 
 /**

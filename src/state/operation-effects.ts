@@ -6,13 +6,13 @@
  * commits that it had seen are present; until then that part is deferred.
  */
 import { unreachable } from "../model/assert.ts";
-import type { EntryFields } from "./cell-entry.ts";
+import type { EntryFields } from "./crdt/cell-entry.ts";
 import type { StateCommit } from "./commit.ts";
-import { Contents } from "./contents.ts";
-import { DedupeTable } from "./dedupe.ts";
-import { DocumentSection } from "./document-section.ts";
+import { Contents } from "./crdt/contents.ts";
+import { DedupeTable } from "./envelope/dedupe.ts";
+import { DocumentSection } from "./documents/document-section.ts";
 import type { EntityParts } from "./entity-parts.ts";
-import { documentField, feedField } from "./field-tag.ts";
+import { documentField, feedField } from "./crdt/field-tag.ts";
 import type {
   AddOperation,
   EditsOperation,
@@ -22,14 +22,14 @@ import type {
   TextOperation,
   WriteOperation,
 } from "./operation.ts";
-import { Outbox, sendsPerCommitMax, sequenceOfSend } from "./outbox.ts";
-import type { OutboxEntry } from "./outbox.ts";
+import { Outbox, sendsPerCommitMax, sequenceOfSend } from "./envelope/outbox.ts";
+import type { OutboxEntry } from "./envelope/outbox.ts";
 import { Postponed } from "./postponed.ts";
 import type { DeferrableOperation } from "./postponed.ts";
-import { floorKey, seenPart } from "./seen.ts";
-import type { Removal, Seen } from "./seen.ts";
-import { requestOf } from "./send.ts";
-import { valueBytes } from "./stored-value.ts";
+import { floorKey, seenPart } from "./crdt/seen.ts";
+import type { Removal, Seen } from "./crdt/seen.ts";
+import { requestOf } from "./envelope/send.ts";
+import { valueBytes } from "./crdt/stored-value.ts";
 
 /** Applies the next commit of its writer. */
 export function performCommit(parts: EntityParts, commit: StateCommit): void {

@@ -7,10 +7,10 @@
  */
 import type { WriterId } from "../model/ids.ts";
 import type { Value } from "../model/value.ts";
-import type { EndedCall } from "./call-record.ts";
+import type { EndedCall } from "./envelope/call-record.ts";
 import type { TextEdit } from "./documents/text-edit.ts";
-import type { Seen } from "./seen.ts";
-import type { SendId, SendRequest, TimedSend } from "./send.ts";
+import type { Seen } from "./crdt/seen.ts";
+import type { SendId, SendRequest, TimedSend } from "./envelope/send.ts";
 
 export type Path = readonly string[];
 

@@ -2,13 +2,13 @@
 import type { Plain, Shape } from "../definition/kinds.ts";
 import { isSharedKind, sharedTypes } from "../model/documents.ts";
 import type { Value } from "../model/value.ts";
-import { isPresent } from "./dict-node.ts";
+import { isPresent } from "./crdt/dict-node.ts";
 import { isEmpty, plainOfRoot } from "./documents/values.ts";
 import type { Entity } from "./entity.ts";
-import { kindOf, sharedFieldKey } from "./field-tag.ts";
-import { plainOfNode, recordOf } from "./plain-node.ts";
-import { stateShape } from "./state-shape.ts";
-import type { FieldShape } from "./state-shape.ts";
+import { kindOf, sharedFieldKey } from "./crdt/field-tag.ts";
+import { plainOfNode, recordOf } from "./crdt/plain-node.ts";
+import { stateShape } from "./drafts/state-shape.ts";
+import type { FieldShape } from "./drafts/state-shape.ts";
 
 /**
  * A new object with one property per field that has a value; an extreme without any observed value

@@ -8,7 +8,7 @@
  */
 import { LatticeError } from "../model/error.ts";
 import type { WriterId } from "../model/ids.ts";
-import type { CausalVector } from "./causal-vector.ts";
+import type { CausalVector } from "./crdt/causal-vector.ts";
 import type { StateCommit } from "./commit.ts";
 import type { ConfirmOperation, RemoveOperation } from "./operation.ts";
 

@@ -11,16 +11,16 @@
 import type { MapKind } from "../definition/kinds.ts";
 import { hybridTimeToMs, type HybridTime } from "../model/time.ts";
 import { setProperty, type Value } from "../model/value.ts";
-import { canonicalKey } from "./canonical-key.ts";
-import type { CausalVector } from "./causal-vector.ts";
-import { versionIn } from "./code-version.ts";
-import { counterValue } from "./counter-run.ts";
-import { asCell, isPresent } from "./dict-node.ts";
-import type { StateNode } from "./dict-node.ts";
-import { DocumentSection } from "./document-section.ts";
-import type { AnyKind } from "./draft-node.ts";
+import { canonicalKey } from "./crdt/canonical-key.ts";
+import type { CausalVector } from "./crdt/causal-vector.ts";
+import { versionIn } from "./envelope/code-version.ts";
+import { counterValue } from "./crdt/counter-run.ts";
+import { asCell, isPresent } from "./crdt/dict-node.ts";
+import type { StateNode } from "./crdt/dict-node.ts";
+import { DocumentSection } from "./documents/document-section.ts";
+import type { AnyKind } from "./drafts/draft-node.ts";
 import type { Entity } from "./entity.ts";
-import { storedExpiryIn } from "./expiry.ts";
+import { storedExpiryIn } from "./envelope/expiry.ts";
 import {
   documentField,
   expiryField,
@@ -29,12 +29,12 @@ import {
   pathLengthOf,
   sharedFieldKey,
   versionField,
-} from "./field-tag.ts";
-import type { OperationList } from "./operation-list.ts";
+} from "./crdt/field-tag.ts";
+import type { OperationList } from "./drafts/operation-list.ts";
 import type { Path } from "./operation.ts";
-import { plainOfCell, recordOf } from "./plain-node.ts";
-import { nothingSeen } from "./seen.ts";
-import type { FieldShape } from "./state-shape.ts";
+import { plainOfCell, recordOf } from "./crdt/plain-node.ts";
+import { nothingSeen } from "./crdt/seen.ts";
+import type { FieldShape } from "./drafts/state-shape.ts";
 import { loadedYjs } from "./yjs.ts";
 
 /** By field, as deep as its tag says. Elements of sets stand by their canonical keys. */

@@ -4,8 +4,8 @@
  */
 import { loadDocuments, type Client } from "../client/client.ts";
 import { lazily } from "../client/searcher.ts";
-import { createHandle, stageOf, type HandleOf } from "../definition/handle.ts";
-import type { CallOptions } from "../definition/call-options.ts";
+import { createHandle, stageOf, type HandleOf } from "../definition/calling/handle.ts";
+import type { CallOptions } from "../definition/calling/call-options.ts";
 import type { Searcher } from "../definition/search.ts";
 import { checkKey } from "../model/names.ts";
 import { asyncDisposable } from "../platform/async-disposable.ts";

@@ -12,7 +12,7 @@ import { LatticeError } from "../model/error.ts";
 import type { Acks } from "../model/acks.ts";
 import type { NodeId } from "../model/ids.ts";
 import { beginNode } from "../node/launch.ts";
-import type { Buggify } from "../node/buggify.ts";
+import type { Buggify } from "../runtime/buggify.ts";
 import type { LatticeNode } from "../node/lattice-node.ts";
 import { checkNodeOptions, type NodeSettings } from "../node/options.ts";
 import type { Logger } from "../platform/platform.ts";

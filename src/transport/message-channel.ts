@@ -5,9 +5,14 @@
  * states the reason.
  */
 import type { Timers } from "../platform/platform.ts";
-import type { CallKeys } from "../wire/field.ts";
-import { LinkDecoder, LinkEncoder, newestProtocol, type FrameLimits } from "../wire/link-codec.ts";
-import type { EncodedTable } from "../wire/encoded-table.ts";
+import type { CallKeys } from "../wire/codecs/field.ts";
+import {
+  LinkDecoder,
+  LinkEncoder,
+  newestProtocol,
+  type FrameLimits,
+} from "../wire/codecs/link-codec.ts";
+import type { EncodedTable } from "../wire/codecs/encoded-table.ts";
 import type { LinkKind } from "../wire/link-rules.ts";
 import type { CallMessage, Message } from "../wire/messages.ts";
 import type { HttpHeaders } from "./http.ts";

@@ -7,7 +7,7 @@
 import { limits } from "../model/limits.ts";
 import { messageCodes } from "./message-codes.ts";
 import type { MessageType } from "./message-codes.ts";
-import type { NameLimits } from "./link-names.ts";
+import type { NameLimits } from "./codecs/link-names.ts";
 
 export type LinkKind = "greeting" | "from-client" | "to-client" | "control" | "data" | "bulk";
 

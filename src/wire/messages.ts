@@ -2,9 +2,9 @@
  * Every message that crosses the network, as one union. A frame holds one or more messages of one
  * channel, in order. See `README.md` for the bytes and the handshake.
  */
-import type { CallTerms } from "../model/call-terms.ts";
+import type { CallTerms } from "../model/call-metadata.ts";
 import type { BootId, NodeId, PartitionId, ProcessId } from "../model/ids.ts";
-import type { Mark, SeenMark } from "../model/mark.ts";
+import type { Mark, SeenMark } from "../model/log-position.ts";
 import type { ErrorCode } from "../model/error.ts";
 import type { MemberIdentity, MembershipMessage } from "./membership-messages.ts";
 import type { ReplicationMessage } from "./replication-messages.ts";

@@ -152,7 +152,7 @@ export type PartitionMessage =
   | { readonly type: "hello"; readonly standing: Standing };
 
 /**
- * How long calls are remembered (`replication/call-memory.ts`), in milliseconds of the cluster's
+ * How long calls are remembered (`replication/primary/call-memory.ts`), in milliseconds of the cluster's
  * time. Neither ever decreases.
  */
 export interface Horizon {

@@ -11,7 +11,7 @@
 import { LatticeError } from "../model/error.ts";
 import type { PartitionId } from "../model/ids.ts";
 import { limits } from "../model/limits.ts";
-import type { Mark } from "../model/mark.ts";
+import type { Mark } from "../model/log-position.ts";
 
 export interface SessionToken {
   /** Partition count of the cluster that it is from. */

@@ -7,7 +7,7 @@ import type { Page } from "playwright-core";
 import { patienceMs } from "../../scripts/cluster/patience.ts";
 import { until } from "../../scripts/cluster/until.ts";
 import { resendMsMax } from "../../src/client/offline/call-queue.ts";
-import { idempotencyKeyMs } from "../../src/functions/retention.ts";
+import { idempotencyKeyMs } from "../../src/runtime/turns/retention.ts";
 import { openModule, reloadStored } from "../support/open-page.ts";
 import { requires } from "../support/requires.ts";
 import { TcpProxy } from "../support/tcp-proxy.ts";

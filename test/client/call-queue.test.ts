@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { CallQueue, refusedMsMax } from "../../src/client/offline/call-queue.ts";
 import type { Database, KeptCall } from "../../src/client/offline/database.ts";
-import type { HandleCall } from "../../src/definition/handle.ts";
+import type { HandleCall } from "../../src/definition/calling/handle.ts";
 import { LatticeError, type ErrorCode } from "../../src/model/error.ts";
 import { VirtualTime } from "../../src/platform/virtual/virtual-time.ts";
 

@@ -8,7 +8,7 @@ import {
 } from "../../src/definition/function-definition.ts";
 import { crdt } from "../../src/definition/kinds.ts";
 import { timerDelayMsMax } from "../../src/definition/timers.ts";
-import { kindDepthMax } from "../../src/definition/shape.ts";
+import { kindDepthMax } from "../../src/definition/checks/shape.ts";
 import { refuses } from "../support/refuses.ts";
 
 /** As plain JavaScript would call it. */

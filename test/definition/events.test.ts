@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { defineFunction, event, on } from "../../src/entry/main.ts";
-import { Registry } from "../../src/functions/registry.ts";
+import { Registry } from "../../src/runtime/registry/registry.ts";
 
 const { rang } = defineFunction({ state: {}, events: { rang: event() }, handlers: {} }).events;
 const define = (parts: object) =>

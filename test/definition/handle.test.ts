@@ -2,12 +2,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { inspect } from "node:util";
-import { createAskHandle } from "../../src/definition/ask-handle.ts";
+import { createAskHandle } from "../../src/definition/calling/ask-handle.ts";
 import { defineFunction } from "../../src/definition/define-function.ts";
-import type { Handle, HandleCall, HandleWatch } from "../../src/definition/handle.ts";
-import { createHandle } from "../../src/definition/handle.ts";
+import type { Handle, HandleCall, HandleWatch } from "../../src/definition/calling/handle.ts";
+import { createHandle } from "../../src/definition/calling/handle.ts";
 import { crdt } from "../../src/definition/kinds.ts";
-import { createSender } from "../../src/definition/sender.ts";
+import { createSender } from "../../src/definition/calling/sender.ts";
 import { refuses } from "../support/refuses.ts";
 
 const definition = defineFunction({

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { applySchema, handler, schemaOf } from "../../src/definition/handler.ts";
-import type { SchemaResult, StandardSchema } from "../../src/definition/standard-schema.ts";
+import type { SchemaResult, StandardSchema } from "../../src/definition/checks/standard-schema.ts";
 import { refuses } from "../support/refuses.ts";
 
 function quantity(value: unknown): SchemaResult<number> {

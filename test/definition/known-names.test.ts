@@ -1,7 +1,7 @@
 /** Guesses at what a wrong name was meant to be. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { didYouMean } from "../../src/definition/known-names.ts";
+import { didYouMean } from "../../src/definition/checks/known-names.ts";
 
 test("a suggestion is made only when something is near", () => {
   assert.equal(didYouMean("ad", ["add", "checkOut"]), " (did you mean 'add'?)");

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { boolean, checkOptions, hidden, integer } from "../../src/definition/options.ts";
+import { boolean, checkOptions, hidden, integer } from "../../src/definition/checks/options.ts";
 import { refuses } from "../support/refuses.ts";
 
 const rules = {

@@ -9,10 +9,10 @@ import { test } from "node:test";
 import { repositoryRoot } from "../../scripts/checks/source-files.ts";
 import { verbs } from "../../src/cli/verbs.ts";
 import { checkConnectOptions } from "../../src/client/connect-options.ts";
-import { mergeCallOptions } from "../../src/definition/call-options.ts";
+import { mergeCallOptions } from "../../src/definition/calling/call-options.ts";
 import { checkFunctionOptions } from "../../src/definition/function-options.ts";
 import { errorCodes, LatticeError } from "../../src/model/error.ts";
-import type { NodeEvent } from "../../src/node/events/node-event.ts";
+import type { NodeEvent } from "../../src/runtime/diagnostics/node-event.ts";
 import { checkNodeOptions } from "../../src/node/options.ts";
 import { statedLimits } from "./stated-limits.ts";
 

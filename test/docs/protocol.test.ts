@@ -4,8 +4,8 @@ import { readdirSync, readFileSync } from "node:fs";
 import path from "node:path";
 import { test } from "node:test";
 import { repositoryRoot, sourceFiles } from "../../scripts/checks/source-files.ts";
-import { mutants as diskMutants } from "../model/disks/rules.ts";
-import { mutants as otherMutants } from "../model/replication/rules.ts";
+import { mutants as diskMutants } from "../model-checking/disks/rules.ts";
+import { mutants as otherMutants } from "../model-checking/replication/rules.ts";
 
 const mutants = { ...otherMutants, ...diskMutants };
 const folder = "src/replication";
@@ -43,7 +43,7 @@ test("citations are read in every form that comments have", () => {
 });
 
 test("every rule that is cited stands in the specification", () => {
-  const places = ["src/", "scripts/simulation/", "test/model/", "test/replication/"];
+  const places = ["src/", "scripts/simulation/", "test/model-checking/", "test/replication/"];
   const files = sourceFiles(repositoryRoot, [".ts", ".md"]).filter((file) =>
     places.some((place) => file.startsWith(place)),
   );

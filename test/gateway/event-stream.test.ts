@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
 import { eventOf, EventStream, keepAliveMs } from "../../src/gateway/event-stream.ts";
 import { LatticeError } from "../../src/model/error.ts";
-import { SharedWatches } from "../../src/node/calls/shared-watches.ts";
+import { SharedWatches } from "../../src/features/watch/shared-watches.ts";
 import type { Timers } from "../../src/platform/platform.ts";
 
 /** Timers that run when the test says so. */

@@ -6,7 +6,7 @@ import { defineFunction } from "../../src/definition/define-function.ts";
 import { doctorOf } from "../../src/gateway/views/doctor.ts";
 import { failuresOf } from "../../src/gateway/views/failures.ts";
 import { refusedOf } from "../../src/gateway/views/refused.ts";
-import { anybody } from "../../src/node/access/access.ts";
+import { anybody } from "../../src/runtime/clients/access.ts";
 import { reportOf, type Topic } from "../../src/node/reports/reports.ts";
 import type { RefusedSendView } from "../../src/views/views.ts";
 import { VirtualCluster } from "../node/support/virtual-cluster.ts";

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { entryOf, lineOf } from "../../src/gateway/admin/state-lines.ts";
-import type { StateEntry } from "../../src/node/transfer/state-entry.ts";
+import type { StateEntry } from "../../src/features/backup/state-entry.ts";
 import { anyValue } from "../codec/values.ts";
 
 const time = fc.integer({ min: 0, max: 4e12 });

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setupFindingsOf } from "../../src/gateway/views/doctor.ts";
 import { percentilesOf } from "../../src/gateway/views/percentiles.ts";
-import { EventHistory, historyLengthMax } from "../../src/node/events/event-history.ts";
+import { EventHistory, historyLengthMax } from "../../src/runtime/diagnostics/event-history.ts";
 import { changesMax, changesOf } from "../../src/views/changes.ts";
 import { changeRow } from "../../src/views/rows.ts";
 

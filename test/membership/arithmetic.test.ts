@@ -1,11 +1,11 @@
 /** The formulas, by table. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { retransmitLimit } from "../../src/membership/gossip.ts";
-import { Pace } from "../../src/membership/pace.ts";
-import { watchedBy } from "../../src/membership/prober.ts";
-import { pushPullFactor } from "../../src/membership/push-pull.ts";
-import { Suspicions } from "../../src/membership/suspicions.ts";
+import { retransmitLimit } from "../../src/membership/dissemination/gossip.ts";
+import { Pace } from "../../src/membership/detection/pace.ts";
+import { watchedBy } from "../../src/membership/detection/prober.ts";
+import { pushPullFactor } from "../../src/membership/dissemination/push-pull.ts";
+import { Suspicions } from "../../src/membership/detection/suspicions.ts";
 
 function table<Row extends readonly unknown[]>(
   rows: readonly (readonly [...Row, number])[],

@@ -1,7 +1,7 @@
 /** Whom a node asks for the time, and what it makes of the answers. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ClusterClock } from "../../src/membership/cluster-clock.ts";
+import { ClusterClock } from "../../src/membership/clock/cluster-clock.ts";
 import type { Membership } from "../../src/membership/membership.ts";
 import { hybridTicksPerMs } from "../../src/model/time.ts";
 import { ack, nextPing, peer, runAlone, sent, singleCore } from "./support/single-core.ts";

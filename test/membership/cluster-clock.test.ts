@@ -1,7 +1,11 @@
 /** The time of the cluster as one process has it: corrected by readings, never by the wall clock. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ClusterClock, clockSkewMsMax, slewMsPerMs } from "../../src/membership/cluster-clock.ts";
+import {
+  ClusterClock,
+  clockSkewMsMax,
+  slewMsPerMs,
+} from "../../src/membership/clock/cluster-clock.ts";
 import { hybridTicksPerMs, hybridTimeToMs } from "../../src/model/time.ts";
 
 const wallMs = Date.UTC(2026, 0);

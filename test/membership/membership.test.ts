@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { memberCountMax, recordCountMax } from "../../src/membership/member-table.ts";
-import { watchedBy } from "../../src/membership/prober.ts";
+import { watchedBy } from "../../src/membership/detection/prober.ts";
 import {
   ack,
   nextPing,

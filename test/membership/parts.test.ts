@@ -2,13 +2,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EffectSink } from "../../src/membership/effects.ts";
-import { Gossip, newsCountMax } from "../../src/membership/gossip.ts";
+import { Gossip, newsCountMax } from "../../src/membership/dissemination/gossip.ts";
 import { IdHolders } from "../../src/membership/id-holders.ts";
 import { digestPart, type Member } from "../../src/membership/member.ts";
 import { MemberTable } from "../../src/membership/member-table.ts";
 import { PlacementSet } from "../../src/membership/placement.ts";
-import { ShuffledCycle } from "../../src/membership/shuffled-cycle.ts";
-import { splitStatements } from "../../src/membership/statement-size.ts";
+import { ShuffledCycle } from "../../src/membership/detection/shuffled-cycle.ts";
+import { splitStatements } from "../../src/membership/dissemination/statement-size.ts";
 import { limits } from "../../src/model/limits.ts";
 import type { MemberUpdate } from "../../src/wire/membership-messages.ts";
 import { Link } from "../wire/link.ts";

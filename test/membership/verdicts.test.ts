@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Membership } from "../../src/membership/membership.ts";
-import { relayCountMax } from "../../src/membership/relays.ts";
+import { relayCountMax } from "../../src/membership/detection/relays.ts";
 import {
   ack,
   nextPing,

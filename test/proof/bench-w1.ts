@@ -22,7 +22,7 @@ const slowly = "    for (let n = 0, x = 1; n < 200_000; n++) x = Math.sqrt(x + n
 async function run({ control, smoke, say }: ProofOptions): Promise<Verdict> {
   const plant = control ? Plant.create() : undefined;
   try {
-    plant?.change("src/node/calls/call-server.ts", served, served + slowly);
+    plant?.change("src/runtime/calls/call-server.ts", served, served + slowly);
     const folder = await mkdtemp(path.join(tmpdir(), "latticework-bench-"));
     const json = path.join(folder, "bench.json");
     const words = [...(smoke ? ["--smoke"] : ["w1"]), "--json", json];

@@ -103,7 +103,7 @@ async function run({ control, smoke: isSmoke, say }: ProofOptions): Promise<Verd
 function wallClockPlant(): Plant {
   const plant = Plant.create();
   plant.change(
-    "src/node/partitions/entity-store.ts",
+    "src/runtime/partitions/entity-store.ts",
     "return this.#clusterClock.stamp(now);",
     "return Math.max(now, this.#clock.wallNow() * 1_024);",
   );

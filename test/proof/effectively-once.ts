@@ -70,7 +70,7 @@ async function run({ control, smoke: isSmoke, say }: ProofOptions): Promise<Verd
 function forgetfulPlant(): Plant {
   const plant = Plant.create();
   plant.change(
-    "src/functions/turn-runner.ts",
+    "src/runtime/turns/turn-runner.ts",
     "const known = open.entity.dedupe.lookup(dedupeName(turn), terms, request);",
     'const known = { type: "new" };',
   );

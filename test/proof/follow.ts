@@ -69,7 +69,7 @@ async function stageOf({ client }: Shipping, name: "sorter" | "truck") {
 export const proof = shippingProof({
   control: "a source passes its seventh event on twice",
   fault: [
-    "src/functions/events/pump.ts",
+    "src/features/events/pump.ts",
     "feed.move(follower, { next, after: recipient });",
     "if (next === 7) this.#send(calls.get(recipient)!());",
   ],

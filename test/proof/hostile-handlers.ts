@@ -146,7 +146,7 @@ async function run({ control, smoke, say }: ProofOptions): Promise<Verdict> {
 /** What was changed by a handler that threw is committed. */
 function careless(): Plant {
   const plant = Plant.create();
-  const file = "src/functions/turn-runner.ts";
+  const file = "src/runtime/turns/turn-runner.ts";
   plant.change(
     file,
     "    turn.revoke();\n    const error = this.#errorOf(turn, thrown);\n",

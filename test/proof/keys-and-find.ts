@@ -104,7 +104,7 @@ async function find({ client, smoke }: Shipping, depots: number) {
 export const proof = shippingProof({
   control: "a page of keys begins with the last key of the one before",
   fault: [
-    "src/search/key-list.ts",
+    "src/features/search/query/key-list.ts",
     "compareTexts(name, last) > 0",
     "compareTexts(name, last) >= 0",
   ],

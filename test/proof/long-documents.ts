@@ -146,7 +146,7 @@ function parsedBytes(update: Uint8Array): number {
 export const proof = clusterProof("test/proof/functions/documents.ts", {
   control: "a fresh document keeps the history",
   fault: [
-    "src/state/document-draft.ts",
+    "src/state/drafts/document-draft.ts",
     "? fresh : undefined",
     "? requireYjs().encodeStateAsUpdate(document) : undefined",
   ],

@@ -45,7 +45,7 @@ function faultyPlant(): Plant {
     "range(`p:${String(partition)}:${String(this.#ring.servers?.length)}`, this.#count)",
   );
   plant.change("src/membership/placement.ts", "reassignDelayMs = 10_000", "reassignDelayMs = 1");
-  const ownerChanges = "src/replication/owner-changes.ts";
+  const ownerChanges = "src/replication/primary/owner-changes.ts";
   plant.change(ownerChanges, "missing.length > 0", "present.length < around.replicas");
   plant.change(ownerChanges, "if (ready.length < around.table.length) return [];", "");
   return plant;

@@ -231,7 +231,7 @@ async function run({ control, smoke: isSmoke, say }: ProofOptions): Promise<Verd
 function rememberingPlant(): Plant {
   const plant = Plant.create();
   plant.change(
-    "src/node/sessions/client-sessions.ts",
+    "src/runtime/clients/client-sessions.ts",
     "    this.#sessions.delete(session.link);\n",
     "",
   );

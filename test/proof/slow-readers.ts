@@ -214,7 +214,7 @@ async function run(stage: Stage<Functions>) {
 export const proof = clusterProof("test/proof/functions/documents.ts", {
   control: "an editor that has fallen behind is not sent what it has missed",
   fault: [
-    "src/node/documents/document-room.ts",
+    "src/features/documents/document-room.ts",
     "(document, vector)]",
     "(document, known === 0 ? vector : yjs.encodeStateVector(document))]",
   ],

@@ -112,7 +112,7 @@ function waitUntil(at: number): Promise<void> {
 function forgetfulPlant(): Plant {
   const plant = Plant.create();
   plant.change(
-    "src/functions/turn-runner.ts",
+    "src/runtime/turns/turn-runner.ts",
     "!turn.draft!.take(timer, now)",
     "!turn.draft!.timers.list().some(({ id }) => id === timer.id)",
   );

@@ -74,7 +74,7 @@ async function run({ cluster, client, smoke, say }: Stage<Functions>) {
 export const proof = clusterProof("test/proof/functions/documents.ts", {
   control: "nodes undo what a client has typed offline",
   fault: [
-    "src/state/document-draft.ts",
+    "src/state/drafts/document-draft.ts",
     "?? judge(step)",
     '?? (update.length > 200 ? "" : judge(step))',
   ],

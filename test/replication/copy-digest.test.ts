@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { hash53 } from "../../src/codec/hash53.ts";
-import { Copy } from "../../src/replication/copy.ts";
+import { Copy } from "../../src/replication/copy/copy.ts";
 import type { ReplicatedEntity } from "../../src/replication/replicated-entity.ts";
 
 /** An entity whose digest is as large as real ones are. */

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { crdt } from "../../src/definition/kinds.ts";
-import { Copy } from "../../src/replication/copy.ts";
+import { Copy } from "../../src/replication/copy/copy.ts";
 import { Draft, upkeepDefault } from "../../src/state/draft.ts";
 import { Entity } from "../../src/state/entity.ts";
 import { plainOf } from "../../src/state/plain.ts";

@@ -3,14 +3,14 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { crdt } from "../../src/definition/kinds.ts";
-import { Copy } from "../../src/replication/copy.ts";
-import { Replay } from "../../src/replication/replay.ts";
+import { Copy } from "../../src/replication/copy/copy.ts";
+import { Replay } from "../../src/replication/copy/replay.ts";
 import type { EntityFactory } from "../../src/replication/replicated-entity.ts";
 import { limits } from "../../src/replication/timing.ts";
 import type { StateCommit } from "../../src/state/commit.ts";
 import { Draft } from "../../src/state/draft.ts";
 import { Entity } from "../../src/state/entity.ts";
-import { restingDigestOf } from "../../src/state/first-commit.ts";
+import { restingDigestOf } from "../../src/state/encoding/first-commit.ts";
 
 const shape = { count: crdt.counter(), name: crdt.register("?"), text: crdt.text() };
 const names = ["a", "b", "c"].map((key) => `counter/${key}`);

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ProcessId } from "../../src/model/ids.ts";
-import { Copy } from "../../src/replication/copy.ts";
+import { Copy } from "../../src/replication/copy/copy.ts";
 import { timing } from "../../src/replication/timing.ts";
 import type { Commit, PartitionMessage } from "../../src/wire/replication-messages.ts";
 import { commitSets, commitThat } from "./support/commit-set.ts";

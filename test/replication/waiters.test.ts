@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Acks } from "../../src/model/acks.ts";
 import { Outlet } from "../../src/replication/outlet.ts";
-import { Waiters, type Movement } from "../../src/replication/waiters.ts";
+import { Waiters, type Movement } from "../../src/replication/primary/waiters.ts";
 
 function waiting(...acks: readonly Acks[]) {
   const waiters = new Waiters();

@@ -23,6 +23,6 @@ test("every mutant applies to the source as it is, and compiles", () => {
 
 test("a mutant that names what is not there does not compile", () => {
   const before = "export const plainTerms";
-  const hunks = [{ file: "src/model/call-terms.ts", before, after: `gone();\n${before}` }];
+  const hunks = [{ file: "src/model/call-metadata.ts", before, after: `gone();\n${before}` }];
   assert.match(compiler.complaint({ name: "stale", text: "", hunks }), /Cannot find name 'gone'/);
 });

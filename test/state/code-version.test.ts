@@ -2,11 +2,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crdt } from "../../src/definition/kinds.ts";
-import type { Code } from "../../src/state/code-version.ts";
+import type { Code } from "../../src/state/envelope/code-version.ts";
 import type { StateCommit } from "../../src/state/commit.ts";
 import { Draft } from "../../src/state/draft.ts";
 import { Entity } from "../../src/state/entity.ts";
-import { versionField } from "../../src/state/field-tag.ts";
+import { versionField } from "../../src/state/crdt/field-tag.ts";
 import { onTheWire } from "./histories.ts";
 
 const shape = { total: crdt.counter(), tags: crdt.set<string>() };

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import type { EndedCall } from "../../src/state/call-record.ts";
-import { DedupeTable } from "../../src/state/dedupe.ts";
+import type { EndedCall } from "../../src/state/envelope/call-record.ts";
+import { DedupeTable } from "../../src/state/envelope/dedupe.ts";
 import { Draft } from "../../src/state/draft.ts";
 import { Entity } from "../../src/state/entity.ts";
-import { callDigest } from "../../src/state/outcome.ts";
-import type { Outcome } from "../../src/state/outcome.ts";
+import { callDigest } from "../../src/state/envelope/outcome.ts";
+import type { Outcome } from "../../src/state/envelope/outcome.ts";
 
 const none: Outcome = { type: "ok", value: new Uint8Array(0) };
 const numbered = (byte: number): Outcome => ({ type: "ok", value: Uint8Array.of(byte) });

@@ -14,11 +14,11 @@ import { Step } from "../../src/state/documents/step.ts";
 import { keepFormatting } from "../../src/state/documents/text.ts";
 import { Draft } from "../../src/state/draft.ts";
 import { Entity } from "../../src/state/entity.ts";
-import { freshDocument } from "../../src/state/fresh-document.ts";
+import { freshDocument } from "../../src/state/documents/fresh-document.ts";
 import { plainOf, writtenOf } from "../../src/state/plain.ts";
 import { useYjs } from "../../src/state/yjs.ts";
 import { fieldsFromPlain } from "../../src/state/fields-from-plain.ts";
-import { documentIdOf } from "../../src/state/refit.ts";
+import { documentIdOf } from "../../src/state/documents/refit.ts";
 import { wholeStateOf } from "../../src/state/whole-state.ts";
 
 useYjs(Y);

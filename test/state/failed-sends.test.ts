@@ -3,9 +3,9 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { Draft } from "../../src/state/draft.ts";
 import { Entity } from "../../src/state/entity.ts";
-import { FailedSends, failedSendsMax } from "../../src/state/failed-sends.ts";
-import type { FailedSend } from "../../src/state/failed-sends.ts";
-import type { TimedSend } from "../../src/state/send.ts";
+import { FailedSends, failedSendsMax } from "../../src/state/envelope/failed-sends.ts";
+import type { FailedSend } from "../../src/state/envelope/failed-sends.ts";
+import type { TimedSend } from "../../src/state/envelope/send.ts";
 
 const name = "f/k";
 const refusal = { code: "not_found", message: "no such shop" };

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Draft } from "../../src/state/draft.ts";
 import { Entity } from "../../src/state/entity.ts";
-import { Feed } from "../../src/state/feed.ts";
+import { Feed } from "../../src/state/envelope/feed.ts";
 
 function commit(entity: Entity, writer: number, change: (draft: Draft) => void): Entity {
   const draft = new Draft({ entity, shape: {}, writer, hybridTime: entity.hybridTime + writer });

@@ -4,8 +4,8 @@ import { test } from "node:test";
 import { crdt } from "../../src/definition/kinds.ts";
 import { Draft } from "../../src/state/draft.ts";
 import { Entity } from "../../src/state/entity.ts";
-import { restingDigestOf } from "../../src/state/first-commit.ts";
-import type { Outcome } from "../../src/state/outcome.ts";
+import { restingDigestOf } from "../../src/state/encoding/first-commit.ts";
+import type { Outcome } from "../../src/state/envelope/outcome.ts";
 
 const shape = {
   count: crdt.counter(),

@@ -8,7 +8,7 @@ import { crdt } from "../../src/definition/kinds.ts";
 import type { StateCommit } from "../../src/state/commit.ts";
 import { Draft } from "../../src/state/draft.ts";
 import { Entity } from "../../src/state/entity.ts";
-import { okOutcome } from "../../src/state/outcome.ts";
+import { okOutcome } from "../../src/state/envelope/outcome.ts";
 
 export const shape = {
   counter: crdt.counter(),

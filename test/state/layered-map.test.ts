@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { LayeredMap } from "../../src/state/layered-map.ts";
+import { LayeredMap } from "../../src/state/crdt/layered-map.ts";
 
 const writes = fc.array(fc.record({ key: fc.nat(40), remove: fc.boolean(), fork: fc.nat(9) }), {
   maxLength: 200,

@@ -3,9 +3,9 @@ import { test } from "node:test";
 import type { CommitLike } from "../../src/state/commit-like.ts";
 import { Draft } from "../../src/state/draft.ts";
 import { Entity } from "../../src/state/entity.ts";
-import { failedSendsMax } from "../../src/state/failed-sends.ts";
-import { outboxBytesMax, sendsMax } from "../../src/state/outbox.ts";
-import type { SendRequest } from "../../src/state/send.ts";
+import { failedSendsMax } from "../../src/state/envelope/failed-sends.ts";
+import { outboxBytesMax, sendsMax } from "../../src/state/envelope/outbox.ts";
+import type { SendRequest } from "../../src/state/envelope/send.ts";
 
 let time = 0;
 

@@ -2,11 +2,11 @@
 import assert from "node:assert/strict";
 import { before, test } from "node:test";
 import { StateCommit } from "../../src/state/commit.ts";
-import { runsOf } from "../../src/state/counter-run.ts";
+import { runsOf } from "../../src/state/crdt/counter-run.ts";
 import { Entity } from "../../src/state/entity.ts";
 import type { Operation } from "../../src/state/operation.ts";
 import { plainOf } from "../../src/state/plain.ts";
-import { retireAtDefault } from "../../src/state/retirement.ts";
+import { retireAtDefault } from "../../src/state/crdt/retirement.ts";
 import { loadYjs } from "../../src/state/yjs.ts";
 import { name, shape } from "./histories.ts";
 import { Stream } from "./terms.ts";

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { crdt } from "../../src/definition/kinds.ts";
 import { Draft } from "../../src/state/draft.ts";
 import { Entity } from "../../src/state/entity.ts";
-import type { Outcome } from "../../src/state/outcome.ts";
+import type { Outcome } from "../../src/state/envelope/outcome.ts";
 import { plainOf } from "../../src/state/plain.ts";
 
 const shape = {

@@ -7,10 +7,10 @@ import type { Shape } from "../../src/definition/kinds.ts";
 import { LatticeError } from "../../src/model/error.ts";
 import { Draft } from "../../src/state/draft.ts";
 import { Entity } from "../../src/state/entity.ts";
-import { timersField } from "../../src/state/field-tag.ts";
+import { timersField } from "../../src/state/crdt/field-tag.ts";
 import { plainOf } from "../../src/state/plain.ts";
-import { nextDueAt, timerInputBytesMax, timersMax } from "../../src/state/timers.ts";
-import type { TimerSetting } from "../../src/state/timers.ts";
+import { nextDueAt, timerInputBytesMax, timersMax } from "../../src/state/envelope/timers.ts";
+import type { TimerSetting } from "../../src/state/envelope/timers.ts";
 import { viewOf } from "./view-of.ts";
 
 const shape = { names: crdt.map<string>(), count: crdt.counter() };

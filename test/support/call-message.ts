@@ -1,4 +1,4 @@
-import { plainTerms, type CallTerms } from "../../src/model/call-terms.ts";
+import { plainTerms, type CallTerms } from "../../src/model/call-metadata.ts";
 import type { CallMessage } from "../../src/wire/messages.ts";
 
 /** What a test says about a call: its terms and the rest, side by side. */

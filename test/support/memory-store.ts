@@ -1,12 +1,12 @@
 /** Keeps entities in one table, as `Store` for turns: what a node does over replication. */
 import type { Acks } from "../../src/model/acks.ts";
 import type { EntityName } from "../../src/model/ids.ts";
-import type { Mark } from "../../src/model/mark.ts";
+import type { Mark } from "../../src/model/log-position.ts";
 import type { HybridTime } from "../../src/model/time.ts";
 import { nextHybridTime } from "../../src/model/time.ts";
 import type { Clock } from "../../src/platform/platform.ts";
-import type { EntityAddress, OpenEntity } from "../../src/functions/entity-address.ts";
-import type { Confirmed, CopyStanding, Release, Store } from "../../src/functions/ports.ts";
+import type { EntityAddress, OpenEntity } from "../../src/runtime/turns/entity-address.ts";
+import type { Confirmed, CopyStanding, Release, Store } from "../../src/runtime/turns/ports.ts";
 import { Entity } from "../../src/state/entity.ts";
 import type { StateCommit } from "../../src/state/commit.ts";
 

@@ -2,14 +2,18 @@
 import { inspect } from "node:util";
 import { decodeValue, encodeValue } from "../../src/codec/value-bytes.ts";
 import type { Functions } from "../../src/definition/function-definition.ts";
-import { EntityAddress } from "../../src/functions/entity-address.ts";
-import type { AskRequest, Compute, TurnOutcome } from "../../src/functions/ports.ts";
-import { Registry } from "../../src/functions/registry.ts";
-import { ownTurn, type SubmittedTurn, type TurnRequest } from "../../src/functions/turn-request.ts";
-import type { TurnSettings } from "../../src/functions/turn-services.ts";
-import { turnSettingsDefault } from "../../src/functions/turn-services.ts";
-import { Turns } from "../../src/functions/turns.ts";
-import { plainTerms, type CallTerms } from "../../src/model/call-terms.ts";
+import { EntityAddress } from "../../src/runtime/turns/entity-address.ts";
+import type { AskRequest, Compute, TurnOutcome } from "../../src/runtime/turns/ports.ts";
+import { Registry } from "../../src/runtime/registry/registry.ts";
+import {
+  ownTurn,
+  type SubmittedTurn,
+  type TurnRequest,
+} from "../../src/runtime/turns/turn-request.ts";
+import type { TurnSettings } from "../../src/runtime/turns/turn-services.ts";
+import { turnSettingsDefault } from "../../src/runtime/turns/turn-services.ts";
+import { Turns } from "../../src/runtime/turns/turns.ts";
+import { plainTerms, type CallTerms } from "../../src/model/call-metadata.ts";
 import type { LatticeError } from "../../src/model/error.ts";
 import type { Value } from "../../src/model/value.ts";
 import type { Logger } from "../../src/platform/platform.ts";

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { advertisedAddress } from "../../src/node/advertised-address.ts";
-import { refuseAddress } from "../../src/node/links/handshake.ts";
+import { refuseAddress } from "../../src/runtime/links/handshake.ts";
 import { formatAddress, parseAddress } from "../../src/transport/address.ts";
 import { addressesBehind } from "../../src/transport/node/name-lookup.ts";
 

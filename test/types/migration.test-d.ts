@@ -1,6 +1,6 @@
 /** `migrate` gets its state from the definition, and takes no inference from handlers and queries. */
 import { defineFunction } from "../../src/definition/define-function.ts";
-import type { HandleOf } from "../../src/definition/handle.ts";
+import type { HandleOf } from "../../src/definition/calling/handle.ts";
 import { crdt } from "../../src/definition/kinds.ts";
 import type { Migrate } from "../../src/definition/migration.ts";
 

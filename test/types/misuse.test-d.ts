@@ -4,10 +4,10 @@
  */
 import { defineFunction } from "../../src/definition/define-function.ts";
 import type { AnyFunction } from "../../src/definition/function-definition.ts";
-import type { Handle, HandleOf } from "../../src/definition/handle.ts";
+import type { Handle, HandleOf } from "../../src/definition/calling/handle.ts";
 import { handler } from "../../src/definition/handler.ts";
 import { crdt } from "../../src/definition/kinds.ts";
-import type { StandardSchema } from "../../src/definition/standard-schema.ts";
+import type { StandardSchema } from "../../src/definition/checks/standard-schema.ts";
 import type { Functions, shop } from "./public-surface.test-d.ts";
 import { cart } from "./public-surface.test-d.ts";
 

@@ -4,12 +4,12 @@
  */
 import { defineFunction } from "../../src/definition/define-function.ts";
 import type { AnyFunction } from "../../src/definition/function-definition.ts";
-import type { Handle, HandleOf } from "../../src/definition/handle.ts";
+import type { Handle, HandleOf } from "../../src/definition/calling/handle.ts";
 import { handler } from "../../src/definition/handler.ts";
 import { crdt } from "../../src/definition/kinds.ts";
-import type { Reply } from "../../src/definition/reply.ts";
+import type { Reply } from "../../src/definition/calling/reply.ts";
 import type { Value } from "../../src/model/value.ts";
-import type { StandardSchema } from "../../src/definition/standard-schema.ts";
+import type { StandardSchema } from "../../src/definition/checks/standard-schema.ts";
 
 export const shop = defineFunction({
   state: { sold: crdt.map(crdt.counter()) },

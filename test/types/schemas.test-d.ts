@@ -1,7 +1,7 @@
 /**
  * Schemas of the libraries that are used most: each has its own classes, and all declare `~standard` as
  * Standard Schema v1 says. The public types must take them as they are, and infer both sides. This file has
- * nothing to run: it passes when it compiles. `test/functions/schema-libraries.test.ts` runs them.
+ * nothing to run: it passes when it compiles. `test/runtime/turns/schema-libraries.test.ts` runs them.
  */
 import { type } from "arktype";
 import { crdt, defineFunction, handler, type Handle } from "latticework";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { encodeTable } from "../../src/wire/encoded-table.ts";
+import { encodeTable } from "../../src/wire/codecs/encoded-table.ts";
 import type { TableMessage } from "../../src/wire/messages.ts";
 import { callMessage, Link } from "./link.ts";
 

@@ -3,12 +3,12 @@ import { test } from "node:test";
 import { LatticeError } from "../../src/model/error.ts";
 import type { ErrorCode } from "../../src/model/error.ts";
 import { limits } from "../../src/model/limits.ts";
-import { oversizedInput } from "../../src/wire/call-codec.ts";
+import { oversizedInput } from "../../src/wire/codecs/call-codec.ts";
 import { closeCodes } from "../../src/wire/close-codes.ts";
 import type { CloseAdvice } from "../../src/wire/close-codes.ts";
-import { clientFrameLimits } from "../../src/wire/client-codecs.ts";
-import { LinkDecoder, LinkEncoder } from "../../src/wire/link-codec.ts";
-import { nodeFrameLimits } from "../../src/wire/node-codecs.ts";
+import { clientFrameLimits } from "../../src/wire/codecs/client-codecs.ts";
+import { LinkDecoder, LinkEncoder } from "../../src/wire/codecs/link-codec.ts";
+import { nodeFrameLimits } from "../../src/wire/codecs/node-codecs.ts";
 import { linkRules } from "../../src/wire/link-rules.ts";
 import { messageCodes } from "../../src/wire/message-codes.ts";
 import type {

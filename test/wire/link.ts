@@ -1,8 +1,8 @@
 /** One direction of a connection, without a network. */
 import { noSlot } from "../../src/codec/key-table.ts";
 import { protocolMax } from "../../src/wire/agreement.ts";
-import { LinkDecoder, LinkEncoder } from "../../src/wire/link-codec.ts";
-import { nodeFrameLimits } from "../../src/wire/node-codecs.ts";
+import { LinkDecoder, LinkEncoder } from "../../src/wire/codecs/link-codec.ts";
+import { nodeFrameLimits } from "../../src/wire/codecs/node-codecs.ts";
 import type { LinkKind } from "../../src/wire/link-rules.ts";
 import type { CloseAdvice } from "../../src/wire/close-codes.ts";
 import type { CallMessage, Message } from "../../src/wire/messages.ts";

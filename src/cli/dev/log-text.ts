@@ -1,5 +1,5 @@
 /** A log entry as a person reads it: one line, followed by the stack of each error in it. */
-import { isRecord } from "../../definition/options.ts";
+import { isRecord } from "../../definition/checks/options.ts";
 import { printable } from "../../views/wording.ts";
 
 type Fields = Readonly<Record<string, unknown>>;

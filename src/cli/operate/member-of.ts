@@ -1,6 +1,6 @@
 /** Finds a node by the id that the user gives. */
 import type { MemberState } from "latticework/node";
-import { didYouMean } from "../../definition/known-names.ts";
+import { didYouMean } from "../../definition/checks/known-names.ts";
 import { UsageError } from "../usage-error.ts";
 import type { Operator } from "./operator.ts";
 

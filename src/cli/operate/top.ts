@@ -4,7 +4,7 @@
  */
 import { setTimeout as pause } from "node:timers/promises";
 import { LatticeError } from "latticework";
-import { didYouMean } from "../../definition/known-names.ts";
+import { didYouMean } from "../../definition/checks/known-names.ts";
 import { functionRow, keyRow } from "../../views/rows.ts";
 import type { FunctionLoad } from "../../views/views.ts";
 import { givenNode } from "../given-node.ts";

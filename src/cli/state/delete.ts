@@ -1,7 +1,7 @@
 /** `latticework state delete cart`: deletes the keys that a removed function has left behind. */
 import { LatticeError } from "latticework";
 import type { FunctionSummary } from "latticework/node";
-import { didYouMean, quote } from "../../definition/known-names.ts";
+import { didYouMean, quote } from "../../definition/checks/known-names.ts";
 import { givenNode } from "../given-node.ts";
 import { UsageError } from "../usage-error.ts";
 import type { RunVerb } from "../verb.ts";

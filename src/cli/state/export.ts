@@ -3,7 +3,7 @@
  * calls go on. Into a file it can go on after an interruption.
  */
 import type { FunctionSummary, KeyPlace } from "latticework/node";
-import { didYouMean, quote } from "../../definition/known-names.ts";
+import { didYouMean, quote } from "../../definition/checks/known-names.ts";
 import { exitCodes, type ExitCode } from "../exit-codes.ts";
 import { reportFailure } from "../failure.ts";
 import { givenNode } from "../given-node.ts";

@@ -1,5 +1,5 @@
 /** `latticework explain unavailable`: what an error code means, and what to do. */
-import { didYouMean } from "../../definition/known-names.ts";
+import { didYouMean } from "../../definition/checks/known-names.ts";
 import { UsageError } from "../usage-error.ts";
 import type { RunVerb } from "../verb.ts";
 import { explanations } from "./explanations.ts";

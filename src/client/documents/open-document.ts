@@ -1,7 +1,7 @@
 /** `client.open`: keeps a Yjs document and its awareness in step with the cluster. */
 import { applyAwarenessUpdate, Awareness, encodeAwarenessUpdate } from "y-protocols/awareness";
 import * as Y from "yjs";
-import type { HandleCallee } from "../../definition/handle.ts";
+import type { HandleCallee } from "../../definition/calling/handle.ts";
 import { editorIdsEnd, rejectionOf, restoringIdsEnd, sharedTypes } from "../../model/documents.ts";
 import type { AwarenessEntry, DocumentNews, Joined } from "../../model/documents.ts";
 import { LatticeError } from "../../model/error.ts";

@@ -3,7 +3,7 @@
  * after the other. Each has an idempotency key, so it may be sent again for as long as nodes remember that.
  * To know for how long, it is marked before it first leaves.
  */
-import type { HandleCall, HandleCallee } from "../../definition/handle.ts";
+import type { HandleCall, HandleCallee } from "../../definition/calling/handle.ts";
 import { LatticeError, type ErrorCode, type ErrorDetails } from "../../model/error.ts";
 import { pause } from "../../platform/pause.ts";
 import type { Platform } from "../../platform/platform.ts";

@@ -1,6 +1,6 @@
 /** What a client keeps in the browser, and the locks by which its tabs share it. */
 import { openDB, type DBSchema, type IDBPDatabase } from "idb";
-import type { HandleCall } from "../../definition/handle.ts";
+import type { HandleCall } from "../../definition/calling/handle.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { TableMessage } from "../../wire/messages.ts";
 import type { CopyHead, CopyRecord } from "../documents/local-copy.ts";

@@ -1,5 +1,5 @@
 /** `connect({ offline })`: a client that starts without a node, and keeps calls and documents until there is one. */
-import type { HandleCall } from "../../definition/handle.ts";
+import type { HandleCall } from "../../definition/calling/handle.ts";
 import { LatticeError } from "../../model/error.ts";
 import { pause } from "../../platform/pause.ts";
 import type { RoutingTable } from "../../routing/routing-table.ts";

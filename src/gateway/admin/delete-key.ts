@@ -2,8 +2,8 @@
  * Deletes a key of a function that was removed, which no handler can reach. It imports an empty state
  * over the key, so primaries of every version can do it.
  */
-import { isRecord } from "../../definition/options.ts";
-import { adoptOperation, type AdoptInput } from "../../functions/adopt-operation.ts";
+import { isRecord } from "../../definition/checks/options.ts";
+import { adoptOperation, type AdoptInput } from "../../features/backup/adopt-operation.ts";
 import { LatticeError } from "../../model/error.ts";
 import { entityName } from "../../model/ids.ts";
 import { checkFunctionName, checkKey } from "../../model/names.ts";

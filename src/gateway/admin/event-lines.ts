@@ -1,5 +1,5 @@
 /** The events of a node as server-sent events, one JSON object each. */
-import type { NodeEvent } from "../../node/events/node-event.ts";
+import type { NodeEvent } from "../../runtime/diagnostics/node-event.ts";
 import type { Timers } from "../../platform/platform.ts";
 import type { HttpAnswer } from "../../transport/http.ts";
 import { keepAlive, keepAliveMs, streamHeaders } from "../event-stream.ts";

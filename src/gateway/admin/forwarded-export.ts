@@ -7,7 +7,7 @@
 import { LatticeError } from "../../model/error.ts";
 import type { NodeId, PartitionId } from "../../model/ids.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
-import type { ReadOptions } from "../../node/transfer/read-partition.ts";
+import type { ReadOptions } from "../../features/backup/read-partition.ts";
 import type { Timer } from "../../platform/platform.ts";
 import { partitionLines } from "./partition-lines.ts";
 

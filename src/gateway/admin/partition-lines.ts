@@ -1,7 +1,7 @@
 /** The keys of a partition that this node leads, as lines of JSON. */
 import type { PartitionId } from "../../model/ids.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
-import type { ReadOptions } from "../../node/transfer/read-partition.ts";
+import type { ReadOptions } from "../../features/backup/read-partition.ts";
 import { lineOf } from "./state-lines.ts";
 
 /** Some whole lines at a time. @throws LatticeError as `readPartition` does */

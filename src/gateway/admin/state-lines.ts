@@ -5,11 +5,11 @@
  */
 import { checkJsonNumbers } from "../../codec/json-numbers.ts";
 import { valueFromJson, valueToJson } from "../../codec/value-json.ts";
-import { isRecord } from "../../definition/options.ts";
+import { isRecord } from "../../definition/checks/options.ts";
 import { LatticeError } from "../../model/error.ts";
 import { shown } from "../../model/shown.ts";
 import type { Value } from "../../model/value.ts";
-import type { AnyEntry, ImageEntry, StateEntry } from "../../node/transfer/state-entry.ts";
+import type { AnyEntry, ImageEntry, StateEntry } from "../../features/backup/state-entry.ts";
 import { isoTime, parseIsoTime } from "../../platform/iso-time.ts";
 
 /** Of a key that is kept for ever, whatever its function says. */

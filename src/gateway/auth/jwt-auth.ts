@@ -1,10 +1,10 @@
 /** Authentication by JSON Web Tokens (RFC 7519). `jose` checks them, and is loaded with the first. */
 import type * as jose from "jose";
 import type { JWTVerifyOptions, KeyObject } from "jose";
-import { invalid } from "../../definition/options.ts";
+import { invalid } from "../../definition/checks/options.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { Grant, Principal } from "../../model/principal.ts";
-import type { Authenticate } from "../../node/access/access.ts";
+import type { Authenticate } from "../../runtime/clients/access.ts";
 import { wallNow } from "../../platform/node/real-time.ts";
 import { checkJwtKey, type JwtKey } from "./jwt-key.ts";
 import { KeySet } from "./key-set.ts";

@@ -1,5 +1,5 @@
 /** The option `key` of `jwtAuth`, which is a string if it comes from the environment. */
-import { invalid } from "../../definition/options.ts";
+import { invalid } from "../../definition/checks/options.ts";
 import { publicKeyOf } from "../../platform/node/public-key.ts";
 
 /** The address of a key set, a key object, or the bytes of a shared secret. */

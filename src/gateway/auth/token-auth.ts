@@ -1,7 +1,7 @@
 /** Authentication by opaque tokens, of which only the hashes are kept. */
 import { LatticeError } from "../../model/error.ts";
 import { checkPrincipal, type Principal } from "../../model/principal.ts";
-import type { Authenticate } from "../../node/access/access.ts";
+import type { Authenticate } from "../../runtime/clients/access.ts";
 import { sha256 } from "../../platform/node/sha256.ts";
 
 /** A principal with the hash of its token, as `latticework token mint` prints them. */

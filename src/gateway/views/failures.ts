@@ -1,5 +1,5 @@
 /** Which handlers fail, and why? */
-import { failuresKept, type FailingHandler } from "../../functions/handler-failures.ts";
+import { failuresKept, type FailingHandler } from "../../runtime/metering/handler-failures.ts";
 import { entityName } from "../../model/ids.ts";
 import type { Principal } from "../../model/principal.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";

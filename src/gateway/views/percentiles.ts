@@ -1,5 +1,5 @@
 /** Percentiles of calls that were counted by duration, interpolated as Prometheus does it. */
-import { latencyBoundsMs } from "../../functions/latencies.ts";
+import { latencyBoundsMs } from "../../runtime/metering/latencies.ts";
 import { sum } from "../../views/sum.ts";
 import type { Percentiles } from "../../views/views.ts";
 

@@ -1,5 +1,5 @@
 /** What happened at 14:03? The histories of the running nodes as one, the oldest moment first. */
-import type { HistoryEntry } from "../../node/events/event-history.ts";
+import type { HistoryEntry } from "../../runtime/diagnostics/event-history.ts";
 import type { Moment } from "../../views/views.ts";
 import type { Survey } from "./survey.ts";
 

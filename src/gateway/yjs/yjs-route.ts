@@ -1,8 +1,8 @@
 /** `/yjs/{function}/{key}`: lets `y-websocket` clients in, on any node. */
 import type { AskDocument } from "../../client/documents/document-link.ts";
 import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
-import { documentsOf } from "../../functions/editing.ts";
-import { plainTerms } from "../../model/call-terms.ts";
+import { documentsOf } from "../../features/documents/editing.ts";
+import { plainTerms } from "../../model/call-metadata.ts";
 import { editorLimits } from "../../model/documents.ts";
 import { LatticeError } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";

@@ -2,8 +2,8 @@
  * How busy a node is now: the difference between two readings of its counters. They are read only
  * while somebody asks, and at most once a second, however many do.
  */
-import type { FunctionStats, Usage } from "../../functions/function-stats.ts";
-import type { Latency } from "../../functions/latencies.ts";
+import type { FunctionStats, Usage } from "../../runtime/metering/function-stats.ts";
+import type { Latency } from "../../runtime/metering/latencies.ts";
 import type { Load } from "../../views/views.ts";
 import type { NodeParts } from "../node-parts.ts";
 import { usageOf } from "../stats-of.ts";

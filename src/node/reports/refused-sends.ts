@@ -1,8 +1,8 @@
 /** One page of the refused sends that a node keeps, oldest first. */
 import type { EntityName } from "../../model/ids.ts";
 import type { Principal } from "../../model/principal.ts";
-import type { FailedSend } from "../../state/failed-sends.ts";
-import { compareSends, type TimedSend } from "../../state/send.ts";
+import type { FailedSend } from "../../state/envelope/failed-sends.ts";
+import { compareSends, type TimedSend } from "../../state/envelope/send.ts";
 import type { RefusedSendView } from "../../views/views.ts";
 import type { NodeParts } from "../node-parts.ts";
 import { refusedSendOf, showsState } from "./sends.ts";

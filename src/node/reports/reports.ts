@@ -3,13 +3,13 @@
  * The node that asks has checked the grants.
  */
 import { valueToJson } from "../../codec/value-json.ts";
-import type { FailingHandler } from "../../functions/handler-failures.ts";
+import type { FailingHandler } from "../../runtime/metering/handler-failures.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { NodeId } from "../../model/ids.ts";
 import { hybridTimeToMs } from "../../model/time.ts";
 import { writtenOf } from "../../state/plain.ts";
 import { isLoopbackHost } from "../../transport/loopback.ts";
-import type { Responder } from "../calls/node-requests.ts";
+import type { Responder } from "../../runtime/calls/node-requests.ts";
 import type { NodeParts } from "../node-parts.ts";
 import type { NodeStatus } from "../status.ts";
 import { underReplicated } from "../under-replicated.ts";

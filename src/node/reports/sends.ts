@@ -1,13 +1,13 @@
 /** Sent calls as one node reports them to another. Nothing is hidden yet but inputs. */
 import { decodeValue } from "../../codec/value-bytes.ts";
 import { valueToJson } from "../../codec/value-json.ts";
-import { sendIdText } from "../../functions/failed-send-operations.ts";
-import { isInternalName } from "../../functions/internal-name.ts";
-import type { Registry } from "../../functions/registry.ts";
+import { sendIdText } from "../../features/failed-sends/failed-send-operations.ts";
+import { isInternalName } from "../../runtime/registry/internal-name.ts";
+import type { Registry } from "../../runtime/registry/registry.ts";
 import { entityName, splitEntityName, type EntityName } from "../../model/ids.ts";
 import { hybridTimeToMs } from "../../model/time.ts";
-import type { FailedSend } from "../../state/failed-sends.ts";
-import type { OutboxEntry } from "../../state/outbox.ts";
+import type { FailedSend } from "../../state/envelope/failed-sends.ts";
+import type { OutboxEntry } from "../../state/envelope/outbox.ts";
 import type { RefusedSendView, SendView } from "../../views/views.ts";
 
 /** Larger inputs are not even decoded: they may have megabytes, and the console polls. */

@@ -3,7 +3,7 @@
  * follows the grants that reveal the same elsewhere. `operate` can export every key, so no name or
  * message is kept from it.
  */
-import type { Registry } from "../../functions/registry.ts";
+import type { Registry } from "../../runtime/registry/registry.ts";
 import { splitEntityName, type EntityName } from "../../model/ids.ts";
 import { isGranted, type Permission, type Principal } from "../../model/principal.ts";
 import type { RefusedSendView, SendView } from "../../views/views.ts";

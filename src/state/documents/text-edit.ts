@@ -1,7 +1,7 @@
 /**
  * A plain edit of a text: what was removed and inserted, with the surrounding text. It can be
  * applied to a later version of the text after the edited document has been replaced
- * (`../fresh-document.ts`), much as `patch` does with a changed file. Inserted text is always kept,
+ * (`./fresh-document.ts`), much as `patch` does with a changed file. Inserted text is always kept,
  * whatever has happened at that position; text is removed only if it is unchanged.
  */
 

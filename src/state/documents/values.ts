@@ -2,7 +2,7 @@
 import type { Doc } from "yjs";
 import { utf8Length } from "../../codec/utf8.ts";
 import { maxValueDepth, setProperty, type Value } from "../../model/value.ts";
-import { valueBytes } from "../stored-value.ts";
+import { valueBytes } from "../crdt/stored-value.ts";
 import { requireYjs } from "../yjs.ts";
 import { insertText } from "./text.ts";
 import { isText, isTree, lengthOf, treeOf } from "./tree.ts";

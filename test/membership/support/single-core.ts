@@ -1,4 +1,4 @@
-import { ClusterClock } from "../../../src/membership/cluster-clock.ts";
+import { ClusterClock } from "../../../src/membership/clock/cluster-clock.ts";
 import type { MembershipEffect } from "../../../src/membership/effects.ts";
 import type { MembershipOptions } from "../../../src/membership/membership.ts";
 import { Membership } from "../../../src/membership/membership.ts";

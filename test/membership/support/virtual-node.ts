@@ -3,10 +3,10 @@
  * loop that can stall. As in Node, expired timers run before anything is read after a stall.
  */
 import assert from "node:assert/strict";
-import { ClusterClock } from "../../../src/membership/cluster-clock.ts";
+import { ClusterClock } from "../../../src/membership/clock/cluster-clock.ts";
 import type { MembershipEffect } from "../../../src/membership/effects.ts";
 import type { Member } from "../../../src/membership/member.ts";
-import type { LinkEvidence } from "../../../src/membership/hard-evidence.ts";
+import type { LinkEvidence } from "../../../src/membership/detection/hard-evidence.ts";
 import { Membership } from "../../../src/membership/membership.ts";
 import { compareIncarnations } from "../../../src/membership/precedence.ts";
 import type { Random } from "../../../src/model/random.ts";

@@ -9,7 +9,7 @@ import { launchInspectable } from "../../../scripts/cluster/launch-inspectable.t
 import { patienceMs } from "../../../scripts/cluster/patience.ts";
 import { until } from "../../../scripts/cluster/until.ts";
 import type { LatticeNode } from "../../../src/node/lattice-node.ts";
-import type { StateEntry } from "../../../src/node/transfer/state-entry.ts";
+import type { StateEntry } from "../../../src/features/backup/state-entry.ts";
 import { collect } from "../../support/collect.ts";
 import { hasFreshDocument } from "./events-and-texts/fill.ts";
 import * as events from "./events-and-texts/functions.ts";

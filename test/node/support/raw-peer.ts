@@ -2,8 +2,8 @@
 import { MessageChannel } from "../../../src/transport/message-channel.ts";
 import type { CloseReason } from "../../../src/transport/transport.ts";
 import { protocolMax, protocolMin } from "../../../src/wire/agreement.ts";
-import { clientFrameLimits } from "../../../src/wire/client-codecs.ts";
-import { nodeFrameLimits } from "../../../src/wire/node-codecs.ts";
+import { clientFrameLimits } from "../../../src/wire/codecs/client-codecs.ts";
+import { nodeFrameLimits } from "../../../src/wire/codecs/node-codecs.ts";
 import type { ChannelName, Message, NodeIdentity } from "../../../src/wire/messages.ts";
 import { callMessage, type CallChanges } from "../../support/call-message.ts";
 import type { VirtualCluster } from "./virtual-cluster.ts";

@@ -4,7 +4,7 @@
  */
 import { majority } from "../../../src/model/acks.ts";
 import type { ProcessId } from "../../../src/model/ids.ts";
-import { isNewerMark, type Mark } from "../../../src/model/mark.ts";
+import { isNewerMark, type Mark } from "../../../src/model/log-position.ts";
 import type { Replica } from "../../../src/replication/replica.ts";
 import type { CommitSet } from "./commit-set.ts";
 

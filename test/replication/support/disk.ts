@@ -1,7 +1,7 @@
 /** What one node writes down of a partition: nothing is safe before it is synced. */
 import type { BootId } from "../../../src/model/ids.ts";
-import type { Journal, JournalEntry } from "../../../src/replication/journal.ts";
-import { Replay } from "../../../src/replication/replay.ts";
+import type { Journal, JournalEntry } from "../../../src/replication/copy/journal.ts";
+import { Replay } from "../../../src/replication/copy/replay.ts";
 import type { CommitSet } from "./commit-set.ts";
 import { commitSets } from "./commit-set.ts";
 

@@ -3,7 +3,7 @@ import { nodeOf, processId } from "../../../src/model/ids.ts";
 import type { ProcessId } from "../../../src/model/ids.ts";
 import type { ReleaseOutcome, ReplicationEffect } from "../../../src/replication/effect.ts";
 import { Replica } from "../../../src/replication/replica.ts";
-import type { Waiter } from "../../../src/replication/waiters.ts";
+import type { Waiter } from "../../../src/replication/primary/waiters.ts";
 import type { PartitionMessage } from "../../../src/wire/replication-messages.ts";
 import type { CommitSet } from "./commit-set.ts";
 import { commitSets, commitThat } from "./commit-set.ts";

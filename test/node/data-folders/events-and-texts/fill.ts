@@ -2,7 +2,7 @@
 import { patienceMs } from "../../../../scripts/cluster/patience.ts";
 import { until } from "../../../../scripts/cluster/until.ts";
 import type { LatticeNode } from "../../../../src/node/lattice-node.ts";
-import { documentField } from "../../../../src/state/field-tag.ts";
+import { documentField } from "../../../../src/state/crdt/field-tag.ts";
 import { keys, type Known } from "./functions.ts";
 
 /** Leaves texts, one of them in a fresh document, followers, and an event that is still under way. */

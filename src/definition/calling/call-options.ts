@@ -1,0 +1,142 @@
+/** The options of `.with(…)`. They apply to every call made through the handle that it returns. */
+import type { Acks, ReadFrom, WhenSplit } from "../../model/acks.ts";
+import { LatticeError } from "../../model/error.ts";
+import { limits } from "../../model/limits.ts";
+import { shownForNumber } from "../../model/shown.ts";
+import { readTraceparent } from "../../model/traceparent.ts";
+import { acksRule, whenSplitRule } from "../function-options.ts";
+import { boolean, checkOptions, milliseconds, type OptionRules } from "../checks/options.ts";
+
+export interface CallOptions {
+  /**
+   * Time limit of the call in milliseconds, retries included: 1 … 300,000. After that it fails with
+   * `deadline_exceeded`.
+   * @default the function's `deadlineMs`
+   */
+  readonly timeoutMs?: number | undefined;
+  /** Overrides the function's `acks`. */
+  readonly acks?: Acks | undefined;
+  /** Overrides the function's `whenSplit`. */
+  readonly whenSplit?: WhenSplit | undefined;
+  /**
+   * Where queries run; handlers always run on the primary. `"any"` asks the nearest owner, which
+   * takes load off the primary but may show a state some milliseconds old; in a session, never one
+   * older than the session has seen. `"linearizable"` costs a round trip to a majority and is never
+   * stale, whatever happened to the primary; without a majority it fails with `unavailable`. A
+   * number, 2 … 7, asks so many owners (all, if there are fewer) and returns the newest state among
+   * them; if fewer can be reached, it fails with `unavailable`. More than half of the owners never
+   * miss anything that was answered before.
+   * @default "primary"
+   */
+  readonly readFrom?: ReadFrom | undefined;
+  /** Aborting it ends the call with `cancelled`; the call may still take effect. */
+  readonly signal?: AbortSignal | undefined;
+  /**
+   * Calls of the same operation on the same key with the same idempotency key take effect once,
+   * even if the caller restarted in between. 1 … 256 characters, remembered for 10 minutes.
+   */
+  readonly idempotencyKey?: string | undefined;
+  /**
+   * Keep calls to this key in order despite retries and failover: each is sent when the one before
+   * has settled. Costs one round trip per call.
+   * @default false
+   */
+  readonly ordered?: boolean | undefined;
+  /** `"full"`: calls return `Reply<T>`. @default "value" */
+  readonly reply?: "value" | "full" | undefined;
+  /**
+   * The caller's W3C trace context, as in the `traceparent` header of a request. The call, and
+   * everything it causes by `ctx.get` and `ctx.send`, becomes part of that trace. A malformed one
+   * is ignored, and so is `null`, which `request.headers.get("traceparent")` returns if there is
+   * none.
+   * @default none is sent
+   */
+  readonly traceparent?: string | null | undefined;
+}
+
+/** The options of calls from inside a turn. */
+export type AskOptions = Pick<CallOptions, "timeoutMs" | "signal">;
+
+export const idempotencyKeyLengthMax = 256;
+export const noCallOptions: CallOptions = Object.freeze({});
+
+const readFroms: readonly unknown[] = ["primary", "any", "linearizable", 2, 3, 4, 5, 6, 7];
+
+const askRules = {
+  timeoutMs: milliseconds(limits.deadlineMsMax),
+  signal: { wanted: "an AbortSignal", accepts: isSignal },
+};
+/** What each option takes. */
+export const callRules = {
+  timeoutMs: askRules.timeoutMs,
+  acks: acksRule,
+  whenSplit: whenSplitRule,
+  readFrom: {
+    wanted: '"primary", "any", "linearizable" or 2 … 7',
+    accepts: (value: unknown) => readFroms.includes(value),
+    got: shownForNumber,
+  },
+  signal: askRules.signal,
+  idempotencyKey: { wanted: "a string of 1 … 256 characters", accepts: isIdempotencyKey },
+  ordered: boolean,
+  reply: {
+    wanted: '"value" or "full"',
+    accepts: (value: unknown) => value === "value" || value === "full",
+  },
+  traceparent: {
+    wanted: "a string",
+    accepts: (value: unknown) => value === null || typeof value === "string",
+  },
+};
+
+/**
+ * Adds `added` to `options`; an option given as `undefined` keeps what was there.
+ * @throws LatticeError `invalid_argument` for an unknown option or an unusable value.
+ */
+export function mergeCallOptions(options: CallOptions, added: CallOptions): CallOptions {
+  return merge(options, added, callRules);
+}
+
+/** As `mergeCallOptions`, for calls from inside a turn, which take fewer options. */
+export function mergeAskOptions(options: AskOptions, added: AskOptions): AskOptions {
+  return merge(options, added, askRules);
+}
+
+const statefulOptionNames = ["acks", "whenSplit", "readFrom", "idempotencyKey"] as const;
+
+/**
+ * Refuses options that make no sense for a function without state.
+ * @throws LatticeError `invalid_argument`
+ */
+export function checkStatelessCall(functionName: string, options: CallOptions): void {
+  const [wrong] = statefulOptionNames.filter((name) => options[name] !== undefined);
+  if (wrong === undefined) return;
+  throw new LatticeError(
+    "invalid_argument",
+    `${functionName} has no state and remembers no calls: call it without ${wrong}`,
+    { function: functionName },
+  );
+}
+
+function merge<O extends CallOptions>(options: O, added: O, rules: OptionRules): O {
+  checkOptions(".with", added, rules, "{ timeoutMs: 1_000 }");
+  const given = Object.entries(added).filter(([, value]) => value !== undefined);
+  const merged = { ...options, ...Object.fromEntries(given) };
+  const { traceparent } = added;
+  if (typeof traceparent !== "string") return Object.freeze(merged);
+  return Object.freeze({ ...merged, traceparent: readTraceparent(traceparent) });
+}
+
+/** By shape: a signal may come from another realm or a polyfill. */
+function isSignal(value: unknown): boolean {
+  const signal = value as Partial<AbortSignal> | null;
+  return (
+    typeof signal === "object" &&
+    typeof signal?.aborted === "boolean" &&
+    typeof signal.addEventListener === "function"
+  );
+}
+
+function isIdempotencyKey(value: unknown): boolean {
+  return typeof value === "string" && value !== "" && value.length <= idempotencyKeyLengthMax;
+}

@@ -1,0 +1,255 @@
+/**
+ * A handle: a caller's reference to one function and key. Its members are the function's handlers
+ * and queries, as methods that all go through one `call` function, so clients need no generated
+ * code.
+ *
+ *     client.get("cart", "alice") ─▶ handle.add(line) ─▶ source.call({ operation: "add", … })
+ *
+ * `client.get("cart", "alice").add(line)` makes a handle for every call, so it must cost next to
+ * nothing: see `lazy-objects.ts`.
+ */
+import { LatticeError } from "../../model/error.ts";
+import type { CallOptions } from "./call-options.ts";
+import { mergeCallOptions, noCallOptions } from "./call-options.ts";
+import type { EventOf, EventsOptions } from "../events.ts";
+import type { AnyFunction, FunctionDefinition, IsStateless } from "../function-definition.ts";
+import type { InternalMark } from "../internal.ts";
+import type { Plain } from "../kinds.ts";
+import { didYouMean, quote } from "../checks/known-names.ts";
+import { lazyObjects, type LazyMethod } from "./lazy-objects.ts";
+import { losesArguments, tooManyArguments } from "./one-input.ts";
+import type { Arguments, Result } from "./operation-types.ts";
+import type { Reply } from "./reply.ts";
+
+/**
+ * A handle for a function of type `F`. With `D` its calls return `Reply<T>`. With `I` it has the
+ * internal operations too, as in the process of a node.
+ */
+export type Handle<F, D = false, I = false> =
+  F extends FunctionDefinition<infer S, infer H, infer Q>
+    ? HandleCalls<H, D, I> &
+        HandleCalls<Q, D, I> &
+        HandleMembers<F, D, I> &
+        HandleWatching<S, Q> &
+        HandleEvents<EventOf<F>>
+    : never;
+
+/** The handle of the function named `N` among the functions `F`. */
+export type HandleOf<F, N extends keyof F, I = false> = F[N] extends AnyFunction
+  ? Handle<F[N], false, I>
+  : never;
+
+type HandleCalls<M, D, I> = {
+  readonly [K in keyof M as M[K] extends InternalMark ? (I extends true ? K : never) : K]: (
+    ...args: Arguments<M[K]>
+  ) => Promise<D extends true ? Reply<Result<M[K]>> : Result<M[K]>>;
+};
+
+/** Members of handles for functions with state. */
+type HandleWatching<S, Q> =
+  IsStateless<S> extends true
+    ? unknown
+    : {
+        /**
+         * Yields the present state and then every new one, as plain values that share unchanged
+         * parts.
+         */
+        watch(): AsyncIterable<Plain<S>>;
+        /**
+         * Yields the result of a query, and again whenever a change of this key's state has changed
+         * it. Only the results cross the network. Ends with the error of a query that fails.
+         */
+        watch<K extends PublicName<Q>>(
+          query: K,
+          ...input: Arguments<Q[K]>
+        ): AsyncIterable<Result<Q[K]>>;
+      };
+
+/** Members of handles for functions with events. */
+type HandleEvents<E> = [E] extends [never]
+  ? unknown
+  : {
+      /**
+       * Yields the events of this key in order, each once, and then waits for more, through lost
+       * connections and nodes. Those that are kept no longer come as one `gap`.
+       */
+      events(options?: EventsOptions): AsyncIterable<E>;
+    };
+
+type PublicName<M> = { [K in keyof M]: M[K] extends InternalMark ? never : K }[keyof M];
+
+interface HandleMembers<F, D, I> {
+  /** A handle for the same function and key whose calls have these options too. */
+  with(options: CallOptions & { readonly reply: "full" }): Handle<F, true, I>;
+  with(options: CallOptions & { readonly reply: "value" }): Handle<F, false, I>;
+  with(options: CallOptions & { readonly reply?: undefined }): Handle<F, D, I>;
+  /** If the type of `reply` is not known in advance, calls return either. */
+  with(options: CallOptions): Handle<F, boolean, I>;
+}
+
+/** Where the calls of handles go. */
+export interface HandleCallee {
+  /** Resolves with the result, or with a `Reply` when `options.reply` is "full". */
+  readonly call: (call: HandleCall) => Promise<unknown>;
+  readonly watch: (watch: HandleWatch) => AsyncIterable<unknown>;
+  /** The existing names, if known: others are then refused without asking a node. */
+  readonly operations?: OperationNames | undefined;
+  /** Whether a function has no handler or query of this name. @default as `operations` say */
+  readonly lacks?: (functionName: string, operation: string) => boolean;
+}
+
+/** Where the calls of one handle go, with its function and key. */
+export interface HandleSource extends HandleCallee {
+  readonly functionName: string;
+  readonly key: string;
+}
+
+export interface HandleCall {
+  readonly functionName: string;
+  readonly key: string;
+  readonly operation: string;
+  /** As the caller gave it, unchecked; `undefined` when there is none. */
+  readonly input: unknown;
+  readonly options: CallOptions;
+  /** For the first stage of a chain, whose input contains the others: their functions. */
+  readonly laterStages?: readonly string[];
+}
+
+export interface HandleWatch {
+  readonly functionName: string;
+  readonly key: string;
+  /** The query whose result is watched; `undefined` for the whole state. */
+  readonly query: string | undefined;
+  /** Of the query, as the caller gave it, unchecked. */
+  readonly input: unknown;
+  /** The id of the principal for whom a node watches. @default nobody */
+  readonly principal?: string | undefined;
+  readonly options: CallOptions;
+}
+
+/** As the `query` of a watch: all events, and not the newest value of something. */
+export const eventStream = "(event stream)";
+
+export interface OperationNames {
+  readonly handlers: readonly string[];
+  readonly queries: readonly string[];
+}
+
+/**
+ * A handle over `source`. It is not thenable, and printing, comparing or serialising it makes no
+ * call. An unknown operation throws `not_found` when called, if the operations are known.
+ */
+export function createHandle<F>(source: HandleSource): Handle<F> {
+  return handleOf(source, source.functionName, source.key) as Handle<F>;
+}
+
+/** A handle for a function and key on a shared callee. */
+export function handleOf(source: HandleCallee, functionName: string, key: string): object {
+  return makeHandle({ source, functionName, key, options: noCallOptions });
+}
+
+/** A handler of a handle, as `pipe` takes it. */
+export interface HandleStage extends HandleState {
+  readonly operation: string;
+}
+
+/**
+ * Passed to a method of a handle, it returns what the method would call. Any other function would
+ * run.
+ */
+const asStage = {};
+/** Marks functions that can be asked in this way. */
+const isMethod = Symbol("method of a handle");
+
+type Method = LazyMethod & { [isMethod]?: true };
+
+function asMethod(run: Method): LazyMethod {
+  run[isMethod] = true;
+  return run;
+}
+
+/**
+ * What a method of a handle would call; `undefined` for other functions, which are not run.
+ * @throws LatticeError `not_found` for a method that is known to call nothing
+ */
+export function stageOf(method: (...args: never) => unknown): HandleStage | undefined {
+  const { [isMethod]: isAskable } = method as Method;
+  return isAskable === true ? ((method as Method)(asStage) as HandleStage) : undefined;
+}
+
+interface HandleState {
+  readonly source: HandleCallee;
+  readonly functionName: string;
+  readonly key: string;
+  readonly options: CallOptions;
+}
+
+const makeHandle = lazyObjects<HandleState>({
+  label: ({ functionName, key }) => `${functionName}/${key}`,
+  own: {
+    with:
+      ({ source, functionName, key, options }) =>
+      (added: CallOptions) =>
+        makeHandle({ source, functionName, key, options: mergeCallOptions(options, added) }),
+    watch:
+      ({ source, functionName, key, options }) =>
+      (query?: string, input?: unknown, ...extra: unknown[]) => {
+        if (losesArguments(input, extra)) throw tooManyArguments(`${functionName}/${key} watch`);
+        return source.watch({ functionName, key, query, input, options });
+      },
+  },
+  method: (handle, operation) => {
+    const { operations, lacks } = handle.source;
+    const isUnknown = operations !== undefined && !knows(operations, operation);
+    // No member of every handle: functions without events may use the name.
+    if (operation === "events" && (lacks?.(handle.functionName, operation) ?? isUnknown)) {
+      const { source, ...watch } = handle;
+      return (input) => source.watch({ ...watch, query: eventStream, input });
+    }
+    if (isUnknown) return asMethod(refusal(handle.functionName, operation, operations));
+    // The closure holds only the handle and the name, because almost every call makes one.
+    return asMethod((input, ...extra) => {
+      const { source, functionName, key, options } = handle;
+      if (input === asStage) return { ...handle, operation } satisfies HandleStage;
+      if (extra.length > 0 && losesArguments(input, extra))
+        return refuseArguments({ ...handle, operation });
+      return source.call({ functionName, key, operation, input, options });
+    });
+  },
+});
+
+/** Rejects, as a call with any other bad input does. */
+export function refuseArguments({ functionName, key, operation }: HandleStage): Promise<never> {
+  // eslint-disable-next-line no-restricted-globals -- the result of a call; nothing waits here
+  return Promise.reject(tooManyArguments(`${functionName}/${key} ${operation}`));
+}
+
+function refusal(functionName: string, operation: string, names: OperationNames): () => never {
+  return () => {
+    throw operationNotFound(functionName, operation, names);
+  };
+}
+
+function knows(names: OperationNames, operation: string): boolean {
+  return names.handlers.includes(operation) || names.queries.includes(operation);
+}
+
+/**
+ * `not_found`, with the existing names and the most similar one.
+ * @param forWhom " for clients" if `names` lacks the internal operations
+ */
+export function operationNotFound(
+  functionName: string,
+  operation: string,
+  names: OperationNames,
+  forWhom: "" | " for clients" = "",
+): LatticeError {
+  const all = [...names.handlers, ...names.queries];
+  const exist = all.length === 0 ? "it has none" : `it has ${all.join(", ")}`;
+  return new LatticeError(
+    "not_found",
+    `${functionName} has no handler or query ${quote(operation)}${forWhom}${didYouMean(operation, all)}; ` +
+      exist,
+    { function: functionName },
+  );
+}

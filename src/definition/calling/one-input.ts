@@ -1,0 +1,28 @@
+/** A call carries one input. Further arguments would be dropped, so they are refused. */
+import { DataError } from "../../model/data-error.ts";
+
+/**
+ * Whether anything would be lost with the arguments after the input. Nothing is lost if they are
+ * `undefined`, or are what `map` and `forEach` pass to a callback: `items.map(cart.add)`.
+ */
+export function losesArguments(input: unknown, extra: readonly unknown[]): boolean {
+  return extra.length > 0 && extra.some((one) => one !== undefined) && !isCallback(input, extra);
+}
+
+/** @param what was called, such as `cart/ann add` */
+export function tooManyArguments(
+  what: string,
+  advice = "a handler or query takes one input: pass several values in an object",
+): DataError {
+  return new DataError("invalid_argument", what, `too many arguments; ${advice}`);
+}
+
+/** (element, index, array), or the same of a `Set` or `Map`. */
+function isCallback(element: unknown, extra: readonly unknown[]): boolean {
+  const [key, collection] = extra;
+  if (extra.length !== 2 || typeof collection !== "object" || collection === null) return false;
+  if (collection instanceof Map) return collection.has(key) && collection.get(key) === element;
+  if (collection instanceof Set) return key === element && collection.has(element);
+  if (typeof key !== "number" || !("length" in collection)) return false;
+  return key in collection && Object.is(Reflect.get(collection, key), element);
+}

@@ -1,0 +1,100 @@
+/**
+ * Options as tables. A row says what an option takes, in the words of its error, and what it is
+ * when it is not given. So whatever takes options refuses wrong ones in the same way: a misspelt
+ * option that is ignored fails silently.
+ */
+import { LatticeError } from "../../model/error.ts";
+import { shown, shownForNumber } from "../../model/shown.ts";
+import { checkKnownNames } from "./known-names.ts";
+
+export interface OptionRule {
+  /** The end of the sentence "zone must be …". */
+  readonly wanted: string;
+  /** A type guard, which gives the option its type. */
+  readonly accepts: (value: unknown) => boolean;
+  /** How the error shows a refused value. @default `shown` */
+  readonly got?: (value: unknown) => string;
+  /** What `undefined` and `null` stand for. An option without a default refuses `null`. */
+  readonly default?: unknown;
+}
+
+/** `undefined`: an option that is checked elsewhere. */
+export type OptionRules = Readonly<Record<string, OptionRule | undefined>>;
+
+type Accepted<R> = R extends { readonly accepts: (value: unknown) => value is infer V }
+  ? V | (R extends { readonly default: unknown } ? never : undefined)
+  : unknown;
+
+/** The options that a table checks, with its defaults. */
+export type Checked<T extends OptionRules> = {
+  readonly [N in keyof T as T[N] extends OptionRule ? N : never]: Accepted<T[N]>;
+};
+
+/**
+ * @param where what takes the options, such as `startNode`
+ * @param example what could be given instead of something that is no object
+ * @throws LatticeError `invalid_argument` that names the option and says what it takes
+ */
+export function checkOptions<const T extends OptionRules>(
+  where: string,
+  options: unknown,
+  rules: T,
+  example: string,
+): Checked<T> {
+  if (!isRecord(options)) throw invalid(where, `takes an object: ${where}(${example})`);
+  checkKnownNames(where, "option", Object.keys(options), Object.keys(rules));
+  const checked: Record<string, unknown> = {};
+  for (const [name, rule] of Object.entries(rules)) {
+    if (rule !== undefined) checked[name] = checkOption(where, name, options[name], rule);
+  }
+  return checked as Checked<T>;
+}
+
+/** Checks one value as `checkOptions` does. */
+export function checkOption<const R extends OptionRule>(
+  where: string,
+  name: string,
+  given: unknown,
+  rule: R,
+): Accepted<R> {
+  const value = "default" in rule ? (given ?? rule.default) : given;
+  if (value === undefined || rule.accepts(value)) return value as Accepted<R>;
+  const got = (rule.got ?? shown)(value);
+  throw invalid(where, `${name} must be ${rule.wanted}${got === "" ? "" : `, got ${got}`}`);
+}
+
+export function invalid(where: string, what: string): LatticeError {
+  return new LatticeError("invalid_argument", `${where}: ${what}`);
+}
+
+export function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
+  return typeof value === "object" && value !== null && !Array.isArray(value);
+}
+
+/** For values that are secret, or too long to help. */
+export function hidden(): string {
+  return "";
+}
+
+export const boolean = {
+  wanted: "true or false",
+  accepts: (value: unknown): value is boolean => typeof value === "boolean",
+};
+
+export function integer(min: number, max = Infinity) {
+  return {
+    wanted: `an integer from ${String(min)}${max === Infinity ? "" : ` to ${String(max)}`}`,
+    accepts: (value: unknown): value is number =>
+      Number.isSafeInteger(value) && (value as number) >= min && (value as number) <= max,
+    got: shownForNumber,
+  };
+}
+
+export function milliseconds(max: number) {
+  return {
+    wanted: `a number of milliseconds, 1 … ${String(max)}`,
+    accepts: (value: unknown): value is number =>
+      typeof value === "number" && value >= 1 && value <= max,
+    got: shownForNumber,
+  };
+}

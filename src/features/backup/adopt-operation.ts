@@ -1,0 +1,68 @@
+/**
+ * An internal operation that writes a whole state into an entity: what an import and the restoring of a
+ * backup consist of. Nothing is written over a later change, so repeating it needs no protection.
+ */
+import { LatticeError } from "../../model/error.ts";
+import type { HybridTime } from "../../model/time.ts";
+import type { Value } from "../../model/value.ts";
+import type { Draft } from "../../state/draft.ts";
+import type { Entity } from "../../state/entity.ts";
+import { expiryField, followedField, timersField } from "../../state/crdt/field-tag.ts";
+import type { Adoption, WholeState } from "../../state/whole-state.ts";
+import { followAgain } from "../events/pump.ts";
+import { clusterMs } from "../expiry/expiry.ts";
+import { internalOperation } from "../../runtime/registry/internal-operation.ts";
+import type { RegisteredOperation } from "../../runtime/registry/registry.ts";
+import type { Turn } from "../../runtime/turns/turn.ts";
+import type { TurnRequest } from "../../runtime/turns/turn-request.ts";
+import type { TurnServices } from "../../runtime/turns/turn-services.ts";
+
+export const adoptOperation = "(adopt)";
+
+/** What it is given; its result is an `Adoption`. */
+export interface AdoptInput {
+  readonly state: WholeState;
+  /** What was changed before this time is written over in any case; 0: nothing is. */
+  readonly before: HybridTime;
+  /** Only says what would become of it. */
+  readonly isDryRun: boolean;
+  /** More keys will come: its timers are to find them there. */
+  readonly isOneOfMany: boolean;
+}
+
+/** The operation of a request that names it. */
+export function adoptionOperation(
+  services: TurnServices,
+  { address, operation }: TurnRequest,
+): RegisteredOperation | undefined {
+  if (operation !== adoptOperation) return undefined;
+  const { registry, values, holdTimers } = services;
+  const adopt = (draft: Draft, turn: Turn): Adoption => {
+    // Its refusals depend on the state it sees, as with a handler.
+    turn.hasRun = true;
+    // Only nodes send these.
+    const input = values.decode(turn.request.input) as Value & AdoptInput;
+    try {
+      const adoption = draft.adopt(replacingExpired(input.state, draft.entity, services), input);
+      const { state, isOneOfMany } = input;
+      const hasTimers = timersField in state.fields || expiryField in state.fields;
+      if (isOneOfMany && hasTimers && adoption === "written") holdTimers?.(address.name);
+      if (adoption === "written" && !input.isDryRun) {
+        const followed = (state.fields[followedField] ?? {}) as Readonly<Record<string, string>>;
+        followAgain(turn, services, followed);
+      }
+      return adoption;
+    } catch (error) {
+      throw error instanceof LatticeError ? turn.refuse(error) : error;
+    }
+  };
+  return internalOperation(registry, address.functionName, adopt, operation);
+}
+
+/** Fields that a state does not speak of stay, but not those of an expired entity. */
+function replacingExpired(state: WholeState, entity: Entity, services: TurnServices): WholeState {
+  const { expireAt = Infinity, contents } = entity;
+  if (state.about === undefined || expireAt > clusterMs(services)) return state;
+  const held = Array.from(contents.entries(false), ([field]) => field);
+  return { ...state, about: [...state.about, ...held] };
+}

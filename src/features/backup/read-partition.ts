@@ -1,0 +1,141 @@
+/**
+ * Reads a partition off the node that leads it, while calls go on: each key as it is when its turn
+ * comes, in the order of the names, so that a reader who was interrupted can go on at any node behind the
+ * last key that it has. What was answered before this began is in it.
+ */
+import { decodeValue } from "../../codec/value-bytes.ts";
+import { LatticeError } from "../../model/error.ts";
+import { splitEntityName, type EntityName, type PartitionId } from "../../model/ids.ts";
+import { hybridTimeToMs } from "../../model/time.ts";
+import type { Platform } from "../../platform/platform.ts";
+import type { Entity } from "../../state/entity.ts";
+import { writtenOf } from "../../state/plain.ts";
+import type { EntityTimer } from "../../state/envelope/timers.ts";
+import { loadedYjs, loadYjs } from "../../state/yjs.ts";
+import type { Registry } from "../../runtime/registry/registry.ts";
+import type { Partitions } from "../../runtime/partitions/partitions.ts";
+import type { AnyEntry, ImageEntry, StateEntry, StateTimer } from "./state-entry.ts";
+
+export interface ReadOptions {
+  /** Only keys of these functions; `undefined`: of all. */
+  readonly functions: readonly string[] | undefined;
+  /** Only names behind this one; "" for all. */
+  readonly after: EntityName;
+  /** What people read, or what backups keep. */
+  readonly form: "values" | "images";
+}
+
+/** The parts of a node that this needs. */
+export interface Reading {
+  readonly platform: Pick<Platform, "clock" | "timers">;
+  readonly partitions: Pick<Partitions, "replica">;
+  readonly registry: Registry;
+  /** The cluster's time, in milliseconds since the epoch. */
+  readonly now: () => number;
+}
+
+/** After so many keys, or bytes of state, others have their turn. */
+const sliceCount = 128;
+const sliceBytes = 32 * 1024;
+const commitPollMs = 5;
+/** A partition that commits nothing for so long has no majority. */
+const commitPatienceMs = 10_000;
+
+/** @throws LatticeError `not_owner` if this node does not lead the partition, or no longer */
+export async function* readPartition(
+  reading: Reading,
+  partition: PartitionId,
+  { functions, after, form }: ReadOptions,
+): AsyncGenerator<readonly AnyEntry[]> {
+  const { platform } = reading;
+  await committed(reading, partition);
+  const isWanted = (name: EntityName): boolean =>
+    name > after && (functions?.includes(splitEntityName(name).functionName) ?? true);
+  const names = [...leader(reading, partition).entityNames()].filter(isWanted).sort();
+  let slice: AnyEntry[] = [];
+  let bytes = 0;
+  for (const name of names) {
+    const entity = leader(reading, partition).glance(name);
+    if (entity === undefined || holdsNothing(entity)) continue;
+    if (form === "values" && entity.documentsIfAny !== undefined) await withYjs();
+    const entry = form === "images" ? imageOf(entity) : entryOf(entity, reading);
+    if (entry !== undefined) slice.push(entry);
+    bytes += entity.byteSize;
+    if (slice.length < sliceCount && bytes < sliceBytes) continue;
+    yield slice;
+    slice = [];
+    bytes = 0;
+    await new Promise<void>((resolve) => {
+      platform.timers.afterPoll(resolve);
+    });
+  }
+  yield slice;
+}
+
+/** A node that does not know a function has not needed it for its texts. */
+async function withYjs(): Promise<void> {
+  if (loadedYjs() === undefined) await loadYjs();
+}
+
+/** Waits until what this leader holds now is committed: a new one has to find out first. */
+async function committed(reading: Reading, partition: PartitionId): Promise<void> {
+  const { clock, timers } = reading.platform;
+  const until = clock.now() + commitPatienceMs;
+  const { position = 0 } = leader(reading, partition).progress ?? {};
+  while ((leader(reading, partition).progress?.committed ?? 0) <= position) {
+    if (clock.now() > until) {
+      const message = `partition ${String(partition)} cannot be read: too few of its owners answer`;
+      throw new LatticeError("unavailable", message);
+    }
+    await new Promise<void>((resolve) => {
+      timers.after(commitPollMs, resolve);
+    });
+  }
+}
+
+function leader({ partitions }: Reading, partition: PartitionId) {
+  const replica = partitions.replica(partition);
+  if (replica?.serving === "primary") return replica;
+  const message = `partition ${String(partition)} is not led here: ask the node that leads it`;
+  throw new LatticeError("not_owner", message);
+}
+
+/** It was deleted, or never written: calls may be all that it remembers. */
+function holdsNothing({ stateBytes, outbox }: Entity): boolean {
+  return stateBytes === 0 && outbox.entries.length === 0;
+}
+
+function entryOf(entity: Entity, { registry, now }: Reading): StateEntry | undefined {
+  const { functionName, key } = splitEntityName(entity.name);
+  const shape = registry.has(functionName) ? registry.find(functionName).shape : undefined;
+  const state = writtenOf(entity, shape);
+  const { timers, expireAt } = entity;
+  if (Object.keys(state).length + timers.length === 0 && expireAt === undefined) return undefined;
+  // Nobody sees any more what has expired.
+  if (expireAt !== undefined && expireAt <= now()) return undefined;
+  return {
+    function: functionName,
+    key,
+    state,
+    ...(timers.length === 0 ? {} : { timers: timers.map(timerOf) }),
+    ...(expireAt === undefined ? {} : { expiresAt: expireAt }),
+    changedAt: hybridTimeToMs(entity.hybridTime),
+  };
+}
+
+function timerOf({ id, operation, at, every, input, principal, lease }: EntityTimer): StateTimer {
+  return {
+    ...{ id, handler: operation, at },
+    ...(every === undefined ? {} : { every }),
+    ...(input.length === 0 ? {} : { input: decodeValue(input) }),
+    ...(principal === undefined ? {} : { principal }),
+    ...(lease === undefined ? {} : { whileConnected: { client: lease[0], graceMs: lease[1] } }),
+  };
+}
+
+function imageOf(entity: Entity): ImageEntry {
+  const { functionName, key } = splitEntityName(entity.name);
+  const { length } = entity.outbox.entries;
+  const entry = { function: functionName, key, image: entity.encode() };
+  return length === 0 ? entry : { ...entry, pendingSends: length };
+}

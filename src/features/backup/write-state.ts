@@ -1,0 +1,188 @@
+/**
+ * Writes one key that was exported, or kept in a backup, by the way of calls: at its primary, to all its
+ * copies. Nothing is written over a later change, so an import that is repeated changes nothing twice.
+ */
+import { encodeValue } from "../../codec/value-bytes.ts";
+import { operationNotFound } from "../../definition/calling/handle.ts";
+import { checkKnownNames } from "../../definition/checks/known-names.ts";
+import { isRecord } from "../../definition/checks/options.ts";
+import { checkTimerId, graceOf, timerPeriodMsMin } from "../../definition/timers.ts";
+import { adoptOperation, type AdoptInput } from "./adopt-operation.ts";
+import type { RegisteredFunction, Registry } from "../../runtime/registry/registry.ts";
+import { DataError } from "../../model/data-error.ts";
+import { entityName } from "../../model/ids.ts";
+import { checkFunctionName, checkKey } from "../../model/names.ts";
+import { shownForNumber } from "../../model/shown.ts";
+import { hybridTicksPerMs } from "../../model/time.ts";
+import { checkOptionalValue, checkValue } from "../../model/value-check.ts";
+import type { Value } from "../../model/value.ts";
+import { Entity } from "../../state/entity.ts";
+import { expiryValue } from "../../state/envelope/expiry.ts";
+import { expiryField, timersField } from "../../state/crdt/field-tag.ts";
+import { fieldKeysOf, fieldsFromPlain } from "../../state/fields-from-plain.ts";
+import { stateShape, type StateShape } from "../../state/drafts/state-shape.ts";
+import {
+  checkTimerRoom,
+  leasesMax,
+  timerInputBytesMax,
+  timerValue,
+  type TimerSetting,
+} from "../../state/envelope/timers.ts";
+import { wholeStateOf, type Adoption, type WholeState } from "../../state/whole-state.ts";
+import type { NodeCaller } from "../../runtime/calls/node-caller.ts";
+import type { AnyEntry, StateEntry, StateTimer } from "./state-entry.ts";
+
+export interface WriteOptions {
+  /** What was changed before this time is written over in any case. @default 0: nothing is */
+  readonly replaceBefore?: number;
+  /** Timers and expiry stay as they are, and what has expired is skipped; backups have them in any case. */
+  readonly leavesTimers?: boolean;
+  /** More keys will come: timers wait until these are there, too (`HeldTimers`). */
+  readonly isOneOfMany?: boolean;
+  /** Writes nothing, and says what would become of it. */
+  readonly isDryRun?: boolean;
+}
+
+/** The parts of a node that this needs. */
+export interface Writing {
+  readonly registry: Registry;
+  readonly caller: Pick<NodeCaller, "change">;
+  /** The cluster's time, in milliseconds since the epoch. */
+  readonly now: () => number;
+}
+
+/** Clocks may differ; what was changed later than that has a mistyped time, and would win for ever. */
+const aheadMsMax = 24 * 3_600_000;
+
+const entryNames = ["function", "key", "state", "timers", "expiresAt", "changedAt"];
+const timerNames = ["id", "handler", "at", "every", "input", "principal", "whileConnected"];
+
+/**
+ * @throws LatticeError `invalid_argument`, `not_found` or `too_large` for what cannot be written;
+ *   `incompatible` for a damaged image; others where trying again helps
+ */
+export async function writeState(
+  writing: Writing,
+  entry: AnyEntry,
+  options: WriteOptions,
+): Promise<Adoption> {
+  const given: unknown = entry;
+  if (!isRecord(given)) throw refusal("an entry", "it must be an object");
+  const { registry, caller } = writing;
+  const { replaceBefore = 0, leavesTimers = false } = options;
+  const { isOneOfMany = false, isDryRun = false } = options;
+  const { function: functionName, key } = entry;
+  checkFunctionName(functionName);
+  checkKey(key);
+  const name = entityName(functionName, key);
+  const state =
+    "image" in entry
+      ? wholeStateOf(Entity.decode(name, entry.image), fieldsOf(registry, functionName))
+      : stateOf(registry.find(functionName), entry, { now: writing.now(), leavesTimers });
+  // Written without its expiry, it would come back to life.
+  if (leavesTimers && "state" in entry && (entry.expiresAt ?? Infinity) <= writing.now())
+    return "same";
+  const before = replaceBefore * hybridTicksPerMs;
+  const input = { state, before, isOneOfMany, isDryRun } satisfies AdoptInput;
+  const adoption = caller.change(name, adoptOperation, input as unknown as Value, {
+    isProtected: false,
+  });
+  return (await adoption) as Adoption;
+}
+
+/** Backups also keep what belongs to functions that are not defined here. */
+function fieldsOf(registry: Registry, functionName: string): StateShape["fields"] {
+  return registry.has(functionName) ? stateShape(registry.find(functionName).shape).fields : [];
+}
+
+function stateOf(
+  definition: RegisteredFunction,
+  entry: StateEntry,
+  { now, leavesTimers }: { readonly now: number; readonly leavesTimers: boolean },
+): WholeState {
+  checkKnownNames("an entry", "property", Object.keys(entry), entryNames);
+  const { state, timers = [], expiresAt, changedAt = 0 } = entry;
+  if (definition.isStateless) throw refusal(definition.name, "it has no state to be written");
+  demand("changedAt", changedAt, 0);
+  if (changedAt > now + aheadMsMax)
+    throw refusal("changedAt", "it is in the future: correct it, or leave it out");
+  const plain = checkValue(state, "state");
+  if (!isRecord(plain)) throw refusal("state", "it must be an object");
+  const hidden: Record<string, Value> = {};
+  if (timers.length > 0) hidden[timersField] = timersFrom(definition, timers);
+  if (expiresAt !== undefined) {
+    demand("expiresAt", expiresAt, 0);
+    // The stored 0 means "never".
+    hidden[expiryField] = expiryValue(Math.max(1, expiresAt));
+  }
+  const fields = fieldsFromPlain(definition.shape, plain);
+  const about = fieldKeysOf(definition.shape);
+  return {
+    fields: leavesTimers ? fields : { ...fields, ...hidden },
+    changedAt: changedAt * hybridTicksPerMs,
+    about: leavesTimers ? about : [...about, timersField, expiryField],
+  };
+}
+
+function timersFrom(definition: RegisteredFunction, timers: readonly StateTimer[]): Value {
+  const all: Record<string, Value> = {};
+  let inputBytes = 0;
+  let leaseCount = 0;
+  for (const timer of timers) {
+    checkKnownNames("a timer", "property", Object.keys(timer), timerNames);
+    const { id, handler, at, every, input, principal } = timer;
+    checkTimerId(id);
+    const { name, handlers, operations } = definition;
+    if (operations.get(handler)?.isQuery !== false)
+      throw operationNotFound(name, handler, { handlers, queries: [] });
+    demand(`at of the timer ${id}`, at, 0);
+    if (every !== undefined) demand(`every of the timer ${id}`, every, timerPeriodMsMin);
+    const value = checkOptionalValue(input, `input of the timer ${id}`);
+    const bytes = value === undefined ? noBytes : encodeValue(value).slice();
+    const lease = leaseOf(timer, bytes);
+    if (lease === undefined) inputBytes += bytes.length;
+    else leaseCount += 1;
+    all[id] = timerValue({ id, operation: handler, at, every, input: bytes, principal, lease });
+  }
+  checkTimerRoom(timers.length - leaseCount, inputBytes);
+  if (leaseCount > leasesMax) {
+    throw new DataError("too_large", "timers", `more than ${String(leasesMax)} wait for clients`);
+  }
+  return all;
+}
+
+/** Timers with a lease have limits of their own, and do not count among the others. */
+function leaseOf(
+  { id, every, whileConnected }: StateTimer,
+  input: Uint8Array,
+): TimerSetting["lease"] {
+  if (whileConnected === undefined) return undefined;
+  const what = `the timer ${id}`;
+  const given: unknown = whileConnected;
+  if (!isRecord(given) || typeof given["client"] !== "string") {
+    throw refusal(what, "its whileConnected must be an object with the id of a client");
+  }
+  if (every !== undefined)
+    throw refusal(what, "with whileConnected it fires once: leave out every");
+  if (input.length > timerInputBytesMax) {
+    throw new DataError(
+      "too_large",
+      what,
+      `its input is above ${String(timerInputBytesMax)} bytes`,
+    );
+  }
+  const { client, ...options } = whileConnected;
+  return [client, graceOf(options)];
+}
+
+function demand(what: string, value: unknown, least: number): void {
+  if (typeof value === "number" && value >= least) return;
+  const wanted = `it must be a number of milliseconds from ${String(least)}`;
+  throw refusal(what, `${wanted}, got ${shownForNumber(value)}`);
+}
+
+function refusal(what: string, problem: string): DataError {
+  return new DataError("invalid_argument", what, problem);
+}
+
+const noBytes = new Uint8Array(0);

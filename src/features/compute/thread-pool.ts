@@ -1,0 +1,151 @@
+/**
+ * Runs functions of modules in threads beside the event loop: one fewer than this process has
+ * processors. Threads start on first use and end when idle. If a run is abandoned, its thread is
+ * terminated and replaced.
+ *
+ * Runs queue here and not in the underlying pool, which starts no new thread for its queue when one
+ * is terminated.
+ */
+import { existsSync } from "node:fs";
+import type { Piscina } from "piscina";
+import type { Compute, ComputeRun } from "../../runtime/turns/ports.ts";
+import { LatticeError } from "../../model/error.ts";
+import type { Logger } from "../../platform/platform.ts";
+import { processorCount } from "./processors.ts";
+import { resultOf, type ModuleEnd, type ModuleRun, runModule } from "./run-module.ts";
+
+/** Runs that wait for a thread. */
+export const computeQueueMax = 256;
+const idleThreadMs = 10_000;
+/** About as long as a short run takes. */
+const overloadRetryMs = 100;
+
+export interface ThreadPoolOptions {
+  readonly logger: Logger;
+  /** Threads at once. @default processors − 1, at least 1 */
+  readonly threads?: number | undefined;
+}
+
+export class ThreadPool implements Compute {
+  readonly #logger: Logger;
+  readonly #threads: number;
+  #pool: Promise<Pool> | undefined;
+  #runningCount = 0;
+  /** Begin their run when called. */
+  readonly #waiting = new Set<() => void>();
+  #isClosed = false;
+
+  constructor({ logger, threads = Math.max(1, processorCount() - 1) }: ThreadPoolOptions) {
+    this.#logger = logger;
+    this.#threads = threads;
+  }
+
+  async run({ module, input, signal }: ComputeRun): Promise<Uint8Array> {
+    if (this.#isClosed) throw new LatticeError("unavailable", "ctx.compute: this node is stopping");
+    await this.#room(signal);
+    try {
+      signal.throwIfAborted();
+      this.#pool ??= this.#open(runModuleFile());
+      const pool = await this.#pool;
+      return resultOf(await pool.run({ module, input: input.slice() }, { signal }));
+    } catch (error) {
+      signal.throwIfAborted();
+      throw error;
+    } finally {
+      this.#leave();
+    }
+  }
+
+  /** Terminates every thread; callers abandon what runs or waits. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    const pool = await this.#pool;
+    await pool?.destroy();
+  }
+
+  /** Waits until a thread may be had. */
+  async #room(signal: AbortSignal): Promise<void> {
+    if (this.#runningCount < this.#threads) {
+      this.#runningCount += 1;
+      return;
+    }
+    if (this.#waiting.size >= computeQueueMax) throw overloaded(this.#threads);
+    await new Promise<void>((resolve, reject) => {
+      const giveUp = (): void => {
+        this.#waiting.delete(begin);
+        reject(signal.reason as Error);
+      };
+      const begin = (): void => {
+        signal.removeEventListener("abort", giveUp);
+        resolve();
+      };
+      signal.addEventListener("abort", giveUp, { once: true });
+      this.#waiting.add(begin);
+    });
+  }
+
+  /** Passes the thread on to the run that has waited longest. */
+  #leave(): void {
+    const [next] = this.#waiting;
+    if (next === undefined) {
+      this.#runningCount -= 1;
+      return;
+    }
+    this.#waiting.delete(next);
+    next();
+  }
+
+  /** Loaded on first use, so that nodes that compute nothing do without it. */
+  async #open(filename: string): Promise<Pool> {
+    const { Piscina } = await import("piscina");
+    const pool: Pool = new Piscina<ModuleRun, ModuleEnd>({
+      filename,
+      name: runModule.name,
+      // In this repository the sources run as TypeScript, and threads need their own loader for
+      // that.
+      ...(filename.endsWith(".ts") ? { execArgv: ["--import", "tsx"] } : {}),
+      minThreads: 0,
+      maxThreads: this.#threads,
+      idleTimeout: idleThreadMs,
+      // With atomics a thread blocks between runs, and asynchronous work left by a run would not
+      // continue.
+      atomics: "disabled",
+    });
+    // An error in an idle thread; without a listener it would end the process.
+    pool.on("error", (error: unknown) => {
+      this.#logger.warn("a thread of ctx.compute failed", { error });
+    });
+    return pool;
+  }
+}
+
+type Pool = Piscina<ModuleRun, ModuleEnd>;
+
+/**
+ * The URL of the file that threads load, next to this one.
+ * @throws LatticeError `failed_precondition` in a bundle, which holds no files for threads
+ */
+function runModuleFile(): string {
+  // Undefined in bundles that are written as CommonJS.
+  const own = import.meta.url as string | undefined;
+  if (own !== undefined) {
+    const file = new URL(own.endsWith(".ts") ? "run-module.ts" : "run-module.js", own);
+    if (existsSync(file)) return file.href;
+  }
+  throw new LatticeError(
+    "failed_precondition",
+    "ctx.compute: its threads load files of latticework that are not in a bundle: leave the " +
+      "package out of the bundle (esbuild: --external:latticework) and install it next to it",
+  );
+}
+
+function overloaded(threads: number): LatticeError {
+  const waiting = `${String(computeQueueMax)} computations wait for ${String(threads)} threads`;
+  return new LatticeError(
+    "overloaded",
+    `ctx.compute: ${waiting} of this node; nothing took effect`,
+    {
+      retryAfterMs: overloadRetryMs,
+    },
+  );
+}

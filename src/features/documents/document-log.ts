@@ -1,0 +1,63 @@
+/**
+ * The latest news of one document, for all its editors. Each of them asks from its own position, so a
+ * slow one costs nothing: if it falls behind the updates that are kept, it joins again.
+ */
+import { editorLimits, type AwarenessEntry, type DocumentNews } from "../../model/documents.ts";
+
+type News = Omit<DocumentNews, "canWrite">;
+
+const bytesMax = 256 * 1024;
+/** What an update takes in memory beside its content. */
+const updateBytes = 128;
+
+export class DocumentLog {
+  /** Positions of another log mean nothing here. */
+  readonly id: string;
+  readonly #updates: { readonly at: number; readonly update: Uint8Array }[] = [];
+  /** The latest of each client. They make nobody join again: who joins adds one, so that would never end. */
+  readonly #awareness = new Map<number, { readonly at: number; readonly entry: AwarenessEntry }>();
+  #first = 0;
+  #end = 0;
+  #bytes = 0;
+  /** Most editors ask from the same position. */
+  #told: { readonly from: number; readonly news: News } | undefined;
+
+  constructor(id: string) {
+    this.id = id;
+  }
+
+  get end(): number {
+    return this.#end;
+  }
+
+  append(update: Uint8Array): void {
+    this.#updates.push({ at: this.#end++, update });
+    this.#bytes += updateBytes + update.length;
+    while (this.#bytes > bytesMax) {
+      const oldest = this.#updates.shift()!;
+      this.#bytes -= updateBytes + oldest.update.length;
+      this.#first = oldest.at + 1;
+    }
+  }
+
+  tell(entry: AwarenessEntry): void {
+    this.#awareness.delete(entry[0]);
+    this.#awareness.set(entry[0], { at: this.#end++, entry });
+    // As many again for those who have gone.
+    const [oldest] = this.#awareness.keys();
+    if (this.#awareness.size > 2 * editorLimits.awareEditorsMax) this.#awareness.delete(oldest!);
+  }
+
+  /** `undefined` if it is not kept. */
+  since(from: number): News | undefined {
+    if (from < this.#first || from > this.#end) return undefined;
+    if (this.#told?.from === from && this.#told.news.position === this.#end) return this.#told.news;
+    const known = this.#updates.findLastIndex(({ at }) => at < from);
+    const updates = this.#updates.slice(known + 1).map(({ update }) => update);
+    const awareness = [...this.#awareness.values()]
+      .filter(({ at }) => at >= from)
+      .map(({ entry }) => entry);
+    this.#told = { from, news: { position: this.#end, updates, awareness } };
+    return this.#told.news;
+  }
+}

@@ -1,0 +1,315 @@
+/**
+ * Serves the editors of the documents that this node leads: takes their requests, keeps the time of their
+ * rooms, and has a document compacted when it has been left alone.
+ */
+import { encodeValue } from "../../codec/value-bytes.ts";
+import { documentsOf, editOperation } from "./editing.ts";
+import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
+import type { Registry } from "../../runtime/registry/registry.ts";
+import type { Turns } from "../../runtime/turns/turns.ts";
+import { plainTerms } from "../../model/call-metadata.ts";
+import type { EditRequest, Joined } from "../../model/documents.ts";
+import { LatticeError } from "../../model/error.ts";
+import {
+  splitEntityName,
+  type EntityName,
+  type NodeId,
+  type PartitionId,
+} from "../../model/ids.ts";
+import { editorLimits } from "../../model/documents.ts";
+import type { Value } from "../../model/value.ts";
+import type { Platform } from "../../platform/platform.ts";
+import { Entity } from "../../state/entity.ts";
+import type { CallMessage } from "../../wire/messages.ts";
+import type { Addresses } from "../../runtime/calls/addresses.ts";
+import { emptyReply } from "../../runtime/calls/newest-read.ts";
+import {
+  failureOf,
+  ServedCall,
+  type CallUnderWay,
+  type Origin,
+} from "../../runtime/calls/served-call.ts";
+import type { Partitions } from "../../runtime/partitions/partitions.ts";
+import type { TimerSet } from "../../runtime/scheduler/scheduler.ts";
+import {
+  DocumentRoom,
+  type Editor,
+  type Poll,
+  type RequestOf,
+  type Shown,
+} from "./document-room.ts";
+import { readRequest } from "./requests.ts";
+
+export interface DocumentServerOptions {
+  readonly self: NodeId;
+  readonly platform: Platform;
+  readonly timers: TimerSet;
+  readonly registry: Registry;
+  readonly addresses: Addresses;
+  readonly turns: Turns;
+  readonly partitions: Partitions;
+  /** Smaller documents are not worth compacting. */
+  readonly historyBytes: number;
+  clusterNow(): number;
+  /** Whether there may be editors on the other side of a split. */
+  missesNodes(): boolean;
+}
+
+const roundMs = 1_000;
+/** A poll is answered after so long, so that its editor knows that the way is open. */
+const pollMs = 4_000;
+/** An editor that has not asked for so long is gone. */
+const silenceMs = 15_000;
+/** Parts wait so long for the next: longer than an editor on a slow network tries to send one. */
+const partsMs = 180_000;
+/** While nodes are missing, compaction waits so many times as long. */
+const splitPatience = 12;
+/** What an editor, or a part of an update, takes in memory beside its content. */
+const overheadBytes = 1_024;
+
+export class DocumentServer {
+  readonly #options: DocumentServerOptions;
+  readonly #rooms = new Map<EntityName, DocumentRoom>();
+  readonly #changed = new Set<DocumentRoom>();
+  /** Counted in each round, and raised in between. */
+  #heldBytes = 0;
+  #hasRounds = false;
+
+  constructor(options: DocumentServerOptions) {
+    this.#options = options;
+  }
+
+  serve(call: CallMessage, address: EntityAddress, origin: Origin): CallUnderWay | undefined {
+    try {
+      return this.#serve(call, this.#roomOf(address), origin);
+    } catch (error) {
+      if (!(error instanceof LatticeError)) throw error;
+      this.#answer(call, origin, error);
+      return undefined;
+    }
+  }
+
+  changed(name: EntityName): void {
+    const room = this.#rooms.size === 0 ? undefined : this.#rooms.get(name);
+    if (room === undefined || room.editors.size === 0) return;
+    if (this.#changed.size === 0) this.#options.timers.defer(this.#flush);
+    this.#changed.add(room);
+  }
+
+  /** Handlers alone can give a document a long history, too. */
+  noteHistory({ name, documents }: Entity): void {
+    const { registry, addresses, partitions, historyBytes } = this.#options;
+    if (documents.bytes <= historyBytes || this.#rooms.has(name)) return;
+    const { functionName, key } = splitEntityName(name);
+    if (!registry.has(functionName) || registry.find(functionName).documents === undefined) return;
+    const address = addresses.of(functionName, key);
+    if (partitions.isServing(address.partition)) this.#roomOf(address);
+  }
+
+  /** Its editors join again, wherever it is served now. */
+  partitionEnded(partition: PartitionId): void {
+    for (const room of this.#rooms.values())
+      if (room.address.partition === partition) this.#close(room);
+  }
+
+  #serve(call: CallMessage, room: DocumentRoom, origin: Origin): CallUnderWay | undefined {
+    const request = readRequest(call.input);
+    const { principal } = call.terms;
+    const name = `${principal}\n${request.editor}`;
+    const editor = room.editors.get(name);
+    const answer = (value: unknown): void => this.#answer(call, origin, value);
+    if (request.type === "edit") return this.#edit(call, room, origin, withParts(request, editor));
+    if (request.type === "join")
+      answer(this.#join(room, editor ?? newEditor(name, principal), request));
+    else if (editor === undefined) answer(null);
+    else if (request.type === "poll") return this.#poll(room, editor, { ...request, answer });
+    else {
+      if (request.type === "part") this.#part(room, editor, request);
+      else {
+        this.#hold(request.entry[2].length);
+        room.tell(editor, request.entry);
+      }
+      this.changed(room.address.name);
+      answer(null);
+    }
+    return undefined;
+  }
+
+  #join(room: DocumentRoom, editor: Editor, request: RequestOf<"join">): Joined {
+    this.#hold(0);
+    editor.seenAt = this.#options.platform.clock.now();
+    return room.join(editor, request);
+  }
+
+  #poll(room: DocumentRoom, editor: Editor, poll: Poll): CallUnderWay | undefined {
+    editor.poll?.answer(null);
+    editor.poll = poll;
+    editor.seenAt = this.#options.platform.clock.now();
+    room.answer([editor]);
+    const cancel = (): void => {
+      if (editor.poll !== poll) return;
+      room.remove(editor);
+      this.changed(room.address.name);
+    };
+    return editor.poll === poll ? { cancel } : undefined;
+  }
+
+  #part(room: DocumentRoom, editor: Editor, request: RequestOf<"part">): void {
+    if (!room.mayWrite(editor))
+      throw new LatticeError("permission_denied", "you may not edit this document");
+    this.#hold(request.bytes.length);
+    addPart(editor, request);
+    editor.partAt = this.#options.platform.clock.now();
+  }
+
+  /** Unprotected, since Yjs applies an update once; and as safe as the function asks for. */
+  #edit(
+    call: CallMessage,
+    { address }: DocumentRoom,
+    origin: Origin,
+    request: EditRequest,
+  ): CallUnderWay | undefined {
+    const { self, platform, turns } = this.#options;
+    const { principal, inSession } = call.terms;
+    const terms = { ...plainTerms, principal, inSession };
+    const input = request.partCount === 0 ? call.input : encodeValue({ ...request });
+    const edit = { ...call, operation: editOperation, terms, input };
+    const served = new ServedCall(edit, { address, origin, self, now: platform.clock.now() });
+    served.turn = turns.submit(served);
+    return served.isOver ? undefined : served;
+  }
+
+  #answer({ id }: CallMessage, origin: Origin, value: unknown): void {
+    const { self } = this.#options;
+    origin.done(id);
+    if (value instanceof LatticeError) origin.answer(failureOf(id, value, self));
+    else origin.answer({ ...emptyReply(id, self), value: encodeValue(value as Value) });
+  }
+
+  #hold(bytes: number): void {
+    if (this.#heldBytes > editorLimits.heldBytesMax) {
+      const message = `${this.#options.self} holds too much for its editors: try again later`;
+      throw new LatticeError("overloaded", message, { retryAfterMs: roundMs });
+    }
+    this.#heldBytes += overheadBytes + bytes;
+  }
+
+  #roomOf(address: EntityAddress): DocumentRoom {
+    const { registry, platform, partitions, timers } = this.#options;
+    const registered = registry.find(address.functionName);
+    documentsOf(registered);
+    if (!partitions.isServing(address.partition))
+      throw new LatticeError("unavailable", "another node leads it");
+    let room = this.#rooms.get(address.name);
+    if (room === undefined) {
+      room = new DocumentRoom(address, registered, platform, () => this.#show(address));
+      this.#rooms.set(address.name, room);
+      if (!this.#hasRounds) timers.after(roundMs, this.#makeRound);
+      this.#hasRounds = true;
+    }
+    return room;
+  }
+
+  #show({ partition, name }: EntityAddress): Shown {
+    const { partitions } = this.#options;
+    const blank = (): Entity =>
+      Entity.create(name, partitions.replica(partition)?.tip(name, true)?.mark);
+    const { entity = blank(), degraded } = partitions.visible(partition, name);
+    return {
+      entity,
+      degraded,
+      hasExpired: (entity.expireAt ?? Infinity) <= this.#options.clusterNow(),
+    };
+  }
+
+  #close(room: DocumentRoom): void {
+    this.#rooms.delete(room.address.name);
+    this.#changed.delete(room);
+    room.close();
+  }
+
+  readonly #flush = (): void => {
+    const rooms = [...this.#changed];
+    this.#changed.clear();
+    for (const room of rooms) if (room.editors.size > 0) room.answer(room.editors.values());
+  };
+
+  readonly #makeRound = (): void => {
+    const { platform, timers } = this.#options;
+    const now = platform.clock.now();
+    this.#heldBytes = 0;
+    for (const room of this.#rooms.values()) {
+      for (const editor of room.editors.values()) {
+        if (now - editor.partAt > partsMs) editor.parts = [];
+        if (editor.poll === undefined && now - editor.seenAt > silenceMs) room.remove(editor);
+        else
+          this.#heldBytes +=
+            overheadBytes + (editor.awareness?.[2].length ?? 0) + bytesOf(editor.parts);
+      }
+      if (room.editors.size > 0) room.answer(room.editors.values(), now - pollMs);
+      else this.#rest(room, now - room.usedAt);
+    }
+    this.#hasRounds = this.#rooms.size > 0;
+    if (this.#hasRounds) timers.after(roundMs, this.#makeRound);
+  };
+
+  #rest(room: DocumentRoom, idleMs: number): void {
+    const { partitions, turns, historyBytes } = this.#options;
+    const { address } = room;
+    // Not by `visible`, which keeps a document parsed.
+    const entity = partitions.replica(address.partition)?.committedEntity(address.name);
+    const isLarge = (entity?.documents.bytes ?? 0) > historyBytes;
+    const { compactAfterMs } = documentsOf(room.registered);
+    const patience = idleMs >= compactAfterMs && this.#options.missesNodes() ? splitPatience : 1;
+    if (isLarge && idleMs < patience * compactAfterMs) return;
+    this.#close(room);
+    if (!isLarge) return;
+    const isAlone = (): boolean => (this.#rooms.get(address.name)?.editors.size ?? 0) === 0;
+    // If it fails, the next change or editor leads here again.
+    turns.runInternal(
+      address,
+      (draft) => isAlone() && draft.compact(),
+      () => undefined,
+    );
+  }
+}
+
+function newEditor(name: string, principal: string): Editor {
+  return {
+    name,
+    principal,
+    writes: false,
+    canWrite: false,
+    seenAt: 0,
+    awareness: undefined,
+    parts: [],
+    partAt: 0,
+    poll: undefined,
+  };
+}
+
+function bytesOf(parts: readonly Uint8Array[]): number {
+  return parts.reduce((sum, { length }) => sum + overheadBytes + length, 0);
+}
+
+function addPart(editor: Editor, { index, bytes }: RequestOf<"part">): void {
+  if (index > editor.parts.length) return;
+  const earlier = editor.parts.slice(0, index);
+  if (bytesOf(earlier) >= editorLimits.updateBytesMax) {
+    throw new LatticeError(
+      "too_large",
+      `an edit has at most ${String(editorLimits.updateBytesMax)} bytes`,
+    );
+  }
+  editor.parts = [...earlier, bytes.slice()];
+}
+
+function withParts(request: EditRequest, editor: Editor | undefined): EditRequest {
+  if (request.partCount === 0) return request;
+  // Not `unavailable`: to repeat this call alone would not help.
+  if (editor?.parts.length !== request.partCount)
+    throw new LatticeError("cancelled", "send the parts again");
+  const update = new Uint8Array(Buffer.concat(editor.parts));
+  editor.parts = [];
+  return { ...request, updates: [update] };
+}

@@ -1,0 +1,195 @@
+/** The rules of a function for its editors, and the turn in which their edits take effect. */
+import type { Caller, Log } from "../../definition/contexts.ts";
+import type { DocumentRule, DocumentSettings } from "../../definition/documents.ts";
+import type { Plain, Shape, View } from "../../definition/kinds.ts";
+import { quote } from "../../definition/checks/known-names.ts";
+import { isThenable } from "../../model/any-realm.ts";
+import {
+  isSharedKind,
+  rejection,
+  sharedTypes,
+  type EditRequest,
+  type Joined,
+} from "../../model/documents.ts";
+import { LatticeError } from "../../model/error.ts";
+import { fitsRoot } from "../../state/documents/editor-update.ts";
+import type { Step } from "../../state/documents/step.ts";
+import type { Past } from "../../state/documents/tree.ts";
+import { plainOfRoot } from "../../state/documents/values.ts";
+import { Draft } from "../../state/draft.ts";
+import type { Entity } from "../../state/entity.ts";
+import { documentIdOf } from "../../state/documents/refit.ts";
+import { migrate } from "../migration/migration.ts";
+import type {
+  RegisteredFunction,
+  RegisteredOperation,
+  Registry,
+} from "../../runtime/registry/registry.ts";
+import { TurnContext } from "../../runtime/context/turn-context.ts";
+import { logThrown } from "../../runtime/turns/turn-failures.ts";
+import type { TurnRequest } from "../../runtime/turns/turn-request.ts";
+
+/** Its input is an `EditRequest`; its result says why updates were refused. */
+export const editOperation = "(edit)";
+const reasonLengthMax = 1_024;
+const notAllowed = "you may not edit this document";
+
+/** @throws LatticeError `permission_denied` */
+export function documentsOf({ name, documents }: RegisteredFunction): DocumentSettings {
+  if (documents !== undefined) return documents;
+  const advice = "define it with documents: { read: true, write: true }";
+  throw new LatticeError("permission_denied", `${name} has no editors: ${advice}`, {
+    function: name,
+  });
+}
+
+export function sharedFieldsOf(shape: Shape): Joined["fields"] {
+  const fields = Object.entries(shape);
+  return Object.fromEntries(
+    fields.flatMap(([name, { kind }]) => (isSharedKind(kind) ? [[name, kind]] : [])),
+  );
+}
+
+/** What rules are asked about; a context is one. */
+export interface Subject {
+  readonly key: string;
+  readonly state: View<Shape>;
+  readonly log: Pick<Log, "warn">;
+}
+
+/** Committed state, as queries are shown it. @throws as `migrate` does */
+export function viewOf(entity: Entity, registered: RegisteredFunction): View<Shape> {
+  const { shape, code } = registered;
+  const draft = new Draft({ entity, shape, writer: 0, hybridTime: entity.hybridTime, code });
+  migrate(draft, entity, registered);
+  return draft.view;
+}
+
+/** A rule that fails allows nothing. */
+export function allows(rule: DocumentRule<Shape>, principal: string, subject: Subject): boolean {
+  if (typeof rule === "boolean") return rule;
+  try {
+    return atOnce(rule(callerOf(principal), { key: subject.key, state: subject.state })) === true;
+  } catch (error) {
+    logThrown(subject.log, "a rule of documents failed", error);
+    return false;
+  }
+}
+
+/**
+ * The operation of a request that names it. It counts as a handler, and not as internal, so that expiry,
+ * migration, metering and the limits of memory apply.
+ */
+export function editingOperation(
+  registry: Registry,
+  request: TurnRequest,
+): RegisteredOperation | undefined {
+  if (request.operation !== editOperation) return undefined;
+  return {
+    function: registry.find(request.address.functionName),
+    ...{ name: "<edit>", isQuery: false, isInternal: false, isForClients: false },
+    run: (context, input) => edit(context as TurnContext, input as EditRequest),
+    schema: undefined,
+    quickRuns: 0,
+  };
+}
+
+function edit(context: TurnContext, request: EditRequest): readonly string[] {
+  const { document, updates, holdsSaved } = request;
+  const turn = TurnContext.turnOf(context);
+  const draft = turn.draft!;
+  const { principal } = turn.request.terms;
+  const log: Subject["log"] = { warn: (message, fields) => context.log.warn(message, fields) };
+  const subject = { key: context.key, state: draft.view, log };
+  try {
+    const { read, write } = documentsOf(turn.operation.function);
+    const mayEdit = (): boolean =>
+      allows(read, principal, subject) && allows(write, principal, subject);
+    if (!mayEdit()) throw new LatticeError("permission_denied", notAllowed);
+    if (document !== 0 && (draft.hasExpired || document !== documentIdOf(draft.entity)))
+      throw rejection("stale");
+    const refusals = updates.flatMap((update, at) => {
+      // The one before may have changed what the rules say.
+      const isAllowed = at === 0 || mayEdit();
+      // Copied: Yjs can be made to read past the end of a view.
+      return (
+        draft.receive(update.slice(), principal, (step) =>
+          isAllowed ? judge(context, step) : notAllowed,
+        ) ?? []
+      );
+    });
+    if (holdsSaved === true && refusals.length > 0) throw rejection("early");
+    return refusals;
+  } catch (error) {
+    throw error instanceof LatticeError
+      ? turn.refuse(draft.isFork ? undecided(error) : error)
+      : error;
+  }
+}
+
+/** Without a majority, it may be this copy that is behind. */
+export function undecided(error: LatticeError): LatticeError {
+  if (error.code !== "failed_precondition" && error.code !== "too_large") return error;
+  return new LatticeError("unavailable", "this has to wait for a majority of the owners", {
+    retryAfterMs: 500,
+  });
+}
+
+function judge(context: TurnContext, step: Step): string | undefined {
+  const { draft, operation } = TurnContext.turnOf(context);
+  const { shape, documents } = operation.function;
+  const misfit = misfitOf(step, sharedFieldsOf(shape));
+  if (misfit !== undefined || documents?.onEdit === undefined) return misfit;
+  const stateAt = (past?: Past): Plain<Shape> =>
+    lazyRecord(Object.keys(shape), (name) => {
+      const { kind } = shape[name]!;
+      TurnContext.turnOf(context).checkActive();
+      return isSharedKind(kind)
+        ? plainOfRoot(step.document.share.get(name), sharedTypes[kind], past)
+        : draft!.plainOf(name);
+    });
+  const change = {
+    key: context.key,
+    fields: [...step.roots],
+    before: stateAt(step.past),
+    after: stateAt(),
+  };
+  try {
+    const verdict = atOnce(documents.onEdit(change, context.caller));
+    if (typeof verdict === "string")
+      return verdict.slice(0, reasonLengthMax).replace(/\p{Surrogate}/gu, "");
+    if (verdict !== false) return undefined;
+  } catch (error) {
+    logThrown(context.log, "onEdit failed", error);
+  }
+  return "the edit was refused";
+}
+
+function misfitOf(step: Step, fields: Joined["fields"]): string | undefined {
+  for (const name of step.roots) {
+    const kind = Object.hasOwn(fields, name) ? fields[name] : undefined;
+    if (kind === undefined)
+      return `the document has no field ${quote(name)}; it has ${Object.keys(fields).join(", ")}`;
+    if (!fitsRoot(step, name, sharedTypes[kind])) return `${name} is a Y.${sharedTypes[kind]}`;
+  }
+  return undefined;
+}
+
+function lazyRecord(names: readonly string[], read: (name: string) => unknown): Plain<Shape> {
+  const record = {};
+  for (const name of names) {
+    let value: unknown;
+    Object.defineProperty(record, name, { enumerable: true, get: () => (value ??= read(name)) });
+  }
+  return record;
+}
+
+function callerOf(principal: string): Caller {
+  return { type: "client", id: "", ...(principal === "" ? {} : { principal }) };
+}
+
+function atOnce(result: unknown): unknown {
+  if (!isThenable(result)) return result;
+  result.then(undefined, () => undefined);
+  throw new LatticeError("invalid_argument", "it has to decide at once, and cannot be async");
+}

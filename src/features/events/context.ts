@@ -1,0 +1,102 @@
+/** `ctx.emit`, `ctx.follow` and `ctx.unfollow`. */
+import { applySchema } from "../../definition/handler.ts";
+import { didYouMean, quote } from "../../definition/checks/known-names.ts";
+import type { StandardSchema } from "../../definition/checks/standard-schema.ts";
+import { isThenable } from "../../model/any-realm.ts";
+import { DataError } from "../../model/data-error.ts";
+import { LatticeError } from "../../model/error.ts";
+import { splitEntityName, type EntityName } from "../../model/ids.ts";
+import { limits } from "../../model/limits.ts";
+import { checkOptionalValue } from "../../model/value-check.ts";
+import { ask } from "../../runtime/context/ask.ts";
+import type { Turn } from "../../runtime/turns/turn.ts";
+import type { TurnServices } from "../../runtime/turns/turn-services.ts";
+import { followCall, followOf, followOperation, type Follow } from "./messages.ts";
+
+/** @throws DataError `invalid_argument`, `too_large` */
+export function emit(turn: Turn, { values }: TurnServices, type: string, given: unknown): void {
+  const { events, name } = turn.operation.function;
+  const schema = events.get(type);
+  if (schema === undefined) {
+    const advice = `${didYouMean(type, [...events.keys()])}; declare it in \`events\``;
+    throw new DataError("invalid_argument", "ctx.emit", `${name} has no ${quote(type)}${advice}`);
+  }
+  const value = checkOptionalValue(checked(schema, type, given), type);
+  // A copy: the encoded bytes are a view into a larger buffer.
+  const data = value === undefined ? new Uint8Array(0) : values.encode(value).slice();
+  if (data.length > limits.eventBytesMax) {
+    const problem = `its data is above ${String(limits.eventBytesMax)} bytes; emit it in parts`;
+    throw new DataError("too_large", `the event ${type}`, problem);
+  }
+  const draft = turn.draft!;
+  const { principal } = turn.request.terms;
+  draft.emit({ type, data, stamp: draft.hybridTime, principal, trace: turn.trace.traceparent });
+}
+
+function checked(schema: StandardSchema, type: string, data: unknown): unknown {
+  let result: unknown;
+  try {
+    result = applySchema(schema, data, type);
+  } catch (error) {
+    if (!(error instanceof LatticeError)) throw error;
+    throw new DataError("invalid_argument", error.message, "the schema of the event refuses this");
+  }
+  if (!isThenable(result)) return result;
+  result.then(undefined, ignore);
+  throw new DataError("invalid_argument", `the event ${type}`, "its schema must be synchronous");
+}
+
+/**
+ * Tells the source twice: by an ask, so that the turn can wait for it, and by a send, which outlasts
+ * any crash that the turn does.
+ */
+export function follow(turn: Turn, services: TurnServices, source: EntityName): Promise<void> {
+  const { registry, platform } = services;
+  const { address } = turn.request;
+  const { functionName, key } = splitEntityName(source);
+  const subscriptions = registry.followersOf(functionName).get(address.functionName) ?? [];
+  if (subscriptions.every(({ recipients }) => recipients !== undefined)) {
+    const advice = `add on(${functionName}.events.…, "handler") to \`follows\``;
+    throw new DataError("invalid_argument", "ctx.follow", `no handler would hear it: ${advice}`);
+  }
+  const { isFork, followed } = turn.draft!;
+  // The other side would end a subscription that it does not know.
+  if (isFork) {
+    const message = "ctx.follow needs a majority of the owners: try again later";
+    throw turn.passOn(new LatticeError("unavailable", message));
+  }
+  const token = (followed.get(source) as string | undefined) ?? platform.ids.unique();
+  const input = followOf(address, token, true);
+  send(turn, services, source, input);
+  followed.write(source, token);
+  const call = { functionName, key, operation: followOperation, input, options: {} };
+  return ask(turn, services, call) as Promise<undefined>;
+}
+
+/** @returns whether it followed */
+export function unfollow(turn: Turn, services: TurnServices, source: EntityName): boolean {
+  const { followed } = turn.draft!;
+  const token = followed.get(source) as string | undefined;
+  if (token === undefined) return false;
+  leave(turn, services, source, token);
+  followed.remove(source);
+  return true;
+}
+
+/** Tells a source that a subscription is over. */
+export function leave(turn: Turn, services: TurnServices, source: EntityName, token: string): void {
+  send(turn, services, source, followOf(turn.request.address, token, false));
+}
+
+function send(turn: Turn, { values }: TurnServices, source: EntityName, input: Follow): void {
+  try {
+    turn.draft!.send(followCall(source, input, values));
+  } catch (error) {
+    turn.passOn(error);
+    throw error;
+  }
+}
+
+function ignore(): void {
+  return;
+}

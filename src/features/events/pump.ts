@@ -1,0 +1,258 @@
+/**
+ * What a commit does to the feed of its entity: appends the turn's events, moves events into the outbox
+ * as far as each follower's window allows, and drops those that nobody needs.
+ */
+import { gapEvent } from "../../definition/events.ts";
+import { LatticeError } from "../../model/error.ts";
+import type { EntityName } from "../../model/ids.ts";
+import { limits } from "../../model/limits.ts";
+import { hybridTicksPerMs } from "../../model/time.ts";
+import type { Draft } from "../../state/draft.ts";
+import type { Entity } from "../../state/entity.ts";
+import { Feed, type StoredEvent } from "../../state/envelope/feed.ts";
+import { outboxBytesMax, sendBytes, sendsMax } from "../../state/envelope/outbox.ts";
+import type { SendRequest } from "../../state/envelope/send.ts";
+import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
+import type { Turn } from "../../runtime/turns/turn.ts";
+import type { TurnServices } from "../../runtime/turns/turn-services.ts";
+import {
+  enrolOperation,
+  followCall,
+  followOf,
+  followOperation,
+  relayFunction,
+  tables,
+  type Enrol,
+} from "./messages.ts";
+import { gapOf } from "./read.ts";
+import { routesOf, windowOf, type Route } from "./routes.ts";
+
+/** Events wait so long for a follower that this code does not know: a deploy may be under way. */
+const unknownFollowerMs = 24 * 3_600_000;
+
+/** Ends the work of a turn that has emitted events or used the feed. */
+export function pump(turn: Turn, services: TurnServices): void {
+  const draft = turn.draft!;
+  const { feed, emitted } = draft;
+  const routes = draft.isFork ? [] : routesOf(turn.request.address, services);
+  for (const { follower } of routes) {
+    if (!feed.cursors.has(follower)) feed.move(follower, { next: feed.next, after: "" });
+  }
+  if (!draft.isFork) feed.place(draft.hybridTime, limits.emittedBytesMax);
+  const mustWait = draft.isFork || feed.hasUnplaced;
+  for (const [index, event] of emitted.entries()) {
+    if (mustWait) feed.addUnplaced(event, draft.writer, index);
+    else feed.append(event);
+  }
+  if (draft.isFork) return;
+  for (const route of routes) new Delivery(turn, services, route, routes.length).run();
+  tellSources(turn, services);
+  forgetUnknown(draft, routes);
+  trim(turn);
+}
+
+/** Whether a commit of its own would bring the feed of this entity further. */
+export function needsPump(entity: Entity, address: EntityAddress, services: TurnServices): boolean {
+  const feed = new Feed(entity.feedIfAny);
+  if (feed.hasUnplaced) return true;
+  if (!feed.isNeeded) return false;
+  if (!feed.isEmpty(tables.untold) && windowToSources(entity, services).isHalfEmpty) return true;
+  return routesOf(address, services).some(({ follower }, _, { length }) => {
+    const isBehind =
+      (feed.cursors.get(follower)?.next ?? feed.next) < feed.next ||
+      !feed.isEmpty(tables.enrolments(follower));
+    return isBehind && new Window(entity.outbox.entries, follower, length, services).isHalfEmpty;
+  });
+}
+
+/**
+ * Tells the sources of a restored key that it follows them: feeds are in no backup. What the outbox
+ * cannot hold waits in the feed.
+ * @param followed the token for each source
+ * @throws LatticeError `unavailable` if a fork would have to write such a feed
+ */
+export function followAgain(
+  turn: Turn,
+  { values }: TurnServices,
+  followed: Readonly<Record<EntityName, string>>,
+): void {
+  const draft = turn.draft!;
+  for (const [source, token] of Object.entries(followed)) {
+    const call = followCall(source, followOf(turn.request.address, token, true), values);
+    if (draft.canSend(call)) draft.send(call);
+    else if (!draft.isFork) draft.feed.set(tables.untold, source, token);
+    else {
+      const message = `${turn.name} follows so many keys that it needs a majority of the owners: try again later`;
+      throw new LatticeError("unavailable", message);
+    }
+  }
+}
+
+function tellSources(turn: Turn, services: TurnServices): void {
+  const draft = turn.draft!;
+  const { feed } = draft;
+  if (feed.isEmpty(tables.untold)) return;
+  for (const source of feed.keys(tables.untold, windowToSources(draft, services).room)) {
+    const follow = followOf(turn.request.address, feed.get(tables.untold, source) as string, true);
+    const call = followCall(source, follow, services.values);
+    if (!draft.canSend(call)) return;
+    draft.send(call);
+    feed.remove(tables.untold, source);
+  }
+}
+
+/** As large as that of one of two followers, so that events and handlers have room beside it. */
+function windowToSources({ outbox }: Pick<Entity, "outbox">, services: TurnServices): Window {
+  return new Window(outbox.entries, followOperation, 2, services);
+}
+
+/** One follower's share of the half of an outbox that events may take. */
+class Window {
+  readonly #countMax: number;
+  readonly #bytesMax: number;
+  #count = 0;
+  #bytes = 0;
+
+  constructor(
+    outbox: readonly SendRequest[],
+    follower: string,
+    followerCount: number,
+    { settings }: TurnServices,
+  ) {
+    this.#countMax = Math.min(settings.eventWindow, Math.ceil(sendsMax / 2 / followerCount));
+    this.#bytesMax = outboxBytesMax / 2 / followerCount;
+    for (const call of outbox) if (windowOf(call) === follower) this.add(call);
+  }
+
+  /** For so many calls. */
+  get room(): number {
+    return this.#bytes < this.#bytesMax ? Math.max(0, this.#countMax - this.#count) : 0;
+  }
+
+  get isHalfEmpty(): boolean {
+    return this.#count <= this.#countMax / 2 && this.#bytes <= this.#bytesMax / 2;
+  }
+
+  add(call: SendRequest): void {
+    this.#count += 1;
+    this.#bytes += sendBytes(call);
+  }
+}
+
+/** What one commit passes on to one follower. */
+class Delivery {
+  readonly #turn: Turn;
+  readonly #services: TurnServices;
+  readonly #route: Route;
+  readonly #draft: Draft;
+  readonly #window: Window;
+
+  constructor(turn: Turn, services: TurnServices, route: Route, followerCount: number) {
+    this.#turn = turn;
+    this.#services = services;
+    this.#route = route;
+    this.#draft = turn.draft!;
+    this.#window = new Window(this.#draft.outbox.entries, route.follower, followerCount, services);
+  }
+
+  run(): void {
+    const { feed } = this.#draft;
+    const { follower } = this.#route;
+    this.#enrol();
+    if (!feed.isEmpty(tables.enrolments(follower))) return;
+    while (this.#window.room > 0 && this.#passNext());
+  }
+
+  #enrol(): void {
+    const { feed, hybridTime } = this.#draft;
+    const { follower } = this.#route;
+    const waiting = tables.enrolments(follower);
+    for (const [index, member] of feed.keys(waiting, this.#window.room).entries()) {
+      const [key, from] = feed.get(waiting, member) as readonly [string, number];
+      const id = `${String(hybridTime)}.${String(index)}`;
+      const input = this.#services.values.encode([
+        this.#turn.name,
+        member,
+        from,
+        id,
+      ] satisfies Enrol);
+      if (!this.#send({ functionName: relayFunction, key, operation: enrolOperation, input }))
+        return;
+      feed.remove(waiting, member);
+      feed.set(tables.relays(follower), key, id);
+    }
+  }
+
+  /** False when nothing more can be done. */
+  #passNext(): boolean {
+    const { feed } = this.#draft;
+    const { follower } = this.#route;
+    const { next, after } = feed.cursors.get(follower)!;
+    if (next >= feed.next) return false;
+    const gap = feed.get(tables.gaps, follower) as Uint8Array | undefined;
+    const event = gap === undefined ? feed.event(next) : { ...gapStandIn, data: gap };
+    if (event === undefined) return this.#skip(next);
+    const { principal, trace } = event;
+    const behalf = { ...(principal && { principal }), ...(trace && { trace }) };
+    const calls = this.#route.calls(feed, event, next);
+    for (const recipient of [...calls.keys()].filter((name) => name > after).sort()) {
+      if (!this.#send({ ...calls.get(recipient)!(), ...behalf })) return false;
+      feed.move(follower, { next, after: recipient });
+    }
+    if (gap !== undefined) feed.remove(tables.gaps, follower);
+    feed.move(follower, { next: next + 1, after: "" });
+    return true;
+  }
+
+  /** The events from this one on are gone. A gap takes the place of the newest event. */
+  #skip(from: number): boolean {
+    const { feed } = this.#draft;
+    const { follower, hearsGaps } = this.#route;
+    const { values, platform } = this.#services;
+    // The state has to be that behind the last event, without the changes of a handler.
+    if (hearsGaps && (!this.#turn.operation.isInternal || feed.hasUnplaced)) return false;
+    const missed = (hearsGaps ? feed.next : feed.first) - from;
+    const fields = { source: this.#turn.name, follower, missed };
+    platform.logger.warn("a follower is too far behind, and misses events", fields);
+    feed.move(follower, { next: hearsGaps ? feed.next - 1 : feed.first, after: "" });
+    if (hearsGaps)
+      feed.set(tables.gaps, follower, values.encode(gapOf(this.#turn, missed, values)));
+    return true;
+  }
+
+  #send(call: SendRequest): boolean {
+    if (this.#window.room === 0 || !this.#draft.canSend(call)) return false;
+    this.#draft.send(call);
+    this.#window.add(call);
+    return true;
+  }
+}
+
+const gapStandIn: Omit<StoredEvent, "data"> = {
+  type: gapEvent,
+  stamp: 0,
+  principal: "",
+  trace: "",
+};
+
+function forgetUnknown({ feed, hybridTime }: Draft, routes: readonly Route[]): void {
+  for (const [name, { next }] of feed.cursors) {
+    if (next >= feed.next || routes.some(({ follower }) => follower === name)) continue;
+    const since = feed.stampOf(next) ?? 0;
+    if (since > hybridTime - unknownFollowerMs * hybridTicksPerMs) continue;
+    feed.move(name, undefined);
+    feed.remove(tables.gaps, name);
+  }
+}
+
+function trim({ draft, operation }: Turn): void {
+  const { feed, hybridTime } = draft!;
+  const { eventsKept = limits.eventsKeptDefault, eventsKeptMs = Infinity } =
+    operation.function.settings;
+  const keptFrom = feed.next - (operation.function.name === relayFunction ? 0 : eventsKept);
+  const keptSince = hybridTime - eventsKeptMs * hybridTicksPerMs;
+  const { firstAwaited } = feed;
+  const isSpare = (number: number): boolean =>
+    number < firstAwaited && (number < keptFrom || feed.stampOf(number)! < keptSince);
+  while (feed.bytes > limits.feedBytesMax || isSpare(feed.first)) feed.dropFirst();
+}

@@ -1,0 +1,106 @@
+/**
+ * The events of an entity for a reader. A cursor is the number and the stamp of an event: numbers come
+ * again when an entity begins anew, or a cluster has lost its last commits, and then the reader is told of
+ * a gap.
+ */
+import { gapEvent, type EntityEvent, type EventPage } from "../../definition/events.ts";
+import { LatticeError } from "../../model/error.ts";
+import { shown } from "../../model/shown.ts";
+import { hybridTicksPerMs, hybridTimeToMs } from "../../model/time.ts";
+import type { Value } from "../../model/value.ts";
+import { Entity } from "../../state/entity.ts";
+import { eventBytes, type Feed } from "../../state/envelope/feed.ts";
+import { plainOf } from "../../state/plain.ts";
+import { plainBroughtUp } from "../migration/migration.ts";
+import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
+import type { Turn } from "../../runtime/turns/turn.ts";
+import type { ValueCodec } from "../../runtime/turns/turn-services.ts";
+
+/** A page ends with the event that brings it above this. */
+const pageBytes = 256 * 1024;
+const gapStateBytesMax = 512 * 1024;
+const cursorPattern = /^([0-9a-z]{1,11})\.([0-9a-z]{1,11})$/;
+
+/**
+ * @param after a cursor; "now" for the newest event alone, `undefined` for all that are kept
+ * @throws LatticeError `invalid_argument`; `unavailable` for a moment after a merge
+ */
+export function readEvents(turn: Turn, after: unknown, values: ValueCodec): EventPage {
+  const { feed, hybridTime } = turn.draft!;
+  const { name, events, settings } = turn.operation.function;
+  if (events.size === 0) throw new LatticeError("invalid_argument", `${name} declares no events`);
+  const first = firstSince(
+    feed,
+    hybridTime - (settings.eventsKeptMs ?? Infinity) * hybridTicksPerMs,
+  );
+  if (after === undefined) return pageOf(feed, first, values);
+  if (after === "now") return pageOf(feed, Math.max(first, feed.next - 1), values);
+  const { number, stamp } = parseCursor(after);
+  const isKnown = feed.stampOf(number) === stamp;
+  if (isKnown && number + 1 >= first) return pageOf(feed, number + 1, values);
+  // The state is ahead of the feed.
+  if (feed.hasUnplaced) throw new LatticeError("unavailable", "events are being merged: try again");
+  const isOfThisFeed =
+    isKnown || (number < feed.first - 1 && (number === 0 || stamp >= feed.beganAt));
+  const data = gapOf(turn, isOfThisFeed ? feed.next - 1 - number : null, values);
+  const cursor = cursorOf(feed, feed.next - 1);
+  const gap = { type: gapEvent, data, at: hybridTimeToMs(hybridTime), cursor };
+  return { from: after as string, to: cursor, events: [gap], hasMore: false };
+}
+
+/** The data of a `Gap`, in a turn that has not changed the state. */
+export function gapOf(
+  { draft, operation }: Turn,
+  missed: number | null,
+  values: ValueCodec,
+): Value {
+  const { entity, hybridTime } = draft!;
+  const hasExpired = (entity.expireAt ?? Infinity) <= hybridTimeToMs(hybridTime);
+  const visible = hasExpired ? Entity.create(entity.name) : entity;
+  const state = stateOf(visible, operation.function);
+  return values.encode(state).length > gapStateBytesMax ? { missed } : { missed, state };
+}
+
+/** Where `migrate` fails, which calls are told, events go on: with what is stored. */
+function stateOf(entity: Entity, registered: RegisteredFunction): Value {
+  const stored = (): Value => plainOf(entity, registered.shape) as Value;
+  try {
+    return plainBroughtUp(entity, registered) ?? stored();
+  } catch {
+    return stored();
+  }
+}
+
+function pageOf(feed: Feed, first: number, values: ValueCodec): EventPage {
+  const events: EntityEvent[] = [];
+  let next = first;
+  for (let bytes = 0; next < feed.next && bytes < pageBytes; next++) {
+    const event = feed.event(next)!;
+    const data = event.data.length === 0 ? undefined : values.decode(event.data);
+    const at = hybridTimeToMs(event.stamp);
+    events.push({ type: event.type, data, at, cursor: cursorOf(feed, next) });
+    bytes += eventBytes(event);
+  }
+  const hasMore = next < feed.next;
+  return { from: cursorOf(feed, first - 1), to: cursorOf(feed, next - 1), events, hasMore };
+}
+
+/** Older events are dropped with the next commit, and not shown until then. */
+function firstSince(feed: Feed, stamp: number): number {
+  let { first } = feed;
+  while (first < feed.next && feed.stampOf(first)! < stamp) first += 1;
+  return first;
+}
+
+function cursorOf(feed: Feed, number: number): string {
+  return `${number.toString(36)}.${feed.stampOf(number)!.toString(36)}`;
+}
+
+function parseCursor(cursor: unknown): { readonly number: number; readonly stamp: number } {
+  const [, number, stamp] = (typeof cursor === "string" ? cursorPattern.exec(cursor) : null) ?? [];
+  if (number === undefined || stamp === undefined) {
+    const message = `after must be the cursor of an event or "now", got ${shown(cursor)}`;
+    throw new LatticeError("invalid_argument", `events: ${message}`);
+  }
+  return { number: parseInt(number, 36), stamp: parseInt(stamp, 36) };
+}

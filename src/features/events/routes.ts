@@ -1,0 +1,112 @@
+/** Which calls the events of an entity become, for each function that follows it. */
+import { gapEvent, type Subscription } from "../../definition/events.ts";
+import { checkKey } from "../../model/names.ts";
+import type { Feed, StoredEvent } from "../../state/envelope/feed.ts";
+import type { SendRequest } from "../../state/envelope/send.ts";
+import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
+import { logThrown } from "../../runtime/turns/turn-failures.ts";
+import type { TurnServices } from "../../runtime/turns/turn-services.ts";
+import * as messages from "./messages.ts";
+import { relayFunction, tables, type Heard, type Relayed } from "./messages.ts";
+
+export type RouteServices = Pick<TurnServices, "registry" | "values" | "platform">;
+
+export interface Route {
+  /** The name of the function. */
+  readonly follower: string;
+  readonly hearsGaps: boolean;
+  /** By a name of the recipient which stays the same: an event may take several commits. */
+  calls(feed: Feed, event: StoredEvent, number: number): ReadonlyMap<string, () => SendRequest>;
+}
+
+export function routesOf(address: EntityAddress, services: RouteServices): readonly Route[] {
+  if (address.functionName === relayFunction) return [relayRoute(address, services)];
+  const followers = services.registry.followersOf(address.functionName);
+  return [...followers].map((follower) => sourceRoute(address, follower, services));
+}
+
+/**
+ * In whose window a call in an outbox counts: the function that it takes events to, `followOperation`
+ * for those to sources, `undefined` for other calls.
+ */
+export function windowOf({ functionName, key, operation }: SendRequest): string | undefined {
+  if (functionName === relayFunction) return messages.followerOfRelay(key);
+  if (operation === messages.followOperation) return operation;
+  const isEvent = operation.startsWith(messages.onMark) || operation.startsWith(messages.heardMark);
+  return isEvent ? functionName : undefined;
+}
+
+function sourceRoute(
+  source: EntityAddress,
+  [follower, subscriptions]: readonly [string, readonly Subscription[]],
+  services: RouteServices,
+): Route {
+  return {
+    follower,
+    hearsGaps: subscriptions.some(({ event }) => event.name === gapEvent),
+    calls(feed, { type, data }, number) {
+      const calls = new Map<string, () => SendRequest>();
+      for (const subscription of subscriptions.filter(({ event }) => event.name === type)) {
+        const { handler, recipients } = subscription;
+        const toKey = { functionName: follower, operation: messages.onMark + handler, input: data };
+        for (const key of keysOf(subscription, data, source, services)) {
+          calls.set(`${handler} ${key}`, () => ({ ...toKey, key }));
+        }
+        if (recipients !== undefined) continue;
+        const input = services.values.encode([
+          source.name,
+          handler,
+          number,
+          data,
+        ] satisfies Relayed);
+        const toRelay = { functionName: relayFunction, operation: messages.relayOperation, input };
+        for (const key of feed.keys(tables.relays(follower))) {
+          calls.set(`${handler}/${key}`, () => ({ ...toRelay, key }));
+        }
+      }
+      return calls;
+    },
+  };
+}
+
+/** A mistake of a follower is not the source's: that goes on. */
+function keysOf(
+  { event, handler, recipients }: Subscription,
+  data: Uint8Array,
+  source: EntityAddress,
+  { values, platform }: RouteServices,
+): readonly string[] {
+  if (recipients === undefined) return [];
+  try {
+    const value = data.length === 0 ? undefined : values.decode(data);
+    const keys = [recipients(value as never, source.key) ?? []].flat();
+    for (const key of keys) checkKey(key);
+    return keys;
+  } catch (error) {
+    const what = `${source.name}: no key was found for ${event.name}, so ${handler} misses it`;
+    logThrown(platform.logger, what, error);
+    return [];
+  }
+}
+
+function relayRoute(relay: EntityAddress, { values }: RouteServices): Route {
+  const follower = messages.followerOfRelay(relay.key);
+  return {
+    follower,
+    hearsGaps: false,
+    calls(feed, event) {
+      const [source, handler, number, data] = values.decode(event.data) as Relayed;
+      const operation = messages.heardMark + handler;
+      const calls = new Map<string, () => SendRequest>();
+      for (const member of feed.keys(tables.members)) {
+        if ((feed.get(tables.members, member) as number) > number) continue;
+        calls.set(member, () => {
+          const { token, key } = messages.splitMember(member);
+          const input = values.encode([source, token, data] satisfies Heard);
+          return { functionName: follower, key, operation, input };
+        });
+      }
+      return calls;
+    },
+  };
+}

@@ -1,0 +1,82 @@
+/** Lists the finally refused calls of the entities that a node leads. */
+import { decodeValue } from "../../codec/value-bytes.ts";
+import { quote } from "../../definition/checks/known-names.ts";
+import { checkOptions, hidden, integer } from "../../definition/checks/options.ts";
+import { sendIdText } from "./failed-send-operations.ts";
+import { errorCodes, LatticeError } from "../../model/error.ts";
+import { entityName, splitEntityName, type EntityName } from "../../model/ids.ts";
+import { hybridTimeToMs } from "../../model/time.ts";
+import type { Entity } from "../../state/entity.ts";
+import type { FailedSend as KeptSend } from "../../state/envelope/failed-sends.ts";
+import type { FailedSend, FailedSendFilter } from "./failed-send.ts";
+import type { Partitions } from "../../runtime/partitions/partitions.ts";
+
+const text = {
+  wanted: "a string",
+  accepts: (value: unknown): value is string => typeof value === "string",
+  got: hidden,
+};
+const rules = { function: text, key: text, limit: { ...integer(1), default: 1_000 } };
+
+/**
+ * Those of the entities that this process leads, sender by sender, oldest first. Looks at every
+ * entity.
+ * @throws LatticeError `invalid_argument` for an invalid filter
+ */
+export function failedSendsOf(
+  partitions: Pick<Partitions, "held">,
+  filter: FailedSendFilter,
+): readonly FailedSend[] {
+  const { limit } = checkOptions("failedSends", filter, rules, '{ function: "cart" }');
+  const found: FailedSend[] = [];
+  for (const entity of ledEntities(partitions, filter)) {
+    for (const send of entity.outbox.failed) {
+      if (found.length === limit) return found;
+      found.push(listed(entity.name, send));
+    }
+  }
+  return found;
+}
+
+function* ledEntities(
+  partitions: Pick<Partitions, "held">,
+  filter: FailedSendFilter,
+): IterableIterator<Entity> {
+  for (const [, replica] of partitions.held()) {
+    if (replica.serving !== "primary") continue;
+    for (const entity of replica.awakeEntities()) if (isWanted(entity.name, filter)) yield entity;
+  }
+}
+
+function isWanted(name: EntityName, { function: functionName, key }: FailedSendFilter): boolean {
+  if (functionName === undefined && key === undefined) return true;
+  const entity = splitEntityName(name);
+  return (
+    (functionName ?? entity.functionName) === entity.functionName &&
+    (key ?? entity.key) === entity.key
+  );
+}
+
+function listed(sender: EntityName, send: KeptSend): FailedSend {
+  const { functionName, key, operation, input, code, message, hybridTime } = send;
+  return {
+    sender,
+    id: sendIdText(send),
+    target: entityName(functionName, key),
+    operation,
+    input: input.length === 0 ? undefined : decodeValue(input),
+    // A later version may know more codes.
+    code: errorCodes.find((known) => known === code) ?? "internal",
+    message,
+    at: hybridTimeToMs(hybridTime),
+  };
+}
+
+/** @throws LatticeError `invalid_argument` */
+export function checkSender(sender: unknown): EntityName {
+  if (typeof sender === "string" && sender.includes("/")) return sender;
+  throw new LatticeError(
+    "invalid_argument",
+    `a sender is named by function and key, such as cart/alice; got ${quote(String(sender))}`,
+  );
+}

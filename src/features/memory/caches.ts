@@ -1,0 +1,143 @@
+/**
+ * The entities of functions with `cache`, which go when memory is short, the least recently used ones
+ * first. Whoever leads them deletes them, so they go from all copies.
+ *
+ * How many fit is learned: when an owner of a partition needs too much memory, the partition may have
+ * fewer than it has, and once all owners have room again slowly more. Each new one then takes the
+ * place of the oldest, so that a full cache does not wait for the next shortage.
+ */
+import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
+import type { Registry } from "../../runtime/registry/registry.ts";
+import type { Turns } from "../../runtime/turns/turns.ts";
+import {
+  nodeOf,
+  splitEntityName,
+  type EntityName,
+  type NodeId,
+  type PartitionId,
+} from "../../model/ids.ts";
+import type { Draft } from "../../state/draft.ts";
+import type { Addresses } from "../../runtime/calls/addresses.ts";
+import type { Partitions } from "../../runtime/partitions/partitions.ts";
+import type { RoomMaker } from "../../runtime/partitions/memory-watch.ts";
+
+/** How much of its memory a node should use once caches have made room. */
+const targetShare = 0.6;
+/** How fast caches may grow again, with each garbage collection. */
+const growth = 1.05;
+/** Fewer names are not worth looking through. */
+const tidyMin = 64;
+
+export interface CachesOptions {
+  readonly registry: Pick<Registry, "isCache" | "hasCaches">;
+  readonly turns: () => Pick<Turns, "runInternal">;
+  readonly addresses: Pick<Addresses, "ofName">;
+  readonly partitions: Pick<Partitions, "replica" | "isPrimary" | "held">;
+  /** Whether an owner of the partition wants room. */
+  readonly isTight: (partition: PartitionId) => boolean;
+}
+
+/** The cached entities of a partition that this node leads. */
+interface Cache {
+  /** Those that were called here, the least recently used first. */
+  readonly names: Set<EntityName>;
+  /** So many may stay. */
+  most: number;
+  /** With so many names, those that are gone are looked for. */
+  tidyAt: number;
+}
+
+export class Caches implements RoomMaker {
+  readonly #options: CachesOptions;
+  readonly #caches = new Map<PartitionId, Cache>();
+  #evictedCount = 0;
+
+  constructor(options: CachesOptions) {
+    this.#options = options;
+  }
+
+  /** Entities that had to go. */
+  get evictedCount(): number {
+    return this.#evictedCount;
+  }
+
+  /** A call of a cached entity that this node leads has run. */
+  used({ partition, name }: EntityAddress): void {
+    const entity = this.#options.partitions.replica(partition)?.tip(name, false);
+    if (entity === undefined || entity.stateBytes === 0) return;
+    let cache = this.#caches.get(partition);
+    if (cache === undefined) {
+      cache = { names: new Set(), most: Infinity, tidyAt: tidyMin };
+      this.#caches.set(partition, cache);
+    }
+    cache.names.delete(name);
+    cache.names.add(name);
+    if (cache.names.size >= cache.tidyAt) this.#tidy(partition, cache);
+    this.#trim(cache);
+  }
+
+  partitionEnded(partition: PartitionId): void {
+    this.#caches.delete(partition);
+  }
+
+  makeRoom(node: NodeId, share: number): void {
+    const { registry, partitions } = this.#options;
+    if (!registry.hasCaches) return;
+    for (const [partition, { owners }] of partitions.held()) {
+      const isOwner = owners?.processes.some((process) => nodeOf(process) === node) === true;
+      if (!isOwner || !partitions.isPrimary(partition)) continue;
+      const cache = this.#whole(partition);
+      cache.most = Math.floor((cache.names.size * targetShare) / share);
+      this.#trim(cache);
+    }
+  }
+
+  hasRoom(): void {
+    for (const [partition, cache] of this.#caches) {
+      if (!this.#options.isTight(partition)) cache.most = Math.ceil(cache.most * growth) + 1;
+    }
+  }
+
+  /** With what was last called before this node led the partition: that goes first. */
+  #whole(partition: PartitionId): Cache {
+    const { registry, partitions } = this.#options;
+    const known = this.#caches.get(partition)?.names ?? new Set();
+    const all = [...(partitions.replica(partition)?.entityNames() ?? [])];
+    const older = all.filter(
+      (name) => !known.has(name) && registry.isCache(splitEntityName(name).functionName),
+    );
+    const cache = { names: new Set([...older, ...known]), most: Infinity, tidyAt: 0 };
+    this.#caches.set(partition, cache);
+    this.#tidy(partition, cache);
+    return cache;
+  }
+
+  /** Forgets those that have expired or were deleted. */
+  #tidy(partition: PartitionId, cache: Cache): void {
+    const replica = this.#options.partitions.replica(partition);
+    for (const name of cache.names) {
+      if (replica?.stateBytes(name) === 0) cache.names.delete(name);
+    }
+    cache.tidyAt = 2 * cache.names.size + tidyMin;
+  }
+
+  #trim({ names, most }: Cache): void {
+    if (names.size <= most) return;
+    const { turns, addresses } = this.#options;
+    for (const name of names) {
+      if (names.size <= most) return;
+      names.delete(name);
+      this.#evictedCount += 1;
+      turns().runInternal(addresses.ofName(name), evict, ignore);
+    }
+  }
+}
+
+function evict(draft: Draft): void {
+  draft.delete();
+}
+
+/** What fails is led by another node now. */
+function ignore(): void {
+  return;
+}

@@ -1,0 +1,129 @@
+/**
+ * Runs `migrate` of a definition on state that older code has written last: in front of every turn that
+ * finds such state, and for watchers. Which code wrote last is kept in `state/envelope/code-version.ts`.
+ *
+ * Nodes of both versions serve during a deploy, so it runs again whenever the older ones have written. One
+ * that would add the same again is refused in its first run, where its author sees it, and not found in
+ * wrong sums after a deploy: so it runs twice each time.
+ */
+import type { MapKind, Shape } from "../../definition/kinds.ts";
+import { notAtOnce } from "../../definition/migration.ts";
+import { isThenable } from "../../model/any-realm.ts";
+import { DataError } from "../../model/data-error.ts";
+import { isSharedKind } from "../../model/documents.ts";
+import type { Value } from "../../model/value.ts";
+import { canonicalKey } from "../../state/crdt/canonical-key.ts";
+import { Draft } from "../../state/draft.ts";
+import type { AnyKind } from "../../state/drafts/draft-node.ts";
+import type { Entity } from "../../state/entity.ts";
+import { describedTag, fieldKey, tagOf } from "../../state/crdt/field-tag.ts";
+import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
+
+type Migrated = Pick<RegisteredFunction, "shape" | "code" | "migrate">;
+
+/** Relative difference of two sums that are the same but for rounding. */
+const roundingMax = 1e-9;
+
+/**
+ * Brings the state in a draft up to its code.
+ * @param entity that the draft was made of
+ * @throws whatever `migrate` throws; DataError for a change that would lose something
+ */
+export function migrate(draft: Draft, entity: Entity, { shape, migrate: run }: Migrated): void {
+  const from = draft.outdatedSince;
+  if (from === undefined || run === undefined) return;
+  checkKinds(entity, shape);
+  draft.broughtUp();
+  const state = withoutDelete(draft.live);
+  const runOnce = (): ReadonlyMap<string, Value | undefined> => {
+    const result = run(state as never, from);
+    if (!isThenable(result)) return draft.plainOfUsed();
+    result.then(undefined, ignore);
+    throw refused("state", notAtOnce);
+  };
+  const once = runOnce();
+  const twice = runOnce();
+  for (const [field, value] of once) {
+    if (!isAddedTo(shape[field]!, value, twice.get(field))) continue;
+    throw refused(
+      field,
+      "migrate adds the same again when it runs again: let it add only what is missing, such as " +
+        "state.total.add(wanted - state.total.value)",
+    );
+  }
+}
+
+/**
+ * The whole state as plain values, as queries of this code are shown it before a handler writes it;
+ * `undefined`: as it is stored.
+ * @throws as `migrate`
+ */
+export function plainBroughtUp(
+  entity: Entity,
+  registered: Migrated,
+): Readonly<Record<string, Value>> | undefined {
+  const { shape, code } = registered;
+  if (!code.migrates) return undefined;
+  const draft = new Draft({ entity, shape, writer: 0, hybridTime: entity.hybridTime, code });
+  if (draft.outdatedSince === undefined) return undefined;
+  migrate(draft, entity, registered);
+  return draft.plain() as Readonly<Record<string, Value>>;
+}
+
+/** What is stored under another kind would be out of reach, also for `migrate`. */
+function checkKinds({ contents }: Entity, shape: Shape): void {
+  const held = contents.entries(false).map(([field]) => field);
+  for (const [name, kind] of Object.entries(shape)) {
+    const tag = tagOf(kind, name);
+    if (isSharedKind(kind.kind) || held.includes(fieldKey(tag, name))) continue;
+    const other = held.find((field) => field.slice(field.indexOf("/") + 1) === name);
+    if (other === undefined) continue;
+    const before = describedTag(other.slice(0, other.indexOf("/")));
+    throw refused(
+      name,
+      `a field has become ${describedTag(tag)}, but holds ${before}: kinds never change; declare the old ` +
+        "one again, and let migrate fill a new field with another name from it",
+    );
+  }
+}
+
+/** TypeScript refuses `delete state.total`; in JavaScript it would do nothing. */
+function withoutDelete(state: object): object {
+  return new Proxy(state, {
+    get: (target, name): unknown => Reflect.get(target, name, target),
+    deleteProperty(_, name) {
+      const advice = "leave them out of the definition's state once no older code runs";
+      throw refused(String(name), `migrate cannot delete fields: ${advice}`);
+    },
+  });
+}
+
+/** Whether a counter, a part of the document, or a counter in a map, is not what it was. */
+function isAddedTo(kind: AnyKind, before: Value | undefined, after: Value | undefined): boolean {
+  switch (kind.kind) {
+    case "counter": {
+      const [one, two] = [Number(before ?? 0), Number(after ?? 0)];
+      return Math.abs(two - one) > roundingMax * Math.max(Math.abs(one), Math.abs(two));
+    }
+    case "text":
+      return before !== after;
+    case "list":
+    case "document":
+      return canonicalKey(before!) !== canonicalKey(after!);
+    case "map": {
+      const { of } = kind as MapKind<unknown, unknown>;
+      const [was, is] = [before, after] as readonly Readonly<Record<string, Value>>[];
+      return Object.keys(was!).some((key) => isAddedTo(of, was![key], is![key]));
+    }
+    default:
+      return false;
+  }
+}
+
+function refused(place: string, problem: string): DataError {
+  return new DataError("invalid_argument", place, problem);
+}
+
+function ignore(): void {
+  return;
+}

@@ -1,0 +1,159 @@
+/**
+ * Watched searches. They are watched queries to the `live` room; this runs them, and asks all nodes a
+ * few times a second which of them their changes concern.
+ */
+import { decodeValue } from "../../codec/value-bytes.ts";
+import type { SearchInput } from "../../definition/search.ts";
+import type { Registry } from "../../runtime/registry/registry.ts";
+import type { Selection } from "../watch/subscriptions/selection.ts";
+import type { QueryOutcome } from "../watch/subscriptions/watchers.ts";
+import { LatticeError } from "../../model/error.ts";
+import { splitEntityName, type EntityName, type NodeId } from "../../model/ids.ts";
+import { limits } from "../../model/limits.ts";
+import { searchOperation } from "../../model/readings.ts";
+import type { Value } from "../../model/value.ts";
+import type { Timers } from "../../platform/platform.ts";
+import type { Page } from "./query/page.ts";
+import type { Row } from "./query/query.ts";
+import type { NodeRequest, NodeRequests } from "../../runtime/calls/node-requests.ts";
+import type { Indexes } from "./indexes.ts";
+import { queryOf } from "./query-of.ts";
+
+const changesOperation = "(changes)";
+const pollMs = 200;
+const pollTimeoutMs = 1_000;
+
+export interface LiveSearchesOptions {
+  readonly self: NodeId;
+  /** Closed when the node stops. */
+  readonly timers: Pick<Timers, "after">;
+  readonly registry: Registry;
+  readonly requests: NodeRequests;
+  readonly indexes: Indexes;
+  /** What is watched under this name has to run again. */
+  readonly changed: (name: EntityName) => void;
+}
+
+/** Of one function. */
+interface Watched {
+  readonly searches: Map<Selection, SearchInput>;
+  /** In the change log of each node that answered last time. */
+  positions: ReadonlyMap<NodeId, number>;
+}
+
+interface ChangesInput {
+  readonly since: number;
+  readonly searches: readonly SearchInput[];
+}
+
+interface Changes {
+  readonly position: number;
+  /** For each of the searches. */
+  readonly touched: readonly boolean[];
+}
+
+export class LiveSearches {
+  readonly #options: LiveSearchesOptions;
+  readonly #watched = new Map<string, Watched>();
+
+  constructor(options: LiveSearchesOptions) {
+    this.#options = options;
+    options.requests.respondTo(changesOperation, (request) => this.#changes(request));
+  }
+
+  /** @param selection of a search that has been checked */
+  async run(selection: Selection): Promise<QueryOutcome> {
+    const { functionName } = splitEntityName(selection.target.entity);
+    const search = decodeValue(selection.target.input) as unknown as SearchInput;
+    this.#watchedOf(functionName).searches.set(selection, search);
+    const ask = (input: SearchInput): Promise<unknown> =>
+      this.#options.requests.ask(this.#options.self, {
+        ...{ operation: searchOperation, functionName, input, timeoutMs: limits.deadlineMsDefault },
+        isWanted: () => selection.watchers.size > 0,
+      });
+    try {
+      const value = search.type === "find" ? await allMatches(search, ask) : await ask(search);
+      return { type: "value", reading: { value: value as Value, degraded: false } };
+    } catch (error) {
+      const { retryable, code, message } = error as LatticeError;
+      return retryable ? { type: "later" } : { type: "failed", code, message };
+    }
+  }
+
+  #watchedOf(functionName: string): Watched {
+    let watched = this.#watched.get(functionName);
+    if (watched === undefined) {
+      this.#watched.set(functionName, (watched = { searches: new Map(), positions: new Map() }));
+      this.#pollLater(functionName, watched);
+    }
+    return watched;
+  }
+
+  #pollLater(functionName: string, watched: Watched): void {
+    this.#options.timers.after(pollMs, () => void this.#poll(functionName, watched));
+  }
+
+  async #poll(functionName: string, watched: Watched): Promise<void> {
+    const { searches } = watched;
+    const untouched = await this.#untouched(functionName, watched);
+    for (const selection of searches.keys()) {
+      const isOver = selection.watchers.size === 0;
+      if (isOver) searches.delete(selection);
+      // One that is over lingers, and must not be shown to the next watcher as it is.
+      if (isOver || !untouched.has(selection)) this.#options.changed(selection.target.entity);
+    }
+    if (searches.size === 0) this.#watched.delete(functionName);
+    else this.#pollLater(functionName, watched);
+  }
+
+  /** Those of which every node says that nothing has changed for them. */
+  async #untouched(functionName: string, watched: Watched): Promise<ReadonlySet<Selection>> {
+    const { requests, self } = this.#options;
+    const [selections, searches] = [[...watched.searches.keys()], [...watched.searches.values()]];
+    const before = watched.positions;
+    const positions = new Map<NodeId, number>();
+    const request = { operation: changesOperation, functionName, timeoutMs: pollTimeoutMs };
+    const ask = async (node: NodeId): Promise<Changes["touched"]> => {
+      const input: ChangesInput = { since: before.get(node) ?? -1, searches };
+      const changes = await requests.ask<Changes>(node, {
+        ...request,
+        input,
+        isWanted: () => true,
+      });
+      positions.set(node, changes.position);
+      return changes.touched;
+    };
+    const nodes = [...new Set([self, ...requests.peers, ...before.keys()])];
+    const answers = await Promise.all(nodes.map((node) => ask(node).catch(() => [])));
+    watched.positions = positions;
+    return new Set(selections.filter((_, at) => answers.every((touched) => touched[at] === false)));
+  }
+
+  #changes({ functionName, input }: NodeRequest): Changes {
+    const { registry, indexes } = this.#options;
+    const { since, searches } = input as ChangesInput;
+    const queries = searches.map((search) => queryOf(registry.find(functionName), search));
+    const log = indexes.changesOf(functionName);
+    return { position: log?.position ?? -1, touched: log?.touches(since, queries) ?? [] };
+  }
+}
+
+async function allMatches(
+  search: SearchInput,
+  ask: (input: SearchInput) => Promise<unknown>,
+): Promise<readonly Row[]> {
+  const most = limits.watchedMatchesMax;
+  const limit = Math.min(search.options.limit ?? Infinity, most + 1);
+  // By key: one may move from one page into the next.
+  const found = new Map<string, Row>();
+  for (let { options } = search; found.size < limit;) {
+    const input = { ...search, options: { ...options, limit: limit - found.size } };
+    const { items, hasMore } = (await ask(input)) as Page<Row>;
+    for (const row of items) found.set(row.key, row);
+    if (!hasMore) break;
+    options = { ...options, after: items.at(-1) };
+  }
+  if (found.size <= most) return [...found.values()];
+  const message = `a watched search has at most ${String(most)} matches: narrow it, or give a limit`;
+  throw new LatticeError("too_large", message);
+}

@@ -1,0 +1,51 @@
+/** Puts an answer together from parts: a primary from those of partitions, a node from those of primaries. */
+import { LatticeError } from "../../../model/error.ts";
+import { limits } from "../../../model/limits.ts";
+import { rowBytes } from "./index-table.ts";
+import { compareTexts, sortTexts } from "./order.ts";
+import { PageMerger, type Page } from "./page.ts";
+import type { FindQuery, KeysQuery, Query, Row } from "./query.ts";
+import { Sums, type Subtotal } from "./sums.ts";
+
+/** By the type of its query. */
+export type Part = Page<string> | Page<Row> | Iterable<Subtotal>;
+
+export interface Answer {
+  /** @throws LatticeError `too_large` */
+  add(part: Part): void;
+  /** Plain data. */
+  result(): Part;
+}
+
+const pageItemsMax = { keys: 32_768, find: 4_096 };
+
+/** How many items a page has at most. */
+export function pageLimit({ type, limit }: KeysQuery | FindQuery): number {
+  return Math.min(limit, pageItemsMax[type]);
+}
+
+export function answerTo(query: Query): Answer {
+  if (query.type === "total") return new TotalMerger();
+  const limit = pageLimit(query);
+  if (query.type === "keys") {
+    const bytesOf = ({ length }: string): number => length;
+    return new PageMerger({ limit, compare: compareTexts, sort: sortTexts, bytesOf });
+  }
+  const { compare } = query;
+  return new PageMerger({ limit, compare, sort: (rows) => rows.sort(compare), bytesOf: rowBytes });
+}
+
+export class TotalMerger implements Answer {
+  readonly sums = new Sums();
+
+  add(part: Iterable<Subtotal>): void {
+    for (const [value, count, sum, rest] of part) this.sums.add(value, count, sum, rest);
+    if (this.sums.size <= limits.groupsMax) return;
+    const what = `there are more than ${String(limits.groupsMax)} groups`;
+    throw new LatticeError("too_large", `total: ${what}: ask for a range of them with \`where\``);
+  }
+
+  result(): Part {
+    return [...this.sums.subtotals()];
+  }
+}

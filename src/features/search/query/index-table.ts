@@ -1,0 +1,209 @@
+/**
+ * The index of one function in one partition: its rows sorted by key, and once more by each value.
+ * Plain arrays: a partition has some thousand keys, and places in them tell which condition leaves the
+ * fewest rows.
+ */
+import type { IndexValue } from "../../../definition/search.ts";
+import type { ValueType } from "./expected-types.ts";
+import { bisect, compareTexts, compareToPrefix, compareTypes, compareValues } from "./order.ts";
+import type { Page } from "./page.ts";
+import { matches, rowOrder, valueIn } from "./query.ts";
+import type { Condition, Filter, FindQuery, Row, TotalQuery } from "./query.ts";
+import { Sums } from "./sums.ts";
+
+/** The totals that were asked for last are kept up to date, if they have more than a few rows. */
+const keptTotalsMax = 8;
+const keptRowsMin = 16;
+/** Walking so many rows in the wanted order costs as much as sorting one. */
+const sortCost = 4;
+/** Estimated bytes in memory. */
+const sizes = { row: 144, value: 32, group: 120 };
+
+const sampleOf = { boolean: false, number: 0, string: "" };
+
+interface Column {
+  readonly rows: Row[];
+  /** What they are ordered by, once more: so a lookup fetches no row from memory. */
+  readonly values: IndexValue[];
+}
+
+/** Rows next to each other in a column. */
+interface Span {
+  readonly rows: readonly Row[];
+  readonly from: number;
+  readonly to: number;
+  /** The value that they are ordered by; `undefined`: their keys. */
+  readonly order: string | undefined;
+}
+
+export class IndexTable {
+  /** By the name of a value; `undefined`: by key. */
+  readonly #columns = new Map<string | undefined, Column>();
+  readonly #totals = new Map<string, { readonly query: TotalQuery; readonly sums: Sums }>();
+  #rowBytes = 0;
+
+  constructor(names: readonly string[]) {
+    for (const name of [undefined, ...names]) {
+      this.#columns.set(name, { rows: [], values: [] });
+    }
+  }
+
+  get size(): number {
+    return this.#rowsBy(undefined).length;
+  }
+
+  /** Estimated. */
+  get bytes(): number {
+    let bytes = this.#rowBytes;
+    for (const { sums } of this.#totals.values()) bytes += sums.size * sizes.group;
+    return bytes;
+  }
+
+  /**
+   * @param values `undefined`: the key is left out
+   * @returns the rows that have gone and come
+   */
+  set(key: string, values: Row["values"] | undefined): readonly Row[] {
+    const { rows, values: keys } = this.#columns.get(undefined)!;
+    const found = rows[bisect(keys, (other) => compareValues(other, key) >= 0)];
+    const before = found?.key === key ? found : undefined;
+    const after = values && { key, values };
+    if (before !== undefined && after !== undefined && isSame(before, after)) return [];
+    if (before !== undefined) this.#count(before, -1);
+    if (after !== undefined) this.#count(after, 1);
+    return [before, after].filter((row) => row !== undefined);
+  }
+
+  /** Whether any key has a value of this type under the name. */
+  holds(name: string, type: ValueType): boolean {
+    const { values } = this.#columns.get(name)!;
+    const first = bisect(values, (value) => compareTypes(value, sampleOf[type]) >= 0);
+    return typeof values[first] === type;
+  }
+
+  find(query: FindQuery, most: number): Page<Row> {
+    const { descending, compare, after } = query;
+    const spans = this.#spans(query);
+    const span = this.#plan(spans, query.order, most);
+    const { rows, from, to } = span;
+    const isExact = spans.length === 1 && span === spans[0];
+    const isAhead = (row: Row): boolean => after === undefined || compare(row, after) > 0;
+    const step = descending ? -1 : 1;
+    const edge = bisect(rows, (row) => isAhead(row) !== descending, from, to);
+    const items: Row[] = [];
+    for (let at = descending ? edge - 1 : edge; at >= from && at < to; at += step) {
+      if (items.length === most) return { items, hasMore: true };
+      if (isExact || matches(query, rows[at]!)) items.push(rows[at]!);
+    }
+    return { items, hasMore: false };
+  }
+
+  /** Changes with the table. */
+  total(query: TotalQuery): Sums {
+    const kept = this.#totals.get(query.id);
+    const sums = kept?.sums ?? new Sums();
+    if (kept === undefined) {
+      const { rows, from, to } = narrowest(this.#spans(query));
+      for (let at = from; at < to; at++) count(sums, query, rows[at]!, 1);
+      if (to - from < keptRowsMin) return sums;
+    }
+    this.#totals.delete(query.id);
+    this.#totals.set(query.id, kept ?? { query, sums });
+    const [oldest] = this.#totals.keys();
+    if (this.#totals.size > keptTotalsMax) this.#totals.delete(oldest!);
+    return sums;
+  }
+
+  /** Rows in the wanted order, among which are all matches. */
+  #plan(spans: readonly Span[], order: Span["order"], most: number): Span {
+    const fewest = narrowest(spans);
+    if (fewest.order === order || lengthOf(fewest) <= 1) return fewest;
+    const whole = { rows: this.#rowsBy(order), from: 0, to: this.size, order };
+    const ordered = narrowest([whole, ...spans.filter((span) => span.order === order)]);
+    // How far the next matches lie apart, against sorting all of them.
+    const walkCount = lengthOf(ordered) * Math.min(1, most / lengthOf(fewest));
+    return walkCount <= sortCost * lengthOf(fewest) ? ordered : sorted(fewest, order);
+  }
+
+  /** Puts a row in, or takes it out. */
+  #count(row: Row, sign: 1 | -1): void {
+    for (const [name, { rows, values }] of this.#columns) {
+      const value = name === undefined ? row.key : valueIn(row.values, name);
+      const at = bisect(
+        values,
+        (other, place) =>
+          (compareValues(other, value) || compareTexts(rows[place]!.key, row.key)) >= 0,
+      );
+      if (sign > 0) {
+        rows.splice(at, 0, row);
+        values.splice(at, 0, value);
+      } else {
+        rows.splice(at, 1);
+        values.splice(at, 1);
+      }
+    }
+    for (const { query, sums } of this.#totals.values()) count(sums, query, row, sign);
+    this.#rowBytes += sign * rowBytes(row);
+  }
+
+  /** Each holds all rows that pass the filter. */
+  #spans({ prefix, conditions }: Filter): readonly Span[] {
+    const spans = conditions.map(({ name, equals, place }) => {
+      const order = equals === undefined ? name : undefined;
+      return spanOf(this.#columns.get(name)!, order, place);
+    });
+    if (prefix === "" && spans.length > 0) return spans;
+    const byKey = this.#columns.get(undefined)!;
+    return [...spans, spanOf(byKey, undefined, (key) => compareToPrefix(key as string, prefix))];
+  }
+
+  #rowsBy(name: string | undefined): readonly Row[] {
+    return this.#columns.get(name)!.rows;
+  }
+}
+
+/** Estimated, in memory; it takes less on the wire. */
+export function rowBytes({ key, values }: Row): number {
+  let bytes = sizes.row + key.length;
+  for (const value of Object.values(values)) {
+    bytes += sizes.value + (typeof value === "string" ? value.length : 0);
+  }
+  return bytes;
+}
+
+function count(sums: Sums, query: TotalQuery, row: Row, sign: number): void {
+  if (!matches(query, row)) return;
+  const amount = query.sum === undefined ? 0 : row.values[query.sum];
+  const group = query.by === undefined ? null : valueIn(row.values, query.by);
+  sums.add(group, sign, typeof amount === "number" ? sign * amount : 0);
+}
+
+function spanOf({ rows, values }: Column, order: Span["order"], place: Condition["place"]): Span {
+  const from = bisect(values, (value) => place(value) >= 0);
+  // Most are short, and what lies near is in the processor's cache.
+  let reach = 1;
+  while (from + reach <= values.length && place(values[from + reach - 1]!) === 0) reach *= 4;
+  const to = bisect(
+    values,
+    (value) => place(value) > 0,
+    from,
+    Math.min(values.length, from + reach - 1),
+  );
+  return { rows, from, to, order };
+}
+
+function sorted({ rows, from, to }: Span, order: Span["order"]): Span {
+  return { rows: rows.slice(from, to).sort(rowOrder(order)), from: 0, to: to - from, order };
+}
+
+function narrowest(spans: readonly Span[]): Span {
+  return spans.reduce((best, span) => (lengthOf(span) < lengthOf(best) ? span : best));
+}
+
+function lengthOf({ from, to }: Span): number {
+  return to - from;
+}
+
+function isSame(a: Row, b: Row): boolean {
+  return Object.keys(a.values).every((name) => a.values[name] === b.values[name]);
+}

@@ -1,0 +1,59 @@
+/** The keys of one function in one partition, in order. It shares the names, so a key takes 8 bytes. */
+import type { EntityName } from "../../../model/ids.ts";
+import { bisect, compareTexts, compareToPrefix, sortTexts } from "./order.ts";
+import type { Page } from "./page.ts";
+import type { KeysQuery } from "./query.ts";
+
+/** Until when an entity has state that anybody sees, by the cluster's clock; 0: it has none. */
+export type VisibleUntil = (name: EntityName) => number;
+
+export class KeyList {
+  /** `function/` */
+  readonly #start: string;
+  readonly #visibleUntil: VisibleUntil;
+  readonly #names: EntityName[];
+  readonly #expiring = new Map<EntityName, number>();
+
+  /** @param names of all functions */
+  constructor(functionName: string, names: Iterable<EntityName>, visibleUntil: VisibleUntil) {
+    this.#start = `${functionName}/`;
+    this.#visibleUntil = visibleUntil;
+    const own = [...names].filter((name) => name.startsWith(this.#start));
+    this.#names = sortTexts(own.filter((name) => this.#look(name)));
+  }
+
+  /** @param name of this function */
+  changed(name: EntityName): void {
+    this.#expiring.delete(name);
+    const at = bisect(this.#names, (other) => compareTexts(other, name) >= 0);
+    const wasThere = this.#names[at] === name;
+    if (this.#look(name) === wasThere) return;
+    if (wasThere) this.#names.splice(at, 1);
+    else this.#names.splice(at, 0, name);
+  }
+
+  page({ prefix, after }: KeysQuery, most: number, now: number): Page<string> {
+    const names = this.#names;
+    const [start, last] = [this.#start + prefix, this.#start + after];
+    const from = bisect(
+      names,
+      (name) => compareTexts(name, last) > 0 && compareTexts(name, start) >= 0,
+    );
+    const to =
+      prefix === "" ? names.length : bisect(names, (name) => compareToPrefix(name, start) > 0);
+    const items: string[] = [];
+    for (let at = from; at < to; at++) {
+      if (items.length === most) return { items, hasMore: true };
+      const name = names[at]!;
+      if ((this.#expiring.get(name) ?? Infinity) > now) items.push(name.slice(this.#start.length));
+    }
+    return { items, hasMore: false };
+  }
+
+  /** Whether it belongs into the list. */
+  #look(name: EntityName): boolean {
+    const until = this.#visibleUntil(name);
+    if (until > 0 && until < Infinity) this.#expiring.set(name, until);
+    return until > 0;
+  }
+}

@@ -1,0 +1,183 @@
+/** A search as a caller sends it, checked against the index of its function. */
+import { didYouMean, quote } from "../../../definition/checks/known-names.ts";
+import {
+  boolean,
+  checkOptions,
+  integer,
+  invalid,
+  isRecord,
+} from "../../../definition/checks/options.ts";
+import type { IndexValue, Match } from "../../../definition/search.ts";
+import { shown } from "../../../model/shown.ts";
+import { expectedOfRange, expectedOfSum, expectedOfValue } from "./expected-types.ts";
+import type { ExpectedType } from "./expected-types.ts";
+import { compareTexts, compareToPrefix, compareTypes, compareValues } from "./order.ts";
+import type { Compare } from "./order.ts";
+
+/** A key with its indexed values. */
+export type Row = Match<Readonly<Record<string, IndexValue>>>;
+
+export interface Condition {
+  readonly name: string;
+  /** The one value that meets it, unless it is a range. */
+  readonly equals: IndexValue | undefined;
+  /** Whether a value is before those that meet it (< 0), one of them (0) or behind them. */
+  readonly place: (value: IndexValue) => number;
+  readonly expected: readonly ExpectedType[];
+}
+
+export interface Filter {
+  /** Of keys. */
+  readonly prefix: string;
+  readonly conditions: readonly Condition[];
+}
+
+export interface KeysQuery extends Filter {
+  readonly type: "keys";
+  readonly after: string;
+  readonly limit: number;
+}
+
+export interface FindQuery extends Filter {
+  readonly type: "find";
+  readonly order: string | undefined;
+  readonly descending: boolean;
+  readonly compare: Compare<Row>;
+  readonly after: Row | undefined;
+  readonly limit: number;
+}
+
+export interface TotalQuery extends Filter {
+  readonly type: "total";
+  /** The same for the same question. */
+  readonly id: string;
+  readonly by: string | undefined;
+  readonly sum: string | undefined;
+  readonly partial: boolean;
+}
+
+export type Query = KeysQuery | FindQuery | TotalQuery;
+
+const text = {
+  wanted: "a string",
+  accepts: (value: unknown): value is string => typeof value === "string",
+};
+const shared = { prefix: { ...text, default: "" }, timeoutMs: undefined, signal: undefined };
+const limit = { ...integer(1), default: Number.MAX_SAFE_INTEGER };
+const flag = { ...boolean, default: false };
+const keysRules = { ...shared, after: { ...text, default: "" }, limit };
+const findRules = { ...shared, order: text, descending: flag, after: undefined, limit };
+const totalRules = { ...shared, where: undefined, by: text, sum: text, partial: flag };
+
+/**
+ * @param input a `SearchInput`, if the caller is honest
+ * @param names of the values in the index
+ * @throws LatticeError `invalid_argument`
+ */
+export function parseQuery(input: unknown, functionName: string, names: readonly string[]): Query {
+  const { type, where, options } = isRecord(input) ? input : { type: undefined };
+  if (type === "keys") {
+    return { type, conditions: [], ...checkOptions(type, options, keysRules, "name, { prefix }") };
+  }
+  if (type !== "find" && type !== "total") throw invalid("search", `there is no ${shown(type)}`);
+  if (names.length === 0) throw invalid(type, `${functionName} has no index: declare one`);
+  const query = type === "find" ? findOf(where, options) : totalOf(where, options);
+  const used = query.type === "find" ? [query.order] : [query.by, query.sum];
+  const unknown = [...used, ...query.conditions.map(({ name }) => name)].find(
+    (name) => name !== undefined && !names.includes(name),
+  );
+  if (unknown === undefined) return query;
+  const what = `the index of ${functionName} has no ${quote(unknown)}${didYouMean(unknown, names)}`;
+  throw invalid(type, `${what}; it has ${names.join(", ")}`);
+}
+
+/** The types that a search takes indexed values to have. */
+export function expectedTypesOf(query: Query): readonly ExpectedType[] {
+  const sum = query.type === "total" && query.sum !== undefined ? [expectedOfSum(query.sum)] : [];
+  return [...query.conditions.flatMap(({ expected }) => expected), ...sum];
+}
+
+export function matches({ prefix, conditions }: Filter, { key, values }: Row): boolean {
+  for (const { name, place } of conditions) if (place(valueIn(values, name)) !== 0) return false;
+  return key.startsWith(prefix);
+}
+
+export function valueIn(values: Row["values"], name: string): IndexValue {
+  return values[name] ?? null;
+}
+
+/** By one value and then by key, or by key alone. */
+export function rowOrder(name: string | undefined): Compare<Row> {
+  if (name === undefined) return (a, b) => compareTexts(a.key, b.key);
+  return (a, b) =>
+    compareValues(valueIn(a.values, name), valueIn(b.values, name)) || compareTexts(a.key, b.key);
+}
+
+function isIndexValue(value: unknown): value is IndexValue {
+  const type = typeof value;
+  return value === null || type === "string" || type === "boolean" || Number.isFinite(value);
+}
+
+function findOf(where: unknown, options: unknown): FindQuery {
+  const checked = checkOptions("find", options, findRules, "name, where, { limit }");
+  const { after } = options as { readonly after?: unknown };
+  if (after !== undefined && !isRow(after, checked.order)) {
+    throw invalid("find", `after must be a match of the same search, got ${shown(after)}`);
+  }
+  const rising = rowOrder(checked.order);
+  const compare: Compare<Row> = checked.descending ? (a, b) => rising(b, a) : rising;
+  return { type: "find", conditions: conditionsOf("find", where), ...checked, compare, after };
+}
+
+function isRow(value: unknown, order: string | undefined): value is Row {
+  if (!isRecord(value) || typeof value["key"] !== "string") return false;
+  return order === undefined || (isRecord(value["values"]) && isIndexValue(value["values"][order]));
+}
+
+function totalOf(where: unknown, options: unknown): TotalQuery {
+  const checked = checkOptions("total", options, totalRules, "name, { by, sum }");
+  const id = JSON.stringify([where, checked.prefix, checked.by, checked.sum]);
+  return { type: "total", id, conditions: conditionsOf("total", where), ...checked };
+}
+
+function conditionsOf(verb: string, where: unknown): readonly Condition[] {
+  if (!isRecord(where)) throw invalid(verb, `conditions must be an object, got ${shown(where)}`);
+  return Object.entries(where).map(([name, wanted]) => {
+    if (isIndexValue(wanted)) {
+      const expected = expectedOfValue(name, wanted);
+      return { name, equals: wanted, place: (value) => compareValues(value, wanted), expected };
+    }
+    if (isRecord(wanted)) {
+      const place = rangeOf(`${verb}: ${name}`, wanted);
+      const expected = expectedOfRange(name, Object.values(wanted)[0]);
+      return { name, equals: undefined, place, expected };
+    }
+    throw invalid(verb, `${name} must be a value or a range like { gte: 1 }, got ${shown(wanted)}`);
+  });
+}
+
+const end = {
+  wanted: "a number or a string",
+  accepts: (value: unknown): value is number | string =>
+    typeof value === "number" || typeof value === "string",
+};
+const rangeRules = { gt: end, gte: end, lt: end, lte: end, prefix: text };
+
+/** A range holds values of the type of its ends only. */
+function rangeOf(where: string, range: object): Condition["place"] {
+  const { gt, gte, lt, lte, prefix } = checkOptions(where, range, rangeRules, "{ gte }");
+  const [one, ...others] = [gt, gte, lt, lte, prefix].filter((given) => given !== undefined);
+  if (one === undefined) return () => 0;
+  if (others.some((other) => typeof other !== typeof one)) {
+    throw invalid(where, "the ends of a range must be all numbers, or all strings");
+  }
+  const isBefore = (value: IndexValue): boolean =>
+    (gt !== undefined && compareValues(value, gt) <= 0) ||
+    (gte !== undefined && compareValues(value, gte) < 0) ||
+    (prefix !== undefined && compareValues(value, prefix) < 0);
+  const isBehind = (value: IndexValue): boolean =>
+    (lt !== undefined && compareValues(value, lt) >= 0) ||
+    (lte !== undefined && compareValues(value, lte) > 0) ||
+    (prefix !== undefined && compareToPrefix(value as string, prefix) > 0);
+  return (value) => compareTypes(value, one) || (isBefore(value) ? -1 : Number(isBehind(value)));
+}

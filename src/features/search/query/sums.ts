@@ -1,0 +1,51 @@
+/**
+ * Counts and sums by group. A sum keeps what rounding took from it in a second number (Knuth's
+ * two-sum), so it does not drift while fractions are put in and taken out.
+ */
+import type { Group, IndexValue } from "../../../definition/search.ts";
+import { compareValues } from "./order.ts";
+
+/** One group, as it is kept and as it crosses the network. */
+export type Subtotal = [value: IndexValue, count: number, sum: number, rest: number];
+
+export class Sums {
+  readonly #groups = new Map<IndexValue, Subtotal>();
+
+  get size(): number {
+    return this.#groups.size;
+  }
+
+  /** Negative ones take out what was put in. */
+  add(value: IndexValue, count: number, amount: number, rest = 0): void {
+    const group = this.#groups.get(value);
+    if (group === undefined) this.#groups.set(value, [value, count, amount, rest]);
+    else if (group[1] + count === 0) this.#groups.delete(value);
+    else {
+      const before = group[2];
+      const sum = before + amount;
+      const taken = sum - before;
+      group[1] += count;
+      group[2] = sum;
+      group[3] += rest + (before - (sum - taken) + (amount - taken));
+    }
+  }
+
+  subtotals(): Iterable<Subtotal> {
+    return this.#groups.values();
+  }
+
+  /** In the order of their values. */
+  groups(): Group<IndexValue>[] {
+    return [...this.subtotals()]
+      .map(([value, count, sum, rest]) => ({ value, count, sum: sum + rest }))
+      .sort((a, b) => compareValues(a.value, b.value));
+  }
+
+  /** Of all groups together. */
+  overall(): { readonly count: number; readonly sum: number } {
+    const all = new Sums();
+    for (const [, count, sum, rest] of this.subtotals()) all.add(null, count, sum, rest);
+    const { count = 0, sum = 0 } = all.groups()[0] ?? {};
+    return { count, sum };
+  }
+}

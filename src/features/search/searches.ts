@@ -1,0 +1,201 @@
+/**
+ * Answers searches: asks the primary of every partition for its part, asks again where one has moved
+ * or is not ready, and merges. Each partition counts once, whoever answers for it.
+ */
+import type { IndexValue, Total } from "../../definition/search.ts";
+import type { Registry } from "../../runtime/registry/registry.ts";
+import { LatticeError } from "../../model/error.ts";
+import type { NodeId, PartitionId } from "../../model/ids.ts";
+import { searchOperation } from "../../model/readings.ts";
+import type { Clock, Timers } from "../../platform/platform.ts";
+import { answerTo, TotalMerger, type Answer, type Part } from "./query/answer.ts";
+import { checkTypes, heldType, type ValueType } from "./query/expected-types.ts";
+import { expectedTypesOf, type Query } from "./query/query.ts";
+import type { NodeRequest, NodeRequests } from "../../runtime/calls/node-requests.ts";
+import type { Routes } from "../../runtime/cluster/routes.ts";
+import type { Indexes } from "./indexes.ts";
+import { queryOf } from "./query-of.ts";
+
+const scanOperation = "(scan)";
+/** Calls have their turn after so long. */
+const sliceMs = 8;
+const againMs = 100;
+/** For partitions that nobody answers for; then the caller may try another node. */
+const patienceMs = 2_000;
+/** Of the caller's time: it is to hear why there is no answer, and not just that its time is up. */
+const timeShare = 0.5;
+const retryAfterMs = 500;
+const partitionsNamedMax = 8;
+
+export interface SearchesOptions {
+  readonly clock: Clock;
+  readonly afterPoll: Timers["afterPoll"];
+  /** Closed when the node stops. */
+  readonly timers: Pick<Timers, "after">;
+  readonly registry: Registry;
+  readonly routes: Pick<Routes, "primaryOf" | "partitionCount">;
+  readonly requests: NodeRequests;
+  readonly indexes: Indexes;
+  readonly clusterNow: () => number;
+}
+
+interface Scan {
+  readonly search: unknown;
+  readonly partitions: readonly PartitionId[];
+}
+
+interface Scanned {
+  readonly part: Part;
+  /** Those that it is without. */
+  readonly left: readonly PartitionId[];
+  readonly isBuilding: boolean;
+  readonly version: number;
+  /** The `heldType` for each type that the search expects. Older nodes leave it out. */
+  readonly types?: readonly (ValueType | null)[];
+}
+
+interface Gathering {
+  readonly request: NodeRequest;
+  readonly answer: Answer;
+  readonly versions: Set<number>;
+  readonly types: Scanned["types"][];
+  missing: readonly PartitionId[];
+  /** Why, as far as known. */
+  problem: string;
+}
+
+export class Searches {
+  readonly #options: SearchesOptions;
+
+  constructor(options: SearchesOptions) {
+    this.#options = options;
+    options.requests.respondTo(searchOperation, (request) => this.#search(request));
+    options.requests.respondTo(scanOperation, (request) => this.#scan(request));
+  }
+
+  async #search(request: NodeRequest): Promise<Part | Total<IndexValue>> {
+    const { registry, clusterNow } = this.#options;
+    const query = queryOf(registry.find(request.functionName), request.input);
+    if (query.type !== "total") {
+      const gathering = await this.#gather(request, answerTo(query), false);
+      checkFit(query, gathering);
+      return gathering.answer.result();
+    }
+    const at = Math.floor(clusterNow());
+    const answer = new TotalMerger();
+    const gathering = await this.#gather(request, answer, query.partial);
+    checkFit(query, gathering);
+    const { missing, versions } = gathering;
+    const groups = query.by === undefined ? [] : answer.sums.groups();
+    return { ...answer.sums.overall(), groups, at, missing, versions: [...versions].sort(rising) };
+  }
+
+  async #gather(request: NodeRequest, answer: Answer, isPartial: boolean): Promise<Gathering> {
+    const { clock, routes } = this.#options;
+    const waitMs = Math.min(patienceMs, request.timeoutMs * timeShare);
+    const until = clock.now() + waitMs;
+    const missing = Array.from({ length: routes.partitionCount }, (_, partition) => partition);
+    const versions = new Set<number>();
+    const gathering: Gathering = { request, answer, versions, types: [], missing, problem: "" };
+    for (;;) {
+      await this.#round(gathering, isPartial ? until - clock.now() : request.timeoutMs * timeShare);
+      if (gathering.missing.length === 0) return gathering;
+      if (clock.now() + againMs >= until || !request.isWanted()) break;
+      await this.#pause(againMs);
+    }
+    if (isPartial) return gathering;
+    throw unanswered(gathering);
+  }
+
+  async #round(gathering: Gathering, timeoutMs: number): Promise<void> {
+    const byNode = new Map<NodeId, PartitionId[]>();
+    for (const partition of gathering.missing) {
+      const node = this.#options.routes.primaryOf(partition);
+      const partitions = byNode.get(node);
+      if (partitions === undefined) byNode.set(node, [partition]);
+      else partitions.push(partition);
+    }
+    gathering.problem = "no majority of the owners is reachable";
+    const asked = [...byNode].map(([node, own]) => this.#ask(gathering, node, own, timeoutMs));
+    gathering.missing = (await Promise.all(asked)).flat().sort(rising);
+  }
+
+  /** @returns the partitions that are still missing */
+  async #ask(
+    gathering: Gathering,
+    node: NodeId,
+    partitions: readonly PartitionId[],
+    timeoutMs: number,
+  ): Promise<readonly PartitionId[]> {
+    const { requests, routes } = this.#options;
+    const { request, answer, versions } = gathering;
+    if (node === "") return partitions;
+    const input: Scan = { search: request.input, partitions };
+    const isWanted = (): boolean =>
+      request.isWanted() && partitions.some((partition) => routes.primaryOf(partition) === node);
+    const scan = { ...request, operation: scanOperation, input, timeoutMs, isWanted };
+    try {
+      const { part, left, isBuilding, version, types } = await requests.ask<Scanned>(node, scan);
+      answer.add(part);
+      gathering.types.push(types);
+      if (left.length < partitions.length) versions.add(version);
+      if (isBuilding) gathering.problem = `${node} is building the index`;
+      return left;
+    } catch (error) {
+      // Also a node that lacks the function, or a value of its index: a deploy is under way.
+      if (!(error instanceof LatticeError) || error.code === "too_large") throw error;
+      gathering.problem = error.message;
+      return partitions;
+    }
+  }
+
+  async #scan({ functionName, input, isWanted }: NodeRequest): Promise<Scanned> {
+    const { registry, indexes, clock, clusterNow, afterPoll } = this.#options;
+    const { search, partitions } = input as Scan;
+    const registered = registry.find(functionName);
+    const query = queryOf(registered, search);
+    const answer = answerTo(query);
+    const left: PartitionId[] = [];
+    let isBuilding = false;
+    const now = clusterNow();
+    // At once: what this node has just asked of others leaves first, so that all work at the same time.
+    let sliceEndsAt = -Infinity;
+    for (const partition of partitions) {
+      if (clock.now() >= sliceEndsAt) {
+        await new Promise<void>((resolve) => afterPoll(resolve));
+        if (!isWanted()) throw new LatticeError("cancelled", "nobody waits for this search");
+        sliceEndsAt = clock.now() + sliceMs;
+      }
+      const part = indexes.read(registered, partition, query, now);
+      if (typeof part === "object") answer.add(part);
+      else left.push(partition);
+      isBuilding ||= part === "building";
+    }
+    const types = expectedTypesOf(query).map((expected) =>
+      heldType(expected, (name, type) => indexes.holds(registered, name, type)),
+    );
+    return { part: answer.result(), left, isBuilding, version: registered.settings.version, types };
+  }
+
+  #pause(delayMs: number): Promise<void> {
+    return new Promise((resolve) => void this.#options.timers.after(delayMs, resolve));
+  }
+}
+
+/** Only where every partition has told which types it holds. */
+function checkFit(query: Query, { types, missing }: Gathering): void {
+  if (missing.length > 0 || !types.every((told) => told !== undefined)) return;
+  checkTypes(query.type, expectedTypesOf(query), types);
+}
+
+function unanswered({ request: { functionName }, missing, problem }: Gathering): LatticeError {
+  const more = missing.length - partitionsNamedMax;
+  const named = missing.slice(0, partitionsNamedMax).join(", ");
+  const which = more > 0 ? `${named} and ${String(more)} more` : named;
+  const message = `partitions ${which} of ${functionName} cannot be searched now: ${problem}`;
+  return new LatticeError("unavailable", message, { retryAfterMs, data: { missing } });
+}
+
+function rising(a: number, b: number): number {
+  return a - b;
+}

@@ -1,0 +1,115 @@
+/** `ctx.schedule`, `ctx.whileConnected` and `ctx.timers`: the timers of the entity that a turn runs on. */
+import { operationNotFound } from "../../definition/calling/handle.ts";
+import { checkTimerId, dueOf, graceOf } from "../../definition/timers.ts";
+import type { PresenceOptions, ScheduleOptions, TimerView } from "../../definition/timers.ts";
+import { DataError } from "../../model/data-error.ts";
+import { LatticeError } from "../../model/error.ts";
+import { hybridTimeToMs } from "../../model/time.ts";
+import { checkOptionalValue } from "../../model/value-check.ts";
+import { callDigest } from "../../state/envelope/outcome.ts";
+import type { TimerSetting } from "../../state/envelope/timers.ts";
+import { timerInputBytesMax } from "../../state/envelope/timers.ts";
+import { clusterMs } from "../expiry/expiry.ts";
+import { isInternalName } from "../../runtime/registry/internal-name.ts";
+import { outboxSender } from "../../runtime/outbox/outbox-caller.ts";
+import { turnError } from "../../runtime/turns/turn-failures.ts";
+import type { Turn } from "../../runtime/turns/turn.ts";
+import type { TurnServices, ValueCodec } from "../../runtime/turns/turn-services.ts";
+
+/** Ends the caller id under which a node calls for those who name no client, as by HTTP. */
+export const unconnectedMark = ".http";
+
+export interface ScheduleRequest {
+  /** Unchecked, like what follows. */
+  readonly handler: unknown;
+  readonly when: ScheduleOptions;
+  readonly input: unknown;
+}
+
+/**
+ * Sets a timer as part of the turn, and returns its id.
+ * @throws LatticeError `not_found`, `invalid_argument`, `too_large` or `overloaded`
+ */
+export function schedule(turn: Turn, services: TurnServices, request: ScheduleRequest): string {
+  const { handler, when } = request;
+  checkHandler(turn, handler);
+  const { store, platform, values } = services;
+  const due = dueOf(when, hybridTimeToMs(store.hybridTime(platform.clock.now())));
+  const { id = platform.ids.unique() } = when;
+  checkTimerId(id);
+  return set(turn, { id, operation: handler, input: inputOf(request.input, values), ...due });
+}
+
+/**
+ * Sets a timer that is due at once, but has the lease of the calling client.
+ * @throws LatticeError as `schedule` does, and `failed_precondition`
+ */
+export function whileConnected(
+  turn: Turn,
+  services: TurnServices,
+  request: Omit<ScheduleRequest, "when"> & { readonly options: PresenceOptions | undefined },
+): string {
+  const { handler } = request;
+  checkHandler(turn, handler);
+  const { caller, number } = turn.request.terms;
+  if (number === 0 || outboxSender(caller) !== undefined || caller.endsWith(unconnectedMark)) {
+    const message =
+      "ctx.whileConnected needs the call of a connected client: not one by HTTP, a send or a " +
+      "timer, with an idempotency key or without protection; a client with `offline` gives a key " +
+      "to each call that it keeps: call with .with({ timeoutMs }), which is not kept";
+    throw turn.refuse(turnError(turn, "failed_precondition", message));
+  }
+  const input = inputOf(request.input, services.values);
+  return set(turn, {
+    id: `connected:${callDigest(handler, input, caller).toString(36)}`,
+    ...{ operation: handler, input, at: Math.floor(clusterMs(services)), every: undefined },
+    lease: [caller, graceOf(request.options)],
+  });
+}
+
+function inputOf(given: unknown, values: ValueCodec): Uint8Array {
+  const value = checkOptionalValue(given, "input");
+  // A copy, because the encoded bytes are a view into a larger buffer, and a timer may be kept for
+  // years.
+  const input = value === undefined ? noBytes : values.encode(value).slice();
+  if (input.length > timerInputBytesMax) {
+    const most = `${String(timerInputBytesMax)} bytes`;
+    throw new DataError("too_large", "a timer", `its input is above ${most}`);
+  }
+  return input;
+}
+
+function set(turn: Turn, setting: TimerSetting): string {
+  try {
+    const { principal } = turn.request.terms;
+    const timer = principal === "" ? setting : { ...setting, principal };
+    if (timer.lease === undefined) turn.draft!.timers.set(timer);
+    else turn.draft!.timers.setLeased(timer);
+  } catch (error) {
+    turn.passOn(error);
+    throw error;
+  }
+  return setting.id;
+}
+
+/** The timers as users see them, the next one first. */
+export function timersOf(turn: Turn, values: ValueCodec): readonly TimerView[] {
+  return turn.draft!.timers.list().map((timer) => viewOf(timer, values));
+}
+
+function viewOf({ id, operation, at, every, input }: TimerSetting, values: ValueCodec): TimerView {
+  const value = input.length === 0 ? undefined : values.decode(input);
+  const view = { id, handler: operation, at, input: value };
+  return every === undefined ? view : { ...view, every };
+}
+
+function checkHandler(turn: Turn, handler: unknown): asserts handler is string {
+  const { name, handlers, operations } = turn.operation.function;
+  if (typeof handler !== "string") {
+    throw new LatticeError("invalid_argument", "ctx.schedule takes the name of a handler");
+  }
+  if (operations.get(handler)?.isQuery === false && !isInternalName(handler)) return;
+  throw operationNotFound(name, handler, { handlers, queries: [] });
+}
+
+const noBytes = new Uint8Array(0);

@@ -1,0 +1,149 @@
+/**
+ * Watches of keys that another node serves, for clients that stay with this one: behind the server of
+ * an application, or a load balancer, they cannot go there. This node follows each key once, however
+ * many of its clients do, and passes on whole values.
+ */
+import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
+import { noCallOptions } from "../../definition/calling/call-options.ts";
+import type { HandleCallee } from "../../definition/calling/handle.ts";
+import type { LinkId } from "./subscriptions/watcher.ts";
+import { LatticeError } from "../../model/error.ts";
+import type { Value } from "../../model/value.ts";
+import type { SnapshotMessage, WatchEndMessage, WatchMessage } from "../../wire/messages.ts";
+import { SharedWatches, type Follower } from "./shared-watches.ts";
+
+export interface ForwardedWatchesOptions {
+  /** Unique to this process, as that of `WatchServer`. */
+  readonly tag: string;
+  readonly follow: HandleCallee["watch"];
+  /** False when the connection takes no more for now. */
+  send(link: LinkId, message: SnapshotMessage | WatchEndMessage): boolean;
+}
+
+/** A value as it is sent to all. */
+type Shown = Pick<SnapshotMessage, "version" | "value">;
+
+export class ForwardedWatches {
+  readonly #options: ForwardedWatchesOptions;
+  readonly #shared: SharedWatches<Shown>;
+  readonly #links = new Map<LinkId, ForwardingLink>();
+  #versions = 0;
+
+  constructor(options: ForwardedWatchesOptions) {
+    this.#options = options;
+    this.#shared = new SharedWatches((value) => ({
+      version: `${options.tag}>${(++this.#versions).toString(36)}`,
+      value: value === undefined ? new Uint8Array(0) : encodeValue(value as Value),
+    }));
+  }
+
+  get count(): number {
+    let count = 0;
+    for (const { watches } of this.#links.values()) count += watches.size;
+    return count;
+  }
+
+  /**
+   * @param message a watch that this node would serve if it led the key
+   * @param principal whose it is: a query may look at who asks
+   */
+  watch(link: LinkId, message: WatchMessage, principal: string): void {
+    const { id, functionName, key, field, query, input } = message;
+    this.unwatch(link, id);
+    const on = this.#linkOf(link);
+    const follower = new ForwardedWatch(id, message.resume, on, () => {
+      this.#forget(link, id);
+    });
+    const asked = query ? [field, input.join(), principal] : [];
+    const name = JSON.stringify([functionName, key, ...asked]);
+    const request = {
+      ...{ functionName, key, query: query ? field : undefined, principal, options: noCallOptions },
+      input: input.length === 0 ? undefined : decodeValue(input),
+    };
+    on.watches.set(id, follower);
+    follower.leave = this.#shared.follow(name, () => this.#options.follow(request), follower);
+  }
+
+  unwatch(link: LinkId, id: number): void {
+    this.#links.get(link)?.watches.get(id)?.leave();
+    this.#forget(link, id);
+  }
+
+  linkClosed(link: LinkId): void {
+    for (const id of [...(this.#links.get(link)?.watches.keys() ?? [])]) this.unwatch(link, id);
+  }
+
+  /** The connection takes more again. */
+  drained(link: LinkId): void {
+    const on = this.#links.get(link);
+    if (on === undefined) return;
+    on.isBlocked = false;
+    for (const watch of on.watches.values()) watch.goOn();
+  }
+
+  #linkOf(link: LinkId): ForwardingLink {
+    let on = this.#links.get(link);
+    if (on === undefined) {
+      on = {
+        watches: new Map(),
+        isBlocked: false,
+        send: (message) => this.#options.send(link, message),
+      };
+      this.#links.set(link, on);
+    }
+    return on;
+  }
+
+  #forget(link: LinkId, id: number): void {
+    const on = this.#links.get(link);
+    on?.watches.delete(id);
+    if (on?.watches.size === 0) this.#links.delete(link);
+  }
+}
+
+interface ForwardingLink {
+  readonly watches: Map<number, ForwardedWatch>;
+  isBlocked: boolean;
+  send(message: SnapshotMessage | WatchEndMessage): boolean;
+}
+
+/** One client's watch. While its connection takes nothing, only the newest value is kept. */
+class ForwardedWatch implements Follower<Shown> {
+  readonly #id: number;
+  readonly #link: ForwardingLink;
+  readonly #ended: () => void;
+  /** What the client has. */
+  #version: string;
+  #unsent: Shown | undefined;
+  leave: () => void = () => undefined;
+
+  constructor(id: number, version: string, link: ForwardingLink, ended: () => void) {
+    this.#id = id;
+    this.#version = version;
+    this.#link = link;
+    this.#ended = ended;
+  }
+
+  show(shown: Shown): void {
+    this.#unsent = shown.version === this.#version ? undefined : shown;
+    this.goOn();
+  }
+
+  goOn(): void {
+    if (this.#unsent === undefined || this.#link.isBlocked) return;
+    const { version, value } = this.#unsent;
+    this.#unsent = undefined;
+    this.#version = version;
+    const message = { type: "snapshot", id: this.#id, version, degraded: false, value } as const;
+    if (!this.#link.send(message)) this.#link.isBlocked = true;
+  }
+
+  end(thrown?: unknown): void {
+    this.#ended();
+    const { code, message } =
+      thrown instanceof LatticeError
+        ? thrown
+        : new LatticeError("unavailable", "this node cannot follow it now");
+    this.#link.send({ type: "watch-end", id: this.#id, code, message, primary: "" });
+  }
+}

@@ -1,0 +1,433 @@
+/**
+ * Who watches what, and what each watcher still lacks. Changes only mark selections as stale. Once
+ * per tick, `flush` computes each of them once and sends its watchers one message each, however
+ * many commits there were. A link above its high-water mark is skipped, and later gets one
+ * difference (or snapshot) instead of a backlog.
+ *
+ * ```
+ * subscribe ─▶ selection ◀─ changed(entity)
+ *                 │ flush: read or run the query, compare, encode once
+ *                 ▼
+ *      snapshot (new, unknown version) │ change (version still remembered)
+ * ```
+ */
+import type { ErrorCode } from "../../../model/error.ts";
+import type { EntityName, NodeId, PartitionId } from "../../../model/ids.ts";
+import type { Value } from "../../../model/value.ts";
+import type { ChangeMessage, SnapshotMessage, WatchEndMessage } from "../../../wire/messages.ts";
+import {
+  lingerMs,
+  maxLingering,
+  maxWatchersPerEntity,
+  maxWatchersPerLink,
+  maxWatchersPerNode,
+  queryAgainMs,
+} from "./limits.ts";
+import { Selection, selectionKey, type Reading, type SelectionTarget } from "./selection.ts";
+import type { LinkId, Watcher } from "./watcher.ts";
+
+export interface WatchersOptions {
+  /** Unique to this process, so that versions of different nodes or boots are never confused. */
+  readonly tag: string;
+  readonly encode: (value: Value) => Uint8Array;
+  /** The committed plain value of an entity, or of one field of it. */
+  readonly read: (entity: EntityName, field: string) => Reading;
+  /** A value could not be computed, which is a defect. */
+  readonly failed: (error: unknown) => void;
+}
+
+export interface WatchRequest {
+  readonly link: LinkId;
+  readonly id: number;
+  readonly partition: PartitionId;
+  readonly target: SelectionTarget;
+  /** Who watches, or "". */
+  readonly principal: string;
+  /** Version last seen, "" for none. */
+  readonly resume: string;
+}
+
+export type LiveEffect =
+  | {
+      readonly type: "send";
+      readonly link: LinkId;
+      readonly message: SnapshotMessage | ChangeMessage | WatchEndMessage;
+    }
+  /** Run the query on the committed state and give the outcome to `answered`. */
+  | { readonly type: "query"; readonly selection: Selection }
+  /** Nobody needs the result of the running query any more. */
+  | { readonly type: "cancel"; readonly selection: Selection };
+
+export type QueryOutcome =
+  | { readonly type: "value"; readonly reading: Reading }
+  /** It looked at who asks: it has to run for each of its watchers' principals. */
+  | { readonly type: "personal" }
+  /** It could not run now. Watchers keep what they have, and are told nothing. */
+  | { readonly type: "later" }
+  /** It refuses: its watches end. */
+  | { readonly type: "failed"; readonly code: ErrorCode; readonly message: string };
+
+/** Why watches end, for the watching side. */
+export interface WatchEnd {
+  readonly code: ErrorCode;
+  readonly message: string;
+  /** Who serves them now, or "". */
+  readonly primary: NodeId;
+}
+
+/** A watcher, and what it watches. */
+interface Watch extends Watcher {
+  readonly selection: Selection;
+}
+
+/** What is watched of one entity. */
+interface WatchedEntity {
+  readonly name: EntityName;
+  readonly partition: PartitionId;
+  /** By `selectionKey`. */
+  readonly selections: Map<string, Selection>;
+  watcherCount: number;
+}
+
+export class Watchers {
+  readonly #options: WatchersOptions;
+  readonly #entities = new Map<EntityName, WatchedEntity>();
+  readonly #partitions = new Map<PartitionId, Set<WatchedEntity>>();
+  readonly #links = new Map<LinkId, Map<number, Watch>>();
+  readonly #blocked = new Set<LinkId>();
+  /** Selections with something to compute or to send. */
+  readonly #due = new Set<Selection>();
+  /** Selections without watchers, the oldest first. */
+  readonly #lingering = new Set<Selection>();
+  #count = 0;
+  #versions = 0;
+
+  constructor(options: WatchersOptions) {
+    this.#options = options;
+  }
+
+  /** Watches being served. */
+  get count(): number {
+    return this.#count;
+  }
+
+  /** Whether anybody watches this entity. */
+  watches(entity: EntityName): boolean {
+    // A lookup fetches the name from memory, also in an empty map.
+    return this.#entities.size > 0 && this.#entities.has(entity);
+  }
+
+  /** When `flush` next has work, in milliseconds of the injected clock; `Infinity` for never. */
+  nextFlushAt(): number {
+    let at = Infinity;
+    for (const selection of this.#due) {
+      if (hasWork(selection)) at = Math.min(at, selection.notBeforeAt);
+    }
+    for (const oldest of this.#lingering) return Math.min(at, oldest.lingersUntil);
+    return at;
+  }
+
+  /** Starts a watch; its snapshot is sent by the next `flush`. Refused beyond the limits. */
+  subscribe(request: WatchRequest): readonly LiveEffect[] {
+    const { link, id, target } = request;
+    const replaced = this.unsubscribe(link, id, 0);
+    const refusal = this.#refusal(link, target.entity);
+    if (refusal !== undefined) return [...replaced, endOf(link, id, overloaded(refusal))];
+    const entity = this.#entityOf(target.entity, request.partition);
+    const { principal, resume: version } = request;
+    const shared = entity.selections.get(selectionKey(target));
+    const own = shared?.isPersonal === true ? { ...target, principal } : target;
+    this.#enter(entity, own, { link, id, principal, version });
+    return replaced;
+  }
+
+  #enter(entity: WatchedEntity, target: SelectionTarget, watcher: Omit<Watcher, "fromRun">): void {
+    const selection = this.#selectionOf(entity, target);
+    const { runCount, isStale } = selection;
+    const watch = { ...watcher, selection, fromRun: isStale ? runCount + 1 : runCount };
+    this.#watchesOf(watch.link).set(watch.id, watch);
+    selection.watchers.add(watch);
+    selection.behind.add(watch);
+    selection.lingersUntil = 0;
+    this.#lingering.delete(selection);
+    entity.watcherCount += 1;
+    this.#count += 1;
+    this.#due.add(selection);
+  }
+
+  /** Ends a watch at the watcher's request; sends nothing. Unknown ids are ignored. */
+  unsubscribe(link: LinkId, id: number, now: number): readonly LiveEffect[] {
+    const watches = this.#links.get(link);
+    const watch = watches?.get(id);
+    if (watches === undefined || watch === undefined) return [];
+    watches.delete(id);
+    if (watches.size === 0) this.#links.delete(link);
+    const { selection } = watch;
+    this.#remove(selection, watch);
+    if (selection.watchers.size > 0) return [];
+    if (!selection.isRunning) {
+      this.#linger(selection, now);
+      return [];
+    }
+    this.#dropSelection(selection);
+    return [{ type: "cancel", selection }];
+  }
+
+  /** The link is gone, and all its watches with it. */
+  linkClosed(link: LinkId, now: number): readonly LiveEffect[] {
+    const ids = [...(this.#links.get(link)?.keys() ?? [])];
+    const effects = ids.flatMap((id) => this.unsubscribe(link, id, now));
+    this.#blocked.delete(link);
+    return effects;
+  }
+
+  /** The link is above its high-water mark: nothing is sent to it until `drained`. */
+  needsResync(link: LinkId): void {
+    if (this.#links.has(link)) this.#blocked.add(link);
+  }
+
+  drained(link: LinkId): void {
+    if (!this.#blocked.delete(link)) return;
+    for (const watch of this.#links.get(link)?.values() ?? []) {
+      if (watch.selection.behind.has(watch)) this.#due.add(watch.selection);
+    }
+  }
+
+  /** The committed state of an entity changed. Cheap: computes nothing. */
+  changed(name: EntityName): void {
+    if (this.#entities.size === 0) return;
+    for (const selection of this.#entities.get(name)?.selections.values() ?? []) {
+      selection.isStale = true;
+      if (selection.watchers.size > 0) this.#due.add(selection);
+    }
+  }
+
+  /** This node no longer serves the partition: ends its watches and forgets their versions. */
+  end(partition: PartitionId, why: WatchEnd): LiveEffect[] {
+    const effects: LiveEffect[] = [];
+    for (const entity of [...(this.#partitions.get(partition) ?? [])]) {
+      for (const selection of [...entity.selections.values()]) {
+        this.#endSelection(selection, why, effects);
+      }
+    }
+    return effects;
+  }
+
+  /** Takes the outcome of a query that a `query` effect asked for; sent with the next `flush`. */
+  answered(selection: Selection, outcome: QueryOutcome, now: number): readonly LiveEffect[] {
+    selection.isRunning = false;
+    // Ended while the query ran.
+    if (!this.#isKnown(selection)) return [];
+    if (outcome.type === "failed") {
+      const effects: LiveEffect[] = [];
+      const { code, message } = outcome;
+      this.#endSelection(selection, { code, message, primary: "" }, effects);
+      return effects;
+    }
+    if (outcome.type === "personal") {
+      this.#divide(selection, now);
+      return [];
+    }
+    if (outcome.type === "later") {
+      selection.isStale = true;
+      selection.notBeforeAt = now + queryAgainMs;
+    } else {
+      const changedMeanwhile = selection.isStale;
+      selection.shownRun = selection.runCount;
+      selection.update(outcome.reading, this.#newVersion);
+      selection.isStale = changedMeanwhile;
+    }
+    if (selection.watchers.size > 0) this.#due.add(selection);
+    return [];
+  }
+
+  /** Gives the principals that watch it a selection each. */
+  #divide(selection: Selection, now: number): void {
+    const { target } = selection;
+    const entity = this.#entities.get(target.entity)!;
+    selection.isPersonal = true;
+    selection.isStale = true;
+    for (const watcher of [...selection.watchers]) {
+      this.#remove(selection, watcher);
+      this.#enter(entity, { ...target, principal: watcher.principal }, watcher);
+    }
+    // Whoever comes while it is remembered need not find out anew.
+    this.#linger(selection, now);
+  }
+
+  /**
+   * Computes each changed selection once, and sends it to the watchers that lack it.
+   * @param most number of effects, which the last selection may exceed: call again for the rest
+   */
+  flush(now: number, most = Infinity): LiveEffect[] {
+    const effects: LiveEffect[] = [];
+    for (const selection of this.#due) {
+      if (effects.length >= most) break;
+      if (selection.notBeforeAt > now) continue;
+      this.#due.delete(selection);
+      if (selection.watchers.size > 0) this.#show(selection, now, effects);
+    }
+    for (const selection of this.#lingering) {
+      if (selection.lingersUntil > now) break;
+      this.#dropSelection(selection);
+    }
+    return effects;
+  }
+
+  /**
+   * If a value cannot be computed, its watches end for good, because they would only ask for it
+   * again.
+   */
+  #show(selection: Selection, now: number, effects: LiveEffect[]): void {
+    try {
+      if (selection.isStale) this.#compute(selection, effects);
+      if (selection.version !== "") this.#deliver(selection, now, effects);
+    } catch (error) {
+      this.#options.failed(error);
+      this.#endSelection(selection, unpresentable, effects);
+    }
+  }
+
+  #compute(selection: Selection, effects: LiveEffect[]): void {
+    const { entity: name, field, query } = selection.target;
+    if (selection.isRunning) return;
+    selection.runCount += 1;
+    if (query) {
+      selection.isRunning = true;
+      selection.isStale = false;
+      effects.push({ type: "query", selection });
+    } else {
+      selection.shownRun = selection.runCount;
+      selection.update(this.#options.read(name, field), this.#newVersion);
+    }
+  }
+
+  #deliver(selection: Selection, now: number, effects: LiveEffect[]): void {
+    let sent = false;
+    for (const watcher of selection.behind) {
+      if (this.#blocked.has(watcher.link) || watcher.fromRun > selection.shownRun) continue;
+      selection.behind.delete(watcher);
+      if (watcher.version === selection.version) continue;
+      effects.push({ type: "send", link: watcher.link, message: selection.messageFor(watcher) });
+      watcher.version = selection.version;
+      sent = true;
+    }
+    if (sent) selection.notBeforeAt = now + selection.target.minIntervalMs;
+  }
+
+  readonly #newVersion = (): string => `${this.#options.tag}.${(++this.#versions).toString(36)}`;
+
+  #entityOf(name: EntityName, partition: PartitionId): WatchedEntity {
+    let entity = this.#entities.get(name);
+    if (entity === undefined) {
+      entity = { name, partition, selections: new Map(), watcherCount: 0 };
+      this.#entities.set(name, entity);
+      const others = this.#partitions.get(partition);
+      if (others === undefined) this.#partitions.set(partition, new Set([entity]));
+      else others.add(entity);
+    }
+    return entity;
+  }
+
+  #selectionOf(entity: WatchedEntity, target: SelectionTarget): Selection {
+    const key = selectionKey(target);
+    let selection = entity.selections.get(key);
+    if (selection === undefined) {
+      selection = new Selection(target, this.#options.encode);
+      entity.selections.set(key, selection);
+    }
+    return selection;
+  }
+
+  #isKnown(selection: Selection): boolean {
+    const { target, key } = selection;
+    return this.#entities.get(target.entity)?.selections.get(key) === selection;
+  }
+
+  #refusal(link: LinkId, name: EntityName): string | undefined {
+    const bounds: readonly (readonly [number, number, string])[] = [
+      [this.#count, maxWatchersPerNode, "this node"],
+      [this.#entities.get(name)?.watcherCount ?? 0, maxWatchersPerEntity, name],
+      [this.#links.get(link)?.size ?? 0, maxWatchersPerLink, "this connection"],
+    ];
+    const full = bounds.find(([count, max]) => count >= max);
+    return full === undefined ? undefined : `${full[2]} has ${String(full[1])} watches already`;
+  }
+
+  #watchesOf(link: LinkId): Map<number, Watch> {
+    let watches = this.#links.get(link);
+    if (watches === undefined) {
+      watches = new Map<number, Watch>();
+      this.#links.set(link, watches);
+    }
+    return watches;
+  }
+
+  #remove(selection: Selection, watcher: Watcher): void {
+    selection.watchers.delete(watcher);
+    selection.behind.delete(watcher);
+    const entity = this.#entities.get(selection.target.entity);
+    if (entity !== undefined) entity.watcherCount -= 1;
+    this.#count -= 1;
+  }
+
+  #linger(selection: Selection, now: number): void {
+    selection.lingersUntil = now + lingerMs;
+    this.#due.delete(selection);
+    this.#lingering.delete(selection);
+    this.#lingering.add(selection);
+    if (this.#lingering.size <= maxLingering) return;
+    for (const oldest of this.#lingering) {
+      this.#dropSelection(oldest);
+      break;
+    }
+  }
+
+  #endSelection(selection: Selection, why: WatchEnd, effects: LiveEffect[]): void {
+    for (const watcher of [...selection.watchers]) {
+      const watches = this.#links.get(watcher.link);
+      watches?.delete(watcher.id);
+      if (watches?.size === 0) this.#links.delete(watcher.link);
+      this.#remove(selection, watcher);
+      effects.push(endOf(watcher.link, watcher.id, why));
+    }
+    if (selection.isRunning) effects.push({ type: "cancel", selection });
+    this.#dropSelection(selection);
+  }
+
+  #dropSelection(selection: Selection): void {
+    this.#due.delete(selection);
+    this.#lingering.delete(selection);
+    const entity = this.#entities.get(selection.target.entity);
+    if (entity === undefined || !this.#isKnown(selection)) return;
+    entity.selections.delete(selection.key);
+    if (entity.selections.size > 0) return;
+    this.#entities.delete(entity.name);
+    const others = this.#partitions.get(entity.partition);
+    others?.delete(entity);
+    if (others?.size === 0) this.#partitions.delete(entity.partition);
+  }
+}
+
+function hasWork(selection: Selection): boolean {
+  if (selection.watchers.size === 0) return false;
+  return (selection.isStale && !selection.isRunning) || selection.behind.size > 0;
+}
+
+const unpresentable: WatchEnd = {
+  code: "internal",
+  message: "its value cannot be computed: see the log of the node",
+  primary: "",
+};
+
+function overloaded(what: string): WatchEnd {
+  return {
+    code: "overloaded",
+    message: `${what}: watch less, or use more nodes`,
+    primary: "",
+  };
+}
+
+function endOf(link: LinkId, id: number, { code, message, primary }: WatchEnd): LiveEffect {
+  return { type: "send", link, message: { type: "watch-end", id, code, message, primary } };
+}

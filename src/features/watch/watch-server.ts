@@ -1,0 +1,410 @@
+/**
+ * Serves watches: keeps their table, reads what they watch from the store, runs watched queries as
+ * ordinary query turns, and once per tick sends each watcher what it lacks.
+ */
+import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
+import { isSharedKind } from "../../model/documents.ts";
+import { limits } from "../../model/limits.ts";
+import type { HandleCallee } from "../../definition/calling/handle.ts";
+import type { Shape } from "../../definition/kinds.ts";
+import { plainBroughtUp } from "../migration/migration.ts";
+import type { RegisteredFunction, Registry } from "../../runtime/registry/registry.ts";
+import type { TurnOutcome } from "../../runtime/turns/ports.ts";
+import { logThrown } from "../../runtime/turns/turn-failures.ts";
+import { ownTurn, type SubmittedTurn } from "../../runtime/turns/turn-request.ts";
+import type { Turns } from "../../runtime/turns/turns.ts";
+import { textIntervalMs } from "./subscriptions/limits.ts";
+import type { Selection } from "./subscriptions/selection.ts";
+import { Watchers, type LiveEffect, type QueryOutcome } from "./subscriptions/watchers.ts";
+import type { LinkId } from "./subscriptions/watcher.ts";
+import { LatticeError } from "../../model/error.ts";
+import { entityName, type EntityName, type NodeId, type PartitionId } from "../../model/ids.ts";
+import { checkKey } from "../../model/names.ts";
+import type { Principal } from "../../model/principal.ts";
+import { isReading, searchOperation } from "../../model/readings.ts";
+import type { Value } from "../../model/value.ts";
+import type { Platform, Timer } from "../../platform/platform.ts";
+import { plainOf } from "../../state/plain.ts";
+import { Entity } from "../../state/entity.ts";
+import type {
+  ChangeMessage,
+  SnapshotMessage,
+  WatchEndMessage,
+  WatchMessage,
+} from "../../wire/messages.ts";
+import { ofNodes } from "../../runtime/clients/access.ts";
+import { checkReading } from "../../runtime/clients/reading-check.ts";
+import type { Addresses } from "../../runtime/calls/addresses.ts";
+import type { Defects } from "../../runtime/diagnostics/defects.ts";
+import { noBytes } from "../../runtime/calls/served-call.ts";
+import type { LiveSearches } from "../search/live-searches.ts";
+import { ForwardedWatches } from "./forwarded-watches.ts";
+import { WatchedExpiry } from "./watched-expiry.ts";
+import { watcherTerms } from "./watcher-terms.ts";
+
+/**
+ * Messages sent in one go. When a node dies, its clients bring thousands of watches to the other
+ * nodes at once, and calls must be served between their snapshots.
+ */
+const messagesAtOnce = 128;
+/** For the same reason, so many watches are taken up in one go. */
+const arrivalsAtOnce = 64;
+
+/** What a watch may read. */
+export interface WatchSource {
+  isServing(partition: PartitionId): boolean;
+  /** The state that may be shown; `undefined` entity for one that does not exist yet. */
+  visible(
+    partition: PartitionId,
+    name: EntityName,
+  ): { readonly entity: Entity | undefined; readonly degraded: boolean };
+  primaryOf(partition: PartitionId): NodeId;
+}
+
+export interface WatchServerOptions {
+  readonly tag: string;
+  readonly platform: Platform;
+  readonly defects: Defects;
+  readonly addresses: Addresses;
+  readonly registry: Registry;
+  readonly turns: Turns;
+  readonly searches: Pick<LiveSearches, "run">;
+  readonly source: WatchSource;
+  /** The cluster's time in milliseconds. */
+  readonly clusterNow: () => number;
+  /** Follows what other nodes serve. */
+  readonly follow: HandleCallee["watch"];
+  /** Sends to the connection; false when it takes no more for now. */
+  send(link: LinkId, message: SnapshotMessage | ChangeMessage | WatchEndMessage): boolean;
+}
+
+export class WatchServer {
+  readonly #options: WatchServerOptions;
+  readonly #watchers: Watchers;
+  readonly #forwarded: ForwardedWatches;
+  readonly #expiry: WatchedExpiry;
+  readonly #queries = new Map<Selection, SubmittedTurn>();
+  /** Watches, and their ends, for which there was no time yet. */
+  readonly #arrivals: (() => void)[] = [];
+  #takenUpCount = 0;
+  #timer: Timer | undefined;
+  #timerAt = Infinity;
+  #flushDue = false;
+  #stopped = false;
+
+  constructor(options: WatchServerOptions) {
+    this.#options = options;
+    this.#forwarded = new ForwardedWatches(options);
+    this.#expiry = new WatchedExpiry({
+      timers: options.platform.timers,
+      clusterNow: options.clusterNow,
+      changed: (name) => {
+        this.changed(name);
+      },
+    });
+    this.#watchers = new Watchers({
+      tag: options.tag,
+      encode: encodeValue,
+      read: (name, field) => this.#read(name, field),
+      failed: (error) => {
+        options.defects.note(error);
+      },
+    });
+  }
+
+  get count(): number {
+    return this.#watchers.count + this.#forwarded.count;
+  }
+
+  /** @param isStaying the client cannot go to other nodes */
+  watch(link: LinkId, message: WatchMessage, principal: Principal, isStaying = false): void {
+    this.#inTurn(() => {
+      this.#begin(link, message, principal, isStaying);
+    });
+  }
+
+  unwatch(link: LinkId, id: number): void {
+    this.#inTurn(() => {
+      this.#end(link, id);
+    });
+  }
+
+  linkClosed(link: LinkId): void {
+    this.#inTurn(() => {
+      this.#forwarded.linkClosed(link);
+      this.#perform(this.#watchers.linkClosed(link, this.#now()));
+    });
+  }
+
+  /** Does what came over the connections, in that order, with room for calls in between. */
+  #inTurn(take: () => void): void {
+    if (this.#arrivals.length === 0 && this.#takenUpCount < arrivalsAtOnce) {
+      this.#takenUpCount += 1;
+      take();
+      this.#flushSoon();
+      return;
+    }
+    this.#arrivals.push(take);
+    if (this.#arrivals.length === 1) this.#options.platform.timers.afterPoll(this.#takeUp);
+  }
+
+  readonly #takeUp = (): void => {
+    if (this.#stopped) return;
+    for (const take of this.#arrivals.splice(0, arrivalsAtOnce)) this.#options.defects.run(take);
+    this.#flushSoon();
+    if (this.#arrivals.length > 0) this.#options.platform.timers.afterPoll(this.#takeUp);
+  };
+
+  #begin(link: LinkId, message: WatchMessage, principal: Principal, isStaying: boolean): void {
+    const { addresses, source } = this.#options;
+    const { id, functionName, key } = message;
+    try {
+      checkKey(key);
+      this.#checkAccess(message, principal);
+      this.#checkTarget(message);
+    } catch (error) {
+      if (!(error instanceof LatticeError)) throw error;
+      const { code, message: why } = error;
+      this.#options.send(link, { type: "watch-end", id, code, message: why, primary: "" });
+      return;
+    }
+    this.#end(link, id);
+    const who = (principal === ofNodes ? message.principal : principal.id) ?? "";
+    const { partition } = addresses.of(functionName, key);
+    if (!source.isServing(partition) && isStaying && (message.query || message.field === "")) {
+      this.#forwarded.watch(link, message, who);
+      return;
+    }
+    if (!source.isServing(partition)) {
+      this.#options.send(link, {
+        type: "watch-end",
+        id,
+        code: "not_owner",
+        message: `${functionName}/${key} is served elsewhere`,
+        primary: source.primaryOf(partition),
+      });
+      return;
+    }
+    this.#perform(
+      this.#watchers.subscribe({
+        link,
+        id,
+        partition,
+        resume: message.resume,
+        principal: who,
+        target: {
+          entity: entityName(functionName, key),
+          field: message.field,
+          query: message.query,
+          input: message.input,
+          minIntervalMs: this.#minIntervalMs(functionName, message),
+        },
+      }),
+    );
+  }
+
+  #end(link: LinkId, id: number): void {
+    this.#forwarded.unwatch(link, id);
+    this.#perform(this.#watchers.unsubscribe(link, id, this.#now()));
+  }
+
+  drained(link: LinkId): void {
+    this.#forwarded.drained(link);
+    this.#watchers.drained(link);
+    this.#flushSoon();
+  }
+
+  /** The visible state of an entity changed. */
+  changed(name: EntityName): void {
+    if (!this.#watchers.watches(name)) return;
+    this.#watchers.changed(name);
+    this.#flushSoon();
+  }
+
+  /** This node stopped serving a partition, or now serves it differently. */
+  partitionEnded(partition: PartitionId): void {
+    this.#perform(
+      this.#watchers.end(partition, {
+        code: "not_owner",
+        message: "the partition is served elsewhere",
+        primary: this.#options.source.primaryOf(partition),
+      }),
+    );
+  }
+
+  /** The cluster's clock was set. */
+  clockSet(): void {
+    this.#expiry.clockSet();
+  }
+
+  stop(): void {
+    this.#stopped = true;
+    this.#expiry.stop();
+    this.#timer?.cancel();
+  }
+
+  #checkAccess(message: WatchMessage, principal: Principal): void {
+    const { registry } = this.#options;
+    const { functionName, field, query } = message;
+    if (query && isReading(field))
+      checkReading(registry, principal, { ...message, operation: field });
+    else if (principal === ofNodes) return;
+    else if (query) registry.checkForClients(functionName, field);
+    else registry.checkStateForClients(functionName);
+  }
+
+  #checkTarget({ functionName, field, query, input }: WatchMessage): void {
+    const { registry } = this.#options;
+    const { shape, isStateless } = registry.find(functionName);
+    if (isStateless) {
+      throw new LatticeError("invalid_argument", `${functionName} has no state to watch`);
+    }
+    if (query) {
+      if (!isReading(field) && !registry.operation(functionName, field).isQuery) {
+        throw new LatticeError("invalid_argument", `${functionName}.${field} is not a query`);
+      }
+      if (input.length <= limits.watchInputBytesMax) return;
+      const most = `${String(limits.watchInputBytesMax)} bytes`;
+      throw new LatticeError("too_large", `the input of a watched query has at most ${most}`);
+    }
+    if (field === "" || Object.hasOwn(shape, field)) return;
+    const fields = Object.keys(shape).join(", ");
+    throw new LatticeError("not_found", `${functionName} has no field ${field}; it has ${fields}`);
+  }
+
+  #minIntervalMs(functionName: string, { field, query }: WatchMessage): number {
+    if (query) return 0;
+    const { shape } = this.#options.registry.find(functionName);
+    const kinds = field === "" ? Object.values(shape) : [shape[field]];
+    return kinds.some((kind) => isSharedKind(kind?.kind ?? "")) ? textIntervalMs : 0;
+  }
+
+  #read(name: EntityName, field: string): { value: Value; degraded: boolean } {
+    const { registry, source, addresses } = this.#options;
+    const { functionName, partition } = addresses.ofName(name);
+    const registered = registry.find(functionName);
+    const { shape } = registered;
+    const { entity, degraded } = source.visible(partition, name);
+    const shown = this.#expiry.show(entity) ?? Entity.create(name);
+    const wanted: Shape = field === "" ? shape : { [field]: shape[field]! };
+    const plain =
+      this.#broughtUp(shown, registered) ?? (plainOf(shown, wanted) as Record<string, Value>);
+    return { value: field === "" ? plain : (plain[field] ?? null), degraded };
+  }
+
+  /** A watcher goes on where `migrate` fails, which calls are told: it sees what is stored. */
+  #broughtUp(
+    entity: Entity,
+    registered: RegisteredFunction,
+  ): Readonly<Record<string, Value>> | undefined {
+    try {
+      return plainBroughtUp(entity, registered);
+    } catch (error) {
+      const { logger } = this.#options.platform;
+      logThrown(logger, `${entity.name} watch: migrate failed, so it shows older state`, error);
+      return undefined;
+    }
+  }
+
+  #flushSoon(): void {
+    if (this.#flushDue || this.#stopped) return;
+    this.#flushDue = true;
+    this.#options.platform.timers.defer(() => {
+      this.#flushDue = false;
+      if (!this.#stopped) this.#flush();
+    });
+  }
+
+  #flush(): void {
+    this.#takenUpCount = 0;
+    this.#perform(this.#watchers.flush(this.#now(), messagesAtOnce));
+    const at = this.#watchers.nextFlushAt();
+    if (at === this.#timerAt) return;
+    this.#timer?.cancel();
+    this.#timerAt = at;
+    if (at === Infinity) return;
+    this.#timer = this.#options.platform.timers.after(Math.max(0, at - this.#now()), () => {
+      this.#timerAt = Infinity;
+      this.#flush();
+    });
+  }
+
+  #perform(effects: readonly LiveEffect[]): void {
+    for (const effect of effects) {
+      this.#options.defects.run(() => {
+        this.#performOne(effect);
+      });
+    }
+  }
+
+  #performOne(effect: LiveEffect): void {
+    if (effect.type === "query") this.#runQuery(effect.selection);
+    else if (effect.type === "cancel") this.#queries.get(effect.selection)?.cancel();
+    else if (!this.#options.send(effect.link, effect.message)) {
+      this.#watchers.needsResync(effect.link);
+    }
+  }
+
+  #runQuery(selection: Selection): void {
+    const { entity, field, input, principal } = selection.target;
+    if (field === searchOperation) {
+      void this.#options.searches.run(selection).then((outcome) => {
+        this.#options.defects.run(() => this.#answered(selection, outcome));
+      });
+      return;
+    }
+    const now = this.#now();
+    const terms = watcherTerms(principal ?? "");
+    const address = this.#options.addresses.ofName(entity);
+    this.#expiry.show(this.#options.source.visible(address.partition, entity).entity);
+    const query = ownTurn({
+      terms,
+      address,
+      operation: field,
+      input,
+      degradedAllowed: true,
+      arrivedAt: now,
+      deadlineAt: Infinity,
+      settle: (outcome) => {
+        this.#queries.delete(selection);
+        const isWrong = principal === undefined && terms.isPersonal;
+        const result = isWrong ? ({ type: "personal" } as const) : queryOutcome(outcome);
+        this.#answered(selection, result);
+      },
+    });
+    const turn = this.#options.turns.submit(query);
+    if (selection.isRunning) this.#queries.set(selection, turn);
+  }
+
+  #answered(selection: Selection, outcome: QueryOutcome): void {
+    this.#perform(this.#watchers.answered(selection, outcome, this.#now()));
+    this.#flushSoon();
+  }
+
+  #now(): number {
+    return this.#options.platform.clock.now();
+  }
+}
+
+function queryOutcome(outcome: TurnOutcome): QueryOutcome {
+  switch (outcome.type) {
+    case "ok":
+      return {
+        type: "value",
+        reading: {
+          value:
+            outcome.value === noBytes || outcome.value.length === 0
+              ? undefined
+              : decodeValue(outcome.value),
+          degraded: outcome.degraded,
+        },
+      };
+    case "failed": {
+      const { code, message, retryable } = outcome.error;
+      return retryable ? { type: "later" } : { type: "failed", code, message };
+    }
+    case "degraded_offered":
+    case "late":
+      return { type: "later" };
+  }
+}

@@ -1,0 +1,77 @@
+/**
+ * Reads other members' clocks from their answers to pings: to those of probes, and to one that a
+ * newcomer sends over each new link, because it must know the cluster's time before it stamps
+ * anything.
+ */
+import type { NodeId } from "../../model/ids.ts";
+import { hybridTicksPerMs } from "../../model/time.ts";
+import type { MembershipMessage } from "../../wire/membership-messages.ts";
+import type { ClusterClock } from "./cluster-clock.ts";
+import type { EffectSink } from "../effects.ts";
+import type { MemberTable } from "../member-table.ts";
+import type { Sequence } from "../detection/sequence.ts";
+
+interface ClockProbeParts {
+  readonly clock: ClusterClock;
+  readonly table: MemberTable;
+  readonly sequence: Sequence;
+  readonly sink: EffectSink;
+}
+
+interface Question {
+  readonly sequence: number;
+  readonly askedAt: number;
+}
+
+type ClockAnswer = Pick<
+  Extract<MembershipMessage, { readonly type: "ack" }>,
+  "sequence" | "clock" | "clockSettled"
+>;
+
+export class ClockProbes {
+  readonly #parts: ClockProbeParts;
+  /** The last unanswered ping to each member; bounded by the number of members. */
+  readonly #asked = new Map<NodeId, Question>();
+
+  constructor(parts: ClockProbeParts) {
+    this.#parts = parts;
+  }
+
+  /** A newcomer asks every member it meets. */
+  meet(node: NodeId, now: number): void {
+    const { clock, sequence, sink } = this.#parts;
+    if (clock.isSettled) return;
+    const number = sequence.next();
+    this.sent(node, number, now);
+    sink.send(node, { type: "ping", sequence: number, target: node, updates: [] });
+  }
+
+  /** A ping went out. */
+  sent(node: NodeId, sequence: number, now: number): void {
+    this.#asked.set(node, { sequence, askedAt: now });
+  }
+
+  answered(from: NodeId, ack: ClockAnswer, now: number): void {
+    const question = this.#asked.get(from);
+    if (question?.sequence !== ack.sequence) return;
+    this.#asked.delete(from);
+    const { clock, table, sink } = this.#parts;
+    if (ack.clock === 0 || table.live(from) === undefined) return;
+    clock.keep((node) => table.live(node) !== undefined);
+    const aheadMs = clock.sample(from, {
+      readMs: ack.clock / hybridTicksPerMs,
+      isSettled: ack.clockSettled,
+      askedAt: question.askedAt,
+      answeredAt: now,
+    });
+    if (aheadMs !== 0) sink.add({ type: "clock-set", aheadMs });
+  }
+
+  /** Forgets pings to members that are gone. */
+  expire(): void {
+    const { table } = this.#parts;
+    for (const node of this.#asked.keys()) {
+      if (table.live(node) === undefined) this.#asked.delete(node);
+    }
+  }
+}

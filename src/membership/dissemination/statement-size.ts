@@ -1,0 +1,45 @@
+/**
+ * How many statements fit into one message, by upper estimates of their size on the wire: this room
+ * does not encode, but must keep its messages within one control frame.
+ */
+import { utf8Length } from "../../codec/utf8.ts";
+import { limits } from "../../model/limits.ts";
+import type { MemberUpdate } from "../../wire/membership-messages.ts";
+
+/** What a message needs besides its statements: type, sequence, target, frame header. */
+const overheadBytes = 384;
+/** Numbers, flags, lengths and tags of one statement. */
+const fixedBytes = 50;
+
+/** Counts what is put into one message. A statement within its bounds (`isSound`) always fits alone. */
+export class MessageRoom {
+  #bytesLeft = limits.controlMessageBytesMax - overheadBytes;
+
+  /** Whether there was room for the statement, which has been taken then. */
+  take({ id, address, zone, from }: MemberUpdate): boolean {
+    const texts = utf8Length(id) + utf8Length(address) + utf8Length(zone) + utf8Length(from);
+    const bytesLeft = this.#bytesLeft - fixedBytes - texts;
+    if (bytesLeft < 0) return false;
+    this.#bytesLeft = bytesLeft;
+    return true;
+  }
+}
+
+/** Cuts a list into messages; one empty message for an empty list. */
+export function splitStatements(
+  statements: readonly MemberUpdate[],
+): readonly (readonly MemberUpdate[])[] {
+  let room = new MessageRoom();
+  let part: MemberUpdate[] = [];
+  const parts = [part];
+  for (const statement of statements) {
+    if (!room.take(statement)) {
+      room = new MessageRoom();
+      room.take(statement);
+      part = [];
+      parts.push(part);
+    }
+    part.push(statement);
+  }
+  return parts;
+}

@@ -1,0 +1,62 @@
+/** The replay of any beginning of a journal is a copy that this process once had (rule 22). */
+import { compareTerms } from "../../model/term.ts";
+import type { Term } from "../../model/term.ts";
+import { Copy } from "./copy.ts";
+import type { JournalEntry } from "./journal.ts";
+import type { EntityFactory, ReplicatedEntity } from "../replicated-entity.ts";
+import type { RestingDigest } from "./slots.ts";
+
+/** What a disk says of one partition. */
+export interface Restored<E extends ReplicatedEntity<E>> {
+  readonly copy: Copy<E> | undefined;
+  readonly promised: Term | undefined;
+}
+
+/** Makes a copy of what was written. */
+export class Replay<E extends ReplicatedEntity<E>> implements Restored<E> {
+  readonly #factory: EntityFactory<E>;
+  readonly #restingDigest: RestingDigest | undefined;
+  copy: Copy<E> | undefined;
+  promised: Term | undefined;
+
+  /** @param restingDigest with it, call `Copy.endReplay` after the last entry */
+  constructor(factory: EntityFactory<E>, restingDigest?: RestingDigest) {
+    this.#factory = factory;
+    this.#restingDigest = restingDigest;
+  }
+
+  take(entry: JournalEntry): void {
+    switch (entry.type) {
+      case "image":
+        this.#note(entry.promised);
+        if (this.copy === undefined && entry.image.from !== undefined) {
+          // A difference alone would pass for a whole copy, and might win an election.
+          this.#note(entry.image.synced);
+          return;
+        }
+        if (this.copy !== undefined) this.copy.install(entry.image);
+        else this.copy = Copy.fromImage(this.#factory, entry.image, this.#restingDigest);
+        return;
+      case "position":
+        this.copy?.replay(entry);
+        return;
+      case "begin":
+        this.copy?.advance(entry.committed, []);
+        this.copy?.inherit(entry.term, entry.owners);
+        return;
+      case "settled":
+        this.copy?.settle(entry.position);
+        return;
+      case "dropped":
+        this.#note(entry.promised);
+        this.copy = undefined;
+        return;
+      case "promised":
+        this.#note(entry.term);
+    }
+  }
+
+  #note(promised: Term | undefined): void {
+    if (compareTerms(promised, this.promised) > 0) this.promised = promised;
+  }
+}

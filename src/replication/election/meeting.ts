@@ -1,0 +1,115 @@
+/** What processes tell each other when they meet: rules 12 and 20. */
+import { compareTerms } from "../../model/term.ts";
+import type { ProcessId } from "../../model/ids.ts";
+import { forkWriter } from "../../model/writer.ts";
+import type { Standing } from "../../wire/replication-messages.ts";
+import { endLeadership, welcome } from "../primary/leading.ts";
+import { disksDecide, everyOwner } from "../owner-sets.ts";
+import type { PartitionState } from "../partition-state.ts";
+
+/** Two processes have met, or one asks who leads. */
+export function onHello(s: PartitionState, from: ProcessId, standing: Standing, now: number): void {
+  if (!sameGenesis(s, from, standing, now)) return;
+  learnOwners(s, standing, now);
+  if (s.leadership !== undefined && compareTerms(standing.promised, s.promised) > 0) {
+    stepDown(s, standing, now);
+  }
+  if (s.leadership !== undefined) {
+    welcome(s, from, standing, now);
+    return;
+  }
+  learnPrimary(s, from, standing);
+  const asks = standing.primary === "" && s.primary !== "" && s.primary !== from;
+  // Or it still takes this process for the primary, and would refuse every candidate.
+  if (asks || standing.primary === s.self) s.hello(from);
+}
+
+/** Rule 10: somebody promised a higher term than this primary's. */
+export function stepDown(s: PartitionState, standing: Standing, now: number): void {
+  const owners = s.copy === undefined ? [] : everyOwner(s.copy.owners);
+  endLeadership(s, now);
+  s.promised = standing.promised;
+  for (const process of owners) s.hello(process);
+}
+
+/** Rule 12: learns of a later owner set, and whether this process is in it. */
+export function learnOwners(s: PartitionState, standing: Standing, now: number): void {
+  s.see(standing.promised);
+  if (s.leadership !== undefined || s.copy === undefined) return;
+  const order = compareTerms(standing.synced, s.copy.synced);
+  if (order < 0 || (order === 0 && standing.position <= s.copy.position)) return;
+  if (s.speaksForOne(standing.owners)) {
+    // Rule 28: the living owners that its own copy names were removed, and will not stand.
+    s.needsLeap ||= !s.disksDecide(s.copy.owners) && disksDecide(standing.owners, s.options.peers);
+    return;
+  }
+  if (order === 0) return;
+  s.excluded = true;
+  s.election = undefined;
+  s.attemptAt = Infinity;
+  s.endDegraded(now);
+  if (standing.primary !== "" && standing.primary !== s.self) s.primary = standing.primary;
+}
+
+/** Learns who leads from another process, unless its knowledge is older. */
+export function learnPrimary(s: PartitionState, from: ProcessId, standing: Standing): void {
+  const { primary } = standing;
+  if (s.leadership !== undefined) return;
+  // A process knows best whether it leads. If each takes the other for the primary, both are wrong.
+  if (s.primary === from && primary !== from) s.primary = "";
+  if (primary === s.self || isOlder(s, from, standing)) return;
+  const isUnknown = s.primary === "" || s.options.peers.lost(s.primary);
+  if (primary === from || isUnknown) s.primary = primary;
+}
+
+/** What it heard of the primary may be as old as its copy, whatever it has promised since. */
+function isOlder(
+  s: PartitionState,
+  from: ProcessId,
+  { primary, promised, synced }: Standing,
+): boolean {
+  if (compareTerms(promised, s.promised) < 0) return true;
+  return primary !== from && compareTerms(synced, s.copy?.synced) < 0;
+}
+
+/**
+ * Rule 20: where two clusters were bootstrapped apart, the smaller genesis id wins. False when the
+ * other process has to give way.
+ */
+export function sameGenesis(
+  s: PartitionState,
+  from: ProcessId,
+  { genesis }: { readonly genesis: string },
+  now: number,
+): boolean {
+  if (s.genesis === "" || genesis === "" || genesis === s.genesis) return true;
+  if (genesis > s.genesis) {
+    s.hello(from);
+    return false;
+  }
+  switchGenesis(s, genesis, now);
+  return true;
+}
+
+/** Rule 20: this process joins the other history, and what it held becomes a fork. */
+function switchGenesis(s: PartitionState, genesis: string, now: number): void {
+  endLeadership(s, now);
+  s.endDegraded(now);
+  if (s.copy !== undefined) {
+    s.fork ??= s.newFork();
+    s.fork.addCopy(s.copy, forkWriter(s.options.random));
+    s.forkAt = now;
+    s.drop();
+    s.outlet.emit({ type: "replaced" });
+  }
+  s.genesis = genesis;
+  s.promised = undefined;
+  s.remembered = undefined;
+  s.excluded = false;
+  s.infers = false;
+  s.election = undefined;
+  s.attemptAt = Infinity;
+  s.primary = "";
+  s.dropAt = Infinity;
+  s.departed.clear();
+}

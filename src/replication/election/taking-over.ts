@@ -1,0 +1,512 @@
+/**
+ * Rules 6–9, 11 and 12: elections. Who becomes primary when there is none, and who promises or
+ * refuses.
+ */
+import { nodeOf } from "../../model/ids.ts";
+import type { NodeId, ProcessId } from "../../model/ids.ts";
+import { compareTerms, eraOf, nextEra, sameTerm } from "../../model/term.ts";
+import type { Term } from "../../model/term.ts";
+import type { Owners, PartitionMessage } from "../../wire/replication-messages.ts";
+import { Election } from "./election.ts";
+import type { Offer } from "./election.ts";
+import type { Copy } from "../copy/copy.ts";
+import { awaitDismissal, answersStale } from "../following.ts";
+import { askPrimary } from "../forking.ts";
+import {
+  beginLeadership,
+  endLeadership,
+  lead,
+  moveOwners,
+  waitForPrimary,
+} from "../primary/leading.ts";
+import { stepDown, learnOwners, learnPrimary, sameGenesis } from "./meeting.ts";
+import { presentProcesses } from "../primary/owner-changes.ts";
+import { diskFails, everyOwner, hasDisks, leadsFromMemory, voiceOf } from "../owner-sets.ts";
+import type { PartitionState } from "../partition-state.ts";
+import { limits, timing } from "../timing.ts";
+
+type Message<T extends PartitionMessage["type"]> = Extract<PartitionMessage, { type: T }>;
+
+/** Rule 9: promise or refuse. A promise reports the copy in the same step. */
+export function onPrepare(
+  s: PartitionState,
+  from: ProcessId,
+  message: Message<"prepare">,
+  now: number,
+): void {
+  const { term, handover, leap } = message;
+  if (!sameGenesis(s, from, message, now)) return;
+  s.see(term);
+  if ((s.copy === undefined && !leap) || compareTerms(term, s.promised) <= 0) {
+    s.outlet.send(from, { type: "stale", standing: s.standing() });
+    return;
+  }
+  if (!handover && hasPrimary(s, from)) refuse(s, from, message);
+  else if (!leap || !standsAbove(s, term)) promise(s, from, message, now);
+}
+
+function refuse(s: PartitionState, from: ProcessId, { term, leap }: Message<"prepare">): void {
+  s.outlet.send(from, { type: "refuse", term, standing: s.standing() });
+  // It may only have heard of that primary, so it asks whether it still leads. A leap waits for
+  // everybody, so this refusal would hold it up even if the primary itself has promised.
+  if (s.leadership === undefined && (leap || s.promised?.process !== s.primary)) s.hello(s.primary);
+}
+
+/** Two leaps would give way to each other: the one for the higher term goes on. */
+function standsAbove({ election }: PartitionState, term: Term): boolean {
+  return election?.leap === true && compareTerms(term, election.term) < 0;
+}
+
+function promise(
+  s: PartitionState,
+  from: ProcessId,
+  { term, handover, leap }: Message<"prepare">,
+  now: number,
+): void {
+  if (handover && s.leadership !== undefined) s.gaveAwayAt = now;
+  endLeadership(s, now);
+  s.election = undefined;
+  s.promised = term;
+  s.primary = "";
+  waitForPrimary(s, now, leap ? patienceWith(s, term) : 1);
+  const { synced, position, committed, owners } = s.copy ?? nothing;
+  const told = { type: "promise", term, synced, position, committed, owners } as const;
+  const mark = leap ? writePromise(s, term) : undefined;
+  if (mark === undefined) s.outlet.send(from, told);
+  else s.unsaid.push({ mark, to: from, message: told });
+}
+
+/**
+ * Each leap that came to nothing makes the next one likelier to succeed. Where nodes or disks are slow,
+ * candidates would else take the promises from each other for ever.
+ */
+function patienceWith({ copy }: PartitionState, leap: Term): number {
+  const failed = Math.max(0, eraOf(leap) - eraOf(copy?.synced) - 1);
+  return timing.leapPatience * Math.min(timing.attemptGrowthMax, 1.5 ** failed);
+}
+
+/** What a process without a copy promises. */
+const nothing = {
+  ...{ synced: undefined, position: 0, committed: 0 },
+  owners: { processes: [], position: 0, previous: [] },
+} as const;
+
+/** Rule 28: a process that restarts must not promise twice. @returns the mark to wait for */
+function writePromise({ options: { journal } }: PartitionState, term: Term): number | undefined {
+  journal?.write({ type: "promised", term });
+  return journal?.mark();
+}
+
+/** All that was written up to this mark is on disk: what had to wait for it goes on. */
+export function tellPromises(s: PartitionState, mark: number, now: number): void {
+  const { election } = s;
+  if (s.unsaid.length > 0) {
+    for (const said of s.unsaid) if (said.mark <= mark) s.outlet.send(said.to, said.message);
+    s.unsaid = s.unsaid.filter((said) => said.mark > mark);
+  }
+  const ownMark = election?.ownMark ?? 0;
+  if (election !== undefined && ownMark > 0 && ownMark <= mark) {
+    election.ownMark = 0;
+    countPromises(s, now);
+  }
+}
+
+/** Whether this process is a primary that can commit, or follows one that it reaches. */
+function hasPrimary(s: PartitionState, asking: ProcessId): boolean {
+  if (s.leadership !== undefined) return s.degraded === undefined;
+  return s.primary !== "" && s.primary !== asking && s.options.peers.reachable(s.primary);
+}
+
+export function onPromise(
+  s: PartitionState,
+  from: ProcessId,
+  message: Message<"promise">,
+  now: number,
+): void {
+  if (s.election === undefined || !sameTerm(s.election.term, message.term)) return;
+  s.election.promised(from, message);
+  countPromises(s, now);
+}
+
+export function onRefuse(
+  s: PartitionState,
+  from: ProcessId,
+  { term, standing }: Message<"refuse">,
+  now: number,
+): void {
+  if (!sameGenesis(s, from, standing, now)) return;
+  if (s.election !== undefined && sameTerm(s.election.term, term)) {
+    if (!s.election.refused) refused(s, s.election, now);
+    s.refusedBy = from;
+    s.endDegraded(now);
+  }
+  learnOwners(s, standing, now);
+  learnPrimary(s, from, standing);
+  // A hello makes the primary send a snapshot, or tells it that this process has promised a higher
+  // term than the one it leads.
+  const { primary } = standing;
+  if (primary !== "" && primary !== s.self && s.options.peers.reachable(primary)) s.hello(primary);
+}
+
+/**
+ * Rule 6, "retry with jittered delay": soon, because whoever refused may not have noticed the crash
+ * yet.
+ */
+function refused(s: PartitionState, election: Election, now: number): void {
+  election.refused = true;
+  s.attempts--;
+  s.refusals++;
+  const delayMs = timing.refusedMs * 1.5 ** (s.refusals - 1);
+  const mostMs = timing.attemptMs * timing.attemptGrowthMax;
+  election.endsAt = now + Math.min(mostMs, delayMs) * (1 + s.options.random());
+  s.refusedUntil = election.endsAt;
+}
+
+/** Rule 1's answer: the other one has promised a higher term. */
+export function onStale(
+  s: PartitionState,
+  from: ProcessId,
+  { standing }: Message<"stale">,
+  now: number,
+): void {
+  if (!sameGenesis(s, from, standing, now)) return;
+  s.see(standing.promised);
+  if (s.leadership !== undefined && compareTerms(standing.promised, s.promised) > 0) {
+    stepDown(s, standing, now);
+  } else if (s.election !== undefined && compareTerms(standing.promised, s.election.term) >= 0) {
+    s.election = undefined;
+    waitForPrimary(s, now);
+  }
+  learnOwners(s, standing, now);
+  learnPrimary(s, from, standing);
+  if (s.election === undefined) return;
+  s.election.knowsNothing(from);
+  countPromises(s, now);
+}
+
+/** A candidate wants this copy, which has not changed since it was promised. */
+export function onFetch(
+  s: PartitionState,
+  from: ProcessId,
+  { term, have }: Message<"fetch">,
+): void {
+  const { copy } = s;
+  if (copy === undefined || !sameTerm(s.promised, term) || sameTerm(copy.synced, term)) {
+    s.outlet.send(from, { type: "stale", standing: s.standing() });
+    return;
+  }
+  s.outlet.send(from, { type: "copy", term, copy: copy.image(have) });
+}
+
+/**
+ * Rule 7: the best copy has come. It is installed only if it is still the best and enough owners
+ * have promised.
+ */
+export function onCopy(
+  s: PartitionState,
+  from: ProcessId,
+  { term, copy: image }: Message<"copy">,
+  now: number,
+): void {
+  const { election, copy } = s;
+  if (election === undefined || copy === undefined || !sameTerm(election.term, term)) return;
+  if (election.fetching !== from) return;
+  election.fetching = undefined;
+  const best = election.best(ownOffer(s, copy));
+  const isWanted =
+    best.process === from &&
+    sameTerm(best.synced, image.synced) &&
+    best.position === image.position;
+  if (!copy.canInstall(image)) election.needsAll = true;
+  else if (isWanted && mayLead(s, election, best)) {
+    const touched: string[] = [];
+    if (copy.install(image, touched, s.promised)) s.outlet.emit({ type: "replaced" });
+    else if (touched.length > 0) s.outlet.emit({ type: "committed", entities: touched });
+    takeOver(s, copy, election, now);
+    return;
+  }
+  countPromises(s, now);
+}
+
+/** Rule 11: the primary wants this process to take over. */
+export function onHandover(
+  s: PartitionState,
+  from: ProcessId,
+  { term }: Message<"handover">,
+  now: number,
+): void {
+  if (answersStale(s, from, term)) return;
+  if (s.leadership !== undefined || s.copy === undefined || !s.isOwner || s.primary !== from)
+    return;
+  if (!sameTerm(s.promised, term) || !sameTerm(s.copy.synced, term)) return;
+  startElection(s, true, now);
+}
+
+/** Rule 6: looks whether there is a primary, and becomes a candidate when it is this one's turn. */
+export function watchPrimary(s: PartitionState, now: number): void {
+  if (s.leadership !== undefined) return;
+  const isVoice = s.copy !== undefined && !s.excluded && mayStand(s, s.copy);
+  if (!isVoice) {
+    s.election = undefined;
+    s.attemptAt = Infinity;
+    awaitDismissal(s, now);
+    return;
+  }
+  s.askAt = Infinity;
+  if (isLeaderless(s)) tryToLead(s, now);
+  else {
+    // Refusals count until this process follows again: the primary may be known by hearsay only.
+    s.attemptAt = Infinity;
+    if (s.degraded !== undefined && s.forkAt === Infinity) askPrimary(s, now);
+    const { election } = s;
+    if (election?.handover !== true || now >= election.endsAt) s.election = undefined;
+  }
+}
+
+/** An owner, or whoever speaks for a dead one where disks have to decide. */
+function mayStand(s: PartitionState, copy: Copy): boolean {
+  if (s.isOwner) return true;
+  return (s.needsLeap || s.disksDecide(copy.owners)) && s.speaksForOne(copy.owners.processes);
+}
+
+/** Nobody leads, and this process goes on with the disk of an owner: it may be the next to lead. */
+export function isHeir(s: PartitionState): boolean {
+  const { copy } = s;
+  if (copy === undefined || s.isOwner || s.excluded || !isLeaderless(s)) return false;
+  return s.speaksForOne(copy.owners.processes);
+}
+
+/** Nobody can serve before one of these nodes is back, or given up: their disks may know more. */
+export function awaitedNodes(s: PartitionState): readonly NodeId[] {
+  const { peers } = s.options;
+  const isMissing = (owner: ProcessId): boolean => {
+    const voice = voiceOf(owner, peers);
+    if (voice === undefined) return peers.diskOf(owner).type !== "gone";
+    return !peers.reachable(voice) || diskFails(voice, peers);
+  };
+  const owners = isHeir(s) ? (s.copy?.owners.processes ?? []) : [];
+  return owners.filter(isMissing).map(nodeOf);
+}
+
+function tryToLead(s: PartitionState, now: number): void {
+  const { election } = s;
+  if (election === undefined) {
+    waitForTurn(s, now);
+    if (now >= s.attemptAt) startElection(s, false, now);
+    return;
+  }
+  const waited = now >= election.startedAt + timing.takeoverWaitMs;
+  if (waited && !election.refused && !election.handover && !election.leap) s.beginDegraded();
+  if (now >= election.endsAt) startElection(s, false, now);
+}
+
+function waitForTurn(s: PartitionState, now: number): void {
+  // Another disk may have turned up.
+  if (s.attemptAt < Infinity && !s.awaitsDisks) return;
+  if (s.options.flow?.mayStand() === false) return;
+  s.attemptAt = Math.min(s.attemptAt, now + turnDelay(s));
+  if (s.refusals > 0) s.attemptAt = Math.max(s.attemptAt, s.refusedUntil);
+}
+
+/** When `watchPrimary` has something to do. */
+export function watchAt(s: PartitionState): number {
+  const { election } = s;
+  if (election === undefined) return s.attemptAt;
+  const { refused: isRefused, handover, leap } = election;
+  const waits = s.degraded === undefined && !isRefused && !handover && !leap;
+  const degradedAt = waits ? election.startedAt + timing.takeoverWaitMs : Infinity;
+  return Math.min(election.endsAt, degradedAt);
+}
+
+/** A member may have been proven dead since the promises came. */
+export function reconsider(s: PartitionState, now: number): void {
+  if (s.election !== undefined) countPromises(s, now);
+}
+
+function isLeaderless(s: PartitionState): boolean {
+  const { peers } = s.options;
+  return s.primary === "" || peers.lost(s.primary) || peers.provenDead(s.primary);
+}
+
+/**
+ * "First reachable in table order": each reachable owner that comes earlier gets some time to go
+ * first.
+ */
+function turnDelay(s: PartitionState): number {
+  const { peers, random } = s.options;
+  const rank = (process: ProcessId): number => {
+    const at = s.table.indexOf(nodeOf(process));
+    return at < 0 ? s.table.length : at;
+  };
+  const own = rank(s.self);
+  const comesFirst = (process: ProcessId): boolean =>
+    (rank(process) - own || (process < s.self ? -1 : 1)) < 0;
+  const others = (s.copy?.owners.processes ?? [])
+    .map((owner) => voiceOf(owner, peers) ?? owner)
+    .filter((process) => process !== s.self && process !== s.primary);
+  const present = others.filter((process) => peers.reachable(process));
+  const before = present.filter(
+    (process) => comesFirst(process) && !peers.isLeaving(nodeOf(process)),
+  ).length;
+  // Whoever is proven dead here has no voice: its disk is lost or given up, and will not turn up.
+  const mayCome = others.filter((process) => !peers.provenDead(process));
+  s.awaitsDisks = present.length < mayCome.length && !s.isOwner;
+  const waitMs = s.awaitsDisks ? timing.missingDisksMs : 0;
+  return before === 0 ? waitMs : waitMs + timing.rankDelayMs * (before + random() * 0.5);
+}
+
+/** Starts an election with a number above the highest seen, without raising `promised`. */
+function startElection(s: PartitionState, handover: boolean, now: number): void {
+  const { copy } = s;
+  if (copy === undefined) return;
+  // Above the term of a leap that failed only another leap is heard.
+  const isLate = eraOf({ number: s.highest, process: "" }) > eraOf(copy.synced);
+  const leap = isLate || s.needsLeap || s.disksDecide(copy.owners);
+  const { peers } = s.options;
+  // Rule 30: it could not win, and would take the promises from those who can.
+  if (leap && diskFails(s.self, peers) && !leadsFromMemory(copy.owners, s.self, peers)) {
+    s.election = undefined;
+    waitForPrimary(s, now);
+    return;
+  }
+  s.highest = leap ? nextEra(s.highest) : s.highest + 1;
+  s.attempts++;
+  const patience = leap ? timing.leapPatience : 1;
+  const growth = patience * Math.min(timing.attemptGrowthMax, 1.5 ** (s.attempts - 1));
+  const lastsMs = timing.attemptMs * growth * (1 + s.options.random());
+  const term = { number: s.highest, process: s.self };
+  s.election = new Election(term, { handover, leap }, now, now + lastsMs);
+  s.attemptAt = Infinity;
+  countPromises(s, now);
+}
+
+/**
+ * Asks owners that were not asked yet, and takes over once enough have promised (rules 7 and 8).
+ */
+function countPromises(s: PartitionState, now: number): void {
+  const { election, copy } = s;
+  if (election === undefined || copy === undefined) return;
+  const best = election.best(ownOffer(s, copy));
+  const { leap } = election;
+  askOwners(s, election, [best.owners, copy.owners]);
+  if (!s.speaksForOne(best.owners.processes)) {
+    s.excluded = true;
+    s.election = undefined;
+    s.endDegraded(now);
+    return;
+  }
+  const isLater = eraOf(election.term) > eraOf(best.synced);
+  if (leap ? !isLater : isLater || s.disksDecide(best.owners)) {
+    s.see(best.synced);
+    s.needsLeap = true;
+    s.election = undefined;
+    s.attemptAt = now;
+    return;
+  }
+  if (!mayLead(s, election, best)) return;
+  if (best.process === s.self) {
+    takeOver(s, copy, election, now);
+  } else if (election.fetching !== best.process) {
+    election.fetching = best.process;
+    const have = election.needsAll ? undefined : copy.at;
+    s.outlet.send(best.process, { type: "fetch", term: election.term, have });
+  }
+}
+
+/** Those that were not asked yet. */
+function askOwners(s: PartitionState, election: Election, sets: readonly Owners[]): void {
+  for (const owners of sets) {
+    for (const owner of everyOwner(owners)) {
+      const process = election.leap ? voiceOf(owner, s.options.peers) : owner;
+      if (process !== undefined) ask(s, election, process);
+    }
+  }
+}
+
+function mayLead(s: PartitionState, election: Election, best: Offer): boolean {
+  const { term, leap, ownMark } = election;
+  const hasPromised = ownMark !== undefined;
+  if (compareTerms(term, s.promised) <= 0 && !hasPromised) return false;
+  if (!election.isComplete(best.owners, undefined)) {
+    if (!election.isComplete(best.owners, s.options.peers)) return false;
+    if (!askWitnesses(s, election, best.owners)) return false;
+  }
+  if (!leap || s.options.journal === undefined) return true;
+  if (leadsFromMemory(best.owners, s.self, s.options.peers)) return true;
+  if (hasPromised) return ownMark === 0;
+  // Its own promise comes last: until then, it can follow whoever is quicker.
+  s.promised = term;
+  election.ownMark = writePromise(s, term);
+  return false;
+}
+
+function ask(s: PartitionState, election: Election, process: ProcessId): void {
+  if (!election.ask(process)) return;
+  const { term, handover, leap } = election;
+  s.outlet.send(process, { type: "prepare", term, handover, leap, genesis: s.genesis });
+}
+
+/**
+ * Where dead members make up the majority (rule 8), those who promised may not know that this
+ * process was removed while it was cut off, and that others lead. So everybody reachable who may
+ * know is asked too: the nodes of the dead members, and the table's owners.
+ * @returns whether all reachable ones have answered
+ */
+function askWitnesses(s: PartitionState, election: Election, owners: Owners): boolean {
+  const nodes = new Set([...everyOwner(owners).map(nodeOf), ...s.table]);
+  let isAnswered = true;
+  for (const process of presentProcesses([...nodes], s.self, s.options.peers)) {
+    ask(s, election, process);
+    // Rule 30: its promise cannot come.
+    if (election.leap && diskFails(process, s.options.peers)) continue;
+    isAnswered &&= election.hasAnswerOf(process);
+  }
+  return isAnswered;
+}
+
+function ownOffer(s: PartitionState, copy: Copy): Offer {
+  return { process: s.self, synced: copy.synced, position: copy.position, owners: copy.owners };
+}
+
+/** Rule 7: the copy becomes the snapshot that the new term starts from. */
+function takeOver(s: PartitionState, copy: Copy, election: Election, now: number): void {
+  const { owners, at: before } = copy;
+  const giver = election.handover ? before.synced.process : undefined;
+  const previous = owners.previous.map((set) => ({ ...set, position: 0 }));
+  let { processes } = owners;
+  if (previous.length < limits.previousOwners) {
+    processes = heirs(s, election, processes);
+    if (processes !== owners.processes) {
+      const isKept = hasDisks(owners.processes, s.options.peers);
+      previous.push({ processes: owners.processes, position: 0, hasDisks: isKept });
+    }
+  }
+  copy.inherit(election.term, { processes, position: 0, previous });
+  const begun = beginLeadership(s, copy, now, giver);
+  for (const link of begun.links()) {
+    link.before = election.standsAt(link.process) ?? before;
+    begun.sendSnapshotByAck(link, now);
+  }
+  s.outlet.emit({ type: "owners-changed", owners: copy.owners });
+  lead(s, now);
+  moveOwners(s, now);
+}
+
+/**
+ * The owners of the new term. Proven dead ones leave the set. Where disks are kept they keep their
+ * seat instead (rule 26), for the sake of those disks, unless whoever speaks for them has promised.
+ */
+function heirs(
+  { options: { peers } }: PartitionState,
+  election: Election,
+  owners: readonly ProcessId[],
+): readonly ProcessId[] {
+  if (!owners.some((owner) => peers.provenDead(owner))) return owners;
+  if (!hasDisks(owners, peers)) return owners.filter((owner) => !peers.provenDead(owner));
+  if (!election.leap) return owners;
+  const seated = owners.map((owner) => {
+    const voice = voiceOf(owner, peers);
+    return voice !== undefined && election.hasPromised(voice) ? voice : owner;
+  });
+  return seated.some((owner, index) => owner !== owners[index]) ? [...new Set(seated)] : owners;
+}

@@ -1,0 +1,156 @@
+/**
+ * Handing leadership over (rule 11): to the table's first owner some time after it has come back
+ * ("going home"), or to any owner when this process leaves or is not in the table.
+ *
+ *   idle ──at──▶ draining (no new calls) ──quiet──▶ asked ──higher term──▶ the leadership ends
+ *     ▲              │ wait is over                   │ wait is over
+ *     └──────────────┴────────────────────────────────┘  nothing changed
+ */
+import type { NodeId, ProcessId } from "../../model/ids.ts";
+import { nodeOf } from "../../model/ids.ts";
+import type { Copy } from "../copy/copy.ts";
+import { presentProcesses } from "./owner-changes.ts";
+import type { Flow } from "../options.ts";
+import type { Outlet } from "../outlet.ts";
+import type { Peers } from "../peers.ts";
+import type { Leadership } from "./leadership.ts";
+import { timing } from "../timing.ts";
+
+export interface HandoverSurroundings {
+  readonly peers: Peers;
+  readonly table: readonly NodeId[];
+  readonly flow: Flow | undefined;
+}
+
+/** How the leadership began. */
+interface Beginning {
+  readonly now: number;
+  /** Who gave the role to this process, if it was given. */
+  readonly giver: ProcessId | undefined;
+  /** When this process itself gave it away last. */
+  readonly gaveAwayAt: number;
+}
+
+export class Handover {
+  readonly #leadership: Leadership;
+  readonly #copy: Copy;
+  readonly #startedAt: number;
+  readonly #giver: ProcessId | undefined;
+  readonly #joinedAt = new Map<ProcessId, number>();
+  #phase: "idle" | "draining" | "asked" = "idle";
+  #target: ProcessId | undefined;
+  #nextTickAt = Infinity;
+  #notBefore: number;
+  /** This node leaves: any other owner will do, at once. */
+  #leaving = false;
+
+  constructor(leadership: Leadership, copy: Copy, { now, giver, gaveAwayAt }: Beginning) {
+    this.#leadership = leadership;
+    this.#copy = copy;
+    this.#startedAt = now;
+    this.#giver = giver;
+    // It leads again, so the last target did not get the role, or lost it.
+    this.#notBefore = gaveAwayAt + timing.handoverRetryMs;
+    this.noteOwners(now);
+  }
+
+  /** No new calls are to be run meanwhile. */
+  get isUnderWay(): boolean {
+    return this.#phase !== "idle";
+  }
+  /**
+   * The target compares the position it was told of: nothing may be appended after it meanwhile.
+   */
+  get isAsked(): boolean {
+    return this.#phase === "asked";
+  }
+  get nextTickAt(): number {
+    return this.#nextTickAt;
+  }
+
+  leave(now: number): void {
+    this.#leaving = true;
+    if (this.#phase === "idle") this.#notBefore = now;
+  }
+
+  /** Remembers when each owner became one. */
+  noteOwners(now: number): void {
+    const { processes } = this.#copy.owners;
+    for (const process of this.#joinedAt.keys()) {
+      if (!processes.includes(process)) this.#joinedAt.delete(process);
+    }
+    for (const process of processes) {
+      if (!this.#joinedAt.has(process)) this.#joinedAt.set(process, now);
+    }
+  }
+
+  /** To be called when something that it depends on may have changed, and at `nextTickAt`. */
+  step(around: HandoverSurroundings, outlet: Outlet, now: number): void {
+    if (this.#phase === "idle") this.#plan(around, now);
+    if (this.#phase === "idle") return;
+    if (now >= this.#nextTickAt) {
+      this.#giveUp(now);
+      return;
+    }
+    const target = this.#target!;
+    if (this.#phase !== "draining" || !this.#leadership.isQuiet) return;
+    if (this.#leadership.ackedBy(target) < this.#copy.position) return;
+    this.#phase = "asked";
+    this.#nextTickAt = now + timing.handoverWaitMs;
+    outlet.send(target, { type: "handover", term: this.#leadership.term });
+  }
+
+  #plan(around: HandoverSurroundings, now: number): void {
+    this.#nextTickAt = Infinity;
+    const target = this.#pickTarget(around);
+    if (target === undefined) return;
+    const dueAt = Math.max(this.#notBefore, this.#dueAt(target, around.table));
+    if (now < dueAt) {
+      this.#nextTickAt = dueAt;
+      return;
+    }
+    if (around.flow?.mayHandOver() === false) return;
+    this.#phase = "draining";
+    this.#target = target;
+    this.#nextTickAt = now + timing.handoverWaitMs;
+  }
+
+  #dueAt(target: ProcessId, table: readonly NodeId[]): number {
+    if (this.#leaving) return 0;
+    // By the table of the process that handed over, it belongs here: until the tables are equal,
+    // the role would go back and forth.
+    if (target === this.#giver) return this.#startedAt + timing.homeAfterMs;
+    if (this.#copy.isEmpty) return this.#startedAt + timing.homeEmptyAfterMs;
+    if (!table.includes(nodeOf(this.#leadership.term.process))) return 0;
+    return (this.#joinedAt.get(target) ?? Infinity) + timing.homeAfterMs;
+  }
+
+  #pickTarget({ peers, table }: HandoverSurroundings): ProcessId | undefined {
+    const self = this.#leadership.term.process;
+    const { owners } = this.#copy;
+    const home = table[0];
+    if (!this.#leaving && (home === undefined || home === nodeOf(self))) return undefined;
+    const inTable = table.includes(nodeOf(self));
+    const candidates =
+      this.#leaving || !inTable
+        ? [...presentProcesses(table, self, peers), ...owners.processes]
+        : presentProcesses(table.slice(0, 1), self, peers);
+    const able = candidates.filter(
+      (process) =>
+        process !== self &&
+        owners.processes.includes(process) &&
+        peers.reachable(process) &&
+        !peers.isLeaving(nodeOf(process)),
+    );
+    const caughtUp = (process: ProcessId): boolean =>
+      this.#leadership.ackedBy(process) >= this.#copy.committed - 1;
+    return able.find(caughtUp) ?? able[0];
+  }
+
+  #giveUp(now: number): void {
+    this.#phase = "idle";
+    this.#target = undefined;
+    this.#notBefore = now + timing.handoverRetryMs / (this.#leaving ? 10 : 1);
+    this.#nextTickAt = this.#notBefore;
+  }
+}

@@ -1,0 +1,324 @@
+/** What a primary does: rules 4, 5, 10, 11, 13 and the primary's side of 14 and 17. */
+import type { ProcessId } from "../../model/ids.ts";
+import { sameTerm } from "../../model/term.ts";
+import type { Owners, PartitionMessage, Standing } from "../../wire/replication-messages.ts";
+import { flushFork, onMerged } from "../forking.ts";
+import { Handover } from "./handover.ts";
+import { planOwners } from "./owner-changes.ts";
+import { everyOwner, voiceOf } from "../owner-sets.ts";
+import type { PartitionState } from "../partition-state.ts";
+import type { Peers } from "../peers.ts";
+import { Leadership } from "./leadership.ts";
+import { timing } from "../timing.ts";
+import { termWriter } from "../../model/writer.ts";
+import type { Copy } from "../copy/copy.ts";
+
+/**
+ * Starts to lead, from a copy that has become the snapshot of its own term.
+ * @param giver the primary that handed over
+ */
+export function beginLeadership(
+  s: PartitionState,
+  copy: Copy,
+  now: number,
+  giver?: ProcessId,
+): Leadership {
+  const leadership = new Leadership({
+    term: copy.synced,
+    writer: termWriter(s.options.random),
+    copy,
+    peers: s.options.peers,
+    outlet: s.outlet,
+    entities: s.options.entities,
+    flow: s.options.flow,
+    disk: s.disk,
+  });
+  s.leadership = leadership;
+  s.handover = new Handover(leadership, copy, { now, giver, gaveAwayAt: s.gaveAwayAt });
+  s.promised = copy.synced;
+  s.see(copy.synced);
+  s.primary = s.self;
+  s.election = undefined;
+  s.attemptAt = Infinity;
+  s.attempts = 0;
+  s.refusals = 0;
+  s.needsLeap = false;
+  s.askAt = Infinity;
+  s.departed.clear();
+  // The predecessor may not have told those whose removal was uncommitted.
+  const { processes } = copy.owners;
+  for (const process of everyOwner(copy.owners)) {
+    if (!processes.includes(process)) s.departed.set(process, copy.position);
+  }
+  leadership.alignLinks([]);
+  leadership.stuckSince = now;
+  s.endDegraded(now);
+  // A fork that was on its way to another primary, or to this one in an earlier term, is sent
+  // again.
+  if (s.fork !== undefined) s.forkAt = now;
+  return leadership;
+}
+
+/** Rule 10: a higher term exists. Calls that ran but were not answered have an unknown outcome. */
+export function endLeadership(s: PartitionState, now: number): void {
+  if (s.leadership === undefined || s.copy === undefined) return;
+  s.leadership.waiters.abandon(s.outlet);
+  s.leadership.tips.close();
+  s.leadership.isServing = false;
+  s.leadership.isCalm = false;
+  s.leadership = undefined;
+  s.handover = undefined;
+  s.isMoving = false;
+  s.primary = "";
+  s.endDegraded(now);
+  if (s.fork !== undefined) s.forkAt = now + timing.forkRetryMs;
+  waitForPrimary(s, now);
+}
+
+/** Notes what a primary's calls can rely on until the next event (`Slot`, `isSteady`). */
+export function noteService(s: PartitionState): void {
+  const { leadership, copy } = s;
+  if (leadership === undefined || copy === undefined) return;
+  leadership.isServing = s.serving === "primary";
+  leadership.awaitsDisks = isAwaitingDisks(s);
+  leadership.horizon = copy.calls.mark.time;
+  const isOwing = s.isMoving || s.departed.size > 0 || s.fork !== undefined || s.forkAt < Infinity;
+  const isSteady = leadership.isServing && !isOwing && !leadership.hasMerges;
+  s.isSteady = isSteady && leadership.isShared;
+  leadership.isCalm =
+    isSteady && leadership.isAlone && leadership.isQuiet && leadership.tips.aheadCount === 0;
+}
+
+/** Gives whoever is about to become primary time to do so. */
+export function waitForPrimary(s: PartitionState, now: number, patience = 1): void {
+  s.awaitsDisks = false;
+  s.attemptAt = now + patience * timing.attemptMs * (1 + s.options.random());
+}
+
+/** Commits what can be committed, and does what had to wait for it. */
+export function lead(s: PartitionState, now: number): void {
+  const { leadership, copy } = s;
+  if (leadership === undefined || copy === undefined) return;
+  const { owners } = copy;
+  leadership.advance(now);
+  // A change is committed: the next one can begin, and links to removed owners can go.
+  if (owners !== copy.owners) s.isMoving = true;
+  mergeForks(s, leadership, now);
+  if (s.isMoving) moveOwners(s, now);
+  if (s.departed.size > 0) dismiss(s);
+  if (s.handover?.isUnderWay === true) stepHandover(s, now);
+}
+
+/** Rule 17: tells whose forks are merged, and goes on with this process's own. */
+function mergeForks(s: PartitionState, leadership: Leadership, now: number): void {
+  if (leadership.hasMerges) {
+    for (const { to, commits } of leadership.takeMerged()) {
+      if (to === s.self) onMerged(s, commits, now);
+      else s.outlet.send(to, { type: "merged", commits });
+    }
+  }
+  if (s.degraded !== undefined && leadership.isCommitted) {
+    s.endDegraded(now);
+    s.isMoving = true; // what had to wait: owner changes, a handover
+  }
+  if (s.forkAt > now) return;
+  flushFork(s, now);
+  leadership.advance(now);
+}
+
+/** Rule 13: makes the next change of the owner set if there is one to make. */
+export function moveOwners(s: PartitionState, now: number): void {
+  const { leadership, copy, table } = s;
+  const { peers, replicas = 0 } = s.options;
+  if (leadership === undefined || copy === undefined) return;
+  for (;;) {
+    const degraded = s.degraded !== undefined;
+    const plan = planOwners(leadership, copy, { peers, table, replicas, degraded });
+    s.isMoving = plan.isMoving;
+    const wanted = [...plan.wanted, ...voices(copy.owners, peers)];
+    leadership.alignLinks(wanted);
+    leadership.invite(wanted, now);
+    if (plan.next === undefined || !mayChange(s, leadership, plan.next)) break;
+    const before = copy.owners.processes;
+    const owners = leadership.changeOwners(plan.next, now);
+    for (const process of before) {
+      if (!plan.next.includes(process)) s.departed.set(process, copy.position);
+    }
+    s.outlet.emit({ type: "owners-changed", owners });
+    s.handover?.noteOwners(now);
+    leadership.advance(now);
+  }
+  stepHandover(s, now);
+}
+
+function mayChange(s: PartitionState, leadership: Leadership, next: readonly ProcessId[]): boolean {
+  if (s.handover?.isAsked === true) return false;
+  // Rule 28: only the heir of a sole owner can lead, and it needs a copy in which it speaks for an owner.
+  return next.length > 1 || s.options.journal === undefined || leadership.syncOwners();
+}
+
+/** Whoever goes on with the disk of a dead owner follows the stream as well: that disk may be needed. */
+function voices({ processes, previous }: Owners, peers: Peers): readonly ProcessId[] {
+  const found: ProcessId[] = [];
+  for (const set of [processes, ...previous.map((replaced) => replaced.processes)]) {
+    for (const owner of set) {
+      const voice = peers.provenDead(owner) ? voiceOf(owner, peers) : undefined;
+      if (voice !== undefined) found.push(voice);
+    }
+  }
+  return found;
+}
+
+/** Rule 14: tells removed processes once all owners have what they had. */
+function dismiss(s: PartitionState): void {
+  const { leadership, copy } = s;
+  if (leadership === undefined || copy === undefined || copy.owners.previous.length > 0) return;
+  const { owners } = copy;
+  for (const [process, position] of s.departed) {
+    if (owners.processes.includes(process)) {
+      s.departed.delete(process);
+      continue;
+    }
+    // It may be about to become an owner again.
+    if (leadership.link(process) !== undefined) continue;
+    if (owners.processes.every((owner) => leadership.ackedBy(owner) >= position)) {
+      s.departed.delete(process);
+      s.outlet.send(process, { type: "removed", term: leadership.term, owners });
+    }
+  }
+}
+
+function stepHandover(s: PartitionState, now: number): void {
+  if (s.degraded !== undefined && s.handover?.isUnderWay !== true) return;
+  const { peers, flow } = s.options;
+  s.handover?.step({ peers, flow, table: s.table }, s.outlet, now);
+}
+
+/** Time passes for a primary. */
+export function tickPrimary(s: PartitionState, now: number): void {
+  const { leadership } = s;
+  if (leadership === undefined) return;
+  leadership.tick(now);
+  if (now >= leadership.stuckSince + timing.takeoverWaitMs && !isAwaitingDisks(s)) {
+    s.beginDegraded();
+  }
+  if (s.handover !== undefined && now >= s.handover.nextTickAt) stepHandover(s, now);
+  lead(s, now);
+}
+
+/** While disks decide, nobody serves without authority. */
+function isAwaitingDisks(s: PartitionState): boolean {
+  return s.copy !== undefined && s.disksDecide(s.copy.owners);
+}
+
+/** When `tickPrimary` has something to do. */
+export function primaryTickAt(s: PartitionState): number {
+  const { leadership, handover } = s;
+  if (leadership === undefined || handover === undefined) return Infinity;
+  if (s.degraded === undefined) {
+    const degradedAt = leadership.awaitsDisks
+      ? Infinity
+      : leadership.stuckSince + timing.takeoverWaitMs;
+    return Math.min(leadership.nextTickAt, handover.nextTickAt, degradedAt);
+  }
+  // A handover that has not begun waits for the end of degraded service, whenever it was due.
+  return handover.isUnderWay
+    ? Math.min(leadership.nextTickAt, handover.nextTickAt)
+    : leadership.nextTickAt;
+}
+
+/** A process holds everything up to this position. While `isSteady` nothing else follows from it. */
+export function onAck(
+  s: PartitionState,
+  from: ProcessId,
+  { term, position }: Extract<PartitionMessage, { type: "ack" }>,
+  now: number,
+): void {
+  const { leadership, copy } = s;
+  if (copy === undefined || !sameTerm(leadership?.term, term)) return;
+  const link = leadership?.link(from);
+  if (leadership === undefined || link?.ack(position, now) !== true) return;
+  if (link.needsSnapshot(copy.position)) leadership.sendSnapshotByAck(link, now);
+  if (s.isSteady) leadership.advance(now);
+  else lead(s, now);
+}
+
+/** Its disk holds everything up to this position. */
+export function onSynced(
+  s: PartitionState,
+  from: ProcessId,
+  { term, position }: Extract<PartitionMessage, { type: "synced" }>,
+  now: number,
+): void {
+  const { leadership } = s;
+  if (leadership === undefined || !sameTerm(leadership.term, term)) return;
+  leadership.synced(from, position);
+  onDurable(s, now);
+}
+
+/** The disk of an owner holds more. */
+export function onDurable(s: PartitionState, now: number): void {
+  const { leadership } = s;
+  if (leadership === undefined) return;
+  const isMore = leadership.noteDurable(now);
+  if (!s.isSteady) lead(s, now);
+  else if (isMore || leadership.awaitsDisks) leadership.advance(now);
+}
+
+export function onNeed(
+  s: PartitionState,
+  from: ProcessId,
+  { have }: Extract<PartitionMessage, { type: "need" }>,
+  now: number,
+): void {
+  const link = s.leadership?.link(from);
+  if (link !== undefined) s.leadership?.sendSnapshot(link, have, now);
+}
+
+/**
+ * Anti-entropy: tells followers that should be equal what it holds, and once more which owners count. Costs one
+ * pass over the entities.
+ */
+export function sendDigests(s: PartitionState, share: number | undefined): void {
+  const { leadership, copy } = s;
+  if (leadership === undefined || copy === undefined || !leadership.isCommitted) return;
+  const links = leadership.links().filter(({ acked }) => acked === copy.position);
+  if (links.length === 0) return;
+  const message = {
+    type: "digest",
+    term: leadership.term,
+    position: copy.position,
+    digest: copy.digest(),
+    content: share === undefined ? undefined : { share, sum: copy.contentOf(share) },
+  } as const;
+  for (const { process } of links) {
+    s.outlet.send(process, message);
+    leadership.tellSettled(process);
+  }
+}
+
+/** A process that holds a copy has turned up: it is brought up to date, dismissed, or told who leads. */
+export function welcome(
+  s: PartitionState,
+  from: ProcessId,
+  { synced, position }: Standing,
+  now: number,
+): void {
+  const { leadership, copy } = s;
+  if (leadership === undefined || copy === undefined) return;
+  const holdsCopy = synced !== undefined;
+  if (holdsCopy) leadership.stands.set(from, { synced, position });
+  moveOwners(s, now);
+  const link = leadership.link(from);
+  if (link === undefined) {
+    if (holdsCopy && !everyOwner(copy.owners).includes(from)) s.departed.set(from, copy.position);
+    s.hello(from);
+    lead(s, now);
+    return;
+  }
+  // A full snapshot that is in flight is not sent twice; `tick` repeats it if no acknowledgement
+  // comes.
+  const isWhole = link.acked < 0 && link.before === undefined;
+  if (isWhole && link.sent >= 0 && now - link.progressAt < timing.resyncMs) return;
+  leadership.sendSnapshotByAck(link, now);
+}

@@ -1,0 +1,185 @@
+/**
+ * Answers that wait for their position (rule 5), in the order in which they were computed. The usual
+ * case, a majority, releases from the front; those that asked for more copies wait in a second list,
+ * and those that wait for disks (rule 23) in a third.
+ */
+import type { Acks } from "../../model/acks.ts";
+import { majority } from "../../model/acks.ts";
+import type { Outlet } from "../outlet.ts";
+import { timing } from "../timing.ts";
+
+/** An answer that is sent once enough copies hold its position. */
+export interface Waiter {
+  /**
+   * Below a majority counts as a majority, except 1: answered before replication. `"durable"`: a
+   * majority has it on disk.
+   */
+  readonly acks: Acks;
+  /** Comes back in the `release` effect. */
+  readonly token: unknown;
+  /** When it becomes indeterminate, unless the answers before it are still being sent. */
+  readonly deadlineAt: number;
+}
+
+/** When something was last added to what is committed, or durable. */
+export interface Movement {
+  readonly committedAt: number;
+  readonly durableAt: number;
+}
+
+interface Entry extends Waiter {
+  readonly position: number;
+}
+
+/** How far each owner is, as the primary knows. */
+export interface Progress {
+  /** Owners that are not proven dead. */
+  readonly livingCount: number;
+  /** Positions below it are committed. */
+  readonly committed: number;
+  /** Positions below it are on enough disks. */
+  readonly durable: number;
+  /** Owners that hold `position`, the primary included. */
+  copiesAt(position: number): number;
+}
+
+export class Waiters {
+  #front: Entry[] = [];
+  #head = 0;
+  #greedy: Entry[] = [];
+  #durable: Entry[] = [];
+  /** Those whose position is not taken yet. */
+  #held: Waiter[] = [];
+  #earliestDeadlineAt = Infinity;
+
+  get size(): number {
+    const others = this.#greedy.length + this.#durable.length + this.#held.length;
+    return this.#front.length - this.#head + others;
+  }
+
+  get holdsSome(): boolean {
+    return this.#held.length > 0;
+  }
+
+  get holdsDurable(): boolean {
+    return this.#held.some(({ acks }) => acks === "durable");
+  }
+
+  /** When `expire` must run next. */
+  get deadlineAt(): number {
+    return this.#earliestDeadlineAt;
+  }
+
+  /** Sends the answer at once where enough owners hold its position already, else lets it wait. */
+  waitFor(position: number, waiter: Waiter, progress: Progress, outlet: Outlet): void {
+    const isFirst = this.#front.length === 0 && position < countFor(waiter, progress);
+    if (!isFirst || !releaseOne(waiter, position, progress, outlet)) this.add(position, waiter);
+  }
+
+  add(position: number, { acks, token, deadlineAt }: Waiter): void {
+    const line = acks === "durable" ? this.#durable : this.#front;
+    line.push({ position, acks, token, deadlineAt });
+    if (deadlineAt < this.#earliestDeadlineAt) this.#earliestDeadlineAt = deadlineAt;
+  }
+
+  /** Keeps an answer whose position is yet to be taken. */
+  hold(waiter: Waiter): void {
+    this.#held.push(waiter);
+    this.#earliestDeadlineAt = Math.min(this.#earliestDeadlineAt, waiter.deadlineAt);
+  }
+
+  /** Gives all answers that are held this position. */
+  place(position: number): void {
+    for (const waiter of this.#held) this.add(position, waiter);
+    this.#held = [];
+  }
+
+  /** Sends what is held by enough owners. */
+  release(progress: Progress, outlet: Outlet): void {
+    const front = this.#front;
+    while (this.#head < front.length) {
+      const entry = front[this.#head]!;
+      if (entry.position >= progress.committed) break;
+      this.#head++;
+      if (!releaseOne(entry, entry.position, progress, outlet)) this.#greedy.push(entry);
+    }
+    if (this.#head === front.length) {
+      front.length = 0;
+      this.#head = 0;
+    } else if (this.#head > 1024) {
+      front.splice(0, this.#head);
+      this.#head = 0;
+    }
+    if (this.#greedy.length > 0) {
+      this.#greedy = this.#greedy.filter(
+        (entry) => !releaseOne(entry, entry.position, progress, outlet),
+      );
+    }
+    if (this.#durable.length > 0) this.#releaseDurable(progress, outlet);
+    if (this.size === 0) this.#earliestDeadlineAt = Infinity;
+  }
+
+  #releaseDurable(progress: Progress, outlet: Outlet): void {
+    const count = Math.min(progress.committed, progress.durable);
+    let done = 0;
+    for (const entry of this.#durable) {
+      if (entry.position >= count) break;
+      done++;
+      releaseOne(entry, entry.position, progress, outlet);
+    }
+    if (done > 0) this.#durable.splice(0, done);
+  }
+
+  /**
+   * Those whose time is up have an unknown outcome. While their line moves they stay: whoever has to ask again
+   * only makes it longer.
+   */
+  expire(now: number, outlet: Outlet, { committedAt, durableAt }: Movement): void {
+    if (now < this.#earliestDeadlineAt) return;
+    let earliest = Infinity;
+    const staying = (movedAt: number) => (entry: Waiter) => {
+      const deadlineAt = Math.max(entry.deadlineAt, movedAt + timing.standstillMs);
+      if (deadlineAt <= now) {
+        outlet.emit({ type: "release", token: entry.token, outcome: { type: "indeterminate" } });
+        return false;
+      }
+      earliest = Math.min(earliest, deadlineAt);
+      return true;
+    };
+    this.#front = this.#front.slice(this.#head).filter(staying(committedAt));
+    this.#head = 0;
+    this.#greedy = this.#greedy.filter(staying(-Infinity));
+    this.#durable = this.#durable.filter(staying(durableAt));
+    this.#held = this.#held.filter(staying(committedAt));
+    this.#earliestDeadlineAt = earliest;
+  }
+
+  /** The leadership is over (rule 10). */
+  abandon(outlet: Outlet): void {
+    this.expire(Infinity, outlet, { committedAt: 0, durableAt: 0 });
+  }
+}
+
+function countFor({ acks }: Waiter, { committed, durable }: Progress): number {
+  return acks === "durable" ? Math.min(committed, durable) : committed;
+}
+
+function releaseOne(entry: Waiter, position: number, progress: Progress, outlet: Outlet): boolean {
+  const copies = progress.copiesAt(position);
+  const owners = progress.livingCount;
+  if (copies < copiesWanted(entry.acks, owners)) return false;
+  const synced = position < progress.durable;
+  outlet.emit({
+    type: "release",
+    token: entry.token,
+    outcome: { type: "ok", copies, synced, degraded: false },
+  });
+  return true;
+}
+
+function copiesWanted(acks: Acks, owners: number): number {
+  if (acks === "all") return owners;
+  // Whoever waits for disks has looked at them.
+  if (acks === "durable") return 0;
+  return Math.min(owners, Math.max(acks, majority(owners)));
+}

@@ -1,0 +1,94 @@
+/**
+ * Unanswered calls that this node sent to other nodes: its own, and those it forwarded. One table
+ * for all links. When a link breaks, all calls sent over it end, because it is no longer possible
+ * to learn whether they ran.
+ */
+import { isInternalName } from "../registry/internal-name.ts";
+import { LatticeError } from "../../model/error.ts";
+import type { NodeId } from "../../model/ids.ts";
+import { TransientMap } from "../../platform/transient-map.ts";
+import type { CallMessage, FailureMessage, ReplyMessage } from "../../wire/messages.ts";
+import type { Links } from "../links/links.ts";
+import { failureOf } from "./served-call.ts";
+
+/** Waits for the end of one attempt; called exactly once. */
+export interface Attempt {
+  answered(message: ReplyMessage | FailureMessage): void;
+  /** The link broke after the call was sent. */
+  linkLost(node: NodeId): void;
+}
+
+interface Pending {
+  readonly id: number;
+  readonly node: NodeId;
+  readonly attempt: Attempt;
+  readonly runsHandler: boolean;
+}
+
+/** Ids wrap; no call lives long enough to meet its id again. */
+const idLimit = 2 ** 31;
+
+export class Attempts {
+  readonly #links: Pick<Links, "link" | "send">;
+  readonly #pending = new TransientMap<number, Pending>();
+  #lastId = 0;
+
+  constructor(links: Pick<Links, "link" | "send">) {
+    this.#links = links;
+  }
+
+  get count(): number {
+    return this.#pending.size;
+  }
+
+  /** Those whose handlers the other nodes would abort if this one went; not searches and polls. */
+  get ofHandlers(): readonly object[] {
+    return this.#pending.values().filter(({ runsHandler }) => runsHandler);
+  }
+
+  /**
+   * Sends a call to a linked node; its `id` is chosen here. Returns it for `cancel`, or `undefined`
+   * if the attempt is over already, because the call cannot be sent as it is.
+   */
+  send(node: NodeId, call: CallMessage, attempt: Attempt): number | undefined {
+    this.#lastId = (this.#lastId + 1) % idLimit;
+    const id = this.#lastId;
+    // Without a link the message would be dropped, and no breaking link would end the attempt.
+    const error =
+      this.#links.link(node) === undefined
+        ? new LatticeError("unavailable", `there is no link to ${node}; nothing took effect`)
+        : this.#links.send(node, "data", { ...call, id });
+    if (error === undefined) {
+      const runsHandler = call.terms.outbox || !isInternalName(call.operation);
+      this.#pending.set(id, { id, node, attempt, runsHandler });
+      return id;
+    }
+    attempt.answered(failureOf(id, error, node));
+    return undefined;
+  }
+
+  /** Tells the other node that nobody waits for the answer, and forgets the call. */
+  cancel(id: number): void {
+    const pending = this.#pending.get(id);
+    if (pending === undefined) return;
+    this.#pending.delete(id);
+    this.#links.send(pending.node, "data", { type: "cancel", id });
+  }
+
+  answered(message: ReplyMessage | FailureMessage): void {
+    const pending = this.#pending.get(message.id);
+    // Cancelled or given up meanwhile: nobody waits.
+    if (pending === undefined) return;
+    this.#pending.delete(message.id);
+    pending.attempt.answered(message);
+  }
+
+  linkLost(node: NodeId): void {
+    for (const { id, node: asked, attempt } of this.#pending.values()) {
+      // One that is lost may end others.
+      if (asked !== node || this.#pending.get(id) === undefined) continue;
+      this.#pending.delete(id);
+      attempt.linkLost(node);
+    }
+  }
+}

@@ -1,0 +1,471 @@
+/**
+ * What this node does with a call that arrives: run it, pass it on to the primary, or say who owns
+ * the key. A forwarded call is not decoded: its input is sent on as the same bytes.
+ */
+import { isInternalName } from "../registry/internal-name.ts";
+import { denial, isGranted, type Principal } from "../../model/principal.ts";
+import type { NodeId, PartitionId } from "../../model/ids.ts";
+import { LatticeError } from "../../model/error.ts";
+import { limits } from "../../model/limits.ts";
+import type { EntityAddress } from "../turns/entity-address.ts";
+import type { Turns } from "../turns/turns.ts";
+import type { Registry } from "../registry/registry.ts";
+import { documentOperation } from "../../model/readings.ts";
+import type { Clock, Span, Timers, Tracer } from "../../platform/platform.ts";
+import { spanOf } from "../../platform/traced-call.ts";
+import { decideForward } from "../../routing/forward-decision.ts";
+import type { CallMessage, FailureMessage, ReplyMessage } from "../../wire/messages.ts";
+import { checkReading } from "../clients/reading-check.ts";
+import type { Routes } from "../cluster/routes.ts";
+import type { Links } from "../links/links.ts";
+import type { Addresses } from "./addresses.ts";
+import type { Attempt, Attempts } from "./attempts.ts";
+import { noCopy, notOwner, notServed, tooManyForwarded, type Named } from "./call-refusals.ts";
+import type { NodeRequests } from "./node-requests.ts";
+import { failureOf, noBytes, ServedCall, type CallUnderWay, type Origin } from "./served-call.ts";
+import { catchUp, emptyReply, NewestReads, withReadFrom, type Copies } from "./newest-read.ts";
+import { checkStagesForClients, Pipes, stagesOf, type StageCaller } from "./piped-call.ts";
+import { Prefetch } from "./prefetch.ts";
+import { WaitingCalls, type WaitingCall } from "./waiting-calls.ts";
+
+/** The node's role for a partition, as far as calls depend on it. */
+export interface Serving extends Copies {
+  /** Whether calls can run here: as its primary, or degraded. */
+  isServing(partition: PartitionId): boolean;
+  isOwner(partition: PartitionId): boolean;
+  isPrimary(partition: PartitionId): boolean;
+  /** Nodes without whose disks nobody can lead it (`Replica.awaitedNodes`). */
+  awaitedNodes(partition: PartitionId): readonly NodeId[];
+  /** A call waits until somebody serves this partition. */
+  hurry(partition: PartitionId): void;
+}
+
+export interface CallServerOptions {
+  readonly self: NodeId;
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly tracer: Tracer | undefined;
+  readonly addresses: Addresses;
+  readonly registry: Registry;
+  readonly turns: Turns;
+  readonly serving: Serving;
+  /** A node that is known to reach the primary where this one does not, or "". */
+  wayTo(partition: PartitionId): NodeId;
+  readonly routes: Routes;
+  readonly links: Links;
+  readonly attempts: Attempts;
+  readonly requests: Pick<NodeRequests, "has" | "serve">;
+  readonly documents: {
+    serve(call: CallMessage, address: EntityAddress, origin: Origin): CallUnderWay | undefined;
+  };
+  /** Owners of a partition when there are enough nodes. */
+  readonly replicas: number;
+  readonly caller: StageCaller & {
+    readonly knowsTime: boolean;
+    endAfter(remainingMs: number): number;
+  };
+  /** The sender of a call uses another table. */
+  otherTable(node: NodeId): void;
+}
+
+export class CallServer {
+  readonly #options: CallServerOptions;
+  readonly #isLinked = (node: NodeId): boolean => this.#options.links.link(node) !== undefined;
+  readonly #waiting: WaitingCalls;
+  readonly #prefetch: Prefetch;
+  /** Queries of several owners. */
+  readonly newestReads: NewestReads;
+  /** Chains of calls. */
+  readonly pipes: Pipes;
+  /** Calls passed on to other nodes since the start. */
+  forwardCount = 0;
+  /** Calls run here since the start. */
+  servedCount = 0;
+  /** How many of them their caller had sent before. */
+  retriedCount = 0;
+
+  constructor(options: CallServerOptions) {
+    this.#options = options;
+    this.#prefetch = new Prefetch(options.addresses, options.turns.meter.metering);
+    this.newestReads = new NewestReads({
+      ...options,
+      askHere: (call, origin) => this.serve(call, origin, undefined, this.now()),
+    });
+    this.pipes = new Pipes({
+      ...options,
+      run: (call, origin) => this.serve(call, origin, undefined, this.now()),
+    });
+    this.#waiting = new WaitingCalls({
+      clock: options.clock,
+      timers: options.timers,
+      serve: (waiting) => this.#serveWaiting(waiting),
+      failed: ({ call, origin, address }, error) => {
+        this.#fail(call, origin, error ?? this.unavailable(call, address));
+      },
+    });
+  }
+
+  /** Calls that wait until somebody serves their partition. */
+  get waitingCount(): number {
+    return this.#waiting.count;
+  }
+
+  isAwaited(partition: PartitionId): boolean {
+    return this.#waiting.isAwaited(partition);
+  }
+
+  /** This node's role in a partition changed, or its primary did: waiting calls are tried again. */
+  partitionChanged(partition: PartitionId): void {
+    this.#waiting.changed(partition);
+  }
+
+  /** A link came up: waiting calls may now go there. */
+  linksChanged(): void {
+    this.#waiting.changedAll();
+  }
+
+  close(): void {
+    this.#waiting.close();
+  }
+
+  /** To be called with calls that came together, before they are served (`prefetch.ts`). */
+  beginFrame(calls: readonly CallMessage[]): readonly (EntityAddress | undefined)[] {
+    this.#options.turns.meter.beginFrame();
+    return this.#prefetch.run(calls);
+  }
+
+  /** They have been served. */
+  endFrame(): void {
+    this.#options.turns.meter.endFrame();
+  }
+
+  /** Milliseconds of the monotonic clock. */
+  now(): number {
+    return this.#options.clock.now();
+  }
+
+  /** See `NodeCaller`. */
+  get knowsTime(): boolean {
+    return this.#options.caller.knowsTime;
+  }
+
+  /** See `NodeCallOwner`. */
+  endAfter(remainingMs: number): number {
+    return this.#options.caller.endAfter(remainingMs);
+  }
+
+  /**
+   * Serves one call and reports its end to `origin`, once. Returns the call if it has not ended
+   * yet.
+   * @param known the address of the entity, where it was looked up already
+   * @param arrivedAt as `now`: calls that arrive together share one reading of the clock
+   */
+  serve(
+    call: CallMessage,
+    origin: Origin,
+    known: EntityAddress | undefined,
+    arrivedAt: number,
+  ): CallUnderWay | undefined {
+    const { requests } = this.#options;
+    if (isInternalName(call.operation) && requests.has(call.operation))
+      return requests.serve(call, origin);
+    const address = this.#addressOf(call, origin, known);
+    if (address === undefined) return undefined;
+    const { opened, partition } = address;
+    if (typeof call.terms.readFrom === "number")
+      return this.#read(call, address, origin, arrivedAt);
+    const isLed = opened?.isServed === true || this.#options.serving.isPrimary(partition);
+    if (isLed || this.#canRead(call, partition) || this.#runsAnywhere(call)) {
+      return this.#run(call, address, origin, arrivedAt);
+    }
+    return this.#routeAnew(call, address, origin);
+  }
+
+  /**
+   * Whether a client may make this call, and each stage of a chain.
+   * @throws LatticeError `permission_denied`, `not_found`, `invalid_argument`
+   */
+  checkGrants(call: CallMessage, principal: Principal): void {
+    this.#checkGrant(call, principal);
+    if (!call.piped) return;
+    for (const stage of stagesOf(call).stages) this.#checkGrant(stage, principal);
+  }
+
+  /** The same for a search, or a query of events. */
+  checkReading(call: CallMessage, principal: Principal): void {
+    checkReading(this.#options.registry, principal, call);
+  }
+
+  #checkGrant(
+    { functionName, key, operation }: Pick<CallMessage, "functionName" | "key" | "operation">,
+    principal: Principal,
+  ): void {
+    const isQuery = this.#options.registry.isQuery(functionName, operation);
+    const permission = isQuery ? "query" : "call";
+    if (isGranted(principal, permission, functionName, key)) return;
+    throw denial(principal, permission, functionName, key);
+  }
+
+  #routeAnew(call: CallMessage, address: EntityAddress, origin: Origin): CallUnderWay | undefined {
+    this.#options.turns.meter.endGroup();
+    const { tableId } = this.#options.routes;
+    if (origin.node !== "" && call.tableId !== tableId >>> 0) this.#options.otherTable(origin.node);
+    return this.#route(call, address, origin, undefined);
+  }
+
+  /** Its function keeps no state. */
+  #runsAnywhere({ functionName, operation }: CallMessage): boolean {
+    return this.#options.registry.runsAnywhere(functionName, operation);
+  }
+
+  /** Whether it is a query that may run here while somebody else leads. */
+  #canRead({ terms, seen }: CallMessage, partition: PartitionId): boolean {
+    const isCompared = terms.readFrom === 1;
+    if (terms.readFrom !== "any" && !isCompared) return false;
+    const { serving } = this.#options;
+    if (serving.replica(partition)?.reads.canRead(seen) === true) return true;
+    if (seen !== undefined && !isCompared) catchUp(serving, partition, seen, this.now());
+    return false;
+  }
+
+  /** A query of several owners, or of this one while others are asked the same. */
+  #read(
+    call: CallMessage,
+    address: EntityAddress,
+    origin: Origin,
+    arrivedAt: number,
+  ): CallUnderWay | undefined {
+    const { serving, registry } = this.#options;
+    const { partition } = address;
+    const { isQuery } = registry.operation(call.functionName, call.operation);
+    if (!isQuery || this.#runsAnywhere(call)) {
+      return this.serve(withReadFrom(call, "primary"), origin, address, arrivedAt);
+    }
+    if (call.terms.readFrom === 1) return this.#readHere(call, address, origin, arrivedAt);
+    if (!serving.isOwner(partition)) return this.#routeAnew(call, address, origin);
+    if (this.#options.attempts.count >= limits.callsPerNodeMax) {
+      this.#fail(call, origin, tooManyForwarded(call, this.#options.self));
+      return undefined;
+    }
+    this.#options.turns.meter.endGroup();
+    return this.newestReads.begin(call, address, origin);
+  }
+
+  /**
+   * Answers with everything that this copy held when the query came, uncommitted entries included:
+   * then some member of any majority shows whatever a majority had acknowledged by then. The answer
+   * waits until that is committed.
+   */
+  #readHere(
+    call: CallMessage,
+    address: EntityAddress,
+    origin: Origin,
+    arrivedAt: number,
+  ): CallUnderWay | undefined {
+    const { serving, self } = this.#options;
+    const { partition } = address;
+    if (call.seen !== undefined) {
+      catchUp(serving, partition, call.seen, arrivedAt);
+      origin.done(call.id);
+      origin.answer(emptyReply(call.id, self));
+      return undefined;
+    }
+    const inFull = { ...call, seen: serving.replica(partition)?.reads.held };
+    if (serving.isPrimary(partition) || this.#canRead(inFull, partition)) {
+      return this.#run(inFull, address, origin, arrivedAt);
+    }
+    const held = serving.isOwner(partition)
+      ? this.#waiting.hold(inFull, origin, address)
+      : undefined;
+    if (held === undefined) this.#fail(call, origin, this.unavailable(call, address));
+    return held;
+  }
+
+  /** Tries a waiting call again; returns `waiting` if it still has to wait. */
+  #serveWaiting(waiting: WaitingCall): CallUnderWay | undefined {
+    const { serving } = this.#options;
+    const { origin, address } = waiting;
+    const now = this.now();
+    const call = waiting.remaining(now);
+    if (serving.isPrimary(address.partition) || this.#canRead(call, address.partition)) {
+      return this.#run(call, address, origin, now);
+    }
+    if (call.terms.readFrom === 1) return waiting;
+    return this.#route(call, address, origin, waiting);
+  }
+
+  #route(
+    call: CallMessage,
+    address: EntityAddress,
+    origin: Origin,
+    waiting: WaitingCall | undefined,
+  ): CallUnderWay | undefined {
+    const { serving, routes, self } = this.#options;
+    const { partition } = address;
+    const decision = decideForward({
+      hop: call.hop,
+      from: origin.node,
+      self,
+      role: serving.isOwner(partition) ? "owner" : "stranger",
+      primary: routes.primaryOf(partition),
+      way: this.#options.wayTo(partition),
+      owners: routes.ownersOf(partition),
+      isLinked: this.#isLinked,
+    });
+    switch (decision.type) {
+      case "forward":
+        return this.#forward(call, partition, decision.to, origin);
+      case "local": {
+        if (serving.isServing(partition)) {
+          return this.#run(call, address, origin, this.now());
+        }
+        // A read that any owner can answer should rather go to another one.
+        const mayWait = call.terms.readFrom !== "any";
+        const held = waiting ?? (mayWait ? this.#waiting.hold(call, origin, address) : undefined);
+        if (held === undefined) this.#fail(call, origin, this.unavailable(call, address, mayWait));
+        else if (waiting === undefined) serving.hurry(partition);
+        return held;
+      }
+      case "not_owner": {
+        const { primary } = decision;
+        const isThere = this.#isLinked(primary);
+        const error = isThere ? notOwner(call, self) : this.unavailable(call, address);
+        this.#fail(call, origin, error, primary);
+        return undefined;
+      }
+    }
+  }
+
+  #run(
+    call: CallMessage,
+    address: EntityAddress,
+    origin: Origin,
+    arrivedAt: number,
+  ): CallUnderWay | undefined {
+    if (call.piped) return this.pipes.begin(call, address, origin);
+    if (call.operation === documentOperation)
+      return this.#options.documents.serve(call, address, origin);
+    this.servedCount += 1;
+    const { self } = this.#options;
+    const served = new ServedCall(call, { address, origin, self, now: arrivedAt });
+    if (served.retry) this.retriedCount += 1;
+    served.turn = this.#options.turns.submit(served);
+    return served.isOver ? undefined : served;
+  }
+
+  #forward(
+    call: CallMessage,
+    partition: PartitionId,
+    to: NodeId,
+    origin: Origin,
+  ): CallUnderWay | undefined {
+    const { attempts, self, routes, tracer } = this.#options;
+    if (attempts.count >= limits.callsPerNodeMax) {
+      this.#fail(call, origin, tooManyForwarded(call, self));
+      return undefined;
+    }
+    this.forwardCount += 1;
+    const span = tracer?.begin({
+      ...spanOf(call, "client", call.terms.trace),
+      name: "forward",
+    });
+    const passedOn: CallMessage = {
+      ...call,
+      ...(span === undefined ? {} : { terms: { ...call.terms, trace: span.traceparent } }),
+      partition,
+      tableId: routes.tableId >>> 0,
+      hop: call.hop + 1,
+    };
+    const id = attempts.send(to, passedOn, new ForwardedCall(call.id, origin, self, span));
+    if (id === undefined) return undefined;
+    return {
+      cancel: () => {
+        span?.end();
+        attempts.cancel(id);
+        origin.done(call.id);
+      },
+    };
+  }
+
+  /** The partition that a caller states is not trusted, nor are the names that clients send. */
+  #addressOf(
+    call: CallMessage,
+    origin: Origin,
+    known: EntityAddress | undefined,
+  ): EntityAddress | undefined {
+    const { addresses, registry } = this.#options;
+    const { functionName, key, operation } = call;
+    try {
+      const address = known ?? addresses.of(functionName, key);
+      // The turn of a call served here looks it up by itself; forwarded calls must not push others
+      // out of the cache.
+      const isServed = address.opened?.isServed === true;
+      const isClients = origin.node === "";
+      if (isClients) registry.checkForClients(functionName, operation);
+      const isForeign = isClients && !isServed && !isInternalName(operation);
+      if (typeof call.terms.readFrom === "number") registry.operation(functionName, operation);
+      // Throws for what nobody has.
+      else if (isForeign) registry.isQuery(functionName, operation);
+      if (isForeign && call.piped) checkStagesForClients(call, registry);
+      return address;
+    } catch (error) {
+      if (!(error instanceof LatticeError)) throw error;
+      this.#fail(call, origin, error);
+      return undefined;
+    }
+  }
+
+  /** Why nobody that this node reaches can run a call. @param isCrowded too many calls wait here */
+  unavailable(call: Named, { partition }: EntityAddress, isCrowded = false): LatticeError {
+    const { routes, self, serving } = this.#options;
+    const owners = routes.ownersOf(partition);
+    const primary = routes.primaryOf(partition);
+    if (!serving.isOwner(partition) && !this.#isLinked(primary)) {
+      return noCopy(call, self, primary === "" ? owners : [primary]);
+    }
+    return notServed(call, { self, owners, awaited: serving.awaitedNodes(partition), isCrowded });
+  }
+
+  #fail(call: CallMessage, origin: Origin, error: LatticeError, primary: NodeId = ""): void {
+    origin.done(call.id);
+    origin.answer(failureOf(call.id, error, this.#options.self, primary));
+  }
+}
+
+/** Passes the answer of the node that ran the call back to the sender. */
+class ForwardedCall implements Attempt {
+  readonly #id: number;
+  readonly #origin: Origin;
+  readonly #self: NodeId;
+  readonly #span: Span | undefined;
+
+  constructor(id: number, origin: Origin, self: NodeId, span: Span | undefined) {
+    this.#id = id;
+    this.#origin = origin;
+    this.#self = self;
+    this.#span = span;
+  }
+
+  answered(message: ReplyMessage | FailureMessage): void {
+    this.#span?.end();
+    this.#origin.done(this.#id);
+    this.#origin.answer({ ...message, id: this.#id });
+  }
+
+  linkLost(node: NodeId): void {
+    this.#span?.end();
+    this.#origin.done(this.#id);
+    this.#origin.answer({
+      type: "failure",
+      id: this.#id,
+      code: "indeterminate",
+      message: `the link from ${this.#self} to ${node} broke while the call was there`,
+      indeterminate: true,
+      retryAfterMs: 0,
+      node: this.#self,
+      primary: "",
+      call: "",
+      data: noBytes,
+    });
+  }
+}

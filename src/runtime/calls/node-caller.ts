@@ -1,0 +1,430 @@
+/**
+ * Drives the call engine for the calls of this node itself. Each attempt goes into this node's own
+ * turns if it leads the key, otherwise over the link to the primary.
+ */
+import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
+import { checkStatelessCall } from "../../definition/calling/call-options.ts";
+import type { Handle, HandleCall, HandleCallee } from "../../definition/calling/handle.ts";
+import { createHandle } from "../../definition/calling/handle.ts";
+import { chainDeadlineMs } from "../../definition/calling/pipe.ts";
+import type { Reply } from "../../definition/calling/reply.ts";
+import type { AnyFunction } from "../../definition/function-definition.ts";
+import { isInternalName } from "../registry/internal-name.ts";
+import type { Ask, AskEnd, AskRequest, Calls } from "../turns/ports.ts";
+import { internalOperation } from "../registry/internal-operation.ts";
+import type { Registry, RegisteredOperation } from "../registry/registry.ts";
+import { unconnectedMark } from "../../features/timers/schedule.ts";
+import type { SubmittedTurn, TurnRequest } from "../turns/turn-request.ts";
+import type { Turns } from "../turns/turns.ts";
+import type { ClusterClock } from "../../membership/clock/cluster-clock.ts";
+import type { WhenSplit } from "../../model/acks.ts";
+import { termsOfCall, type CallName } from "../../model/call-metadata.ts";
+import { LatticeError, withDetails } from "../../model/error.ts";
+import { splitEntityName, type EntityName, type NodeId } from "../../model/ids.ts";
+import { checkFunctionName, checkKey } from "../../model/names.ts";
+import { checkOptionalValue } from "../../model/value-check.ts";
+import type { Value } from "../../model/value.ts";
+import { AbortListeners } from "../../platform/abort-listeners.ts";
+import { DeadlineWheel } from "../../platform/deadline-wheel.ts";
+import type { Platform, Timers } from "../../platform/platform.ts";
+import { traced } from "../../platform/traced-call.ts";
+import { tokenOf } from "../../routing/session-marks.ts";
+import { CallEngine } from "../../routing/call-engine.ts";
+import type { CallMessage, FailureMessage, ReplyMessage } from "../../wire/messages.ts";
+import type { Routes } from "../cluster/routes.ts";
+import type { Links } from "../links/links.ts";
+import type { Addresses } from "./addresses.ts";
+import type { Attempt, Attempts } from "./attempts.ts";
+import type { CallServer, Serving } from "./call-server.ts";
+import { NodeCall, type NodeCallOwner } from "./node-call.ts";
+import type {
+  CallSession,
+  NodeCallEnd,
+  NodeCallRequest,
+  NodeCallSuccess,
+  Numbers,
+  StageName,
+} from "./node-call-request.ts";
+import { noBytes, type CallUnderWay } from "./served-call.ts";
+
+/** Timeout of internal changes, for which no function states one. */
+const changeTimeoutMs = 10_000;
+const noNumbers: Numbers = { settled: 0 };
+
+export interface NodeCallerOptions {
+  readonly self: NodeId;
+  readonly platform: Platform;
+  readonly addresses: Addresses;
+  readonly registry: Registry;
+  readonly turns: () => Turns;
+  readonly server: () => Pick<CallServer, "serve" | "unavailable">;
+  readonly serving: Serving;
+  readonly routes: Routes;
+  readonly links: Links;
+  readonly attempts: Attempts;
+  readonly partitionCount: number;
+  readonly clusterClock: Pick<ClusterClock, "isSettled" | "read" | "reading">;
+  readonly watch: HandleCallee["watch"];
+}
+
+export class NodeCaller implements Calls, NodeCallOwner {
+  /** Under which it calls. */
+  readonly id: string;
+  readonly engine: CallEngine<NodeCall, NodeId>;
+  readonly self: NodeId;
+  readonly timers: Timers;
+  readonly #options: NodeCallerOptions;
+  readonly #wheel: DeadlineWheel;
+  readonly #aborts = new AbortListeners();
+  #closed = false;
+
+  constructor(options: NodeCallerOptions) {
+    const { platform } = options;
+    this.#options = options;
+    this.self = options.self;
+    this.timers = platform.timers;
+    this.engine = new CallEngine(platform.random, (call) => this.chooseTarget(call) !== undefined);
+    this.#wheel = new DeadlineWheel(platform.clock, platform.timers);
+    this.id = platform.ids.unique();
+  }
+
+  get tableId(): number {
+    return this.#options.routes.tableId >>> 0;
+  }
+
+  /** Whether this node knows the cluster's time, and not just what its own clock shows. */
+  get knowsTime(): boolean {
+    return this.#options.clusterClock.isSettled;
+  }
+
+  now(): number {
+    return this.#options.platform.clock.now();
+  }
+
+  giveAge(call: NodeCall): void {
+    const { caller, number } = call.terms;
+    const { clusterClock, platform } = this.#options;
+    call.terms = {
+      ...call.terms,
+      ageTime: clusterClock.reading(call.startedAt),
+      ageId: caller === "" ? platform.ids.unique() : `${caller}:${String(number)}`,
+    };
+  }
+
+  endAfter(remainingMs: number, time = this.#options.clusterClock.read(this.now())): number {
+    return Math.ceil(time + remainingMs);
+  }
+
+  /** A typed handle, as a client has them. @param behalf on whose its calls are made */
+  handle<F extends AnyFunction>(functionName: string, key: string, behalf: Behalf = {}): Handle<F> {
+    checkKey(key);
+    const registered = this.#options.registry.find(functionName);
+    const { tracer } = this.#options.platform;
+    const call = (made: HandleCall): Promise<unknown> => this.#callFromHandle(made, behalf);
+    return createHandle<F>({
+      functionName,
+      key,
+      operations: registered,
+      call: tracer === undefined ? call : traced(tracer, call),
+      watch: (watch) => this.#options.watch({ ...watch, principal: behalf.principal }),
+    });
+  }
+
+  /** Makes a call; `done` is called once. */
+  call(request: NodeCallRequest, done: (end: NodeCallEnd) => void): NodeCall {
+    const call = this.#prepare(request, done);
+    if (this.#begin(call)) this.#start(call);
+    return call;
+  }
+
+  #prepare(request: NodeCallRequest, done: (end: NodeCallEnd) => void): NodeCall {
+    const address = this.#options.addresses.of(request.functionName, request.key);
+    return new NodeCall(this, request, address, done);
+  }
+
+  /** Whether it may start now. */
+  #begin(call: NodeCall): boolean {
+    const mayLeave = this.engine.begin(call);
+    if (this.#closed) call.cancel(new LatticeError("unavailable", `${this.self} is leaving`));
+    return mayLeave;
+  }
+
+  #start(call: NodeCall): void {
+    if (call.isOver) return;
+    this.#wheel.add(call, call.deadlineAt - call.startedAt, call.startedAt);
+    call.attempt();
+  }
+
+  /** A call from inside a turn. */
+  ask(request: AskRequest, done: (end: AskEnd) => void): Ask {
+    const { functionName, key, input, terms, timeoutMs, signal, noteSeen } = request;
+    const { registry } = this.#options;
+    const operation = isInternalName(request.operation)
+      ? internalOperation(registry, functionName, nothing, request.operation)
+      : registry.operation(functionName, request.operation);
+    const { isQuery } = operation;
+    const isNamed = terms.caller !== "" || isQuery || operation.function.isStateless;
+    return this.callUntil(signal, done, {
+      functionName,
+      key,
+      operation: operation.name,
+      isQuery,
+      input,
+      terms: isNamed ? terms : { ...terms, ...this.#nextName(timeoutMs, true) },
+      timeoutMs,
+      numbers: isNamed ? request : this.engine,
+      isRetry: false,
+      session: noteSeen === undefined ? undefined : { seenOf: unseen, note: noteSeen },
+    });
+  }
+
+  /**
+   * Runs an internal operation on an entity, at its primary; resolves with its result when it has taken
+   * effect: once, or at least once without protection.
+   */
+  change(
+    entity: EntityName,
+    operation: string,
+    input: Value,
+    { isProtected = true } = {},
+  ): Promise<unknown> {
+    return new Promise((resolve, reject) => {
+      const { functionName, key } = splitEntityName(entity);
+      checkFunctionName(functionName);
+      checkKey(key);
+      const { registry } = this.#options;
+      const call = { functionName, key, operation, input, options: { timeoutMs: changeTimeoutMs } };
+      const internal = internalOperation(registry, functionName, nothing, operation);
+      this.#make(call, internal, { input, isProtected }, (end) => {
+        if (end.type === "failed") reject(end.error);
+        else resolve(valueOf(end.value));
+      });
+    });
+  }
+
+  whenSplitOf(functionName: string): WhenSplit {
+    return this.#options.registry.whenSplitOf(functionName);
+  }
+
+  chooseTarget(call: NodeCall): NodeId | undefined {
+    const { serving, routes, links, registry } = this.#options;
+    const { partition, tried } = call;
+    if (registry.runsAnywhere(call.functionName, call.operation)) {
+      return tried.includes(this.self) ? undefined : this.self;
+    }
+    if (tried.length === 0 && this.#canRead(call)) return this.self;
+    if (serving.isPrimary(partition) && !tried.includes(this.self)) return this.self;
+    const usable = (node: NodeId): boolean =>
+      !tried.includes(node) && links.link(node) !== undefined;
+    const primary = routes.primaryOf(partition);
+    if (primary !== "" && usable(primary)) return primary;
+    const owner = routes.ownersOf(partition).find(usable);
+    if (owner !== undefined) return owner;
+    if (serving.isServing(partition) && !tried.includes(this.self)) return this.self;
+    return undefined;
+  }
+
+  /** Whether it is a query that owners other than the primary can answer, and this node is one. */
+  #canRead({ isQuery, terms, partition, seen }: NodeCall): boolean {
+    if (!isQuery) return false;
+    const { readFrom } = terms;
+    const { serving } = this.#options;
+    if (typeof readFrom === "number") return serving.isOwner(partition);
+    if (readFrom !== "any") return false;
+    return serving.replica(partition)?.reads.canRead(seen) === true;
+  }
+
+  unavailable(call: NodeCall): LatticeError {
+    const { functionName, key } = call;
+    const error = this.#options.server().unavailable(call, call.address);
+    return withDetails(error, { function: functionName, key });
+  }
+
+  submit(call: TurnRequest): SubmittedTurn {
+    return this.#options.turns().submit(call);
+  }
+
+  serve(message: CallMessage, call: NodeCall): CallUnderWay | undefined {
+    const answer = (end: ReplyMessage | FailureMessage): void => call.answered(end);
+    const origin = { node: this.self, answer, done: nothing };
+    return this.#options.server().serve(message, origin, call.address, this.now());
+  }
+
+  send(node: NodeId, message: CallMessage, attempt: Attempt): number | undefined {
+    return this.#options.attempts.send(node, message, attempt);
+  }
+
+  cancelSent(id: number): void {
+    this.#options.attempts.cancel(id);
+  }
+
+  settled(call: NodeCall): void {
+    this.#wheel.cancel(call);
+    const next = this.engine.end(call);
+    if (next === undefined) return;
+    // Not from within the turn that ends, and without a stack as deep as the queue is long.
+    this.timers.defer(() => {
+      next.restart();
+      this.#start(next);
+    });
+  }
+
+  /** The name of the stage after this one. */
+  nextStage({ terms, settled }: CallMessage, timeoutMs: number): StageName {
+    const { caller, number, path, endsAt } = terms;
+    if (caller === "") return { ...this.#nextName(timeoutMs, true), numbers: this.engine };
+    return { caller, number, endsAt, path: `${path}>`, numbers: { settled } };
+  }
+
+  /** Ends what is open; later calls fail at once. */
+  close(): void {
+    this.#closed = true;
+    for (const call of this.engine.open()) {
+      call.cancel(
+        new LatticeError("unavailable", `${this.self} is leaving`, { indeterminate: call.wasSent }),
+      );
+    }
+    this.#wheel.clear();
+  }
+
+  #callFromHandle(call: HandleCall, behalf: Behalf): Promise<unknown> {
+    return new Promise((resolve, reject) => {
+      const { functionName, options } = call;
+      const operation = this.#options.registry.operation(functionName, call.operation);
+      const { isStateless } = operation.function;
+      const input = checkOptionalValue(call.input, "input");
+      if (isStateless) checkStatelessCall(functionName, options);
+      const isProtected = !operation.isQuery && !isStateless;
+      const { session, principal, isUnconnected } = behalf;
+      this.#make(
+        call,
+        operation,
+        { input, isProtected, session, principal, isUnconnected },
+        (end) => {
+          if (end.type === "failed") reject(end.error);
+          else resolve(options.reply === "full" ? this.#replyOf(end) : valueOf(end.value));
+        },
+      );
+    });
+  }
+
+  #replyOf({ value, degraded, copies, synced, node, hops, seen }: NodeCallSuccess): Reply<unknown> {
+    const full = { value: valueOf(value), degraded, copies, synced, node, hops };
+    if (seen === undefined) return full;
+    return { ...full, token: tokenOf(this.#options.partitionCount, seen) };
+  }
+
+  #make(
+    call: HandleCall,
+    { name: operation, isQuery, function: { settings } }: RegisteredOperation,
+    { input, isProtected, session, principal = "", isUnconnected }: CallParts,
+    done: (end: NodeCallEnd) => void,
+  ): void {
+    const { functionName, key, options } = call;
+    const timeoutMs =
+      options.timeoutMs ?? chainDeadlineMs(settings.deadlineMs, call, this.#deadlineMsOf);
+    const idempotencyKey = isProtected ? options.idempotencyKey : "";
+    const isNumbered = idempotencyKey === undefined;
+    const bytes = input === undefined ? noBytes : encodeValue(input);
+    const name = isNumbered
+      ? this.#nextName(timeoutMs, isUnconnected)
+      : this.#keyed(idempotencyKey, timeoutMs);
+    this.callUntil(options.signal, done, {
+      functionName,
+      key,
+      operation,
+      isQuery,
+      input: bytes,
+      terms: termsOfCall(name, { principal, inSession: session !== undefined }, options, isQuery),
+      timeoutMs,
+      numbers: isNumbered ? this.engine : noNumbers,
+      isPiped: call.laterStages !== undefined,
+      isOrdered: options.ordered,
+      isRetry: false,
+      session,
+    });
+  }
+
+  readonly #deadlineMsOf = (functionName: string): number | undefined =>
+    this.#options.registry.deadlineMsOf(functionName);
+
+  /** Makes a call that also ends when `signal` is aborted. */
+  callUntil(
+    signal: AbortSignal | undefined,
+    done: (end: NodeCallEnd) => void,
+    request: NodeCallRequest,
+  ): Ask {
+    if (signal === undefined) return this.call(request, done);
+    let stopListening: (() => void) | undefined;
+    const call = this.#prepare(request, (end) => {
+      stopListening?.();
+      done(end);
+    });
+    const stop = (): void => {
+      call.cancel(aborted(request, signal, call.wasSent && !call.isQuery));
+    };
+    if (this.#begin(call) && !signal.aborted) this.#start(call);
+    // It may have aborted its own signal.
+    if (signal.aborted) stop();
+    else if (!call.isOver) stopListening = this.#aborts.add(signal, stop);
+    return call;
+  }
+
+  /**
+   * Names the next call of this node itself.
+   * @param isUnconnected it only lends its name to a caller that has none, for whom nobody can wait
+   */
+  #nextName(timeoutMs: number, isUnconnected = false): CallName {
+    const number = this.engine.nextNumber();
+    const caller = isUnconnected ? this.id + unconnectedMark : this.id;
+    return { caller, number, path: "", endsAt: this.endAfter(timeoutMs) };
+  }
+
+  /** An idempotency key names one call, whoever makes it. @param idempotencyKey "" for none */
+  #keyed(idempotencyKey: string, timeoutMs: number): CallName {
+    const endsAt = idempotencyKey === "" ? 0 : this.endAfter(timeoutMs);
+    return { caller: idempotencyKey, number: 0, path: "", endsAt };
+  }
+}
+
+/** Whose calls they are. */
+export interface Behalf {
+  readonly session?: CallSession | undefined;
+  /** The id of a principal. @default nobody's */
+  readonly principal?: string | undefined;
+  /** They came by HTTP: nobody can tell when their caller has gone. */
+  readonly isUnconnected?: boolean | undefined;
+}
+
+interface CallParts extends Behalf {
+  /** Checked. */
+  readonly input: Value | undefined;
+  /** Must not take effect twice. */
+  readonly isProtected: boolean;
+}
+
+function aborted(
+  { functionName, key, operation }: NodeCallRequest,
+  signal: AbortSignal,
+  indeterminate: boolean,
+): LatticeError {
+  const message = `${functionName}/${key} ${operation}: its signal was aborted`;
+  const cause: unknown = signal.reason;
+  return new LatticeError("cancelled", message, {
+    ...{ indeterminate, function: functionName, key },
+    ...(cause === undefined ? {} : { cause }),
+  });
+}
+
+/** Whatever a call made by a session's turn sees, the session has seen. */
+function unseen(): undefined {
+  return undefined;
+}
+
+function nothing(): void {
+  return;
+}
+
+function valueOf(bytes: Uint8Array): Value | undefined {
+  return bytes.length === 0 ? undefined : decodeValue(bytes);
+}

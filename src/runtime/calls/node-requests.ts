@@ -1,0 +1,147 @@
+/**
+ * Questions to a node as a whole, and not to a key. They travel as calls of internal operations, and
+ * can be repeated: whoever gets no answer asks again.
+ */
+import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
+import { plainTerms } from "../../model/call-metadata.ts";
+import { LatticeError } from "../../model/error.ts";
+import type { NodeId } from "../../model/ids.ts";
+import type { Value } from "../../model/value.ts";
+import type { Timers } from "../../platform/platform.ts";
+import { errorCodeOf } from "../../routing/retry-policy.ts";
+import type { CallMessage } from "../../wire/messages.ts";
+import type { Defects } from "../diagnostics/defects.ts";
+import type { Links } from "../links/links.ts";
+import type { Attempts } from "./attempts.ts";
+import { failureOf, type CallUnderWay, type Origin } from "./served-call.ts";
+
+export interface NodeRequest {
+  readonly operation: string;
+  /** "" if it concerns none. */
+  readonly functionName: string;
+  /** A value. */
+  readonly input: unknown;
+  readonly timeoutMs: number;
+  /** Whether anybody still waits for the answer. */
+  readonly isWanted: () => boolean;
+}
+
+/** Returns a value, or a promise of one. */
+export type Responder = (request: NodeRequest) => unknown;
+
+export interface NodeRequestsOptions {
+  readonly self: NodeId;
+  /** Closed when the node stops. */
+  readonly timers: Pick<Timers, "after">;
+  readonly defects: Defects;
+  readonly links: Pick<Links, "upLinks">;
+  readonly attempts: Attempts;
+}
+
+/** How often a request without an answer is looked at. */
+const lookMs = 250;
+
+export class NodeRequests {
+  readonly #options: NodeRequestsOptions;
+  readonly #responders = new Map<string, Responder>();
+
+  constructor(options: NodeRequestsOptions) {
+    this.#options = options;
+  }
+
+  /** The other nodes that can be asked now. */
+  get peers(): NodeId[] {
+    return [...this.#options.links.upLinks()].map(({ identity }) => identity.id);
+  }
+
+  respondTo(operation: string, responder: Responder): void {
+    this.#responders.set(operation, responder);
+  }
+
+  has(operation: string): boolean {
+    return this.#responders.has(operation);
+  }
+
+  /** Asks a node once, which may be this one. Rejects with a `LatticeError` only. */
+  ask<T>(node: NodeId, request: NodeRequest): Promise<T> {
+    const isOwn = node === this.#options.self;
+    const answer = isOwn
+      ? this.#respond(() => request)
+      : this.#send(node, request).then(decodeValue);
+    return answer as Promise<T>;
+  }
+
+  /** Answers a request that has arrived. */
+  serve(call: CallMessage, origin: Origin): CallUnderWay {
+    const { self: node, defects } = this.#options;
+    const { id, operation, functionName, timeoutMs, hop: hops } = call;
+    let isOpen = true;
+    const end = (answer?: Parameters<Origin["answer"]>[0]): void => {
+      if (!isOpen) return;
+      isOpen = false;
+      origin.done(id);
+      if (answer !== undefined) origin.answer(answer);
+    };
+    const reply = { type: "reply", id, flags: 0, copies: 0, hops, node, seen: undefined } as const;
+    const isWanted = (): boolean => isOpen;
+    this.#respond(() => ({
+      operation,
+      functionName,
+      input: decodeValue(call.input),
+      timeoutMs,
+      isWanted,
+    }))
+      .then(
+        (value) => end({ ...reply, value: encodeValue(value as Value) }),
+        (error: unknown) => end(failureOf(id, error as LatticeError, node)),
+      )
+      .catch((error: unknown) => defects.note(error));
+    return { cancel: () => end() };
+  }
+
+  async #respond(read: () => NodeRequest): Promise<unknown> {
+    try {
+      const request = read();
+      return await this.#responders.get(request.operation)!(request);
+    } catch (error) {
+      if (error instanceof LatticeError) throw error;
+      this.#options.defects.note(error);
+      throw new LatticeError("internal", `${this.#options.self} could not answer: see its log`);
+    }
+  }
+
+  #send(node: NodeId, request: NodeRequest): Promise<Uint8Array> {
+    const { attempts, timers } = this.#options;
+    return new Promise((resolve, reject) => {
+      let waitedMs = 0;
+      const giveUp = (): void => {
+        timer.cancel();
+        if (id !== undefined) attempts.cancel(id);
+        reject(new LatticeError("unavailable", `${node} does not answer`));
+      };
+      const look = (): void => {
+        waitedMs += lookMs;
+        if (waitedMs < request.timeoutMs && request.isWanted()) timer = timers.after(lookMs, look);
+        else giveUp();
+      };
+      let timer = timers.after(lookMs, look);
+      const id = attempts.send(node, callOf(request), {
+        answered: (answer) => {
+          timer.cancel();
+          if (answer.type === "reply") resolve(answer.value);
+          else reject(new LatticeError(errorCodeOf(answer.code), answer.message));
+        },
+        linkLost: giveUp,
+      });
+    });
+  }
+}
+
+function callOf({ operation, functionName, input, timeoutMs }: NodeRequest): CallMessage {
+  return {
+    ...{ type: "call", id: 0, partition: 0, tableId: 0, hop: 1, functionName, key: "", operation },
+    ...{ terms: plainTerms, timeoutMs: Math.max(1, Math.ceil(timeoutMs)), received: 0, settled: 0 },
+    ...{ retry: false, degradedAllowed: false, piped: false, seen: undefined },
+    input: encodeValue(input as Value),
+  };
+}

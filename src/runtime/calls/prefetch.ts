@@ -1,0 +1,53 @@
+/**
+ * Loads what a few calls that came together will need into the processor's caches, before the first
+ * of them runs.
+ *
+ * A call to one of many entities waits for memory about ten times, each time for an address that
+ * the last fetch returned. Here each step is done for all these calls before the next step.
+ * These fetches are independent, so their waits overlap ("group prefetching": Chen, Ailamaki,
+ * Gibbons, Mowry, Improving Hash Join Performance through Prefetching, ICDE 2004).
+ */
+import type { EntityAddress, ServedEntity } from "../turns/entity-address.ts";
+import type { Metering } from "../metering/metering.ts";
+import type { CallMessage } from "../../wire/messages.ts";
+import type { Addresses } from "./addresses.ts";
+
+export class Prefetch {
+  readonly #addresses: Addresses;
+  readonly #metering: Pick<Metering, "fetch">;
+  readonly #found: (EntityAddress | undefined)[] = [];
+  readonly #served: ServedEntity[] = [];
+  /** Meaningless: the compiler might drop reads whose result is never used. */
+  sum = 0;
+
+  constructor(addresses: Addresses, metering: Pick<Metering, "fetch">) {
+    this.#addresses = addresses;
+    this.#metering = metering;
+  }
+
+  /** The addresses of the calls, as far as they are known; valid until the next `run`. */
+  run(calls: readonly CallMessage[]): readonly (EntityAddress | undefined)[] {
+    const found = this.#found;
+    found.length = 0;
+    for (const call of calls) found.push(this.#addresses.known(call));
+    let sum = 0;
+    for (const address of found) if (address !== undefined) sum += address.partition;
+    for (const address of found) if (address !== undefined) sum += this.#metering.fetch(address);
+    this.sum = sum + this.#fetchEntities(found);
+    return found;
+  }
+
+  #fetchEntities(addresses: readonly (EntityAddress | undefined)[]): number {
+    const served = this.#served;
+    served.length = 0;
+    for (const address of addresses) {
+      const opened = address?.opened;
+      if (opened?.isServed === true) served.push(opened);
+    }
+    let sum = 0;
+    for (const { entity } of served) sum += entity.mark;
+    for (const opened of served) sum += opened.fetch();
+    for (const { entity } of served) sum += entity.fetch();
+    return sum;
+  }
+}

@@ -1,0 +1,177 @@
+/**
+ * A call that arrived over a connection, as `functions` sees it. One class for all senders, so that
+ * the hot path stays monomorphic.
+ */
+import type { CallTerms } from "../../model/call-metadata.ts";
+import type { NodeId } from "../../model/ids.ts";
+import type { Mark } from "../../model/log-position.ts";
+import type { LatticeError } from "../../model/error.ts";
+import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
+import type { Value } from "../../model/value.ts";
+import type { EntityAddress } from "../turns/entity-address.ts";
+import type { TurnOutcome } from "../turns/ports.ts";
+import type { SubmittedTurn, TurnRequest } from "../turns/turn-request.ts";
+import {
+  replyFlags,
+  type CallMessage,
+  type FailureMessage,
+  type ReplyMessage,
+} from "../../wire/messages.ts";
+
+export const noBytes = new Uint8Array(0);
+
+/** Where a call came from, and where its answer goes. */
+export interface Origin {
+  /** The node it came from, "" for a client. */
+  readonly node: NodeId;
+  answer(message: ReplyMessage | FailureMessage): void;
+  /** The call is over: it no longer counts as in flight here. */
+  done(id: number): void;
+}
+
+/** A call that its sender may still cancel. */
+export interface CallUnderWay {
+  cancel(): void;
+}
+
+/** Where and when a call is served. */
+export interface ServedAt {
+  readonly address: EntityAddress;
+  readonly origin: Origin;
+  readonly self: NodeId;
+  readonly now: number;
+}
+
+export class ServedCall implements TurnRequest {
+  readonly address: EntityAddress;
+  readonly arrivedAt: number;
+  readonly #call: CallMessage;
+  readonly #self: NodeId;
+  readonly #origin: Origin;
+  turn: SubmittedTurn | undefined = undefined;
+  isOver = false;
+
+  constructor(call: CallMessage, { address, origin, self, now }: ServedAt) {
+    this.address = address;
+    this.arrivedAt = now;
+    this.#call = call;
+    this.#self = self;
+    this.#origin = origin;
+  }
+
+  get operation(): string {
+    return this.#call.operation;
+  }
+  get input(): Uint8Array {
+    return this.#call.input;
+  }
+  get terms(): CallTerms {
+    return this.#call.terms;
+  }
+  get received(): number {
+    return this.#call.received;
+  }
+  get settled(): number {
+    return this.#call.settled;
+  }
+  get retry(): boolean {
+    return this.#call.retry;
+  }
+  get degradedAllowed(): boolean {
+    return this.#call.degradedAllowed;
+  }
+  get seen(): Mark | undefined {
+    return this.#call.seen;
+  }
+  get timer(): undefined {
+    return undefined;
+  }
+  get deadlineAt(): number {
+    return this.arrivedAt + this.#call.timeoutMs;
+  }
+
+  /** Ends the call for a caller that no longer waits. */
+  cancel(): void {
+    this.turn?.cancel();
+  }
+
+  settle(outcome: TurnOutcome): void {
+    this.isOver = true;
+    this.#origin.done(this.#call.id);
+    switch (outcome.type) {
+      case "ok":
+        this.#origin.answer({
+          type: "reply",
+          id: this.#call.id,
+          flags:
+            (outcome.degraded ? replyFlags.degraded : 0) |
+            (outcome.synced ? replyFlags.synced : 0) |
+            (outcome.fromDedupe ? replyFlags.fromDedupe : 0) |
+            (outcome.seen.length > 0 ? replyFlags.seen : 0),
+          copies: outcome.copies,
+          hops: this.#call.hop,
+          node: this.#self,
+          seen: outcome.seen,
+          value: outcome.value,
+        });
+        return;
+      case "failed":
+        this.#origin.answer(failureOf(this.#call.id, outcome.error, this.#self));
+        return;
+      case "degraded_offered":
+        this.#origin.answer(
+          notRun({
+            ...{ id: this.#call.id, code: outcome.type, node: this.#self },
+            message: "no majority of the owners is reachable",
+          }),
+        );
+        return;
+      case "late":
+        this.#origin.answer(lateFailure(this.#call.id, outcome.time, this.#self));
+    }
+  }
+}
+
+/** For a call that had already ended when it arrived; `time`: what the cluster's clock showed. */
+export function lateFailure(id: number, time: number, node: NodeId): FailureMessage {
+  return notRun(
+    { id, code: "late", message: "its end is not in its time", node },
+    encodeValue(time),
+  );
+}
+
+/** For failures that callers handle by themselves. */
+function notRun(
+  failure: Pick<FailureMessage, "id" | "code" | "message" | "node">,
+  data: Uint8Array = noBytes,
+): FailureMessage {
+  const nothing = { indeterminate: false, retryAfterMs: 0, primary: "", call: "" };
+  return { type: "failure", ...failure, ...nothing, data };
+}
+
+/** What the clock showed when the call was found to be late. */
+export function timeToldBy({ data }: FailureMessage): number {
+  const time = decodeValue(data);
+  return typeof time === "number" ? time : 0;
+}
+
+/** An error as a message. */
+export function failureOf(
+  id: number,
+  error: LatticeError,
+  node: NodeId,
+  primary: NodeId = "",
+): FailureMessage {
+  return {
+    type: "failure",
+    id,
+    code: error.code,
+    message: error.message,
+    indeterminate: error.indeterminate,
+    retryAfterMs: error.retryAfterMs ?? 0,
+    node,
+    primary,
+    call: error.call ?? "",
+    data: error.data === undefined ? noBytes : encodeValue(error.data as Value),
+  };
+}

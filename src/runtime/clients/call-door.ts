@@ -1,0 +1,238 @@
+/**
+ * The calls in flight on one connection. Bounds their number, and ends them when the connection
+ * breaks, so that no work is done for a caller that is gone. While the caller does not read the
+ * answers it has, further calls wait: a slow reader is served at its own pace, and one that has
+ * stopped reading costs little.
+ */
+import { LatticeError } from "../../model/error.ts";
+import type { NodeId } from "../../model/ids.ts";
+import { limits } from "../../model/limits.ts";
+import { noSlot } from "../../codec/key-table.ts";
+import type { EntityAddress } from "../turns/entity-address.ts";
+import { isReading } from "../../model/readings.ts";
+import type { CallMessage, FailureMessage, ReplyMessage } from "../../wire/messages.ts";
+import { TransientMap } from "../../platform/transient-map.ts";
+import type { Principal } from "../../model/principal.ts";
+import { anybody } from "./access.ts";
+import type { CallServer } from "../calls/call-server.ts";
+import { checkClientCall } from "./client-call-check.ts";
+import {
+  failureOf,
+  lateFailure,
+  noBytes,
+  type CallUnderWay,
+  type Origin,
+} from "../calls/served-call.ts";
+
+const retryAfterMs = 20;
+/**
+ * Bytes of answers between two checks whether the caller still reads; each counts with its frame.
+ */
+const bytesBetweenLooks = 64 * 1024;
+const answerBytes = 32;
+
+/** A call that waits until its caller has read more of its answers. */
+interface HeldCall {
+  readonly call: CallMessage;
+  readonly arrivedAt: number;
+}
+/**
+ * Latest end of a client's call, because it has to be remembered until then. A client that states a
+ * later one is told the time.
+ */
+const endsAheadMsMax = 60 * 60 * 1_000;
+
+export class CallDoor implements Origin {
+  readonly node: NodeId;
+  readonly #self: NodeId;
+  readonly #server: CallServer;
+  readonly #send: (message: ReplyMessage | FailureMessage) => LatticeError | undefined;
+  readonly #hasRoom: () => boolean;
+  #underWay = new TransientMap<number, CallUnderWay>();
+  /** Whose calls a client's are. */
+  principal: Principal = anybody;
+  #held: HeldCall[] = [];
+  #isHolding = false;
+  /** Bytes of answers since the last check for room. */
+  #answeredBytes = 0;
+  readonly #bound: number;
+  /** The last caller name of a client that passed the check. */
+  #trustedCaller = "";
+  /** The latest end that a call may have, as of the last reading of the clock. */
+  #latestEnd = 0;
+
+  constructor(options: {
+    /** Where the calls come from, "" for a client. */
+    readonly node: NodeId;
+    readonly self: NodeId;
+    readonly server: CallServer;
+    /** Returns why the answer cannot be sent as it is, if so. */
+    readonly send: (message: ReplyMessage | FailureMessage) => LatticeError | undefined;
+    /** Whether the connection takes more answers; if not, `drained` is called when it does. */
+    readonly hasRoom: () => boolean;
+  }) {
+    this.node = options.node;
+    this.#self = options.self;
+    this.#server = options.server;
+    this.#send = options.send;
+    this.#hasRoom = options.hasRoom;
+    this.#bound = this.node === "" ? limits.callsPerConnectionMax : limits.callsPerNodeMax;
+  }
+
+  get count(): number {
+    return this.#underWay.size + this.#held.length;
+  }
+
+  /** Serves calls that arrived in one frame. */
+  serveAll(calls: readonly CallMessage[]): void {
+    const addresses = this.#server.beginFrame(calls);
+    let arrivedAt = this.#server.now();
+    try {
+      for (let index = 0; index < calls.length; index++) {
+        const { servedCount } = this.#server;
+        this.serve(calls[index]!, addresses[index], arrivedAt);
+        // Reads the clock again, so that the next call is not charged for the time that this one
+        // took.
+        if (this.#server.servedCount === servedCount) arrivedAt = this.#server.now();
+      }
+    } finally {
+      this.#server.endFrame();
+    }
+  }
+
+  /** @param known the address of the entity, where it was looked up already */
+  serve(call: CallMessage, known?: EntityAddress, arrivedAt = this.#server.now()): void {
+    const isInUse = this.#underWay.get(call.id) !== undefined;
+    if (isInUse || this.count >= this.#bound) {
+      this.answer(failureOf(call.id, isInUse ? idInUse(call.id) : this.#tooMany(), this.#self));
+      return;
+    }
+    if (this.#mustHold()) {
+      this.#held.push({ call, arrivedAt });
+      return;
+    }
+    const underWay =
+      this.node === ""
+        ? this.#serveClient(call, known, arrivedAt)
+        : this.#server.serve(call, this, known, arrivedAt);
+    if (underWay !== undefined) this.#underWay.set(call.id, underWay);
+  }
+
+  /** Clients are not trusted. */
+  #serveClient(
+    call: CallMessage,
+    known: EntityAddress | undefined,
+    arrivedAt: number,
+  ): CallUnderWay | undefined {
+    try {
+      this.#check(call);
+    } catch (error) {
+      if (!(error instanceof LatticeError)) throw error;
+      this.answer(failureOf(call.id, error, this.#self));
+      return undefined;
+    }
+    const { terms } = call;
+    if (terms.number > 0) this.#trustedCaller = terms.caller;
+    // A client is one hop away, whatever it says. If it does not know the cluster's time, this node
+    // sets the end of its call.
+    const isTimed = terms.endsAt > 0 || terms.caller === "";
+    const endsAt = isTimed ? terms.endsAt : this.#server.endAfter(call.timeoutMs);
+    const leg = call.hop === 1 && isTimed ? call : { ...call, hop: 1, terms: { ...terms, endsAt } };
+    if (endsAt > this.#latestEnd) {
+      this.#latestEnd = this.#server.endAfter(endsAheadMsMax);
+      if (endsAt > this.#latestEnd && this.#server.knowsTime) {
+        this.answer(lateFailure(call.id, this.#server.endAfter(0), this.#self));
+        return undefined;
+      }
+    }
+    return this.#server.serve(leg, this, known, arrivedAt);
+  }
+
+  #check(call: CallMessage): void {
+    checkClientCall(call, this.#trustedCaller);
+    if (isReading(call.operation)) this.#server.checkReading(call, this.principal);
+    else if (!mayCallAll(this.principal)) this.#server.checkGrants(call, this.principal);
+  }
+
+  #mustHold(): boolean {
+    if (this.#isHolding || this.#answeredBytes < bytesBetweenLooks) return this.#isHolding;
+    this.#answeredBytes = 0;
+    this.#isHolding = !this.#hasRoom();
+    return this.#isHolding;
+  }
+
+  /** The caller has read its answers: serves the calls that waited for that. */
+  drained(): void {
+    if (!this.#isHolding) return;
+    this.#isHolding = false;
+    const held = this.#held;
+    this.#held = [];
+    for (const { call, arrivedAt } of held) {
+      const now = this.#server.now();
+      const timeoutMs = Math.max(0, call.timeoutMs - (now - arrivedAt));
+      // The key table of the connection may have changed meanwhile.
+      this.serve({ ...call, timeoutMs, keySlot: noSlot }, undefined, now);
+    }
+  }
+
+  cancel(id: number): void {
+    this.#underWay.get(id)?.cancel();
+    if (this.#isHolding) this.#held = this.#held.filter(({ call }) => call.id !== id);
+  }
+
+  /** The connection is gone: waiting calls are dropped, running ones are aborted. */
+  close(): void {
+    for (const call of this.#underWay.values()) call.cancel();
+    this.#underWay = new TransientMap();
+    this.#held = [];
+    this.#isHolding = false;
+  }
+
+  answer(message: ReplyMessage | FailureMessage): void {
+    const payload = message.type === "reply" ? message.value : message.data;
+    this.#answeredBytes += payload.length + answerBytes;
+    const error = this.#send(message);
+    if (error !== undefined) this.#send(unsendable(message, error, this.#self));
+  }
+
+  done(id: number): void {
+    // Most calls are over before they are entered.
+    if (this.#underWay.size > 0) this.#underWay.delete(id);
+  }
+
+  #tooMany(): LatticeError {
+    return new LatticeError(
+      "overloaded",
+      `${String(this.#bound)} calls are in flight on this connection: wait for answers`,
+      { node: this.#self, retryAfterMs },
+    );
+  }
+}
+
+/**
+ * A call is counted, cancelled and ended by its id, so two calls with the same id would be mixed
+ * up.
+ */
+function idInUse(id: number): LatticeError {
+  const message = `call ${String(id)} of this connection is not answered yet: ids must differ`;
+  return new LatticeError("invalid_argument", message);
+}
+
+/**
+ * Tells a caller that its answer is too large to send. If there was a result, the call took effect.
+ */
+function unsendable(
+  message: ReplyMessage | FailureMessage,
+  error: LatticeError,
+  self: NodeId,
+): FailureMessage {
+  if (message.type === "failure") {
+    return { ...message, message: `${message.message} (its data is too large)`, data: noBytes };
+  }
+  const why = `it took effect, but its result cannot be sent: ${error.message}`;
+  return failureOf(message.id, new LatticeError(error.code, why, { indeterminate: true }), self);
+}
+
+function mayCallAll(principal: Principal): boolean {
+  return principal === anybody || principal.grants === undefined;
+}

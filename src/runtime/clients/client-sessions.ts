@@ -1,0 +1,331 @@
+/**
+ * The clients of this node: each has one connection, receives the routing table and its changes,
+ * and can call and watch. A client that reads too slowly skips intermediate values of its watches;
+ * one that has stopped reading loses its connection.
+ */
+import { LatticeError } from "../../model/error.ts";
+import { limits } from "../../model/limits.ts";
+import type { NodeId } from "../../model/ids.ts";
+import { denial, isGranted, type Principal } from "../../model/principal.ts";
+import type { LinkId } from "../../features/watch/subscriptions/watcher.ts";
+import { isReading } from "../../model/readings.ts";
+import type { Platform, Timer } from "../../platform/platform.ts";
+import type { MessageChannel, MessageHandlers } from "../../transport/message-channel.ts";
+import { closeCodes } from "../../wire/close-codes.ts";
+import { encodeTable, type EncodedTable } from "../../wire/codecs/encoded-table.ts";
+import type {
+  ChangeMessage,
+  HelloMessage,
+  Message,
+  SnapshotMessage,
+  TableMessage,
+  WatchEndMessage,
+  WatchMessage,
+  WelcomeMessage,
+} from "../../wire/messages.ts";
+import { callerFeature, credentialsFeature, stayingFeature } from "../../wire/messages.ts";
+import { anybody, type Access } from "./access.ts";
+import { Admission } from "./admission.ts";
+import type { CallServer } from "../calls/call-server.ts";
+import { leaseRoundMs } from "../../features/timers/leases.ts";
+import type { Routes } from "../cluster/routes.ts";
+import { CallDoor } from "./call-door.ts";
+import type { WatchServer } from "../../features/watch/watch-server.ts";
+
+/** Changes of the table within this time are sent to each client as one message. */
+const tableDebounceMs = 20;
+
+export interface ClientSessionsOptions {
+  readonly self: NodeId;
+  readonly platform: Platform;
+  readonly routes: Routes;
+  readonly calls: CallServer;
+  readonly access: Access;
+  watches(): WatchServer;
+  /** Whether clients are let in. */
+  isOpen(): boolean;
+  welcome(hello: HelloMessage): WelcomeMessage;
+}
+
+interface Session {
+  /** Who it is; changes when it shows new credentials. */
+  principal: Principal;
+  readonly link: LinkId;
+  readonly channel: MessageChannel;
+  /** It cannot go to other nodes. */
+  readonly isStaying: boolean;
+  readonly door: CallDoor;
+  /** The id under which it calls, if it has said so. */
+  readonly caller: string | undefined;
+  /** When it was last asked for an echo, and whether it has answered that. */
+  askedAt: number;
+  hasAnswered: boolean;
+}
+
+export class ClientSessions {
+  readonly #options: ClientSessionsOptions;
+  readonly #sessions = new Map<LinkId, Session>();
+  readonly #byCaller = new Map<string, readonly Session[]>();
+  /** The whole table as last sent. */
+  #whole: { readonly table: TableMessage; readonly encoded: EncodedTable } | undefined;
+  #lastLink = 0;
+  #tableTimer: Timer | undefined;
+  #isLeaving = false;
+  #isClosed = false;
+
+  constructor(options: ClientSessionsOptions) {
+    this.#options = options;
+  }
+
+  get count(): number {
+    return this.#sessions.size;
+  }
+
+  get callsInFlight(): number {
+    let count = 0;
+    for (const { door } of this.#sessions.values()) count += door.count;
+    return count;
+  }
+
+  /** Whether this client is connected, and still answers: a connection can die unnoticed. */
+  isConnected(caller: string, principal: string): boolean {
+    const now = this.#options.platform.clock.now();
+    return (this.#byCaller.get(caller) ?? []).some((session) => {
+      if (session.principal.id !== principal || session.channel.protocol < 8) return false;
+      if (now - session.askedAt < leaseRoundMs / 2) return true;
+      if (!session.hasAnswered) return false;
+      session.askedAt = now;
+      session.hasAnswered = false;
+      session.channel.send({ type: "echo", reply: false });
+      return true;
+    });
+  }
+
+  #file({ caller }: Session, change: (sessions: readonly Session[]) => readonly Session[]): void {
+    if (caller === undefined) return;
+    const sessions = change(this.#byCaller.get(caller) ?? []);
+    if (sessions.length === 0) this.#byCaller.delete(caller);
+    else this.#byCaller.set(caller, sessions);
+  }
+
+  /**
+   * Finds out who a client is. Welcomes it, or refuses it when there are too many.
+   * @param known called when it is known who it is
+   */
+  accept(
+    channel: MessageChannel,
+    hello: HelloMessage,
+    known: () => void,
+  ): MessageHandlers | undefined {
+    const { access, platform } = this.#options;
+    if (access.isOpen && !hello.features.includes(credentialsFeature)) {
+      known();
+      return this.#admit(channel, hello, anybody);
+    }
+    let session: Session | undefined;
+    return new Admission(
+      {
+        ...{ access, platform, channel },
+        admitted: (principal) => {
+          known();
+          return this.#admit(channel, hello, principal, (made) => (session = made));
+        },
+        renewed: (principal) => {
+          if (session !== undefined) become(session, principal);
+        },
+      },
+      hello,
+    );
+  }
+
+  #admit(
+    channel: MessageChannel,
+    hello: HelloMessage,
+    principal: Principal,
+    made?: (session: Session) => void,
+  ): MessageHandlers | undefined {
+    const { self, calls } = this.#options;
+    if (this.#sessions.size >= limits.connectionsMax) {
+      const message = `${self} has ${String(limits.connectionsMax)} connections: try another node`;
+      channel.send({ type: "refused", code: "overloaded", message });
+      channel.close(closeCodes.refused, "overloaded");
+      return undefined;
+    }
+    if (this.#isLeaving) {
+      channel.send({ type: "refused", code: "leaving", message: `${self} is leaving` });
+      channel.close(closeCodes.refused, "leaving");
+      return undefined;
+    }
+    if (!this.#options.isOpen()) {
+      const message = `${self} has just started, and finds out who leads: try again`;
+      channel.send({ type: "refused", code: "not_ready", message });
+      channel.close(closeCodes.refused, "not ready");
+      return undefined;
+    }
+    const link = ++this.#lastLink;
+    const session: Session = {
+      principal,
+      link,
+      channel,
+      isStaying: hello.features.includes(stayingFeature),
+      caller: hello.features
+        .find((one) => one.startsWith(callerFeature))
+        ?.slice(callerFeature.length),
+      askedAt: -Infinity,
+      hasAnswered: true,
+      door: new CallDoor({
+        node: "",
+        self,
+        server: calls,
+        send: (message) => write(channel, message),
+        hasRoom: () => channel.hasRoom(),
+      }),
+    };
+    become(session, principal);
+    made?.(session);
+    this.#sessions.set(link, session);
+    this.#file(session, (others) => [...others, session]);
+    channel.send(this.#options.welcome(hello));
+    channel.become({ incoming: "from-client", outgoing: "to-client" });
+    // A node that has just started may not know the cluster's time yet, and the client may.
+    if (channel.protocol >= 8 && calls.knowsTime) {
+      channel.send({ type: "time", time: calls.endAfter(0) });
+    }
+    channel.sendTable(this.#wholeTable());
+    return {
+      calls: (messages) => {
+        session.door.serveAll(messages);
+      },
+      message: (message) => {
+        this.#received(session, message);
+      },
+      closed: () => {
+        this.#end(session);
+      },
+      drain: () => {
+        session.door.drained();
+        this.#options.watches().drained(link);
+      },
+    };
+  }
+
+  /**
+   * Sends a message of a watch. False if the connection takes no more for now, or is gone. A value
+   * that is too large ends its watch.
+   */
+  send(link: LinkId, message: SnapshotMessage | ChangeMessage | WatchEndMessage): boolean {
+    const session = this.#sessions.get(link);
+    if (session === undefined) return false;
+    const error = write(session.channel, message);
+    if (error !== undefined) {
+      this.#options.watches().unwatch(link, message.id);
+      const { id } = message;
+      const end = { id, code: error.code, message: error.message, primary: "" };
+      session.channel.send({ type: "watch-end", ...end });
+    }
+    return session.channel.bufferedBytes < limits.slowClientResyncBytes;
+  }
+
+  /**
+   * This node is leaving: clients make their next calls elsewhere, and new clients are turned away.
+   */
+  announceLeaving(): void {
+    this.#isLeaving = true;
+    for (const { channel } of this.#sessions.values()) {
+      channel.send({ type: "goodbye", reason: "leaving" });
+    }
+  }
+
+  /** Owners or primaries changed: tells clients soon. */
+  tableChanged(): void {
+    if (this.#tableTimer !== undefined || this.#isClosed) return;
+    this.#tableTimer = this.#options.platform.timers.after(tableDebounceMs, () => {
+      this.#tableTimer = undefined;
+      // New clients get the whole table.
+      if (this.#sessions.size === 0) return;
+      const delta = this.#options.routes.takeDelta();
+      if (delta === undefined) return;
+      const encoded = encodeTable(delta);
+      for (const { channel } of this.#sessions.values()) channel.sendTable(encoded);
+    });
+  }
+
+  /** Encoded once, because after a failure many clients connect at the same time. */
+  #wholeTable(): EncodedTable {
+    const table = this.#options.routes.full();
+    if (this.#whole?.table !== table) this.#whole = { table, encoded: encodeTable(table) };
+    return this.#whole.encoded;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#tableTimer?.cancel();
+    for (const session of [...this.#sessions.values()]) {
+      if (!this.#isLeaving) session.channel.send({ type: "goodbye", reason: "leaving" });
+      session.channel.close(closeCodes.goingAway, "leaving");
+    }
+  }
+
+  #received(session: Session, message: Message): void {
+    switch (message.type) {
+      case "call":
+        session.door.serve(message);
+        return;
+      case "cancel":
+        session.door.cancel(message.id);
+        return;
+      case "watch":
+        this.#watch(session, message);
+        return;
+      case "unwatch":
+        this.#options.watches().unwatch(session.link, message.id);
+        return;
+      case "echo":
+        if (message.reply) session.hasAnswered = true;
+        else session.channel.send({ type: "echo", reply: true });
+        return;
+      case "goodbye":
+        return;
+      default:
+        session.channel.close(closeCodes.malformed, `clients do not send ${message.type}`);
+    }
+  }
+
+  #watch({ principal, link, channel, isStaying }: Session, message: WatchMessage): void {
+    const { id, functionName, key } = message;
+    // Readings have grants of their own, which are checked with their input.
+    if (
+      (message.query && isReading(message.field)) ||
+      isGranted(principal, "watch", functionName, key)
+    ) {
+      this.#options.watches().watch(link, message, principal, isStaying);
+      return;
+    }
+    const { code, message: why } = denial(principal, "watch", functionName, key);
+    channel.send({ type: "watch-end", id, code, message: why, primary: "" });
+  }
+
+  #end(session: Session): void {
+    this.#sessions.delete(session.link);
+    this.#file(session, (all) => all.filter((other) => other !== session));
+    session.door.close();
+    this.#options.watches().linkClosed(session.link);
+  }
+}
+
+function become(session: Session, principal: Principal): void {
+  session.principal = principal;
+  session.door.principal = principal;
+  session.channel.principal = principal.id;
+}
+
+/** Why the message cannot be sent, if so. */
+function write(channel: MessageChannel, message: Message): LatticeError | undefined {
+  try {
+    channel.send(message);
+    return undefined;
+  } catch (error) {
+    if (error instanceof LatticeError) return error;
+    throw error;
+  }
+}

@@ -1,0 +1,261 @@
+/**
+ * Drives membership: keeps its time, performs its effects over the links, and computes a placement
+ * from its members. It decides nothing itself.
+ */
+import type { BootId, NodeId } from "../../model/ids.ts";
+import type { ClusterClock } from "../../membership/clock/cluster-clock.ts";
+import { Membership } from "../../membership/membership.ts";
+import type { MembershipEffect } from "../../membership/effects.ts";
+import type { DampingRules } from "../../membership/flap-damping.ts";
+import type { LinkEvidence } from "../../membership/detection/hard-evidence.ts";
+import type { HelloJudgement } from "../../membership/id-holders.ts";
+import { isLive, type Member } from "../../membership/member.ts";
+import type { NodePlatform, Timer } from "../../platform/platform.ts";
+import { placementOf, type Placement } from "../../ring/placement.ts";
+import type { MemberIdentity, MembershipMessage } from "../../wire/membership-messages.ts";
+import type { NodeIdentity } from "../../wire/messages.ts";
+import type { Defects } from "../diagnostics/defects.ts";
+import type { Links } from "../links/links.ts";
+
+/** Changes of the members within this time lead to one new placement. */
+const placementDebounceMs = 200;
+/** How often the event-loop delay is reported to membership, and the wall clock is checked. */
+const lookIntervalMs = 1_000;
+/** Pause after a tick that failed, because its cause may persist. */
+const failedTickPauseMs = 1_000;
+
+export interface ClusterEvents {
+  /** `previous` is absent for a member heard of for the first time. */
+  memberChanged(member: Member, previous: Member | undefined): void;
+  /** This node was accused and has refuted it. */
+  refuted(accuser: NodeId): void;
+  /** It answered others, but not this node. */
+  linkDoubtful(node: NodeId): void;
+  placementChanged(placement: Placement): void;
+  /** The clock was so far ahead of the members' (negative: behind), and has been set to theirs. */
+  clockSet(aheadMs: number): void;
+  /** About once in a second. */
+  secondPassed(): void;
+  /** A later boot of this node id is running: this process has to stop. */
+  outdated(boot: BootId): void;
+  /** An operator has declared this process gone, on node `by`. */
+  forgotten(by: NodeId): void;
+}
+
+export interface ClusterDriverOptions {
+  readonly platform: NodePlatform;
+  readonly self: NodeIdentity;
+  readonly join: readonly string[];
+  /** Members that an earlier process of this node knew. */
+  readonly known: readonly MemberIdentity[];
+  readonly damping: DampingRules | undefined;
+  readonly clock: ClusterClock;
+  readonly links: Links;
+  readonly defects: Defects;
+  readonly events: ClusterEvents;
+}
+
+export class ClusterDriver {
+  /** The 99th percentile of the last second: taking it from the platform resets it. */
+  loopDelayMs = 0;
+  readonly #options: ClusterDriverOptions;
+  readonly #membership: Membership;
+  #tickTimer: Timer | undefined;
+  #tickAt = Infinity;
+  #placementTimer: Timer | undefined;
+  #lookTimer: Timer | undefined;
+  #stopped = false;
+
+  constructor(options: ClusterDriverOptions) {
+    this.#options = options;
+    const { platform, self } = options;
+    this.#membership = new Membership({
+      self,
+      replicas: self.settings.replicas,
+      joinAddresses: options.join,
+      random: platform.random,
+      clock: options.clock,
+      now: platform.clock.now(),
+      damping: options.damping,
+    });
+  }
+
+  get members(): ReadonlyMap<NodeId, Member> {
+    return this.#membership.members;
+  }
+
+  /**
+   * A joining node has no placement until it has heard of the others: a table with itself alone
+   * would make it drop the other owners of every partition that it is given to lead.
+   */
+  start(): void {
+    this.#look();
+    this.#arm();
+  }
+
+  /** This node creates the cluster: the members it knows are all there are. */
+  created(): void {
+    this.#options.clock.settle();
+    this.#place();
+  }
+
+  stop(): void {
+    this.#stopped = true;
+    this.#tickTimer?.cancel();
+    this.#placementTimer?.cancel();
+    this.#lookTimer?.cancel();
+  }
+
+  receive(from: NodeId, message: MembershipMessage): void {
+    this.#perform(this.#membership.receive(from, message, this.#now()));
+  }
+
+  heardFrom(node: NodeId): void {
+    this.#membership.heardFrom(node, this.#now());
+  }
+
+  linkUp(peer: NodeIdentity): void {
+    this.#perform(this.#membership.linkUp(peer, this.#now()));
+  }
+
+  linkLost(node: NodeId, boot: BootId, evidence: LinkEvidence): void {
+    this.#perform(this.#membership.linkLost(node, boot, evidence, this.#now()));
+  }
+
+  judgeHello(newcomer: NodeIdentity): HelloJudgement {
+    const { judgement, effects } = this.#membership.judgeHello(newcomer, this.#now());
+    this.#perform(effects);
+    return judgement;
+  }
+
+  /** A caller used another placement table: compare member tables with the node it came from. */
+  compareWith(node: NodeId): void {
+    this.#perform(this.#membership.compareWith(node, this.#now()));
+  }
+
+  /** @throws LatticeError as `Membership.forget` does */
+  forget(node: NodeId): void {
+    const known = this.#options.known.find(({ id }) => id === node);
+    this.#perform(this.#membership.forget(node, this.#now(), known));
+  }
+
+  announceLeaving(): void {
+    this.#perform(this.#membership.leaving(this.#now()));
+  }
+
+  announceLeft(): void {
+    this.#perform(this.#membership.leave(this.#now()));
+  }
+
+  #perform(effects: readonly MembershipEffect[]): void {
+    const { defects } = this.#options;
+    for (const effect of effects) {
+      defects.run(() => {
+        this.#performOne(effect);
+      });
+    }
+    // Once for all of them: a newcomer learns hundreds of members from one message.
+    if (effects.some(({ type }) => type === "member-changed")) {
+      defects.run(() => {
+        this.#seekMembers();
+      });
+    }
+    this.#arm();
+  }
+
+  #performOne(effect: MembershipEffect): void {
+    const { links, events, platform } = this.#options;
+    switch (effect.type) {
+      case "send":
+        links.send(effect.to, "control", { type: "membership", message: effect.message });
+        return;
+      case "member-changed":
+        events.memberChanged(effect.member, effect.previous);
+        return;
+      case "placement-changed":
+        this.#placeSoon();
+        return;
+      case "dial":
+        links.dial(effect.address);
+        return;
+      case "poll":
+        platform.timers.afterPoll(() => {
+          platform.timers.afterPoll(() => {
+            if (!this.#stopped) this.#perform(this.#membership.polled(this.#now()));
+          });
+        });
+        return;
+      case "clock-set":
+        events.clockSet(effect.aheadMs);
+        return;
+      case "outdated":
+        events.outdated(effect.boot);
+        return;
+      case "forgotten":
+        events.forgotten(effect.by);
+        return;
+      case "refuted":
+        events.refuted(effect.accuser);
+        return;
+      case "link-doubtful":
+        events.linkDoubtful(effect.node);
+        return;
+      case "malformed":
+      case "table-full":
+        platform.logger.warn(`membership: ${effect.type}`, { ...effect });
+    }
+  }
+
+  #arm(at = this.#membership.nextTickAt): void {
+    if (this.#stopped || at === this.#tickAt) return;
+    this.#tickTimer?.cancel();
+    this.#tickAt = at;
+    if (at === Infinity) return;
+    this.#tickTimer = this.#options.platform.timers.after(Math.max(0, at - this.#now()), () => {
+      this.#tickAt = Infinity;
+      const isDone = this.#options.defects.run(() => {
+        this.#perform(this.#membership.tick(this.#now()));
+      });
+      if (!isDone) this.#arm(this.#now() + failedTickPauseMs);
+    });
+  }
+
+  /** Asks for links to all members that may be alive. */
+  #seekMembers(): void {
+    const self = this.#options.self.id;
+    const members = [...this.members.values()];
+    this.#options.links.setWanted(members.filter((member) => member.id !== self && isLive(member)));
+  }
+
+  #placeSoon(): void {
+    if (this.#placementTimer !== undefined || this.#stopped) return;
+    this.#placementTimer = this.#options.platform.timers.after(placementDebounceMs, () => {
+      this.#placementTimer = undefined;
+      this.#place();
+    });
+  }
+
+  #place(): void {
+    const { settings } = this.#options.self;
+    this.#options.events.placementChanged(
+      placementOf(this.#membership.placed, {
+        partitionCount: settings.partitionCount,
+        replicas: settings.replicas,
+      }),
+    );
+  }
+
+  #look(): void {
+    const { platform, events } = this.#options;
+    this.#lookTimer = platform.timers.after(lookIntervalMs, () => {
+      this.#look();
+      this.loopDelayMs = platform.loopDelay.takeP99();
+      this.#membership.loopDelay(this.loopDelayMs);
+      events.secondPassed();
+    });
+  }
+
+  #now(): number {
+    return this.#options.platform.clock.now();
+  }
+}

@@ -1,0 +1,96 @@
+/**
+ * What `minNodes` promises about copies. A cluster is created with one owner for everything (rule 19),
+ * so its founder runs no call on a partition, and does not hand it over, until the partition has as many
+ * owners as so many nodes can give it. And no node is ready before its own share has them.
+ */
+import type { NodeId, PartitionId } from "../../model/ids.ts";
+import type { Clock, Timers } from "../../platform/platform.ts";
+import type { NodeSettings } from "../../node/options.ts";
+import type { Partitions } from "../partitions/partitions.ts";
+import type { Routes } from "./routes.ts";
+
+const lookMs = 20;
+/** A share that comes no closer for so long has lost copies for good; the rest can still be served. */
+const standstillMs = 30_000;
+
+export interface MinCopiesOptions {
+  readonly self: NodeId;
+  readonly clock: Pick<Clock, "now">;
+  readonly timers: Pick<Timers, "after">;
+  readonly settings: Pick<NodeSettings, "minNodes" | "replicas" | "partitionCount">;
+  readonly routes: Pick<Routes, "placement">;
+  readonly partitions: () => Pick<Partitions, "replica" | "look">;
+}
+
+export class MinCopies {
+  readonly #options: MinCopiesOptions;
+  readonly #wanted: number;
+  /** Partitions that this process has created, and that have never had their copies. */
+  readonly #held = new Set<PartitionId>();
+  #hasShare: boolean;
+  #lackingCount = Infinity;
+  #progressAt = Infinity;
+
+  constructor(options: MinCopiesOptions) {
+    this.#options = options;
+    this.#wanted = Math.min(options.settings.minNodes, options.settings.replicas);
+    this.#hasShare = this.#wanted === 1;
+  }
+
+  /** This process is about to create the cluster. */
+  founding(): void {
+    if (this.#wanted === 1) return;
+    const { partitionCount } = this.#options.settings;
+    for (let partition = 0; partition < partitionCount; partition++) this.#held.add(partition);
+    this.#lookLater();
+  }
+
+  /** Whether calls and handovers of this partition have to wait. */
+  holds(partition: PartitionId): boolean {
+    return this.#held.size > 0 && this.#held.has(partition);
+  }
+
+  /** Whether this node's share has had its copies once. To be asked only while enough nodes live. */
+  get hasShare(): boolean {
+    if (this.#hasShare) return true;
+    const now = this.#options.clock.now();
+    const lackingCount = this.#countLacking();
+    if (lackingCount < this.#lackingCount) {
+      this.#lackingCount = lackingCount;
+      this.#progressAt = now;
+    }
+    this.#hasShare = lackingCount === 0 || now >= this.#progressAt + standstillMs;
+    return this.#hasShare;
+  }
+
+  #countLacking(): number {
+    const { self, routes, settings } = this.#options;
+    const { placement } = routes;
+    if (placement === undefined || placement.members.length < settings.minNodes) {
+      return settings.partitionCount;
+    }
+    let count = 0;
+    for (let partition = 0; partition < settings.partitionCount; partition++) {
+      const isShare = this.holds(partition) || placement.ownersOf(partition).includes(self);
+      if (isShare && !this.#hasCopies(partition)) count += 1;
+    }
+    return count;
+  }
+
+  /** While a replaced set has a say, the new owners may be unable to take over without it. */
+  #hasCopies(partition: PartitionId): boolean {
+    const owners = this.#options.partitions().replica(partition)?.owners;
+    return owners?.previous.length === 0 && owners.processes.length >= this.#wanted;
+  }
+
+  #lookLater(): void {
+    this.#options.timers.after(lookMs, () => {
+      for (const partition of this.#held) {
+        if (!this.#hasCopies(partition)) continue;
+        this.#held.delete(partition);
+        this.#options.partitions().look(partition);
+      }
+      if (this.#held.size > 0) this.#lookLater();
+    });
+  }
+}

@@ -1,0 +1,146 @@
+/**
+ * `await ctx.get(…).operation(input)`: a call from inside a turn. It goes out through the port
+ * `Calls` with the turn's age and its chain of held entities, by which the other side detects
+ * possible deadlocks. It ends when this turn is aborted.
+ */
+import type { AskOptions } from "../../definition/calling/call-options.ts";
+import { plainTerms, termsOfAsk, type CallName } from "../../model/call-metadata.ts";
+import { LatticeError } from "../../model/error.ts";
+import { entityName } from "../../model/ids.ts";
+import { limits } from "../../model/limits.ts";
+import { checkOptionalValue } from "../../model/value-check.ts";
+import type { Value } from "../../model/value.ts";
+import { chainFrom } from "./call-chain.ts";
+import { isInternalName } from "../registry/internal-name.ts";
+import type { AskRequest } from "../turns/ports.ts";
+import type { Turn } from "../turns/turn.ts";
+import { TurnPromise } from "./turn-promise.ts";
+import type { TurnServices } from "../turns/turn-services.ts";
+
+export interface TurnAsk {
+  readonly functionName: string;
+  readonly key: string;
+  readonly operation: string;
+  /** Unchecked. */
+  readonly input: unknown;
+  readonly options: AskOptions;
+}
+
+/**
+ * Rejects with the failure of the call, or with the reason why the turn was aborted.
+ * @throws LatticeError `invalid_argument` when a query asks a handler: thrown synchronously, in
+ *   case nobody awaits the result
+ */
+export function ask(turn: Turn, services: TurnServices, call: TurnAsk): Promise<Value | undefined> {
+  checkOperation(turn, services, call);
+  const what = `the call of ${call.functionName}/${call.key} ${call.operation}`;
+  return new TurnPromise({ turn, platform: services.platform, what }, (resolve, reject) => {
+    const request = requestOf(turn, services, call);
+    const open = turn.beginAsk();
+    const { operations } = services.registry.find(call.functionName);
+    const mayChange = operations.get(call.operation)?.isQuery === false;
+    if (mayChange) turn.countChangingAsk(1);
+    open.call = services.calls.ask(request, (end) => {
+      turn.endAsk(open);
+      const hasNotRun = end.type === "failed" && end.error.retryable && !end.error.indeterminate;
+      if (mayChange && hasNotRun) turn.countChangingAsk(-1);
+      let hasSucceeded = false;
+      try {
+        if (end.type === "failed") throw turn.passOn(end.error);
+        hasSucceeded = true;
+        turn.checkActive();
+        resolve(end.value.length === 0 ? undefined : services.values.decode(end.value));
+      } catch (error) {
+        reject(error, { isHarmless: hasSucceeded && turn.isRevoked });
+      }
+    });
+  });
+}
+
+function requestOf(turn: Turn, services: TurnServices, call: TurnAsk): AskRequest {
+  turn.checkActive();
+  const { functionName, key, operation, options } = call;
+  const input = checkOptionalValue(call.input, "input");
+  const chain = chainFrom(turn);
+  checkChain(turn, call, chain);
+  giveAge(turn, services);
+  const name = nameOfAsk(turn, services, call);
+  const { acks, ageTime, ageId, trace } = turn;
+  const below = { acks, ageTime, ageId, chain, trace: trace.traceparent };
+  const remainingMs = Math.max(0, turn.deadlineAt - services.platform.clock.now());
+  return {
+    functionName,
+    key,
+    operation,
+    input: input === undefined ? noBytes : services.values.encode(input),
+    terms: termsOfAsk(name, turn.request.terms, below),
+    settled: turn.request.settled,
+    timeoutMs: Math.min(options.timeoutMs ?? remainingMs, remainingMs),
+    signal: options.signal,
+    noteSeen: turn.request.terms.inSession ? noteSeenBy(turn) : undefined,
+  };
+}
+
+function noteSeenBy(turn: Turn): AskRequest["noteSeen"] {
+  return (seen) => {
+    turn.noteSeen(seen);
+  };
+}
+
+/**
+ * Under the name of the asking call: `2` is its second ask, `2.1` the first ask made by that one. So
+ * a turn that runs again after a crash repeats its asks under the same names.
+ */
+function nameOfAsk(turn: Turn, { registry }: TurnServices, call: TurnAsk): CallName {
+  const { caller, number, path, endsAt } = turn.request.terms;
+  const { isStateless } = registry.find(call.functionName);
+  const askNumber = String(turn.nextAskNumber());
+  // Nothing is remembered about runs without state, so a retry cannot be matched with an earlier
+  // run. What the system asks differs from run to run.
+  if (caller === "" || turn.isStateless || isStateless || isInternalName(call.operation)) {
+    return plainTerms;
+  }
+  return { caller, number, path: path === "" ? askNumber : `${path}.${askNumber}`, endsAt };
+}
+
+/** A query may run any number of times, on several owners: what it calls must change nothing. */
+function checkOperation(turn: Turn, { registry }: TurnServices, call: TurnAsk): void {
+  const { functionName, operation } = call;
+  if (!turn.operation.isQuery || registry.operation(functionName, operation).isQuery) return;
+  const what = `a query can only call queries, and ${operation} of ${functionName} is a handler`;
+  const advice = `make ${turn.operation.name} a handler, or let its caller call both`;
+  throw turn.letPass(new LatticeError("invalid_argument", `${what}: ${advice}`));
+}
+
+/** Refuses here what every receiver would refuse, which saves a round trip. */
+function checkChain(turn: Turn, call: TurnAsk, chain: readonly string[]): void {
+  const target = entityName(call.functionName, call.key);
+  if (chain.includes(target)) throw reentry(target, chain);
+  if (chain.length > limits.callDepthMax) throw tooDeep(turn.label);
+}
+
+/** The error for a chain of calls that comes back to an entity it holds. */
+export function reentry(name: string, chain: readonly string[]): LatticeError {
+  return new LatticeError(
+    "invalid_argument",
+    `${name} is already held by this chain of calls (${chain.join(" → ")}): it would wait for ` +
+      `itself; use ctx.send, or move the work into one handler`,
+  );
+}
+
+export function tooDeep(label: string): LatticeError {
+  return new LatticeError(
+    "invalid_argument",
+    `${label}: calls may ask calls ${String(limits.callDepthMax)} deep; use ctx.send instead`,
+  );
+}
+
+/** Gives a root call without an age one with its first ask. */
+function giveAge(turn: Turn, services: TurnServices): void {
+  if (turn.ageTime !== 0) return;
+  const { caller, number } = turn.request.terms;
+  turn.ageTime = services.store.timeAt(services.platform.clock.now());
+  turn.ageId = caller === "" ? services.platform.ids.unique() : `${caller}:${String(number)}`;
+}
+
+const noBytes = new Uint8Array(0);

@@ -1,0 +1,23 @@
+/**
+ * `ctx.callId`: a name for a call that is the same in all its runs, on all nodes and in all versions.
+ * It is a hash of what the call carries, so it fits the idempotency keys of outside services and reveals
+ * no key or principal. SHA-256, because callers choose a part of it and must not find collisions.
+ */
+import { sha256 } from "@noble/hashes/sha2.js";
+import { bytesToHex, utf8ToBytes } from "@noble/hashes/utils.js";
+import type { Turn } from "../turns/turn.ts";
+
+const idBytes = 16;
+
+/** `undefined` for a call that carries nothing by which a second run could be recognized. */
+export function stableCallId({ name, operation, request }: Turn): string | undefined {
+  const { timer, terms } = request;
+  if (operation.isQuery || (timer === undefined && terms.caller === "")) return undefined;
+  // Each period of a timer is written by a commit of its own.
+  const origin =
+    timer === undefined
+      ? ["call", terms.principal, terms.caller, terms.number, terms.path]
+      : ["timer", timer.id, timer.writer, timer.sequence];
+  const text = JSON.stringify([name, operation.name, ...origin]);
+  return bytesToHex(sha256(utf8ToBytes(text)).subarray(0, idBytes));
+}

@@ -1,0 +1,31 @@
+/** `ctx.sleep`: a wait that ends with the turn. */
+import { DataError } from "../../model/data-error.ts";
+import { limits } from "../../model/limits.ts";
+import { shown } from "../../model/shown.ts";
+import type { Turn } from "../turns/turn.ts";
+import { TurnPromise } from "./turn-promise.ts";
+import type { TurnServices } from "../turns/turn-services.ts";
+
+/**
+ * Resolves after `ms`, 0 … 300,000 milliseconds.
+ * @throws LatticeError `invalid_argument`; rejects with the reason why the turn was aborted
+ */
+export function sleep(turn: Turn, platform: TurnServices["platform"], ms: number): Promise<void> {
+  if (typeof ms !== "number" || !(ms >= 0 && ms <= limits.deadlineMsMax)) {
+    throw new DataError(
+      "invalid_argument",
+      `ctx.sleep (got ${shown(ms)})`,
+      `it takes milliseconds, 0 … ${String(limits.deadlineMsMax)}`,
+    );
+  }
+  return new TurnPromise<undefined>({ turn, platform, what: "ctx.sleep" }, (resolve, reject) => {
+    const forget = turn.onRevoke((reason) => {
+      timer.cancel();
+      reject(reason);
+    });
+    const timer = platform.timers.after(ms, () => {
+      forget();
+      resolve(undefined);
+    });
+  });
+}

@@ -1,0 +1,68 @@
+/**
+ * The promises that `ctx` returns. One that fails and is never awaited must not end the process, as an
+ * unhandled rejection would, nor go unnoticed: it is logged once the handler has had its chance.
+ */
+import type { Turn } from "../turns/turn.ts";
+import { logThrown } from "../turns/turn-failures.ts";
+import { turnLogger } from "../turns/turn-log.ts";
+import type { TurnServices } from "../turns/turn-services.ts";
+
+interface Origin {
+  readonly turn: Turn;
+  readonly platform: TurnServices["platform"];
+  /** For the log, such as `ctx.sleep`. */
+  readonly what: string;
+}
+
+/** @param options `isHarmless`: the work was done, and only its result comes too late */
+type Reject = (error: unknown, options?: { readonly isHarmless: boolean }) => void;
+
+// eslint-disable-next-line no-restricted-syntax -- `await` calls `then` only on a subclass
+export class TurnPromise<T> extends Promise<T> {
+  static override readonly [Symbol.species] = Promise;
+  readonly #origin: Origin;
+  #isAwaited = false;
+
+  constructor(origin: Origin, run: (resolve: (value: T) => void, reject: Reject) => void) {
+    let resolve!: (value: T) => void;
+    let reject!: (error: unknown) => void;
+    super((...settle) => ([resolve, reject] = settle));
+    this.#origin = origin;
+    const fail: Reject = (error, options) => {
+      void super.then(undefined, () => undefined);
+      reject(error);
+      if (options?.isHarmless !== true) this.#failed(error);
+    };
+    try {
+      run(resolve, fail);
+    } catch (error) {
+      fail(error);
+    }
+  }
+
+  override then<A = T, B = never>(
+    fulfilled?: ((value: T) => A | PromiseLike<A>) | null,
+    rejected?: ((error: unknown) => B | PromiseLike<B>) | null,
+  ): Promise<A | B> {
+    this.#isAwaited = true;
+    const next = super.then(fulfilled, rejected);
+    if (typeof rejected === "function") return next;
+    // The failure passes on to the next promise, which may be left behind in turn.
+    return new TurnPromise(this.#origin, (resolve, reject) => void next.then(resolve, reject));
+  }
+
+  #failed(error: unknown): void {
+    const { turn, platform, what } = this.#origin;
+    // All that an aborted turn waits for fails with it, and its caller is told why.
+    if (this.#isAwaited || turn.wasAborted) return;
+    const report = (): void => {
+      if (this.#isAwaited) return;
+      const message = `${what} failed, and the handler did not await it`;
+      logThrown(turnLogger(turn, platform.logger), message, error);
+    };
+    // Not at once: an `await` in the same tick has not called `then` yet.
+    const reportSoon = (): void => void platform.timers.after(0, report);
+    if (turn.isRevoked) reportSoon();
+    else turn.onRevoke(reportSoon);
+  }
+}

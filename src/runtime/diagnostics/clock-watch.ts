@@ -1,0 +1,81 @@
+/**
+ * Reports clocks that are wrong. The cluster's time does not follow any node's wall clock, so a
+ * wrong wall clock shows only by comparing the two.
+ */
+import { clockSkewMsMax, type ClusterClock } from "../../membership/clock/cluster-clock.ts";
+import type { NodeId } from "../../model/ids.ts";
+import type { HybridTime } from "../../model/time.ts";
+import type { Clock } from "../../platform/platform.ts";
+import type { Announcer } from "./announcer.ts";
+
+/** A clock that is still wrong is reported again, because readers come and go. */
+const repeatMs = 60_000;
+/** Most senders of stamps from the future that are remembered as reported. */
+const sendersMax = 64;
+
+export interface ClockWatchOptions {
+  readonly self: NodeId;
+  readonly clock: Clock;
+  readonly clusterClock: ClusterClock;
+  readonly events: Announcer;
+}
+
+export class ClockWatch {
+  toldCount = 0;
+  readonly #options: ClockWatchOptions;
+  /** How far off the wall clock was in the last report; 0: it was right. */
+  #wallToldMs = 0;
+  #wallToldAt = 0;
+  /** When a stamp from the future was last reported, by sender. */
+  readonly #stampsToldAt = new Map<NodeId, number>();
+
+  constructor(options: ClockWatchOptions) {
+    this.#options = options;
+  }
+
+  /** How far the wall clock is ahead of the cluster's, as last reported; 0 while it is right. */
+  get wallSkewMs(): number {
+    return this.#wallToldMs;
+  }
+
+  /** Compares the wall clock with the time of the cluster. */
+  look(): void {
+    const { clock, clusterClock } = this.#options;
+    const now = clock.now();
+    const aheadMs = clock.wallNow() - clusterClock.read(now);
+    const isWrong = Math.abs(aheadMs) > clockSkewMsMax;
+    const wasWrong = this.#wallToldMs !== 0;
+    const hasMoved = Math.abs(aheadMs - this.#wallToldMs) > clockSkewMsMax;
+    if (isWrong ? !hasMoved && now - this.#wallToldAt < repeatMs : !wasWrong) return;
+    this.#wallToldMs = isWrong ? aheadMs : 0;
+    this.#wallToldAt = now;
+    this.#tell("wall", this.#options.self, aheadMs);
+  }
+
+  /** This node's cluster time was wrong and has been set. */
+  clockSet(aheadMs: number): void {
+    this.#tell("cluster", this.#options.self, aheadMs);
+  }
+
+  /** A stamp came from another node. */
+  observe(node: NodeId, time: HybridTime): void {
+    const { clock, clusterClock } = this.#options;
+    const now = clock.now();
+    const aheadMs = clusterClock.observe(time, now);
+    if (aheadMs === 0) return;
+    if (now - (this.#stampsToldAt.get(node) ?? -Infinity) < repeatMs) return;
+    // Re-inserted, so that the oldest comes first.
+    this.#stampsToldAt.delete(node);
+    for (const oldest of this.#stampsToldAt.keys()) {
+      if (this.#stampsToldAt.size < sendersMax) break;
+      this.#stampsToldAt.delete(oldest);
+    }
+    this.#stampsToldAt.set(node, now);
+    this.#tell("stamp", node, aheadMs);
+  }
+
+  #tell(source: "wall" | "cluster" | "stamp", node: NodeId, aheadMs: number): void {
+    this.toldCount += 1;
+    this.#options.events.tell({ type: "clock.skew", source, node, aheadMs: Math.round(aheadMs) });
+  }
+}

@@ -1,0 +1,82 @@
+/**
+ * What a partition's journal writes, as bytes. The fields are those of replication messages, so that
+ * a commit is encoded the same way wherever it goes. A change of their layout is a new format: old
+ * logs have to open.
+ */
+import { ByteReader } from "../../codec/byte-reader.ts";
+import { ByteWriter } from "../../codec/byte-writer.ts";
+import { MalformedBytes } from "../../codec/malformed.ts";
+import type { JournalEntry } from "../../replication/copy/journal.ts";
+import { protocolMax } from "../../wire/agreement.ts";
+import { optional, union, varint, type Field } from "../../wire/codecs/field.ts";
+import { ReceiverNames, SenderNames } from "../../wire/codecs/link-names.ts";
+import {
+  commitIfAny,
+  copy,
+  horizonIfAny,
+  owners,
+  ownersIfAny,
+  term,
+} from "../../wire/codecs/replication-fields.ts";
+
+/** Written with every entry. */
+const format = 1;
+
+/** Written by hand, because every commit makes one. */
+const position: Field<Extract<JournalEntry, { readonly type: "position" }>> = {
+  bytesMin: 4,
+  write(to, value) {
+    to.bytes.varint(value.committed);
+    commitIfAny.write(to, value.commit);
+    ownersIfAny.write(to, value.owners);
+    horizonIfAny.write(to, value.horizon);
+  },
+  read: (from) => ({
+    type: "position",
+    committed: from.bytes.varint(),
+    commit: commitIfAny.read(from),
+    owners: ownersIfAny.read(from),
+    horizon: horizonIfAny.read(from),
+  }),
+};
+
+const entry = union<JournalEntry>({
+  position: { code: 1, field: position },
+  image: { code: 2, fields: { image: copy, promised: optional(term) } },
+  begin: { code: 3, fields: { committed: varint, term, owners } },
+  settled: { code: 4, fields: { position: varint } },
+  dropped: { code: 5, fields: { promised: optional(term) } },
+  promised: { code: 6, fields: { term } },
+});
+
+/** No name gets a slot: each entry can be read by itself. */
+const noSlots = { namesMax: 0, nameBytesMax: 0 };
+const agreed = { protocol: protocolMax };
+const bytes = new ByteWriter(64 * 1024);
+const to = { agreed, bytes, names: new SenderNames(noSlots) };
+const names = new ReceiverNames(noSlots);
+
+export function encodeEntry(value: JournalEntry): Uint8Array {
+  bytes.u8(format);
+  entry.write(to, value);
+  return bytes.take();
+}
+
+/**
+ * Reads entries that were written one behind the other.
+ * @param from its memory is kept by what is read
+ * @throws MalformedBytes
+ */
+export function decodeEntries(from: Uint8Array, take: (entry: JournalEntry) => void): void {
+  const reader = new ByteReader(from);
+  const incoming = { agreed, bytes: reader, names, keys: undefined, principal: undefined };
+  while (reader.remaining > 0) {
+    const version = reader.u8();
+    if (version !== format) {
+      throw new MalformedBytes(
+        `is in format ${String(version)}, and this version reads ${String(format)}`,
+      );
+    }
+    take(entry.read(incoming));
+  }
+}

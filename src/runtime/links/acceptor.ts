@@ -1,0 +1,233 @@
+/**
+ * Takes incoming connections as far as their hello. Peers that say nothing, say something else
+ * first, or do not fit are turned away here, and their number is bounded, so that strangers cost
+ * little.
+ *
+ *   connection ─▶ hello ─▶ agree? ─▶ a client ─────────────────────▶ sessions
+ *                                 └▶ a node ─▶ its id free? ─▶ welcome ─▶ links
+ *                                              └▶ wait: is the earlier life still there?
+ */
+import type { HelloJudgement } from "../../membership/id-holders.ts";
+import type { NodeId } from "../../model/ids.ts";
+import { limits } from "../../model/limits.ts";
+import type { Platform, Timer } from "../../platform/platform.ts";
+import { MessageChannel, type MessageHandlers } from "../../transport/message-channel.ts";
+import type { Connection, ConnectionHandlers } from "../../transport/transport.ts";
+import { agree } from "../../wire/agreement.ts";
+import { closeCodes } from "../../wire/close-codes.ts";
+import { isSecretProblem, secretMissingText } from "../../wire/link-secret-texts.ts";
+import type { CallKeys } from "../../wire/codecs/field.ts";
+import { nodeFrameLimits } from "../../wire/codecs/node-codecs.ts";
+import type { HelloMessage, Message, NodeIdentity, RefusedMessage } from "../../wire/messages.ts";
+import { TimerSet } from "../scheduler/scheduler.ts";
+import { refusal, refusalOf, refuseAddress, welcomeFor, type LocalIdentity } from "./handshake.ts";
+import type { DuplicateNode } from "./link-events.ts";
+import type { LinkChannel } from "./peer-link.ts";
+
+export interface DoorkeeperOptions {
+  readonly platform: Platform;
+  /** Of the entities called here. */
+  readonly keys: CallKeys;
+  /** Whether nodes have to prove that they know the cluster's secret. */
+  readonly hasSecret: boolean;
+  local(): LocalIdentity;
+  /** Whether a node that says hello may use its node id. */
+  judgeHello(peer: NodeIdentity): HelloJudgement;
+  /**
+   * A client said hello; what it says next goes to the handlers returned, or it was refused.
+   * @param known to be called when it is known who it is
+   */
+  acceptClient(
+    channel: MessageChannel,
+    hello: HelloMessage,
+    known: () => void,
+  ): MessageHandlers | undefined;
+  /** Handlers for a node's channel, also while it waits to be welcomed. */
+  handlersFor(peer: NodeIdentity, kind: LinkChannel, channel: MessageChannel): MessageHandlers;
+  /** A node was welcomed. */
+  admitted(peer: NodeIdentity, kind: LinkChannel, channel: MessageChannel): void;
+  /** Somebody who wanted to be a node does not share this one's secret. */
+  unproven(remoteAddress: string, message: string): void;
+  /** Another process uses the id of a running node. */
+  duplicateNode(refused: DuplicateNode): void;
+}
+
+/** A node whose id is being tested. */
+interface Waiting {
+  readonly peer: NodeIdentity;
+  readonly judge: () => void;
+  timer: Timer;
+}
+
+export class Doorkeeper {
+  readonly #options: DoorkeeperOptions;
+  readonly #timers: TimerSet;
+  readonly #waiting = new Set<Waiting>();
+  /** Connections that have not finished the handshake, oldest first. */
+  readonly #greeting = new Set<Connection>();
+  #closed = false;
+
+  constructor(options: DoorkeeperOptions) {
+    this.#options = options;
+    this.#timers = new TimerSet(options.platform.timers);
+  }
+
+  /** Connections that have not finished the handshake. */
+  get greetingCount(): number {
+    return this.#greeting.size;
+  }
+
+  /** Takes an incoming connection from the transport. */
+  accept(connection: Connection): ConnectionHandlers {
+    let next: MessageHandlers | undefined;
+    const leave = (): void => {
+      this.#greeting.delete(connection);
+    };
+    const { channel, events } = MessageChannel.accept(connection, {
+      timers: this.#options.platform.timers,
+      limits: nodeFrameLimits,
+      keys: this.#options.keys,
+      handlers: {
+        message: (message) => {
+          if (next !== undefined) {
+            next.message(message);
+            return;
+          }
+          next = this.#first(channel, message, leave);
+        },
+        calls: (calls) => {
+          if (next?.calls !== undefined) next.calls(calls);
+          else for (const call of calls) next?.message(call);
+        },
+        closed: (code, reason) => {
+          deadline.cancel();
+          leave();
+          if (isSecretProblem(code, reason.message)) {
+            this.#options.unproven(connection.remoteAddress, reason.message);
+          }
+          next?.closed(code, reason);
+        },
+        drain: () => next?.drain?.(),
+      },
+    });
+    const deadline = this.#timers.after(limits.helloDeadlineMs, () => {
+      if (next === undefined) channel.close(closeCodes.handshake, "no hello within 5 s");
+    });
+    this.#enter(connection);
+    return events;
+  }
+
+  /** A link to this node id broke, so a newcomer that waits for the id may now be admitted. */
+  judgeAgain(node: NodeId): void {
+    for (const waiting of [...this.#waiting]) if (waiting.peer.id === node) waiting.judge();
+  }
+
+  close(): void {
+    this.#closed = true;
+    this.#timers.close();
+    this.#waiting.clear();
+  }
+
+  /**
+   * Beyond the limit the oldest has to go: it had the most time. There is none for each address,
+   * because a whole office may share one.
+   */
+  #enter(connection: Connection): void {
+    for (const oldest of this.#greeting) {
+      if (this.#greeting.size < limits.greetingConnectionsMax) break;
+      this.#greeting.delete(oldest);
+      // Without a closing handshake, which would keep it for seconds.
+      oldest.terminate();
+    }
+    this.#greeting.add(connection);
+  }
+
+  #first(
+    channel: MessageChannel,
+    message: Message,
+    leave: () => void,
+  ): MessageHandlers | undefined {
+    if (message.type !== "hello") {
+      channel.close(closeCodes.handshake, "the first message must be hello");
+      return undefined;
+    }
+    if (message.node !== undefined && (this.#options.hasSecret || channel.isRelayed)) {
+      if (!channel.isProven) {
+        channel.close(closeCodes.unauthenticated, secretMissingText);
+        return undefined;
+      }
+      leave();
+    }
+    const local = this.#options.local();
+    const refused = this.#closed
+      ? refusal("leaving", "this node is leaving")
+      : (agree(local, message) ?? refuseAddress(message.node, channel.remoteAddress));
+    if (refused !== undefined) {
+      this.#refuse(channel, refused);
+      return undefined;
+    }
+    const peer = message.node;
+    if (peer === undefined) {
+      return this.#options.acceptClient(channel, message, leave);
+    }
+    if (message.channel === "bulk") {
+      channel.close(closeCodes.handshake, "bulk channels are not in this protocol version");
+      return undefined;
+    }
+    this.#admit(channel, message, { peer, kind: message.channel }, leave);
+    return this.#options.handlersFor(peer, message.channel, channel);
+  }
+
+  /**
+   * Welcomes a node, or waits until it is clear that no earlier process with its id is still there.
+   */
+  #admit(
+    channel: MessageChannel,
+    hello: HelloMessage,
+    { peer, kind }: { readonly peer: NodeIdentity; readonly kind: LinkChannel },
+    leave: () => void,
+  ): void {
+    const options = this.#options;
+    const waiting: Waiting = {
+      peer,
+      timer: noTimer,
+      judge: () => {
+        waiting.timer.cancel();
+        this.#waiting.delete(waiting);
+        if (!channel.isOpen || this.#closed) return;
+        const judgement = options.judgeHello(peer);
+        switch (judgement.type) {
+          case "accept":
+            leave();
+            channel.send(welcomeFor(options.local(), hello));
+            channel.become({ incoming: kind, outgoing: kind });
+            options.admitted(peer, kind, channel);
+            return;
+          case "refuse":
+            this.#refuse(channel, refusalOf(judgement, options.local().node, peer), peer);
+            return;
+          case "wait": {
+            const delayMs = Math.max(0, judgement.untilAt - options.platform.clock.now());
+            waiting.timer = this.#timers.after(delayMs, waiting.judge);
+            this.#waiting.add(waiting);
+          }
+        }
+      },
+    };
+    waiting.judge();
+  }
+
+  #refuse(channel: MessageChannel, refused: RefusedMessage, peer?: NodeIdentity): void {
+    channel.send(refused);
+    channel.close(closeCodes.refused, refused.code);
+    if (refused.code !== "duplicate_node" || peer === undefined) return;
+    const { id: node, address } = peer;
+    this.#options.duplicateNode({ node, address, message: refused.message });
+  }
+}
+
+const noTimer: Timer = Object.freeze({ cancel: nothing });
+
+function nothing(): void {
+  return;
+}

@@ -1,0 +1,148 @@
+/**
+ * Measures the CPU time of turns. Turns run one after the other, so it is the time from the start
+ * to the end of a turn, and one reading of the clock serves as the end of one turn and the start of
+ * the next.
+ *
+ * Reading the clock makes the processor wait for all pending memory accesses, which takes longer
+ * than some turns. So turns of one frame whose operations have been quick lately are timed in small
+ * groups, and share the time equally. If an operation turns out to be slow, its time is shared that
+ * once; then it is timed alone until it has been quick for a while. No time is lost either way.
+ */
+import type { LatticeError } from "../../model/error.ts";
+import type { Clock } from "../../platform/platform.ts";
+import type { EntityAddress } from "../turns/entity-address.ts";
+import { HandlerFailures } from "./handler-failures.ts";
+import { Metering } from "./metering.ts";
+import type { RegisteredOperation } from "../registry/registry.ts";
+import type { Turn } from "../turns/turn.ts";
+import type { TurnServices } from "../turns/turn-services.ts";
+
+/** Turns that are timed together, at most. */
+const groupMax = 8;
+/** A run that takes less, in milliseconds, is quick. */
+const quickMs = 0.02;
+/** After so many quick runs in a row, an operation is timed in groups. */
+const quickRunsMin = 64;
+/** Passing on a larger result takes so long that other turns must not be charged for it. */
+export const largeResultBytes = 16 * 1024;
+
+export class TurnMeter {
+  readonly metering: Metering;
+  readonly failures: HandlerFailures;
+  readonly #clock: Clock;
+  /** When the running turn, or the first of its group, started. */
+  #beganAt = 0;
+  /** When the last turn ended. */
+  #freeAt = 0;
+  /** Turns of one frame are running one after the other. */
+  #isFrame = false;
+  /** Turns that have ended but are still to be timed, with their addresses and operations. */
+  #groupSize = 0;
+  readonly #addresses: EntityAddress[] = [];
+  readonly #operations: RegisteredOperation[] = [];
+
+  constructor({ platform }: Pick<TurnServices, "platform">) {
+    this.metering = new Metering(platform.clock.wallNow());
+    this.failures = new HandlerFailures(platform.clock);
+    this.#clock = platform.clock;
+  }
+
+  /**
+   * A turn starts, or continues. @param now may be one reading for several turns that arrived
+   * together
+   */
+  begin(turn: Turn, now: number): void {
+    turn.isTimed = true;
+    if (!isQuick(turn)) this.endGroup();
+    if (this.#groupSize === 0) this.#beganAt = now > this.#freeAt ? now : this.#freeAt;
+  }
+
+  /** It awaits something. */
+  pause(turn: Turn, now: number): void {
+    if (!turn.isTimed) return;
+    turn.isTimed = false;
+    if (turn.hasRun) this.#join(turn);
+    this.#charge(now);
+  }
+
+  /** It has its result, which is passed on next. Not called for internal operations. */
+  succeeded(turn: Turn, resultBytes: number): void {
+    const { address, input } = turn.request;
+    this.metering.ended(address, input.length, resultBytes);
+    if (!turn.isTimed) return;
+    if (resultBytes <= largeResultBytes && this.#mayJoin(turn)) {
+      turn.isTimed = false;
+      this.#join(turn);
+    } else this.pause(turn, this.#clock.now());
+  }
+
+  failed(turn: Turn, error: LatticeError): void {
+    const { address, input } = turn.request;
+    this.metering.ended(address, input.length, 0);
+    this.metering.failed(address);
+    this.failures.note(turn, error);
+    this.pause(turn, this.#clock.now());
+  }
+
+  /** Time since the last turn went to work that no turn is charged for. */
+  skip(): void {
+    // Outside frames the next turn reads the clock itself.
+    if (this.#isFrame) this.#freeAt = this.#clock.now();
+  }
+
+  /** The calls submitted until `endFrame` arrived together. */
+  beginFrame(): void {
+    this.#isFrame = true;
+  }
+
+  /** Other work runs between two turns of a frame. */
+  endGroup(): void {
+    if (this.#groupSize > 0) this.#charge(this.#clock.now());
+  }
+
+  endFrame(): void {
+    this.#isFrame = false;
+    this.endGroup();
+  }
+
+  /** Runs another part of a turn, perhaps while another turn is being timed. */
+  run<T>(turn: Turn, part: () => T): T {
+    const beganAt = this.#clock.now();
+    try {
+      return part();
+    } finally {
+      const now = this.#clock.now();
+      this.#freeAt = now;
+      // Floating-point sums may be slightly off.
+      this.#beganAt = Math.min(now, this.#beganAt + (now - beganAt));
+      this.metering.spent(turn.request.address, now - beganAt);
+    }
+  }
+
+  #mayJoin(turn: Turn): boolean {
+    return this.#isFrame && this.#groupSize < groupMax - 1 && turn.hasRun && isQuick(turn);
+  }
+
+  #join({ request, operation }: Turn): void {
+    this.#addresses[this.#groupSize] = request.address;
+    this.#operations[this.#groupSize] = operation;
+    this.#groupSize += 1;
+  }
+
+  #charge(now: number): void {
+    const size = this.#groupSize;
+    const ms = (now - this.#beganAt) / size;
+    const isQuick = ms < quickMs;
+    for (let index = 0; index < size; index += 1) {
+      this.metering.spent(this.#addresses[index]!, ms);
+      const operation = this.#operations[index]!;
+      operation.quickRuns = isQuick ? operation.quickRuns + 1 : 0;
+    }
+    this.#groupSize = 0;
+    this.#freeAt = now;
+  }
+}
+
+function isQuick({ operation }: Turn): boolean {
+  return operation.quickRuns >= quickRunsMin;
+}

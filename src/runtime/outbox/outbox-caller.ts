@@ -1,0 +1,28 @@
+/**
+ * The caller id of a call from an outbox: the sending entity and the writer that numbers its sends,
+ * in one string (`@k3f…:cart/alice`).
+ */
+import type { EntityName, WriterId } from "../../model/ids.ts";
+
+const mark = "@";
+
+/** Of recent writers: a node has one for each partition that it leads. */
+const prefixes = new Map<WriterId, string>();
+const prefixesMax = 4_096;
+
+export function outboxCaller(entity: EntityName, writer: WriterId): string {
+  let prefix = prefixes.get(writer);
+  if (prefix === undefined) {
+    if (prefixes.size === prefixesMax) prefixes.clear();
+    prefix = `${mark}${writer.toString(36)}:`;
+    prefixes.set(writer, prefix);
+  }
+  return prefix + entity;
+}
+
+/** The sending entity, or `undefined` when `caller` is a client's. */
+export function outboxSender(caller: string): EntityName | undefined {
+  if (!caller.startsWith(mark)) return undefined;
+  const colon = caller.indexOf(":");
+  return colon < 0 ? undefined : caller.slice(colon + 1);
+}

@@ -1,0 +1,331 @@
+/**
+ * Delivers what turns have sent. It is told which committed calls are in the outboxes of the
+ * entities that this node leads, retries each until it is answered, and then removes it:
+ *
+ *     update ─▶ lane (sender, target) ─▶ deliver ─▶ answered ─▶ confirm: a commit on the sender
+ *                  one at a time, in order     └▶ not answered: again, after a back-off
+ *
+ * After a crash anywhere calls are delivered again, which the target's dedupe table absorbs. So
+ * nothing here has to survive, and a new primary starts from what the outboxes hold.
+ */
+import type { LatticeError } from "../../model/error.ts";
+import { entityName } from "../../model/ids.ts";
+import type { EntityName, PartitionId } from "../../model/ids.ts";
+import type { Platform } from "../../platform/platform.ts";
+import { TransientMap } from "../../platform/transient-map.ts";
+import type { OutboxEntry } from "../../state/envelope/outbox.ts";
+import { compareSends } from "../../state/envelope/send.ts";
+import { backOffMs, backOffMsMin, isFinal } from "./redelivery.ts";
+
+/** An entity with an outbox. */
+export interface SendingEntity {
+  readonly name: EntityName;
+  readonly partition: PartitionId;
+}
+
+/** Makes the calls, and removes them from the outbox. */
+export interface OutboxPort {
+  /** Makes the call once; `done` is called once. `attempt` counts from 1. */
+  deliver(
+    sender: SendingEntity,
+    entry: OutboxEntry,
+    attempt: number,
+    done: (end: DeliveryEnd) => void,
+  ): void;
+  /**
+   * Commits on the sender that these calls are over. `done` gets the number of copies that hold
+   * this, or `undefined` if it is not known to be committed. `refused` are those among `over` that
+   * have to be kept for inspection.
+   */
+  confirm(
+    sender: SendingEntity,
+    over: readonly OutboxEntry[],
+    refused: readonly RefusedSend[],
+    done: (copies: number | undefined) => void,
+  ): void;
+  /** These calls are over, as so many copies know, and none of them was repeated meanwhile. */
+  settled(sender: SendingEntity, over: readonly OutboxEntry[], copies: number): void;
+  /** A target refused for good: the event `outbox.failed`. */
+  refused(sender: SendingEntity, refused: RefusedSend): void;
+}
+
+/** `undefined`: it has taken effect. */
+export type DeliveryEnd = LatticeError | NotMade | undefined;
+
+/** The call could not be made yet, which says nothing about its target. */
+export interface NotMade {
+  readonly retryInMs: number;
+}
+
+export interface RefusedSend {
+  readonly entry: OutboxEntry;
+  readonly error: LatticeError;
+}
+
+/** Calls in flight at once. */
+export const deliveriesMax = 256;
+
+export class OutboxDelivery {
+  readonly #platform: Pick<Platform, "timers" | "random">;
+  readonly #port: OutboxPort;
+  /** By partition. Maps stay when they become empty: the next sender mostly comes soon. */
+  readonly #senders: (Map<EntityName, Sender> | undefined)[] = [];
+  /** Lanes whose next call can be made. */
+  #ready: Lane[] = [];
+  #underWayCount = 0;
+  #isGoingOn = false;
+  #depth = 0;
+  #deliveredCount = 0;
+  #redeliveredCount = 0;
+  #refusedCount = 0;
+
+  constructor(platform: Pick<Platform, "timers" | "random">, port: OutboxPort) {
+    this.#platform = platform;
+    this.#port = port;
+  }
+
+  /** Calls that are not yet known to be out of their outboxes. */
+  get depth(): number {
+    return this.#depth;
+  }
+
+  /** Calls that took effect, each counted once. */
+  get deliveredCount(): number {
+    return this.#deliveredCount;
+  }
+
+  /** Repetitions of calls. */
+  get redeliveredCount(): number {
+    return this.#redeliveredCount;
+  }
+
+  get refusedCount(): number {
+    return this.#refusedCount;
+  }
+
+  /**
+   * Updates the committed outbox of an entity that this node leads. Call it when the node starts to
+   * lead the entity, and whenever the outbox may have changed. The old and new lists are compared
+   * side by side, because this is called very often for an entity that sends much.
+   *
+   * @param entries in the order of `Outbox.entries`
+   */
+  update(partition: PartitionId, name: EntityName, entries: readonly OutboxEntry[]): void {
+    const senders = (this.#senders[partition] ??= new Map<EntityName, Sender>());
+    let sender = senders.get(name);
+    if (sender === undefined) {
+      if (entries.length === 0) return;
+      sender = new Sender(name, partition);
+      senders.set(name, sender);
+    }
+    const { told } = sender;
+    const next: Sent[] = [];
+    let at = 0;
+    for (const entry of entries) {
+      while (at < told.length && compareSends(told[at]!.entry, entry) < 0) this.#end(told[at++]!);
+      const isKnown = at < told.length && compareSends(told[at]!.entry, entry) === 0;
+      next.push(isKnown ? told[at++]! : this.#add(sender, entry));
+    }
+    while (at < told.length) this.#end(told[at++]!);
+    // Before calls are made, because one to the sender itself may come back here.
+    sender.told = next;
+    if (next.length === 0 && !sender.isConfirming) this.#forget(sender);
+    this.#goOn();
+  }
+
+  /** This node no longer leads the partition: its new primary goes on. */
+  drop(partition: PartitionId): void {
+    for (const sender of this.#senders[partition]?.values() ?? []) {
+      this.#depth -= sender.told.length;
+      this.#forget(sender);
+    }
+  }
+
+  /** Results of calls in flight are ignored, because the entity may be led here again soon. */
+  #forget(sender: Sender): void {
+    this.#senders[sender.partition]?.delete(sender.name);
+    sender.isDropped = true;
+  }
+
+  /** Drops everything. */
+  stop(): void {
+    for (const partition of this.#senders.keys()) this.drop(partition);
+  }
+
+  #add(sender: Sender, entry: OutboxEntry): Sent {
+    const sent = { entry, isGone: false };
+    this.#depth += 1;
+    const target = entityName(entry.functionName, entry.key);
+    let lane = sender.lanes.get(target);
+    if (lane === undefined) {
+      lane = { sender, target, waiting: [], attempt: 0 };
+      sender.lanes.set(target, lane);
+    }
+    lane.waiting.push(sent);
+    if (lane.waiting.length === 1) this.#ready.push(lane);
+    return sent;
+  }
+
+  /** It is out of the outbox. */
+  #end(sent: Sent): void {
+    sent.isGone = true;
+    this.#depth -= 1;
+  }
+
+  #makeReadyAfter(lane: Lane, delayMs: number): void {
+    this.#platform.timers.after(delayMs, () => {
+      if (lane.sender.isDropped) return;
+      this.#ready.push(lane);
+      this.#goOn();
+    });
+  }
+
+  /**
+   * A call may end while it is being made and come back here; the running loop then takes care of
+   * it.
+   */
+  #goOn(): void {
+    if (this.#isGoingOn) return;
+    this.#isGoingOn = true;
+    try {
+      while (this.#underWayCount < deliveriesMax) {
+        const lane = this.#ready.shift();
+        if (lane === undefined) return;
+        if (!lane.sender.isDropped) this.#deliver(lane);
+      }
+    } finally {
+      this.#isGoingOn = false;
+    }
+  }
+
+  #deliver(lane: Lane): void {
+    const { sender } = lane;
+    const sent = nextWaiting(lane);
+    if (sent === undefined) {
+      sender.lanes.delete(lane.target);
+      return;
+    }
+    lane.attempt += 1;
+    if (lane.attempt > 1) this.#redeliveredCount += 1;
+    this.#underWayCount += 1;
+    this.#port.deliver(sender, sent.entry, lane.attempt, (end) => {
+      this.#underWayCount -= 1;
+      if (!sender.isDropped) this.#delivered(lane, sent, end);
+      this.#goOn();
+    });
+  }
+
+  #delivered(lane: Lane, sent: Sent, end: DeliveryEnd): void {
+    if (end !== undefined && "retryInMs" in end) {
+      lane.attempt -= 1;
+      this.#makeReadyAfter(lane, end.retryInMs);
+      return;
+    }
+    if (end !== undefined && !isFinal(end)) {
+      const delayMs = (end.retryAfterMs ?? 0) + backOffMs(lane.attempt, this.#platform.random);
+      this.#makeReadyAfter(lane, delayMs);
+      return;
+    }
+    if (end === undefined) this.#deliveredCount += 1;
+    else this.#refuse(lane.sender, { entry: sent.entry, error: end });
+    lane.waiting.shift();
+    lane.attempt = 0;
+    if (lane.waiting.length > 0) this.#ready.push(lane);
+    else lane.sender.lanes.delete(lane.target);
+    lane.sender.over.push(sent);
+    this.#confirmSoon(lane.sender);
+  }
+
+  #refuse(sender: Sender, refused: RefusedSend): void {
+    this.#refusedCount += 1;
+    sender.refused.push(refused);
+    this.#port.refused(sender, refused);
+  }
+
+  /** One commit for all calls that end in the same turn of the event loop. */
+  #confirmSoon(sender: Sender): void {
+    if (sender.isConfirming) return;
+    sender.isConfirming = true;
+    this.#platform.timers.defer(() => {
+      this.#confirm(sender);
+    });
+  }
+
+  #confirm(sender: Sender): void {
+    if (sender.isDropped) return;
+    const { over, refused } = sender;
+    sender.over = [];
+    sender.refused = [];
+    const entries = over.map(({ entry }) => entry);
+    this.#port.confirm(sender, entries, refused, (copies) => {
+      // If this node leads it again, its calls may already be in flight once more.
+      if (sender.isDropped) return;
+      sender.isConfirming = false;
+      if (copies !== undefined) {
+        this.#port.settled(sender, entries, copies);
+        sender.confirmAttempt = 0;
+        if (sender.over.length > 0) this.#confirmSoon(sender);
+        else if (sender.told.length === 0) this.#forget(sender);
+        return;
+      }
+      sender.over = [...over.filter(({ isGone }) => !isGone), ...sender.over];
+      sender.refused = [...refused, ...sender.refused];
+      this.#confirmLater(sender);
+    });
+  }
+
+  #confirmLater(sender: Sender): void {
+    if (sender.over.length === 0) return;
+    sender.isConfirming = true;
+    sender.confirmAttempt += 1;
+    const delayMs = backOffMsMin + backOffMs(sender.confirmAttempt, this.#platform.random);
+    this.#platform.timers.after(delayMs, () => {
+      this.#confirm(sender);
+    });
+  }
+}
+
+/** One call that is, or was, in the committed outbox. */
+interface Sent {
+  readonly entry: OutboxEntry;
+  /** Removed from the outbox, by whomever. */
+  isGone: boolean;
+}
+
+class Sender implements SendingEntity {
+  readonly name: EntityName;
+  readonly partition: PartitionId;
+  /** The committed outbox as last updated, in order. */
+  told: readonly Sent[] = [];
+  readonly lanes = new TransientMap<EntityName, Lane>();
+  /** Answered, and still in the outbox. */
+  over: Sent[] = [];
+  refused: RefusedSend[] = [];
+  isConfirming = false;
+  confirmAttempt = 0;
+  isDropped = false;
+
+  constructor(name: EntityName, partition: PartitionId) {
+    this.name = name;
+    this.partition = partition;
+  }
+}
+
+/** The calls from one entity to another, in order; the first is in flight, ready or backing off. */
+interface Lane {
+  readonly sender: Sender;
+  readonly target: EntityName;
+  readonly waiting: Sent[];
+  /** Of the first one. */
+  attempt: number;
+}
+
+/** Skips calls that were removed by somebody else meanwhile. */
+function nextWaiting(lane: Lane): Sent | undefined {
+  for (;;) {
+    const sent = lane.waiting[0];
+    if (sent?.isGone !== true) return sent;
+    lane.waiting.shift();
+    lane.attempt = 0;
+  }
+}

@@ -1,0 +1,327 @@
+/**
+ * Delivers the outboxes of the entities that this node leads: tells the scheduler what is
+ * committed, makes its calls, and commits on the sender that they have arrived.
+ */
+import { sendIdText } from "../../features/failed-sends/failed-send-operations.ts";
+import { isInternalName } from "../registry/internal-name.ts";
+import {
+  OutboxDelivery,
+  type DeliveryEnd,
+  type RefusedSend,
+  type SendingEntity,
+} from "./outbox-delivery.ts";
+import { outboxCaller } from "./outbox-caller.ts";
+import type { Confirmed, Moves } from "../turns/ports.ts";
+import type { Registry } from "../registry/registry.ts";
+import type { Turns } from "../turns/turns.ts";
+import { majority } from "../../model/acks.ts";
+import { termsOfSend, type CallTerms } from "../../model/call-metadata.ts";
+import { LatticeError } from "../../model/error.ts";
+import { callId, entityName, type EntityName, type PartitionId } from "../../model/ids.ts";
+import { limits } from "../../model/limits.ts";
+import { traceIdOf } from "../../model/traceparent.ts";
+import { hybridTimeToMs } from "../../model/time.ts";
+import type { Platform } from "../../platform/platform.ts";
+import type { Replica } from "../../replication/replica.ts";
+import type { Entity } from "../../state/entity.ts";
+import type { OutboxEntry } from "../../state/envelope/outbox.ts";
+import { isSameSend } from "../../state/envelope/send.ts";
+import type { SendId } from "../../state/envelope/send.ts";
+import type { Buggify } from "../buggify.ts";
+import type { Defects } from "../diagnostics/defects.ts";
+import type { Announcer } from "../diagnostics/announcer.ts";
+import type { Partitions } from "../partitions/partitions.ts";
+import type { Addresses } from "../calls/addresses.ts";
+import type { NodeCaller } from "../calls/node-caller.ts";
+import { SettledSends } from "./settled-sends.ts";
+
+/** One attempt may wait so long, before the `deadlineMs` of its target; the scheduler retries for ever. */
+const deliveryWaitMs = 10_000;
+/**
+ * Attempts may end up to so long after the commit that sent the call; later ones need a larger
+ * reach of the partition.
+ */
+const sendReachMs = 60_000;
+
+/** A later end of attempts is usually committed within this time. */
+const reachCommitMs = 50;
+
+export interface OutboxDriverOptions {
+  readonly platform: Platform;
+  readonly defects: Defects;
+  readonly registry: Registry;
+  readonly turns: Turns;
+  readonly moves: Moves;
+  readonly addresses: Addresses;
+  readonly caller: NodeCaller;
+  readonly partitions: Partitions;
+  /** The cluster's time, in milliseconds since the epoch. */
+  readonly clusterNow: () => number;
+  readonly events: Announcer;
+  readonly buggify?: Pick<Buggify, "settledMin" | "sendReachMs"> | undefined;
+}
+
+type Done = (end: DeliveryEnd) => void;
+
+export class OutboxDriver {
+  readonly #options: OutboxDriverOptions;
+  readonly #delivery: OutboxDelivery;
+  readonly #settled: SettledSends;
+  readonly #reachMs: number;
+  readonly #timeoutMsMax: number;
+  #inheritedCount = 0;
+
+  constructor(options: OutboxDriverOptions) {
+    this.#options = options;
+    this.#reachMs = options.buggify?.sendReachMs ?? sendReachMs;
+    this.#timeoutMsMax = (options.buggify?.sendReachMs ?? Infinity) / 2;
+    const { timers, logger } = options.platform;
+    this.#settled = new SettledSends({
+      ...{ calls: options.caller, timers, logger },
+      atOnce: options.buggify?.settledMin,
+    });
+    this.#delivery = new OutboxDelivery(options.platform, {
+      deliver: (sender, entry, attempt, done) => {
+        const hasBegun = options.defects.run(() => {
+          this.#deliver(sender, entry, attempt, done);
+        });
+        if (!hasBegun) done(new LatticeError("unavailable", "it could not be sent"));
+      },
+      confirm: (sender, over, refused, done) => {
+        this.#confirm(sender, over, refused, done);
+      },
+      settled: (sender, over, copies) => {
+        this.#noteSettled(sender, over, copies);
+      },
+      refused: ({ name: sender }, { entry, error }) => {
+        options.events.tell({
+          type: "outbox.failed",
+          sender,
+          id: sendIdText(entry),
+          target: entityName(entry.functionName, entry.key),
+          operation: entry.operation,
+          code: error.code,
+          message: error.message,
+          call: callId(outboxCaller(sender, entry.writer), entry.number),
+          ...(entry.trace === undefined ? {} : { traceId: traceIdOf(entry.trace) }),
+        });
+      },
+    });
+  }
+
+  get depth(): number {
+    return this.#delivery.depth;
+  }
+
+  get deliveredCount(): number {
+    return this.#delivery.deliveredCount;
+  }
+
+  /** Deliveries that may have been made before: repeated ones, and those of an earlier primary. */
+  get redeliveredCount(): number {
+    return this.#delivery.redeliveredCount + this.#inheritedCount;
+  }
+
+  partitionEnded(partition: PartitionId): void {
+    this.#delivery.drop(partition);
+  }
+
+  /** The committed state of an entity that this node leads moved on. */
+  entityChanged(partition: PartitionId, entity: Entity): void {
+    const { entries } = entity.outbox;
+    // Fast path: most entities send nothing.
+    if (entries.length > 0 || this.depth > 0)
+      this.#delivery.update(partition, entity.name, entries);
+  }
+
+  stop(): void {
+    this.#delivery.stop();
+    this.#settled.stop();
+  }
+
+  #deliver(sender: SendingEntity, entry: OutboxEntry, attempt: number, done: Done): void {
+    const replica = this.#options.partitions.replica(sender.partition);
+    const obstacle = obstacleTo(sender.name, entry, replica);
+    if (obstacle !== undefined) {
+      done(new LatticeError("unavailable", obstacle));
+    } else if (replica?.diskState === "works" && !replica.isDurable(sender.name)) {
+      this.#whenDurable(replica, sender, (problem) => {
+        if (problem === undefined) this.#call(sender, entry, attempt, done);
+        else done(problem);
+      });
+    } else this.#call(sender, entry, attempt, done);
+  }
+
+  #call(sender: SendingEntity, entry: OutboxEntry, attempt: number, done: Done): void {
+    const { caller, partitions } = this.#options;
+    const replica = partitions.replica(sender.partition);
+    const isInherited = entry.writer !== replica?.writer;
+    if (isInherited && attempt === 1) this.#inheritedCount += 1;
+    const reach = this.#reachOf(entry, replica?.committedReach);
+    const now = this.#options.clusterNow();
+    const timeoutMs = this.#timeoutOf(entry);
+    if (reach < now + timeoutMs) {
+      // Not again while an extension is being committed: each one would make the last wait for more.
+      const isAsked = replica !== undefined && replica.reach >= now + timeoutMs;
+      if (!isAsked) this.#extendReach(sender, now + Math.max(0, timeoutMs - this.#reachMs / 2));
+      done({ retryInMs: reachCommitMs });
+      return;
+    }
+    const retryInMs = this.#holdSender(sender, entry);
+    if (retryInMs > 0) {
+      done({ retryInMs });
+      return;
+    }
+    const from = outboxCaller(sender.name, entry.writer);
+    const name = { caller: from, number: entry.number, path: "", endsAt: reach };
+    caller.call(
+      {
+        functionName: entry.functionName,
+        key: entry.key,
+        operation: entry.operation,
+        isQuery: false,
+        input: entry.input,
+        terms: termsOfSend(name, entry, safeguardsOf(entry, replica)),
+        timeoutMs,
+        numbers: { settled: settledBelow(entry, replica?.committedEntity(sender.name)) },
+        isRetry: attempt > 1 || isInherited,
+        session: undefined,
+      },
+      (end) => {
+        if (end.type === "failed" && end.lateAt !== undefined)
+          this.#extendReach(sender, end.lateAt);
+        if (end.type === "failed") this.#options.moves.ended(sender.partition, entry);
+        done(end.type === "ok" ? undefined : end.error);
+      },
+    );
+  }
+
+  #timeoutOf({ functionName, operation }: OutboxEntry): number {
+    // A handler that only other nodes have may take as long as any; a relay of events runs none.
+    const unknownMs = isInternalName(operation) ? 0 : limits.deadlineMsMax;
+    const deadlineMs = this.#options.registry.deadlineMsOf(functionName) ?? unknownMs;
+    return Math.min(deliveryWaitMs + deadlineMs, this.#timeoutMsMax);
+  }
+
+  /**
+   * A target without state has no record of the call, so the sender's next primary would run it again:
+   * the sender stays here until its outbox is rid of the call.
+   * @returns in how many milliseconds to try again, if the sender is about to move; else 0
+   */
+  #holdSender({ partition }: SendingEntity, entry: OutboxEntry): number {
+    const { registry, moves } = this.#options;
+    const target = registry.has(entry.functionName) ? registry.find(entry.functionName) : undefined;
+    if (target?.isStateless !== true) return 0;
+    const retryInMs = moves.retryAfterMs(partition, target, Infinity);
+    if (retryInMs === 0) moves.began(partition, entry, target);
+    return retryInMs;
+  }
+
+  /**
+   * Rule 31: the effect of a call must not outlast its cause, or the caller of the sender would try
+   * again, and send it twice.
+   */
+  #whenDurable(
+    replica: Replica<Entity>,
+    sender: SendingEntity,
+    done: (problem: LatticeError | undefined) => void,
+  ): void {
+    const { partitions, platform } = this.#options;
+    const now = platform.clock.now();
+    const token: Confirmed = {
+      released: ({ type }) => {
+        const isThere = type === "ok";
+        done(
+          isThere ? undefined : new LatticeError("unavailable", "its sender is not on disk yet"),
+        );
+      },
+    };
+    const deadlineAt = now + Math.min(deliveryWaitMs, this.#timeoutMsMax);
+    const waiter = { acks: "durable", token, deadlineAt } as const;
+    partitions.perform(sender.partition, replica.confirm(waiter, now));
+  }
+
+  #confirm(
+    sender: SendingEntity,
+    over: readonly OutboxEntry[],
+    refused: readonly RefusedSend[],
+    done: (copies: number | undefined) => void,
+  ): void {
+    this.#options.turns.runInternal(
+      this.#options.addresses.ofName(sender.name),
+      (draft) => {
+        for (const { entry, error } of refused) draft.failSent(entry, error);
+        const isRefused = (id: SendId): boolean =>
+          refused.some(({ entry }) => isSameSend(entry, id));
+        draft.confirmSent(over.filter((entry) => !isRefused(entry)));
+      },
+      (outcome) => {
+        for (const entry of over) this.#options.moves.ended(sender.partition, entry);
+        done(outcome.type === "ok" ? outcome.copies : undefined);
+      },
+    );
+  }
+
+  #extendReach({ partition }: SendingEntity, time: number): void {
+    const { partitions, platform } = this.#options;
+    const effects = partitions
+      .replica(partition)
+      ?.extendReach(Math.ceil(time + this.#reachMs), platform.clock.now());
+    if (effects !== undefined) partitions.perform(partition, effects);
+  }
+
+  /**
+   * Notes calls that are over: once a majority knows that and all attempts have ended, they cannot
+   * come again.
+   */
+  #noteSettled(sender: SendingEntity, over: readonly OutboxEntry[], copies: number): void {
+    const replica = this.#options.partitions.replica(sender.partition);
+    const owners = replica?.owners?.processes.length ?? Infinity;
+    if (replica?.serving !== "primary" || copies < majority(owners)) return;
+    for (const entry of over) {
+      const caller = outboxCaller(sender.name, entry.writer);
+      const until = this.#reachOf(entry, replica.reach);
+      const target = entityName(entry.functionName, entry.key);
+      this.#settled.note(target, { caller, below: entry.number + 1, until });
+    }
+  }
+
+  /** When attempts must end at the latest. @param reach of its partition */
+  #reachOf({ hybridTime }: OutboxEntry, reach = 0): number {
+    return Math.max(hybridTimeToMs(hybridTime) + this.#reachMs, reach);
+  }
+}
+
+function safeguardsOf(
+  { operation }: OutboxEntry,
+  replica: Replica<Entity> | undefined,
+): Pick<CallTerms, "acks" | "whenSplit"> {
+  return {
+    // The sender forgets the call when its target has it on disk, wherever there are disks.
+    acks: replica?.diskState === "works" ? "durable" : undefined,
+    // An event that a fork has taken might take effect on the other side too.
+    whenSplit: isInternalName(operation) ? "refuse" : undefined,
+  };
+}
+
+/** Below this number the committed outbox holds nothing more of the entry's writer. */
+function settledBelow({ writer, number }: OutboxEntry, committed: Entity | undefined): number {
+  const oldest = committed?.outbox.entries.find((entry) => entry.writer === writer);
+  return Math.min(number, oldest?.number ?? 0);
+}
+
+/**
+ * Why it must not be sent now, if so. Without a majority, or while a predecessor's log is
+ * uncommitted, the call may have been delivered already and its target may have forgotten it.
+ */
+function obstacleTo(
+  sender: EntityName,
+  entry: OutboxEntry,
+  replica: Replica<Entity> | undefined,
+): string | undefined {
+  const newest = replica?.tip(sender, false);
+  if (newest?.outbox.get(entry) === undefined) return "its delivery is over";
+  if (replica?.diskState === "fails") return "too few of the owners can write to their disks";
+  const isOurs = entry.writer === replica?.writer || replica?.serving === "primary";
+  return isOurs ? undefined : `${sender} is served without a majority`;
+}

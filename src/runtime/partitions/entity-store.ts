@@ -1,0 +1,179 @@
+/**
+ * The store that turns run on: reads the newest state of an entity from its replica and appends
+ * commits to its stream. The replica decides whether calls can be served, and when an answer may be
+ * sent.
+ */
+import type { Acks } from "../../model/acks.ts";
+import { LatticeError } from "../../model/error.ts";
+import type { NodeId } from "../../model/ids.ts";
+import type { Mark } from "../../model/log-position.ts";
+import type { HybridTime } from "../../model/time.ts";
+import type { EntityAddress, OpenEntity } from "../turns/entity-address.ts";
+import type { Confirmed, CopyStanding, Release, Store } from "../turns/ports.ts";
+import type { ClusterClock } from "../../membership/clock/cluster-clock.ts";
+import type { Clock } from "../../platform/platform.ts";
+import type { Replica } from "../../replication/replica.ts";
+import { timing } from "../../replication/timing.ts";
+import type { StateCommit } from "../../state/commit.ts";
+import { Entity } from "../../state/entity.ts";
+import type { MinCopies } from "../cluster/min-copies.ts";
+import type { Caches } from "../../features/memory/caches.ts";
+import type { MemoryWatch } from "./memory-watch.ts";
+import type { Partitions } from "./partitions.ts";
+
+/** For a copy that is only read. */
+const readOnly = Object.freeze({
+  ...{ writer: 0, usedUp: 0, degraded: false, horizon: 0, copiesMax: 0 },
+  leadership: {},
+});
+const alone: Release = { type: "ok", copies: 1, synced: false, degraded: false };
+
+export interface EntityStoreOptions {
+  readonly partitions: Partitions;
+  readonly clock: Clock;
+  readonly clusterClock: ClusterClock;
+  readonly room: {
+    readonly memory: Pick<MemoryWatch, "fullOwner">;
+    readonly caches: Pick<Caches, "used">;
+  };
+  readonly minCopies: Pick<MinCopies, "holds">;
+}
+
+export class EntityStore implements Store {
+  readonly #partitions: Partitions;
+  readonly #clock: Clock;
+  readonly #clusterClock: ClusterClock;
+  readonly #room: EntityStoreOptions["room"];
+  readonly #minCopies: EntityStoreOptions["minCopies"];
+
+  constructor({ partitions, clock, clusterClock, room, minCopies }: EntityStoreOptions) {
+    this.#partitions = partitions;
+    this.#clock = clock;
+    this.#clusterClock = clusterClock;
+    this.#room = room;
+    this.#minCopies = minCopies;
+  }
+
+  open(address: EntityAddress): OpenEntity | undefined {
+    const { opened } = address;
+    const isReady = opened?.isServed === true && !opened.isFull;
+    const open = isReady ? opened : this.#openAnew(address);
+    if (open?.entity.documentsIfAny !== undefined) this.#partitions.documents.note(open.entity);
+    return open;
+  }
+
+  openCopy(address: EntityAddress, seen: Mark | undefined): OpenEntity | undefined {
+    const replica = this.#partitions.replica(address.partition);
+    if (replica?.reads.canRead(seen) !== true) return undefined;
+    const heldBy = replica.reads.readableCopies;
+    const entity = replica.committedEntity(address.name) ?? Entity.create(address.name);
+    this.#partitions.documents.note(entity);
+    return { ...readOnly, entity, heldBy };
+  }
+
+  hasSeen({ partition }: EntityAddress, seen: Mark): boolean {
+    return this.#partitions.replica(partition)?.reads.hasSeen(seen) ?? false;
+  }
+
+  markOf({ partition, name }: EntityAddress): Mark | undefined {
+    return this.#partitions.replica(partition)?.reads.markOf(name);
+  }
+
+  standingOf({ partition }: EntityAddress): CopyStanding | undefined {
+    const reads = this.#partitions.replica(partition)?.reads;
+    const shown = reads?.shown;
+    const ownersSetAt = reads?.ownersSetAt;
+    return shown && ownersSetAt && { shown, ownersSetAt };
+  }
+
+  commit(address: EntityAddress, commit: StateCommit, acks: Acks, turn: Confirmed): void {
+    const { opened, partition } = address;
+    if (acks !== "durable" && opened?.commitAlone(commit) === true) {
+      this.#partitions.committedAlone(partition, opened.entity);
+      turn.released(alone);
+      return;
+    }
+    const now = this.#clock.now();
+    const waiter = { acks, token: turn, deadlineAt: now + timing.standstillMs };
+    this.#partitions.perform(partition, this.#replica(address).commit(commit, waiter, now));
+  }
+
+  writesDisks({ partition }: EntityAddress): boolean {
+    return this.#partitions.replica(partition)?.diskState === "works";
+  }
+
+  confirm(address: EntityAddress, acks: Acks, turn: Confirmed): void {
+    if (acks !== "durable" && address.opened?.isAlone === true) {
+      turn.released(alone);
+      return;
+    }
+    const now = this.#clock.now();
+    const waiter = { acks, token: turn, deadlineAt: now + timing.standstillMs };
+    this.#partitions.perform(address.partition, this.#replica(address).confirm(waiter, now));
+  }
+
+  confirmTerm(address: EntityAddress, acks: Acks, turn: Confirmed): void {
+    const now = this.#clock.now();
+    const waiter = { acks, token: turn, deadlineAt: now + timing.standstillMs };
+    this.#partitions.perform(address.partition, this.#replica(address).confirmTerm(waiter, now));
+  }
+
+  get remembersMore(): boolean {
+    return this.#partitions.remembersMore;
+  }
+
+  fullOwner({ partition }: EntityAddress, isCache: boolean): NodeId | undefined {
+    return this.#room.memory.fullOwner(partition, isCache);
+  }
+
+  used(address: EntityAddress): void {
+    this.#room.caches.used(address);
+  }
+
+  hybridTime(now: number): HybridTime {
+    return this.#clusterClock.stamp(now);
+  }
+
+  timeAt(now: number): HybridTime {
+    return this.#clusterClock.reading(now);
+  }
+
+  #openAnew(address: EntityAddress): OpenEntity | undefined {
+    address.opened = undefined;
+    const replica = this.#partitions.replica(address.partition);
+    if (replica === undefined || replica.isHandingOver) return undefined;
+    const { leadership } = replica;
+    if (leadership === undefined || this.#minCopies.holds(address.partition)) return undefined;
+    if (replica.isFull) throw tooManyUnconfirmed(address);
+    address.opened = replica.servedSlot(address.name);
+    if (address.opened !== undefined) return address.opened;
+    const entity = replica.tip(address.name, true);
+    if (entity === undefined) return undefined;
+    return {
+      entity,
+      writer: replica.writer,
+      usedUp: replica.usedUp,
+      degraded: replica.serving === "degraded",
+      horizon: replica.horizon,
+      leadership,
+      copiesMax: replica.owners?.processes.length ?? 1,
+    };
+  }
+
+  #replica({ name, partition }: EntityAddress): Replica<Entity> {
+    const replica = this.#partitions.replica(partition);
+    if (replica !== undefined) return replica;
+    throw new LatticeError(
+      "internal",
+      `${name}: no replica of partition ${String(partition)} here`,
+    );
+  }
+}
+
+function tooManyUnconfirmed({ name }: EntityAddress): LatticeError {
+  return new LatticeError(
+    "overloaded",
+    `${name}: too many changes of its partition are waiting to be replicated: try again later`,
+    { retryAfterMs: timing.standstillMs / 10 },
+  );
+}

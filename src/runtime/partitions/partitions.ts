@@ -1,0 +1,520 @@
+/**
+ * All partitions that this process holds: drives their replicas, sends their messages, batched per
+ * peer and turn of the event loop, and lets functions read and commit through them.
+ */
+import type { Confirmed } from "../turns/ports.ts";
+import {
+  nodeOf,
+  splitEntityName,
+  type EntityName,
+  type NodeId,
+  type PartitionId,
+  type ProcessId,
+} from "../../model/ids.ts";
+import { limits } from "../../model/limits.ts";
+import { hybridTicksPerMs, type HybridTime } from "../../model/time.ts";
+import type { Platform, Timer } from "../../platform/platform.ts";
+import type { ReplicationEffect } from "../../replication/effect.ts";
+import type { Peers } from "../../replication/peers.ts";
+import type { ReplicaOptions } from "../../replication/options.ts";
+import { Replica } from "../../replication/replica.ts";
+import { partitionOf } from "../../ring/partition.ts";
+import type { Placement } from "../../ring/placement.ts";
+import { stampOf } from "../../state/encoding/delta-stamp.ts";
+import { Entity } from "../../state/entity.ts";
+import type { PartitionMessage, ReplicationMessage } from "../../wire/replication-messages.ts";
+import type { Buggify } from "../buggify.ts";
+import type { Serving } from "../calls/call-server.ts";
+import type { Comeback } from "../cluster/restart-recovery.ts";
+import type { Defects } from "../diagnostics/defects.ts";
+import type { NodeDisk } from "../disk/node-disk.ts";
+import { SnapshotFlow } from "./snapshot-flow.ts";
+import { CopyRounds } from "./copy-rounds.ts";
+import { DocumentsInUse } from "./parsed-state.ts";
+import { ImageAssembly } from "./image-pieces.ts";
+import { Outgoing } from "./outgoing.ts";
+import type { PartitionEvents } from "./partition-events.ts";
+import { ReplicaTicks } from "./replica-ticks.ts";
+import { Sweep } from "./sweep.ts";
+
+export interface PartitionsOptions {
+  readonly platform: Platform;
+  readonly defects: Defects;
+  readonly self: ProcessId;
+  readonly partitionCount: number;
+  /** Owners of a partition when there are enough nodes. */
+  readonly replicas: number;
+  readonly peers: Peers;
+  readonly events: PartitionEvents;
+  /** The cluster's time, in milliseconds since the epoch. */
+  readonly clusterTime: () => number;
+  /** Most bytes to remember for retries of calls. */
+  readonly retryBytesMax: number;
+  /** Whether calls of this entity are running or waiting here. */
+  readonly isBusy: (entity: EntityName) => boolean;
+  /** Whether an owner of the partition wants room: then deleted entities are forgotten at once. */
+  readonly isTight: (partition: PartitionId) => boolean;
+  /** Whether a handover that is due may begin; if not, `look` is called when it may. */
+  readonly mayHandOver: (partition: PartitionId) => boolean;
+  /** What has to wait after a crash of all. */
+  readonly comeback?: () => Comeback | undefined;
+  readonly buggify?: Buggify | undefined;
+  /** Where to write down what the copies hold, and what earlier processes wrote. */
+  readonly disk?: Pick<NodeDisk, "journalOf" | "restored"> | undefined;
+}
+
+/**
+ * How long deleted entities are remembered, because a fork that changed them may still arrive.
+ * Callers repeat calls for a shorter time.
+ */
+const tombstoneMs = 60 * 60 * 1_000;
+/** Messages by which a process answers a snapshot, whether it installed it or not. */
+const answers: ReadonlySet<PartitionMessage["type"]> = new Set(["ack", "need", "stale", "hello"]);
+/** Pause after a replica has failed, because the cause may persist. */
+const failedActPauseMs = 1_000;
+/** What waits for a comeback asks again so often. */
+const comebackPollMs = 100;
+const noNodes: readonly NodeId[] = Object.freeze([]);
+
+export class Partitions implements Serving {
+  readonly documents: DocumentsInUse;
+  readonly #options: PartitionsOptions;
+  readonly #replicas: (Replica<Entity> | undefined)[];
+  readonly #ticks: ReplicaTicks;
+  readonly #outgoing: Outgoing;
+  readonly #images = new ImageAssembly();
+  readonly #rounds: CopyRounds;
+  readonly #snapshots: SnapshotFlow;
+  readonly #sweep: Sweep;
+  /** Of each partition, and of all together. */
+  readonly #retryBytes: Float64Array;
+  #retryBytesSum = 0;
+  /** The placement last passed to each replica. */
+  readonly #told: (Placement | undefined)[];
+  #placement: Placement | undefined;
+  #gatherTimer: Timer | undefined;
+  #stopped = false;
+
+  constructor(options: PartitionsOptions) {
+    this.#options = options;
+    this.#replicas = new Array<Replica<Entity> | undefined>(options.partitionCount).fill(undefined);
+    const { events, platform, partitionCount, buggify } = options;
+    this.documents = new DocumentsInUse(platform.timers);
+    this.#ticks = new ReplicaTicks({
+      clock: platform.clock,
+      timers: platform.timers,
+      partitionCount,
+      tick: (partition) => {
+        this.#tick(partition);
+      },
+    });
+    this.#outgoing = new Outgoing({
+      timers: platform.timers,
+      imagePieceBytes: buggify?.imagePieceBytes,
+      roomFor: (to) => events.roomFor(to),
+      protocolOf: (to) => events.protocolOf(to),
+      send: (to, message) =>
+        buggify?.losesBatch?.(message, to) === true ? undefined : events.send(to, message),
+      refused: (to, { partition, message }, error) => {
+        const why = { partition, to, message: message.type, why: error.message };
+        platform.logger.error("a copy cannot be sent: it is too large for one message", why);
+      },
+    });
+    this.#told = new Array<Placement | undefined>(partitionCount).fill(undefined);
+    this.#retryBytes = new Float64Array(partitionCount);
+    this.#snapshots = new SnapshotFlow({
+      clock: platform.clock,
+      timers: platform.timers,
+      isHeld: (isWhole) => options.comeback?.()?.holdsCopies(isWhole) === true,
+      underWayMax: buggify?.snapshotsUnderWayMax,
+      look: (partition) => this.look(partition),
+    });
+    this.#sweep = new Sweep({
+      timers: platform.timers,
+      partitionCount,
+      isAwaited: (partition) => events.isAwaited(partition),
+      visit: (partition) => this.look(partition),
+    });
+    this.#rounds = new CopyRounds({
+      timers: platform.timers,
+      random: platform.random,
+      partitionCount,
+      compare: (partition, round) => {
+        if (options.comeback?.()?.isRush === true) return;
+        if (round === undefined && this.#replicas[partition]?.role !== "primary") return;
+        this.#act(partition, (replica) => replica.compareCopies(round));
+        const isOften = buggify?.horizonLagMs !== undefined;
+        if (round !== undefined || isOften) this.#forget(partition);
+      },
+    });
+  }
+
+  start(): void {
+    this.#rounds.start();
+  }
+
+  /** Rule 24: goes on with what the disk holds. */
+  restore(): void {
+    const { disk, partitionCount } = this.#options;
+    for (const [partition, restored] of disk?.restored ?? []) {
+      if (partition >= partitionCount) continue;
+      this.#replicas[partition] = Replica.restored(this.#replicaOptions(partition), restored);
+      this.#act(partition, (replica, now) => replica.peersChanged(now));
+    }
+  }
+
+  /** All that this partition wrote down up to this mark is on disk. */
+  synced(partition: PartitionId, mark: number): void {
+    this.#act(partition, (replica, now) => replica.onDisk(mark, now));
+  }
+
+  /** Writes the whole copy of this partition down. */
+  writeImage(partition: PartitionId): void {
+    const replica = (this.#replicas[partition] ??= Replica.absent(this.#replicaOptions(partition)));
+    replica.writeImage();
+  }
+
+  /** Creates the cluster: this process is the first owner of everything (rule 19). */
+  bootstrap(genesis: string): void {
+    for (let partition = 0; partition < this.#options.partitionCount; partition++) {
+      const now = this.#now();
+      const replica = Replica.bootstrap(this.#replicaOptions(partition), genesis, now);
+      this.#replicas[partition] = replica;
+      this.perform(partition, replica.tick(now));
+      // Other members may already have been in the table before there was anything to share.
+      this.perform(partition, replica.peersChanged(now));
+    }
+  }
+
+  replica(partition: PartitionId): Replica<Entity> | undefined {
+    return this.#replicas[partition];
+  }
+
+  /** Every partition of which this process has a replica. */
+  *held(): IterableIterator<readonly [PartitionId, Replica<Entity>]> {
+    for (const [partition, replica] of this.#replicas.entries()) {
+      if (replica !== undefined) yield [partition, replica];
+    }
+  }
+
+  /** Nodes that a copy here counts among its owners, or takes for its primary. */
+  namedNodes(): ReadonlySet<NodeId> {
+    const named = new Set<NodeId>();
+    for (const [, { owners, primary }] of this.held()) {
+      named.add(nodeOf(primary));
+      for (const { processes } of owners === undefined ? [] : [owners, ...owners.previous]) {
+        for (const process of processes) named.add(nodeOf(process));
+      }
+    }
+    return named;
+  }
+
+  partitionOf(name: EntityName): PartitionId {
+    const { functionName, key } = splitEntityName(name);
+    return partitionOf(functionName, key, this.#options.partitionCount);
+  }
+
+  isServing(partition: PartitionId): boolean {
+    return this.#replicas[partition]?.serving !== undefined;
+  }
+
+  awaitedNodes(partition: PartitionId): readonly NodeId[] {
+    return this.#replicas[partition]?.awaitedNodes ?? noNodes;
+  }
+
+  isPrimary(partition: PartitionId): boolean {
+    return this.#replicas[partition]?.serving === "primary";
+  }
+
+  isOwner(partition: PartitionId): boolean {
+    const replica = this.#replicas[partition];
+    if (replica === undefined || replica.role === "absent") return false;
+    return replica.role !== "removed" || replica.isHeir;
+  }
+
+  /** Estimated bytes remembered for retries of calls. */
+  get retryBytes(): number {
+    return this.#retryBytesSum;
+  }
+
+  /** Whether there is room to remember another call. */
+  get remembersMore(): boolean {
+    return this.#retryBytesSum < this.#options.retryBytesMax;
+  }
+
+  /** Copies that were sent in pieces. */
+  get cutImageCount(): number {
+    return this.#outgoing.cutCount;
+  }
+
+  /** Partitions that this process leads. */
+  get ledCount(): number {
+    let count = 0;
+    for (const [, replica] of this.held()) if (replica.role === "primary") count += 1;
+    return count;
+  }
+
+  /** Partitions that this process may not leave yet (`Replica.isNeeded`). */
+  get neededCount(): number {
+    let count = 0;
+    for (const [, replica] of this.held()) if (replica.isNeeded) count += 1;
+    return count;
+  }
+
+  /** What watchers may see: committed state, or the fork of a degraded process. */
+  visible(
+    partition: PartitionId,
+    name: EntityName,
+  ): { readonly entity: Entity | undefined; readonly degraded: boolean } {
+    const replica = this.#replicas[partition];
+    const degraded = replica?.serving === "degraded";
+    const entity = degraded ? replica.tip(name, false) : replica?.committedEntity(name);
+    if (entity !== undefined) this.documents.note(entity);
+    return { entity, degraded };
+  }
+
+  receive(from: ProcessId, message: ReplicationMessage): void {
+    const now = this.#now();
+    let latest: HybridTime = 0;
+    for (const entry of message.entries) {
+      const { partition } = entry;
+      if (partition >= this.#options.partitionCount) continue;
+      const whole = this.#images.take(from, entry);
+      if (whole === undefined) continue;
+      this.#replicas[partition] ??= Replica.absent(this.#replicaOptions(partition));
+      this.#act(partition, (replica) => replica.receive(from, whole, now), now);
+      if (answers.has(whole.type)) this.#snapshots.answered(from, partition);
+      // The stamps of a whole entity are history.
+      if (whole.type === "delta" && whole.commit !== undefined && whole.commit.kind !== "whole") {
+        latest = Math.max(latest, stampOf(whole.commit.delta));
+      }
+    }
+    if (latest > 0) this.#options.events.stamped(from, latest);
+  }
+
+  placementChanged(placement: Placement): void {
+    this.#placement = placement;
+    this.#sweep.start();
+  }
+
+  linkUp(process: ProcessId): void {
+    for (const [partition] of this.held()) {
+      this.#act(partition, (replica) => replica.linkUp(process));
+    }
+    this.peersChanged();
+    this.#rounds.hurry();
+  }
+
+  linkDown(process: ProcessId): void {
+    this.#outgoing.drop(process);
+    this.#images.drop(process);
+    this.#snapshots.drop(process);
+    this.peersChanged();
+  }
+
+  /** The link to this process takes more again. */
+  drained(process: ProcessId): void {
+    this.#outgoing.flush(process);
+  }
+
+  /**
+   * An answer of `peers` changed; the replicas are told, beginning at the end of this turn.
+   * @param the process concerned, if it may be lost: partitions that it led come first
+   */
+  peersChanged(about?: ProcessId): void {
+    this.#sweep.start(about === undefined ? [] : this.#ledBy(about));
+  }
+
+  /** A call waits until somebody serves this partition. */
+  hurry(partition: PartitionId): void {
+    this.#sweep.hurry(partition);
+  }
+
+  #ledBy(process: ProcessId): PartitionId[] {
+    const led: PartitionId[] = [];
+    for (const [partition, { primary }] of this.held())
+      if (primary === process) led.push(partition);
+    return led;
+  }
+
+  /** Hands over every partition that this process leads. */
+  handOver(): void {
+    for (const [partition, replica] of this.held()) {
+      if (replica.role === "primary") this.#act(partition, (own, now) => own.handOver(now));
+    }
+  }
+
+  /** Calls a replica and performs its effects. A failure does not affect other replicas. */
+  #act(
+    partition: PartitionId,
+    act: (replica: Replica<Entity>, now: number) => readonly ReplicationEffect[],
+    now = this.#now(),
+  ): void {
+    const replica = this.#replicas[partition];
+    if (replica === undefined) return;
+    try {
+      this.perform(partition, act(replica, now));
+    } catch (error) {
+      this.#options.defects.note(error);
+      this.#ticks.note(partition, now + failedActPauseMs);
+    }
+  }
+
+  /**
+   * Performs the effects of a replica, each guarded by itself; called by whoever called the
+   * replica.
+   */
+  perform(partition: PartitionId, effects: readonly ReplicationEffect[]): void {
+    // By index: the lists have several hidden types in V8, and `for…of` would allocate an iterator.
+    for (let index = 0; index < effects.length; index++) {
+      try {
+        this.#performOne(partition, effects[index]!);
+      } catch (error) {
+        this.#options.defects.note(error);
+      }
+    }
+    const replica = this.#replicas[partition];
+    this.#ticks.note(partition, replica?.nextTickAt ?? Infinity);
+    this.#noteRetries(partition, replica?.retryBytes ?? 0);
+  }
+
+  /** An entity changed by a commit without other effects (`Leadership.isCalm`). */
+  committedAlone(partition: PartitionId, entity: Entity): void {
+    // Most remember one short answer, which counts for nothing.
+    if (entity.retryBytes > 0) {
+      this.#noteRetries(partition, this.#replicas[partition]?.retryBytes ?? 0);
+    }
+    this.#options.events.committedAlone(partition, entity);
+  }
+
+  #noteRetries(partition: PartitionId, bytes: number): void {
+    const before = this.#retryBytes[partition]!;
+    if (bytes === before) return;
+    this.#retryBytes[partition] = bytes;
+    this.#retryBytesSum += bytes - before;
+  }
+
+  stop(): void {
+    this.#stopped = true;
+    this.documents.close();
+    this.#gatherTimer?.cancel();
+    this.#ticks.stop();
+    this.#rounds.close();
+    this.#sweep.stop();
+    this.#snapshots.close();
+    this.#outgoing.close();
+  }
+
+  #performOne(partition: PartitionId, effect: ReplicationEffect): void {
+    const { events } = this.#options;
+    switch (effect.type) {
+      case "send":
+        if (this.#stopped) return;
+        if (effect.message.type === "snapshot") this.#snapshots.sent(effect.to, partition);
+        this.#outgoing.push(effect.to, partition, effect.message);
+        return;
+      case "release":
+        (effect.token as Confirmed).released(effect.outcome);
+        return;
+      case "committed":
+        events.committed(partition, effect.entities);
+        return;
+      case "replaced":
+        events.replaced(partition);
+        return;
+      case "role-changed":
+        if (effect.serving === "primary" && (effect.term?.number ?? 0) > 1) this.#rounds.hurry();
+        events.roleChanged(partition, effect);
+        return;
+      case "owners-changed":
+        events.ownersChanged(partition);
+        return;
+      case "diverged":
+        if (effect.error !== undefined) this.#options.defects.note(effect.error);
+        events.diverged(partition, effect.primary);
+        return;
+      case "fork-merged":
+        events.forkMerged(partition, effect.commits);
+        return;
+      case "reaped":
+        events.reaped(effect.count);
+        return;
+      case "fork-refused":
+        events.forkRefused(partition, effect.from, effect.entities);
+    }
+  }
+
+  #forget(partition: PartitionId): void {
+    const { clusterTime, isBusy, isTight, buggify } = this.#options;
+    const time = clusterTime();
+    const keptMs = isTight(partition) ? 0 : (buggify?.tombstoneMs ?? tombstoneMs);
+    const deletedBefore = (time - keptMs) * hybridTicksPerMs;
+    const lagMs = buggify?.horizonLagMs ?? limits.horizonLagMs;
+    const what = { deletedBefore, endedBefore: Math.floor(time - lagMs), isBusy };
+    this.#act(partition, (replica, now) => replica.forget(what, now));
+    this.#act(partition, (replica) => replica.rest(isBusy));
+  }
+
+  #tick(partition: PartitionId): void {
+    if (this.#options.comeback?.()?.holdsTicks(this.isPrimary(partition)) === true) {
+      // The same time for all, so that they share a timer.
+      this.#ticks.note(partition, (Math.floor(this.#now() / comebackPollMs) + 1) * comebackPollMs);
+    } else this.#act(partition, (replica, now) => replica.tick(now));
+  }
+
+  #mayStand(partition: PartitionId): boolean {
+    const comeback = this.#options.comeback?.();
+    if (comeback?.isGathering === true) {
+      this.#lookWhenGathered();
+      return false;
+    }
+    // Turns go by the table, and a sweep is about to tell the new one.
+    return comeback?.isRush !== true || this.#told[partition] === this.#placement;
+  }
+
+  #lookWhenGathered(): void {
+    this.#gatherTimer ??= this.#options.platform.timers.after(comebackPollMs, () => {
+      this.#gatherTimer = undefined;
+      if (this.#options.comeback?.()?.isGathering === true) this.#lookWhenGathered();
+      else this.#sweep.start();
+    });
+  }
+
+  /** Tells a replica what has changed around it; false if there is none. */
+  look(partition: PartitionId): boolean {
+    if (this.#replicas[partition] === undefined) return false;
+    const placement = this.#placement;
+    if (placement !== undefined && placement !== this.#told[partition]) {
+      this.#told[partition] = placement;
+      this.#act(partition, (own, now) => own.tableChanged(placement.ownersOf(partition), now));
+    }
+    this.#act(partition, (replica, now) => replica.peersChanged(now));
+    return true;
+  }
+
+  #replicaOptions(partition: PartitionId): ReplicaOptions<Entity> {
+    const { self, peers, platform, disk } = this.#options;
+    this.#told[partition] = this.#placement;
+    return {
+      partition,
+      self,
+      peers,
+      random: platform.random,
+      entities: Entity,
+      table: this.#placement?.ownersOf(partition) ?? noNodes,
+      replicas: this.#options.replicas,
+      ...(disk && { journal: disk.journalOf(partition) }),
+      flow: {
+        isSending: (to) =>
+          this.#outgoing.isSending(to, partition) || this.#snapshots.isMoving(to, partition),
+        mayInvite: (to, isWhole) => this.#snapshots.mayInvite(to, partition, isWhole),
+        mayStand: () => this.#mayStand(partition),
+        mayHandOver: () => this.#options.mayHandOver(partition),
+      },
+    };
+  }
+
+  #now(): number {
+    return this.#options.platform.clock.now();
+  }
+}

@@ -1,0 +1,51 @@
+/** An internal change, as an operation that turns can run. */
+import type { Draft } from "../../state/draft.ts";
+import type { RegisteredFunction, RegisteredOperation, Registry } from "./registry.ts";
+import type { Turn } from "../turns/turn.ts";
+
+/** Works on entities of functions that this node does not know, too. */
+export function internalOperation(
+  registry: Registry,
+  functionName: string,
+  change: (draft: Draft, turn: Turn) => unknown,
+  name = "(internal)",
+): RegisteredOperation {
+  const isKnown = registry.has(functionName);
+  return {
+    function: isKnown ? registry.find(functionName) : { ...unknownFunction, name: functionName },
+    name,
+    isQuery: false,
+    isInternal: true,
+    isForClients: false,
+    run: (draft, turn) => change(draft as Draft, turn as Turn),
+    schema: undefined,
+    quickRuns: 0,
+  };
+}
+
+const unknownFunction: RegisteredFunction = {
+  name: "(unknown)",
+  shape: {},
+  isStateless: false,
+  settings: {
+    acks: undefined,
+    strictAcks: false,
+    whenSplit: "serve",
+    deadlineMs: Infinity,
+    watchState: undefined,
+    ttlMs: undefined,
+    cache: false,
+    version: 1,
+    description: "",
+  },
+  code: { version: 1, migrates: false },
+  migrate: undefined,
+  index: {},
+  documents: undefined,
+  events: new Map(),
+  followers: new Map(),
+  handlers: [],
+  queries: [],
+  forClients: { handlers: [], queries: [] },
+  operations: new Map(),
+};

@@ -1,0 +1,486 @@
+/**
+ * The functions of this node, by name, and their operations, prepared once so that a call costs two
+ * map lookups. Definitions do not know their names; the registry does, so it can resolve
+ * `ctx.get(shop)` to "shop".
+ */
+import type { Connections } from "../../definition/define-function.ts";
+import type { DocumentSettings } from "../../definition/documents.ts";
+import type { Subscription } from "../../definition/events.ts";
+import type { AnyIndex } from "../../definition/search.ts";
+import type { Acks, WhenSplit } from "../../model/acks.ts";
+import { LatticeError } from "../../model/error.ts";
+import type { NodeId } from "../../model/ids.ts";
+import { checkFunctionName } from "../../model/names.ts";
+import type {
+  AnyFunction,
+  Functions,
+  Operation,
+  Operations,
+} from "../../definition/function-definition.ts";
+import { isFunctionDefinition } from "../../definition/function-definition.ts";
+import type { FunctionSettings } from "../../definition/function-options.ts";
+import { operationNotFound, type OperationNames } from "../../definition/calling/handle.ts";
+import { schemaOf } from "../../definition/handler.ts";
+import { isMarkedInternal } from "../../definition/internal.ts";
+import type { Shape } from "../../definition/kinds.ts";
+import { didYouMean, quote } from "../../definition/checks/known-names.ts";
+import type { AnyMigrate } from "../../definition/migration.ts";
+import type { StandardSchema } from "../../definition/checks/standard-schema.ts";
+import type { Code } from "../../state/envelope/code-version.ts";
+import { describedTag, tagOf } from "../../state/crdt/field-tag.ts";
+import type { FunctionListing, FunctionOfNode } from "./function-listing.ts";
+import { isInternalName } from "./internal-name.ts";
+import { OtherFunctions } from "./other-functions.ts";
+
+export const functionsMax = 1_024;
+/** The name of `onExpire` among the operations; no handler's name can start like it. */
+export const expireOperation = "(onExpire)";
+/** How the wire writes "every owner". */
+const allOwners = 255;
+/** A deploy takes a while. */
+const elsewhereRetryMs = 100;
+
+export class Registry {
+  #functions: ReadonlyMap<string, RegisteredFunction>;
+  /** Names of operations that clients cannot call, of any function: few, so asking costs nothing. */
+  #hidden: ReadonlySet<string>;
+  readonly #showsStates: boolean;
+  /** What other nodes have; see `learnOthers`. */
+  readonly #others = new OtherFunctions();
+  /** Replaced definitions keep their names, because turns that still run refer to them. */
+  readonly #names = new WeakMap<AnyFunction, string>();
+
+  /**
+   * @throws LatticeError `invalid_argument` for a name that cannot be used, a value that did not
+   * come from `defineFunction`, or one definition under two names.
+   * @param showsStates whether clients may watch the whole state of functions that do not say
+   */
+  constructor(functions: Functions, showsStates = true) {
+    this.#showsStates = showsStates;
+    this.#functions = registerAll(functions);
+    this.#hidden = this.#hiddenNames();
+    this.#learnNames(functions);
+  }
+
+  /**
+   * Takes other definitions, or keeps the present ones if it throws. State is found again by the
+   * names of functions and fields.
+   * @throws LatticeError as the constructor does, and `failed_precondition` for a field that is of
+   *   another kind now: what is stored in it would be out of reach
+   */
+  replace(functions: Functions): void {
+    const replaced = registerAll(functions);
+    for (const { name, shape } of replaced.values()) {
+      const present = this.#functions.get(name);
+      if (present !== undefined) checkKinds(name, present.shape, shape);
+    }
+    this.#functions = replaced;
+    this.#hidden = this.#hiddenNames();
+    this.#learnNames(functions);
+  }
+
+  /** Another node says what it runs. What it has and this node lacks is `unavailable`, not `not_found`. */
+  learnOthers(node: NodeId, functions: readonly FunctionOfNode[]): void {
+    this.#others.learn(node, functions);
+    this.#hidden = this.#hiddenNames();
+  }
+
+  /**
+   * Nodes that will not come back count no more.
+   * @returns whether any of them had said something
+   */
+  forgetOthers(isGone: (node: NodeId) => boolean): boolean {
+    const gone = [...this.#others.nodes].filter(isGone);
+    for (const node of gone) this.#others.forget(node);
+    if (gone.length > 0) this.#hidden = this.#hiddenNames();
+    return gone.length > 0;
+  }
+
+  get size(): number {
+    return this.#functions.size;
+  }
+
+  /** In the order in which they were given. */
+  get names(): readonly string[] {
+    return [...this.#functions.keys()];
+  }
+
+  /** Whether calls of this function can run here. */
+  has(functionName: string): boolean {
+    return this.#functions.has(functionName);
+  }
+
+  /** Whether the state of some function may go when memory is short. */
+  get hasCaches(): boolean {
+    return [...this.#functions.values()].some(({ settings }) => settings.cache);
+  }
+
+  /** Whether that of this one may. */
+  isCache(functionName: string): boolean {
+    return this.#functions.get(functionName)?.settings.cache === true;
+  }
+
+  /** Of a function that only other nodes have: "serve", since these offer that only if it is so. */
+  whenSplitOf(functionName: string): WhenSplit {
+    return this.#functions.get(functionName)?.settings.whenSplit ?? "serve";
+  }
+
+  /** `undefined` for a function that this node does not have. */
+  deadlineMsOf(functionName: string): number | undefined {
+    return this.#functions.get(functionName)?.settings.deadlineMs;
+  }
+
+  /** Who follows the events of a function: subscriptions by the name of the follower. */
+  followersOf(functionName: string): RegisteredFunction["followers"] {
+    return this.#functions.get(functionName)?.followers ?? new Map();
+  }
+
+  /** Whether an entity of this function has something to do when it expires. */
+  hasOnExpire(functionName: string): boolean {
+    return this.hasOperation(functionName, expireOperation);
+  }
+
+  hasOperation(functionName: string, operation: string): boolean {
+    return this.#functions.get(functionName)?.operations.has(operation) === true;
+  }
+
+  /**
+   * @throws LatticeError `not_found`, with the names that exist; `unavailable` if another node has it
+   */
+  find(functionName: string): RegisteredFunction {
+    const found = this.#functions.get(functionName);
+    if (found !== undefined) return found;
+    const node = this.#others.whoHas(functionName);
+    if (node !== undefined) throw elsewhere(functionName, quote(functionName), node);
+    const names = [...this.#functions.keys()];
+    const exist = names.length === 0 ? "it has none" : `it has ${names.join(", ")}`;
+    throw new LatticeError(
+      "not_found",
+      `no function ${quote(functionName)} on this node${didYouMean(functionName, names)}; ${exist}`,
+      { function: functionName.slice(0, 128) },
+    );
+  }
+
+  /**
+   * @throws LatticeError `not_found`, with the handlers and queries that exist; `unavailable` if another
+   *   node has it
+   */
+  operation(functionName: string, operation: string): RegisteredOperation {
+    const registered = this.find(functionName);
+    const found = registered.operations.get(operation);
+    if (found !== undefined) return found;
+    const node = this.#others.whoHas(functionName, operation);
+    if (node !== undefined)
+      throw elsewhere(functionName, `${functionName} ${quote(operation)}`, node);
+    throw operationNotFound(functionName, operation, registered);
+  }
+
+  /**
+   * To be asked before a client's call, query or watch is served. An internal operation gets the
+   * same answer as one that does not exist: the client library gives it too, from the catalogue.
+   * @throws LatticeError `not_found`, with the operations that clients can call
+   */
+  checkForClients(functionName: string, operation: string): void {
+    if (this.#hidden.size === 0 || !this.#hidden.has(operation)) return;
+    const here = this.#functions.get(functionName);
+    const found = here?.operations.get(operation);
+    const isHidden =
+      found === undefined ? this.#others.hides(functionName, operation) : !found.isForClients;
+    if (!isHidden) return;
+    const names = here?.forClients ?? { handlers: [], queries: [] };
+    throw operationNotFound(functionName, operation, names, " for clients");
+  }
+
+  /**
+   * Whether an operation is a query; also of one that only other nodes have, to which a call is passed on.
+   * @throws LatticeError `not_found` if no node has it
+   */
+  isQuery(functionName: string, operation: string): boolean {
+    const here = this.#functions.get(functionName)?.operations.get(operation);
+    if (here !== undefined) return here.isQuery;
+    const node = this.#others.whoHas(functionName, operation);
+    return node === undefined
+      ? this.operation(functionName, operation).isQuery
+      : this.#others.isQuery(functionName, operation);
+  }
+
+  /** Whether clients may be shown the whole state of a function, or a field of it. */
+  showsState(functionName: string): boolean {
+    return this.find(functionName).settings.watchState ?? this.#showsStates;
+  }
+
+  /**
+   * To be asked before a client is shown a whole state.
+   * @throws LatticeError `permission_denied`, with the queries to watch instead
+   */
+  checkStateForClients(functionName: string): void {
+    if (this.showsState(functionName)) return;
+    const { queries } = this.find(functionName).forClients;
+    const advice = queries.length === 0 ? "it has no queries" : `it has ${queries.join(", ")}`;
+    throw new LatticeError(
+      "permission_denied",
+      `clients cannot watch the whole state of ${functionName}: watch a query; ${advice}`,
+      { function: functionName },
+    );
+  }
+
+  /** Whether a call runs wherever it arrives: its function keeps no state. */
+  runsAnywhere(functionName: string, operation: string): boolean {
+    const isStateless = this.#functions.get(functionName)?.isStateless === true;
+    return isStateless && !isInternalName(operation);
+  }
+
+  /**
+   * The name of a definition, for `ctx.get` and `ctx.send`.
+   * @throws LatticeError `invalid_argument` for a definition that this node does not have.
+   */
+  nameOf(definition: AnyFunction): string {
+    const name = this.#names.get(definition);
+    if (name !== undefined) return name;
+    throw new LatticeError(
+      "invalid_argument",
+      isFunctionDefinition(definition)
+        ? "the node was started without this function: add it to `functions`"
+        : "ctx.get and ctx.send take a function's definition, not its name",
+    );
+  }
+
+  /** For people. */
+  summary(): readonly FunctionSummary[] {
+    return [...this.#functions.values()].map((registered) => {
+      const { name, isStateless, forClients, shape } = registered;
+      const internal = internalNames(registered);
+      return { name, isStateless, fields: Object.keys(shape), ...forClients, internal };
+    });
+  }
+
+  /** What this node tells others of its functions. @param acksDefault where a function sets none */
+  ofThisNode(acksDefault: Acks): readonly FunctionOfNode[] {
+    return [...this.#functions.values()].map((registered) => ({
+      name: registered.name,
+      ...registered.forClients,
+      internal: internalNames(registered),
+      whenSplit: registered.settings.whenSplit,
+      acks: acksNumber(registered.settings.acks ?? acksDefault),
+      deadlineMs: registered.settings.deadlineMs,
+      stateless: registered.isStateless,
+    }));
+  }
+
+  /**
+   * What clients without the definitions need to know: also what only other nodes have, for a client
+   * need not know which node will run its call.
+   */
+  catalogue(acksDefault: Acks): readonly FunctionListing[] {
+    const listings = new Map<string, FunctionListing>();
+    for (const list of [this.ofThisNode(acksDefault), ...this.#others.lists]) {
+      for (const { internal: _, ...listing } of list) {
+        const known = listings.get(listing.name);
+        listings.set(listing.name, known === undefined ? listing : joined(known, listing));
+      }
+    }
+    return [...listings.values()];
+  }
+
+  #hiddenNames(): ReadonlySet<string> {
+    const lists = [this.ofThisNode("all"), ...this.#others.lists];
+    return new Set(lists.flat().flatMap(({ internal }) => internal));
+  }
+
+  #learnNames(functions: Functions): void {
+    for (const [name, definition] of Object.entries(functions)) this.#names.set(definition, name);
+  }
+}
+
+/** One function, prepared for calls. */
+export interface RegisteredFunction {
+  readonly name: string;
+  readonly shape: Shape;
+  readonly isStateless: boolean;
+  readonly settings: FunctionSettings;
+  readonly code: Code;
+  readonly migrate: AnyMigrate | undefined;
+  readonly index: AnyIndex;
+  /** `undefined`: it has no editors. */
+  readonly documents: DocumentSettings | undefined;
+  /** Those that its handlers may emit. */
+  readonly events: ReadonlyMap<string, StandardSchema>;
+  readonly followers: ReadonlyMap<string, readonly Subscription[]>;
+  readonly handlers: readonly string[];
+  readonly queries: readonly string[];
+  /** Those that clients can call. */
+  readonly forClients: OperationNames;
+  readonly operations: ReadonlyMap<string, RegisteredOperation>;
+}
+
+export interface RegisteredOperation {
+  readonly function: RegisteredFunction;
+  readonly name: string;
+  readonly isQuery: boolean;
+  /** Not written by the user: `run` gets the draft and the turn. */
+  readonly isInternal: boolean;
+  /** False for those that the user marked with `internal`. */
+  readonly isForClients: boolean;
+  readonly run: (ctx: unknown, input: unknown) => unknown;
+  readonly schema: StandardSchema | undefined;
+  /** How many of its last runs in a row were quick, and can be timed together (`TurnMeter`). */
+  quickRuns: number;
+}
+
+export interface FunctionSummary {
+  readonly name: string;
+  readonly isStateless: boolean;
+  /** Of its state. */
+  readonly fields: readonly string[];
+  /** Those that clients can call. */
+  readonly handlers: readonly string[];
+  readonly queries: readonly string[];
+  /** Handlers and queries that only functions can call. */
+  readonly internal: readonly string[];
+}
+
+function registerAll(functions: Functions): ReadonlyMap<string, RegisteredFunction> {
+  const entries = Object.entries(functions);
+  if (entries.length > functionsMax) {
+    throw new LatticeError(
+      "invalid_argument",
+      `a node has at most ${String(functionsMax)} functions, got ${String(entries.length)}`,
+    );
+  }
+  const names = new Map<unknown, string>();
+  for (const [name, definition] of entries) {
+    checkFunctionName(name);
+    checkDefinition(name, definition);
+    const other = names.get(definition);
+    if (other !== undefined) {
+      throw new LatticeError(
+        "invalid_argument",
+        `'${other}' and '${name}' are the same definition: call defineFunction once for each`,
+      );
+    }
+    names.set(definition, name);
+  }
+  const followers = followersAmong(entries);
+  return new Map(entries.map(([name, one]) => [name, register(name, one, followers.get(one)!)]));
+}
+
+function followersAmong(
+  entries: readonly (readonly [string, AnyFunction & Connections])[],
+): ReadonlyMap<AnyFunction, RegisteredFunction["followers"]> {
+  const bySource = new Map(entries.map(([, one]) => [one, new Map<string, Subscription[]>()]));
+  for (const [name, { follows = [] }] of entries) {
+    for (const subscription of follows) {
+      const followers = bySource.get(subscription.event.source());
+      if (followers === undefined) {
+        const what = `${name} follows the event ${subscription.event.name} of a function`;
+        const message = `${what} that the node is started without: add it to \`functions\``;
+        throw new LatticeError("invalid_argument", message);
+      }
+      followers.set(name, [...(followers.get(name) ?? []), subscription]);
+    }
+  }
+  return bySource;
+}
+
+function checkDefinition(name: string, definition: unknown): void {
+  if (isFunctionDefinition(definition)) return;
+  throw new LatticeError(
+    "invalid_argument",
+    `functions.${name} is not a function definition: give it the result of defineFunction({ … })`,
+  );
+}
+
+function checkKinds(name: string, present: Shape, wanted: Shape): void {
+  for (const [field, kind] of Object.entries(wanted)) {
+    const before = present[field];
+    if (before === undefined) continue;
+    const [held, tag] = [tagOf(before, field), tagOf(kind, field)];
+    if (held === tag) continue;
+    throw new LatticeError(
+      "failed_precondition",
+      `${name}.state.${field} has become ${describedTag(tag)}, but holds ${describedTag(held)}: give ` +
+        "the new field another name, or start the cluster anew",
+      { function: name },
+    );
+  }
+}
+
+function register(
+  name: string,
+  definition: AnyFunction & Connections,
+  followers: RegisteredFunction["followers"],
+): RegisteredFunction {
+  const events = new Map<string, StandardSchema>();
+  for (const type of Object.values(definition.events ?? {})) {
+    if (type.schema !== undefined) events.set(type.name, type.schema);
+  }
+  const operations = new Map<string, RegisteredOperation>();
+  const registered: RegisteredFunction = {
+    name,
+    shape: definition.state,
+    isStateless: definition.isStateless,
+    settings: definition.settings,
+    code: { version: definition.settings.version, migrates: definition.migrate !== undefined },
+    migrate: definition.migrate,
+    index: definition.index ?? {},
+    documents: definition.documents,
+    events,
+    followers,
+    handlers: Object.keys(definition.handlers),
+    queries: Object.keys(definition.queries),
+    forClients: {
+      handlers: namesForClients(definition.handlers),
+      queries: namesForClients(definition.queries),
+    },
+    operations,
+  };
+  const add = (name: string, isQuery: boolean, run: Operation): void => {
+    operations.set(name, {
+      ...{ function: registered, name, isQuery, isInternal: false },
+      isForClients: !isMarkedInternal(run) && !isInternalName(name),
+      run: run as RegisteredOperation["run"],
+      schema: schemaOf(run),
+      quickRuns: 0,
+    });
+  };
+  const { handlers, queries, onExpire } = definition;
+  for (const [operation, run] of Object.entries(handlers)) add(operation, false, run);
+  for (const [operation, run] of Object.entries(queries)) add(operation, true, run);
+  if (onExpire !== undefined) add(expireOperation, false, onExpire);
+  return registered;
+}
+
+function namesForClients(operations: Operations): readonly string[] {
+  return Object.keys(operations).filter((name) => !isMarkedInternal(operations[name]));
+}
+
+function internalNames({ handlers, queries, forClients }: RegisteredFunction): readonly string[] {
+  const callable = new Set([...forClients.handlers, ...forClients.queries]);
+  return [...handlers, ...queries].filter((operation) => !callable.has(operation));
+}
+
+/** The first one, with the operations that only the other has. */
+function joined(one: FunctionListing, other: FunctionListing): FunctionListing {
+  const known = new Set([...one.handlers, ...one.queries]);
+  const isNew = (operation: string): boolean => !known.has(operation);
+  return {
+    ...one,
+    handlers: [...one.handlers, ...other.handlers.filter(isNew)],
+    queries: [...one.queries, ...other.queries.filter(isNew)],
+  };
+}
+
+/** Where a deploy is under way, this passes. */
+function elsewhere(functionName: string, what: string, node: NodeId): LatticeError {
+  return new LatticeError(
+    "unavailable",
+    `${what} is not in the functions of this node, but in those of ${node}; nothing took effect: try ` +
+      "again when all nodes run the same version",
+    { function: functionName, retryAfterMs: elsewhereRetryMs },
+  );
+}
+
+function acksNumber(acks: Acks): number {
+  if (typeof acks === "string") return allOwners;
+  return acks === 1 ? 0 : acks;
+}

@@ -1,0 +1,18 @@
+/**
+ * The age of a chain of calls, for wait–die (Rosenkrantz, Stearns, Lewis 1978): when its root call
+ * was first made, and that call's id to break ties. Kept over retries, so that every chain
+ * eventually becomes the oldest.
+ */
+import type { HybridTime } from "../../model/time.ts";
+
+export interface Age {
+  /** 0: none yet. */
+  readonly ageTime: HybridTime;
+  readonly ageId: string;
+}
+
+/** Whether `a` began after `b`. Two calls of one chain have the same age: neither is younger. */
+export function isYounger(a: Age, b: Age): boolean {
+  if (a.ageTime !== b.ageTime) return a.ageTime > b.ageTime;
+  return a.ageId > b.ageId;
+}

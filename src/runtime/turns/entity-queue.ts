@@ -1,0 +1,127 @@
+/**
+ * The turns that wait for one entity, in order of arrival, and the rule that prevents deadlocks.
+ * Two turns that ask each other's entities would wait for ever, and no single chain of calls can
+ * detect that. So a nested call may wait behind other waiting chains only if it is older (wait–die,
+ * see `age.ts`). Then older chains wait for younger ones and never the reverse, so there is no
+ * cycle.
+ */
+import type { EntityName } from "../../model/ids.ts";
+import { isYounger } from "./age.ts";
+import type { Turn } from "./turn.ts";
+
+export class EntityQueue {
+  readonly name: EntityName;
+  /** The turn that holds the entity. */
+  running: Turn | undefined = undefined;
+  readonly #all = new Line();
+  /**
+   * Nested turns only. Since each was allowed to wait behind those before it, the first is the
+   * youngest.
+   */
+  readonly #nested = new Line();
+
+  constructor(name: EntityName) {
+    this.name = name;
+  }
+
+  get waitingCount(): number {
+    return this.#all.count;
+  }
+
+  push(turn: Turn): void {
+    turn.isQueued = true;
+    this.#all.push(turn);
+    if (turn.isNested) this.#nested.push(turn);
+  }
+
+  /** Lets a turn wait before all others: it was the next one, or there are none. */
+  pushFirst(turn: Turn): void {
+    turn.isQueued = true;
+    this.#all.pushFirst(turn);
+    if (turn.isNested) this.#nested.pushFirst(turn);
+  }
+
+  /** Takes the next turn that still waits. */
+  shift(): Turn | undefined {
+    const turn = this.#all.first();
+    if (turn !== undefined) this.drop(turn);
+    return turn;
+  }
+
+  /** Removes a waiting turn. */
+  drop(turn: Turn): void {
+    if (!turn.isQueued) return;
+    turn.isQueued = false;
+    this.#all.left();
+    if (turn.isNested) this.#nested.left();
+  }
+
+  /** Whether `turn`, about to wait here, must be refused instead. */
+  mustNotWait(turn: Turn): boolean {
+    if (!turn.isNested) return false;
+    if (this.running?.isAsking === true && isYounger(turn, this.running)) return true;
+    const oldest = this.#nested.last();
+    return oldest !== undefined && isYounger(turn, oldest);
+  }
+
+  /**
+   * Removes the waiting turns that must be refused because `asking`, which holds the entity, has
+   * started to ask.
+   */
+  takeYounger(asking: Turn): readonly Turn[] {
+    let younger: Turn[] | undefined;
+    for (;;) {
+      const turn = this.#nested.first();
+      if (turn === undefined || !isYounger(turn, asking)) return younger ?? nobody;
+      this.drop(turn);
+      (younger ??= []).push(turn);
+    }
+  }
+}
+
+/**
+ * Turns in order of arrival. A removed turn leaves a gap, which goes when it reaches the front or
+ * when there are too many.
+ */
+class Line {
+  #turns: Turn[] = [];
+  #head = 0;
+  /** Those that still wait. */
+  count = 0;
+
+  push(turn: Turn): void {
+    this.#turns.push(turn);
+    this.count += 1;
+  }
+
+  pushFirst(turn: Turn): void {
+    this.#turns.splice(this.#head, 0, turn);
+    this.count += 1;
+  }
+
+  first(): Turn | undefined {
+    while (this.#turns[this.#head]?.isQueued === false) this.#head += 1;
+    return this.#turns[this.#head];
+  }
+
+  last(): Turn | undefined {
+    if (this.count === 0) return undefined;
+    while (this.#turns.at(-1)?.isQueued === false) this.#turns.pop();
+    return this.#turns.at(-1);
+  }
+
+  left(): void {
+    this.count -= 1;
+    if (this.count === 0) {
+      this.#turns.length = 0;
+      this.#head = 0;
+    }
+    if (this.#turns.length <= unusedMax + 2 * this.count) return;
+    this.#turns = this.#turns.slice(this.#head).filter((turn) => turn.isQueued);
+    this.#head = 0;
+  }
+}
+
+const nobody: readonly Turn[] = [];
+/** Fewer gaps are not worth removing. */
+const unusedMax = 64;

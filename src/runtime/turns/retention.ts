@@ -1,0 +1,23 @@
+/** How long an entity remembers that a call ran: as long as the call may be repeated. */
+import type { CallTerms } from "../../model/call-metadata.ts";
+import { outboxSender } from "../outbox/outbox-caller.ts";
+
+/**
+ * How long after its end a call with an idempotency key may be repeated, by anybody who has the
+ * key.
+ */
+export const idempotencyKeyMs = 10 * 60 * 1_000;
+/**
+ * A call from an outbox is repeated until its sender knows that it arrived, and then the target is
+ * told. If nobody tells it, because the sender's node died in between, the target remembers the
+ * call for this long after its end.
+ */
+export const untoldSendMs = 24 * 60 * 60 * 1_000;
+
+/** Until when the call may be repeated, in milliseconds of the cluster's time. */
+export function comesUntil({ caller, number, path, endsAt, outbox }: CallTerms): number {
+  if (outbox) return endsAt + untoldSendMs;
+  // Calls made on behalf of an outbox call are repeated with it.
+  const isLasting = number === 0 || (path !== "" && outboxSender(caller) !== undefined);
+  return isLasting ? endsAt + idempotencyKeyMs : endsAt;
+}

@@ -1,0 +1,50 @@
+/** The rules for turns that run in a session, or as a linearizable read. */
+import type { SeenMark } from "../../model/log-position.ts";
+import type { Turn } from "./turn.ts";
+import type { TurnServices } from "./turn-services.ts";
+
+const nothingSeen: readonly SeenMark[] = Object.freeze([]);
+
+/**
+ * Whether an answer without a commit needs proof that this node still led when the call arrived.
+ * Also for calls made by a session's call, because they do not know what the session has seen of
+ * the partition.
+ */
+export function mustBeFresh({ request, operation }: Turn): boolean {
+  const { readFrom, inSession, chain } = request.terms;
+  if (readFrom === "linearizable" && operation.isQuery) return true;
+  return inSession && chain.length > 0;
+}
+
+/**
+ * Called before a query whose answer is compared with those of other owners: notes the position of
+ * the copy.
+ */
+export function noteStanding(turn: Turn, { store }: TurnServices): void {
+  const { request, operation } = turn;
+  if (operation.isQuery && request.terms.readFrom === 1)
+    turn.standing = store.standingOf(request.address);
+}
+
+/**
+ * What the answer shows, for the session of the call. An answer that is compared with those of
+ * other owners starts with the position of its copy, and that of its owner set.
+ */
+export function seenBy(turn: Turn, services: TurnServices): readonly SeenMark[] {
+  const { standing } = turn;
+  if (standing === undefined) return seenInSession(turn, services);
+  const { partition } = turn.request.address;
+  return [
+    { partition, mark: standing.shown },
+    { partition, mark: standing.ownersSetAt },
+    ...seenInSession(turn, services),
+  ];
+}
+
+function seenInSession(turn: Turn, { store }: TurnServices): readonly SeenMark[] {
+  const { address, terms } = turn.request;
+  if (!terms.inSession) return nothingSeen;
+  const mark = store.markOf(address);
+  if (mark === undefined) return turn.seenByAsks;
+  return [{ partition: address.partition, mark }, ...turn.seenByAsks];
+}

@@ -1,0 +1,87 @@
+/**
+ * The store of functions without state: one empty entity that is served on every node and never has
+ * to be waited for.
+ */
+import { assert } from "../../model/assert.ts";
+import type { Acks } from "../../model/acks.ts";
+import type { HybridTime } from "../../model/time.ts";
+import { Entity } from "../../state/entity.ts";
+import type { EntityAddress, OpenEntity } from "./entity-address.ts";
+import type { Confirmed, Release, Store } from "./ports.ts";
+
+const done: Release = { type: "ok", copies: 0, synced: false, degraded: false };
+
+export class StatelessStore implements Store {
+  readonly #store: Pick<Store, "timeAt">;
+  readonly #nothing: OpenEntity = {
+    entity: Entity.create("(stateless)"),
+    writer: 1,
+    usedUp: 0,
+    degraded: false,
+    horizon: 0,
+    copiesMax: Infinity,
+    leadership: {},
+  };
+
+  /** Its calls are not remembered. */
+  readonly remembersMore = true;
+
+  fullOwner(): undefined {
+    return undefined;
+  }
+
+  used(): void {
+    return;
+  }
+
+  /** @param store provides the time */
+  constructor(store: Pick<Store, "timeAt">) {
+    this.#store = store;
+  }
+
+  open(): OpenEntity {
+    return this.#nothing;
+  }
+
+  openCopy(): OpenEntity {
+    return this.#nothing;
+  }
+
+  /** There is nothing that a session could have seen. */
+  hasSeen(): boolean {
+    return true;
+  }
+
+  markOf(): undefined {
+    return undefined;
+  }
+
+  commit(): void {
+    assert(false, "a function without state has made a change");
+  }
+
+  writesDisks(): boolean {
+    return true;
+  }
+
+  confirm(_address: EntityAddress, _acks: Acks, turn: Confirmed): void {
+    turn.released(done);
+  }
+
+  confirmTerm(_address: EntityAddress, _acks: Acks, turn: Confirmed): void {
+    turn.released(done);
+  }
+
+  standingOf(): undefined {
+    return undefined;
+  }
+
+  /** Not a stamp, because a node serves such functions before it knows the cluster's time. */
+  hybridTime(now: number): HybridTime {
+    return this.#store.timeAt(now);
+  }
+
+  timeAt(now: number): HybridTime {
+    return this.#store.timeAt(now);
+  }
+}

@@ -1,0 +1,282 @@
+/**
+ * The errors of turns. Each states the entity and operation, what happened, whether anything took
+ * effect, and what to do.
+ */
+import { refusalCodes } from "../../definition/contexts.ts";
+import { isError } from "../../model/any-realm.ts";
+import { DataError } from "../../model/data-error.ts";
+import { afterEffects, LatticeError, ofCall } from "../../model/error.ts";
+import type { ErrorCode, ErrorDetails } from "../../model/error.ts";
+import type { NodeId } from "../../model/ids.ts";
+import { limits } from "../../model/limits.ts";
+import type { Logger } from "../../platform/platform.ts";
+import type { TurnOutcome } from "./ports.ts";
+import type { Turn } from "./turn.ts";
+
+/** About as long as a queue takes to move. */
+const overloadRetryMs = 100;
+/** Memory does not become free in a moment. */
+const memoryRetryMs = 10_000;
+const nothing = "nothing took effect";
+
+export const degradedOffered: TurnOutcome = { type: "degraded_offered" };
+
+export function failed(error: LatticeError): TurnOutcome {
+  return { type: "failed", error };
+}
+
+/** The same outcome; the error of a failure says which call it is about, and admits what its asks did. */
+export function named(turn: Turn, outcome: TurnOutcome): TurnOutcome {
+  if (outcome.type !== "failed") return outcome;
+  const error = turn.mayHaveChangedOthers ? afterEffects(outcome.error) : outcome.error;
+  return failed(ofCall(error, turn.callId));
+}
+
+export function turnError(
+  turn: Turn,
+  code: ErrorCode,
+  what: string,
+  details: ErrorDetails = {},
+): LatticeError {
+  const { functionName, key } = turn.request.address;
+  return new LatticeError(code, `${turn.label}: ${what}`, {
+    function: functionName,
+    key,
+    call: turn.callId,
+    ...details,
+  });
+}
+
+export function notServed(turn: Turn): LatticeError {
+  return turnError(turn, "unavailable", `this node does not serve the key now; ${nothing}`);
+}
+
+export function moving(turn: Turn, retryAfterMs: number): LatticeError {
+  const why = "the key is about to move to another node";
+  return turnError(turn, "unavailable", `${why}; ${nothing}`, { retryAfterMs });
+}
+
+export function splitRefused(turn: Turn): LatticeError {
+  const isDurable = turn.acks === "durable";
+  const what = isDurable ? "the call is to be durable" : 'whenSplit is "refuse"';
+  const why = `no majority of the owners is reachable and ${what}`;
+  return turnError(turn, "unavailable", `${why}; ${nothing}, try again later`);
+}
+
+export function behindSession(turn: Turn): LatticeError {
+  const why = "this node no longer leads the key: the session has already seen a newer state";
+  return turnError(turn, "unavailable", `${why}; ${nothing}, try again`);
+}
+
+export function degradedInSession(turn: Turn): LatticeError {
+  const why = "no majority of the owners is reachable, and a session is never served without one";
+  return turnError(turn, "unavailable", `${why}; ${nothing}, try again later`);
+}
+
+export function unconfirmable(turn: Turn): LatticeError {
+  const why = "no majority of the owners is reachable to confirm a linearizable read";
+  return turnError(turn, "unavailable", `${why}; ${nothing}, try again later`);
+}
+
+export function tooFewCopies(turn: Turn, possible: number, wanted: number): LatticeError {
+  const copies = `${String(wanted)} copies are required, but only ${String(possible)} are possible`;
+  const advice = "start more nodes, or leave strictAcks out";
+  return turnError(turn, "unavailable", `${copies}; ${nothing}: ${advice}`);
+}
+
+export function tooFewDisks(turn: Turn): LatticeError {
+  const why = "it is to be durable, but fewer than a majority of the owners can write to a disk";
+  const advice = "give each node a data folder (dataDir), and see the status of the cluster";
+  return turnError(turn, "unavailable", `${why}; ${nothing}: ${advice}`);
+}
+
+export function leadershipEnded(turn: Turn): LatticeError {
+  const why = "this node stopped serving the key while the handler ran";
+  return turnError(turn, "unavailable", `${why}; ${nothing}, try again`);
+}
+
+export function unstableAnswer(turn: Turn, message: string): LatticeError {
+  const why = `its answer depends on changes that may be lost (${message})`;
+  return turnError(turn, "unavailable", `${why}; ${nothing}, try again`);
+}
+
+export function numberReused(turn: Turn): LatticeError {
+  return turnError(
+    turn,
+    "invalid_argument",
+    "the same call number or idempotency key was used before with another operation or input",
+  );
+}
+
+export function answeredLongAgo(turn: Turn): LatticeError {
+  const why = "a late duplicate of a call that its caller already has the answer to";
+  return turnError(turn, "failed_precondition", `${why}; it was not run again`);
+}
+
+export function timerNotDue(turn: Turn): LatticeError {
+  const why = "its timer has already fired, was cancelled or replaced, or is not due yet";
+  return turnError(turn, "aborted", `${why}; ${nothing}`);
+}
+
+export function expiryFailed(turn: Turn, outcome: TurnOutcome): LatticeError {
+  const error = outcome.type === "failed" ? outcome.error : undefined;
+  const why = `the key has expired, and its onExpire, which comes first, has failed`;
+  return turnError(turn, "unavailable", `${why}; ${nothing}, try again`, {
+    retryAfterMs: overloadRetryMs,
+    ...(error === undefined ? {} : { cause: error }),
+  });
+}
+
+export function cannotRemember(turn: Turn): LatticeError {
+  const why = "this node has no memory left to remember results for retries";
+  return turnError(turn, "overloaded", `${why}; ${nothing}, try again later`, {
+    retryAfterMs: 1_000,
+  });
+}
+
+export function noRoom(turn: Turn, node: NodeId): LatticeError {
+  const why = `${node} is short of memory, and takes no new keys`;
+  const advice = "give the nodes more memory, or start more of them";
+  return turnError(turn, "overloaded", `${why}; ${nothing}: ${advice}`, {
+    retryAfterMs: memoryRetryMs,
+  });
+}
+
+export function entityOverloaded(turn: Turn): LatticeError {
+  const why = `${String(limits.entityQueueMax)} calls already wait for this key`;
+  return turnError(turn, "overloaded", `${why}; ${nothing}`, { retryAfterMs: overloadRetryMs });
+}
+
+export function nodeOverloaded(turn: Turn): LatticeError {
+  const why = `${String(limits.callsPerNodeMax)} calls are in flight on this node`;
+  return turnError(turn, "overloaded", `${why}; ${nothing}`, { retryAfterMs: overloadRetryMs });
+}
+
+export function mustNotWait(turn: Turn): LatticeError {
+  const why = "it would have to wait behind an older chain of calls";
+  return turnError(turn, "aborted", `${why}; ${nothing}, try again with the same age`);
+}
+
+export function expired(turn: Turn): LatticeError {
+  if (turn.phase === "waiting") {
+    return turnError(
+      turn,
+      "deadline_exceeded",
+      `it timed out while waiting for its turn; ${nothing}`,
+    );
+  }
+  return turnError(
+    turn,
+    "deadline_exceeded",
+    `the ${turn.operation.isQuery ? "query" : "handler"} did not end in time and was aborted; ` +
+      nothing,
+  );
+}
+
+export function cancelled(turn: Turn): LatticeError {
+  return turnError(turn, "cancelled", `cancelled by its caller; ${nothing}`);
+}
+
+export function unconfirmed(turn: Turn): LatticeError {
+  const why = `it ran, but too few copies confirmed it in time`;
+  return turnError(turn, "indeterminate", `${why}; its outcome is unknown`);
+}
+
+export function stopped(turn: Turn): LatticeError {
+  return turnError(turn, "unavailable", `this node is stopping; ${nothing}, try another node`);
+}
+
+/**
+ * The error if `ctx.state` or another member of the context refused a value, which often comes from
+ * the input. The path may reveal state, so callers see it only under the same rule as other errors
+ * of a handler.
+ */
+export function dataRefused(turn: Turn, thrown: DataError, exposeErrors: boolean): LatticeError {
+  const { code, message, problem } = thrown;
+  return exposeErrors
+    ? turnError(turn, code, message, { cause: thrown })
+    : turnError(turn, code, problem);
+}
+
+/** What a handler threw, as its caller may see it. */
+export function handlerError(turn: Turn, thrown: unknown, exposeErrors: boolean): LatticeError {
+  const what = turn.operation.isQuery ? "the query" : "the handler";
+  const message = exposeErrors
+    ? `${what} threw: ${messageOf(thrown)}`
+    : `${what} failed; the log of its node says why (exposeErrors tells callers)`;
+  return turnError(turn, "handler_error", message, exposeErrors ? { cause: thrown } : {});
+}
+
+/** The line that is logged for what a handler threw. */
+export function logMessageOf(thrown: unknown): string {
+  const message = "a handler or query failed";
+  const code = DataError.is(thrown) ? undefined : codeOf(thrown);
+  if (code !== "too_large" && !refusalCodes.some((refusal) => refusal === code)) return message;
+  const passed = code === "too_large" ? '"invalid_argument"' : "error.code";
+  const advice = `catch the error and call ctx.fail(${passed}, error.message, error.data)`;
+  return `${message} with ${code!}, which its caller sees as handler_error; to pass it on, ${advice}`;
+}
+
+function codeOf(thrown: unknown): ErrorCode | undefined {
+  try {
+    return thrown instanceof LatticeError ? thrown.code : undefined;
+  } catch {
+    // Looking at what user code threw may throw again.
+    return undefined;
+  }
+}
+
+/**
+ * `migrate` could not bring the state up from version `from`. What was sent and timers are kept for a
+ * version that can; others are told at once.
+ */
+export function migrationFailed(
+  turn: Turn,
+  from: number,
+  thrown: unknown,
+  exposeErrors: boolean,
+): LatticeError {
+  const { request, operation } = turn;
+  const isKept = request.terms.outbox || request.timer !== undefined;
+  const { version } = operation.function.settings;
+  const steps = `from version ${String(from)} to ${String(version)}`;
+  const why = DataError.is(thrown) ? thrown.problem : messageOf(thrown);
+  const what =
+    exposeErrors || DataError.is(thrown)
+      ? `migrate ${steps} failed: ${why}`
+      : `migrate ${steps} failed; the log of its node says why (exposeErrors tells callers)`;
+  return turnError(turn, isKept ? "unavailable" : "handler_error", `${what}; ${nothing}`, {
+    ...(exposeErrors ? { cause: thrown } : {}),
+  });
+}
+
+/**
+ * Logs what user code threw. Reading that value may throw again, which must not affect anything
+ * else.
+ */
+export function logThrown(logger: Pick<Logger, "warn">, message: string, thrown: unknown): void {
+  try {
+    logger.warn(message, { error: thrown });
+  } catch {
+    logger.warn(message, { error: unpresentable });
+  }
+}
+
+const messageLengthMax = 1_024;
+const unpresentable = "a value that throws when it is read";
+
+function messageOf(thrown: unknown): string {
+  try {
+    // Its type may be wrong at run time.
+    const message: unknown = isError(thrown) ? thrown.message : textOf(thrown);
+    const text = String(message);
+    return text.length > messageLengthMax ? `${text.slice(0, messageLengthMax)}…` : text;
+  } catch {
+    return unpresentable;
+  }
+}
+
+function textOf(thrown: unknown): string {
+  if (typeof thrown === "string") return thrown;
+  return thrown === null || typeof thrown !== "object" ? String(thrown) : "an object";
+}

@@ -1,0 +1,579 @@
+/**
+ * Runs one turn whose time has come: checks whether it may run here, answers retries from the
+ * dedupe table, runs the operation on a draft, commits, and waits for replication.
+ *
+ * Almost every call is a synchronous operation on a store that answers at once: that path ends
+ * before `begin` returns, without a promise or a timer.
+ */
+import { operationNotFound } from "../../definition/calling/handle.ts";
+import { applySchema } from "../../definition/handler.ts";
+import type { Acks } from "../../model/acks.ts";
+import { isThenable } from "../../model/any-realm.ts";
+import { whenSplitFor } from "../../model/call-metadata.ts";
+import { DataError } from "../../model/data-error.ts";
+import { LatticeError } from "../../model/error.ts";
+import { limits } from "../../model/limits.ts";
+import { hybridTimeToMs, type HybridTime } from "../../model/time.ts";
+import { checkOptionalValue } from "../../model/value-check.ts";
+import type { Value } from "../../model/value.ts";
+import type { Logger } from "../../platform/platform.ts";
+import type { StateCommit } from "../../state/commit.ts";
+import { Draft } from "../../state/draft.ts";
+import { callDigest, okOutcome } from "../../state/envelope/outcome.ts";
+import type { Outcome } from "../../state/envelope/outcome.ts";
+import type { EntityTimer } from "../../state/envelope/timers.ts";
+import type { OpenEntity } from "./entity-address.ts";
+import { eventInput } from "../../features/events/operations.ts";
+import { pump } from "../../features/events/pump.ts";
+import { clusterMs } from "../../features/expiry/expiry.ts";
+import { isInternalName } from "../registry/internal-name.ts";
+import type { Release, TurnOutcome } from "./ports.ts";
+import { adoptOperation } from "../../features/backup/adopt-operation.ts";
+import { expireOperation } from "../registry/registry.ts";
+import { migrate } from "../../features/migration/migration.ts";
+import { comesUntil } from "./retention.ts";
+import { mustBeFresh, noteStanding, seenBy } from "./session-turn.ts";
+import type { Turn, TurnPhase } from "./turn.ts";
+import { TurnContext } from "../context/turn-context.ts";
+import * as failures from "./turn-failures.ts";
+import { failed } from "./turn-failures.ts";
+import { turnLogger } from "./turn-log.ts";
+import type { TurnMeter } from "../metering/turn-meter.ts";
+import type { TurnServices } from "./turn-services.ts";
+import { checkUnsaved } from "./unsaved-changes.ts";
+
+/** What the runner reports about its turns. */
+export interface TurnEnds {
+  /** The turn is over; called once. */
+  settle(turn: Turn, outcome: TurnOutcome): void;
+  /** It has run, and waits for replication. */
+  isConfirming(turn: Turn): void;
+  /** Lets this timer run before the turn, which `begin` then starts again. */
+  expireFirst(turn: Turn, timer: EntityTimer): void;
+  /** Measures parts of a turn that run outside `begin`, `complete` and `fail`. */
+  readonly meter: Pick<TurnMeter, "run" | "failures">;
+}
+
+export class TurnRunner {
+  readonly #services: TurnServices;
+  readonly #ends: TurnEnds;
+
+  constructor(services: TurnServices, ends: TurnEnds) {
+    this.#services = services;
+    this.#ends = ends;
+  }
+
+  /**
+   * Starts a turn. Returns a promise if the operation is asynchronous: pass its end to `complete`
+   * or `fail`. Otherwise the entity is free again. @param now of the monotonic clock
+   */
+  begin(turn: Turn, now: number): Promise<unknown> | undefined {
+    turn.phase = "running";
+    try {
+      const { store } = this.#services;
+      const open = openFor(turn, this.#services);
+      if (open === undefined) {
+        this.#ends.settle(turn, failed(failures.notServed(turn)));
+        return undefined;
+      }
+      const refusal = refusalTo(turn, open, this.#services);
+      if (refusal !== undefined) {
+        this.#ends.settle(turn, refusal);
+        return undefined;
+      }
+      // A query makes no stamp, because a node answers some before it knows the cluster's time.
+      const { isQuery } = turn.operation;
+      const hybridTime = isQuery ? store.timeAt(now) : store.hybridTime(now);
+      if (turn.isProtected && this.#hasAnswer(turn, open, hybridTime)) return undefined;
+      const hasExpired = this.#hasExpired(turn, open);
+      if (hasExpired ? this.#mustWait(turn, open) : this.#hasNoRoom(turn, open)) return undefined;
+      turn.leadership = open.leadership;
+      turn.heldBy = open.heldBy ?? 0;
+      noteStanding(turn, this.#services);
+      turn.draft = draftOf(turn, open, hybridTime, hasExpired);
+      this.#bringUp(turn, open);
+      const result = this.#run(turn);
+      // It may have caused its own cancellation.
+      if (!isInPhase(turn, "running")) return undefined;
+      if (isThenable(result)) return Promise.resolve(result);
+      this.#finish(turn, result);
+    } catch (error) {
+      this.fail(turn, error);
+    }
+    return undefined;
+  }
+
+  /** The promise of an operation was fulfilled. */
+  complete(turn: Turn, result: unknown): void {
+    if (turn.phase !== "running") return;
+    try {
+      const { store } = this.#services;
+      if (turn.heldBy === 0 && store.open(turn.request.address)?.leadership !== turn.leadership) {
+        turn.revoke();
+        this.#ends.settle(turn, failed(failures.leadershipEnded(turn)));
+        return;
+      }
+      this.#finish(turn, result);
+    } catch (error) {
+      this.fail(turn, error);
+    }
+  }
+
+  /** The operation threw, or what it returned cannot be used. Nothing of it takes effect. */
+  fail(turn: Turn, thrown: unknown): void {
+    if (turn.phase !== "running") return;
+    turn.revoke();
+    const error = this.#errorOf(turn, thrown);
+    if (error.retryable || error.indeterminate || !turn.hasRun) {
+      this.#ends.settle(turn, failed(error));
+      return;
+    }
+    try {
+      this.#confirmFailure(turn, error);
+    } catch (second) {
+      // Nothing was committed, so the first failure is still correct.
+      this.#log(turn).error("a failed turn could not be confirmed", { error: second });
+      this.#ends.settle(turn, failed(error));
+    }
+  }
+
+  /** Whether the turn sees nothing of its entity, because that has expired. */
+  #hasExpired({ operation }: Turn, { entity }: OpenEntity): boolean {
+    const { expireAt = Infinity } = entity;
+    if (expireAt === Infinity || isInternalName(operation.name)) return false;
+    return expireAt <= clusterMs(this.#services);
+  }
+
+  /**
+   * Lets `onExpire` run before a call that would begin an expired entity anew. Without a majority that
+   * waits, like all timers, and calls do not.
+   */
+  #mustWait(turn: Turn, { entity, degraded }: OpenEntity): boolean {
+    const { operation, request, isAfterExpiry } = turn;
+    const isCall = !operation.isQuery && request.timer === undefined;
+    if (!isCall || degraded || isAfterExpiry) return false;
+    if (!operation.function.operations.has(expireOperation)) return false;
+    const timer = entity.expiryTimer(expireOperation);
+    if (timer !== undefined) this.#ends.expireFirst(turn, timer);
+    return timer !== undefined;
+  }
+
+  /** Brings older state up to the version of the function, in the same commit as what the turn does. */
+  #bringUp(turn: Turn, { entity }: OpenEntity): void {
+    const { isInternal, function: registered } = turn.operation;
+    if (registered.migrate === undefined || isInternal) return;
+    const from = turn.draft!.outdatedSince;
+    if (from === undefined) return;
+    // Whether it fails depends on the state, as with a handler.
+    turn.hasRun = true;
+    try {
+      migrate(turn.draft!, entity, turn.operation.function);
+    } catch (error) {
+      failures.logThrown(this.#log(turn), "migrate failed", error);
+      const { exposeErrors } = this.#services.settings;
+      const told = failures.migrationFailed(turn, from, error, exposeErrors);
+      this.#ends.meter.failures.threw(told, error);
+      throw turn.refuse(told);
+    }
+  }
+
+  /** Refuses a call that would make a new key where an owner has no memory for it. */
+  #hasNoRoom(turn: Turn, { entity }: OpenEntity): boolean {
+    const { operation, request } = turn;
+    if (operation.isQuery || entity.stateBytes > 0) return false;
+    if (isInternalName(operation.name) && operation.name !== adoptOperation) return false;
+    const node = this.#services.store.fullOwner(request.address, operation.function.settings.cache);
+    if (node === undefined) return false;
+    this.#ends.settle(turn, failed(failures.noRoom(turn, node)));
+    return true;
+  }
+
+  /** Answers a call that has run before, or that must not run. */
+  #hasAnswer(turn: Turn, open: OpenEntity, now: HybridTime): boolean {
+    const { request } = turn;
+    const { operation, input, terms } = request;
+    const known = open.entity.dedupe.lookup(dedupeName(turn), terms, request);
+    if (known.type === "forgotten") {
+      // An outbox sends in order, so below its highest number everything has taken effect.
+      if (terms.outbox) this.#answer(turn, okOutcome(noBytes));
+      else this.#ends.settle(turn, failed(failures.answeredLongAgo(turn)));
+      return true;
+    }
+    if (known.type === "hit") {
+      if (known.digest === callDigest(operation, input, terms.principal))
+        this.#answer(turn, known.outcome);
+      else this.#ends.settle(turn, failed(failures.numberReused(turn)));
+      return true;
+    }
+    if (terms.endsAt < open.horizon) {
+      const time = Math.max(hybridTimeToMs(now), open.horizon + limits.horizonLagMs);
+      this.#ends.settle(turn, { type: "late", time });
+      return true;
+    }
+    if (!this.#services.store.remembersMore) {
+      this.#ends.settle(turn, failed(failures.cannotRemember(turn)));
+      return true;
+    }
+    return false;
+  }
+
+  /** Answers a retry once the effect of its first run is confirmed. */
+  #answer(turn: Turn, outcome: Outcome): void {
+    if (outcome.type === "ok") {
+      if (outcome.seen !== undefined) turn.noteSeen(outcome.seen);
+      this.#release(turn, outcome.value, undefined, true);
+      return;
+    }
+    const data = outcome.data.length === 0 ? undefined : this.#services.values.decode(outcome.data);
+    const { functionName, key } = turn.request.address;
+    const { code, message } = outcome;
+    const details = { function: functionName, key, call: turn.callId, data };
+    this.#releaseFailure(turn, new LatticeError(code, message, details), undefined);
+  }
+
+  #run(turn: Turn): unknown {
+    const { operation } = turn;
+    if (turn.request.timer !== undefined) takeTimer(turn, clusterMs(this.#services));
+    if (operation.isInternal) return operation.run(turn.draft, turn);
+    const bytes = turn.request.terms.outbox ? eventInput(turn, this.#services) : turn.request.input;
+    if (bytes === undefined) return undefined;
+    const context = new TurnContext(turn, this.#services);
+    const input = this.#input(turn, bytes);
+    if (isThenable(input)) {
+      return Promise.resolve(input).then(
+        (checked) => {
+          turn.hasRun = true;
+          return this.#ends.meter.run(turn, () => runOperation(turn, context, checked));
+        },
+        (error: unknown) => {
+          throw refusalOf(turn, error);
+        },
+      );
+    }
+    turn.hasRun = true;
+    return runOperation(turn, context, input);
+  }
+
+  #input(turn: Turn, input: Uint8Array): unknown {
+    const { schema } = turn.operation;
+    try {
+      const value = input.length === 0 ? undefined : this.#services.values.decode(input);
+      return schema === undefined ? value : applySchema(schema, value);
+    } catch (error) {
+      throw refusalOf(turn, error);
+    }
+  }
+
+  #finish(turn: Turn, result: unknown): void {
+    const { operation } = turn;
+    const draft = turn.draft!;
+    if (operation.isQuery) {
+      const value = this.#encodeResult(turn, result);
+      turn.revoke();
+      this.#release(turn, value, undefined, false);
+      return;
+    }
+    checkUnsaved(turn, this.#services);
+    const value = this.#encodeResult(turn, result);
+    let commit: StateCommit | undefined;
+    try {
+      const { ttlMs } = operation.function.settings;
+      if (ttlMs !== undefined) draft.keepUntil(Math.ceil(clusterMs(this.#services) + ttlMs));
+      if (turn.isProtected) {
+        // The answer to an outbox carries no value, so none is kept for its retries.
+        const kept = turn.request.terms.outbox ? noBytes : value;
+        draft.recordResult(recordOf(turn, okOutcome(kept, turn.seenByAsks)));
+      }
+      if (draft.usesFeed) pump(turn, this.#services);
+      const { settings } = this.#services;
+      const hasEditors = operation.function.documents !== undefined;
+      commit = draft.finish(hasEditors ? { ...settings, hasEditors } : settings);
+    } catch (error) {
+      throw refusalOf(turn, error);
+    }
+    turn.revoke();
+    this.#release(turn, value, commit, false);
+  }
+
+  #encodeResult(turn: Turn, result: unknown): Uint8Array {
+    if (result === undefined) return noBytes;
+    try {
+      const value = checkOptionalValue(result, "result") as Value;
+      const bytes = this.#services.values.encode(value);
+      if (bytes.length <= limits.clientPayloadBytesMax) return bytes;
+    } catch (error) {
+      throw refusalOf(turn, error);
+    }
+    const most = `${String(limits.clientPayloadBytesMax)} bytes`;
+    throw turn.refuse(failures.turnError(turn, "too_large", `its result is above ${most}`));
+  }
+
+  /** Commits, or just confirms what was seen, and answers when enough copies hold it. */
+  #release(
+    turn: Turn,
+    value: Uint8Array,
+    commit: StateCommit | undefined,
+    fromDedupe: boolean,
+  ): void {
+    const hasCommit = commit !== undefined;
+    turn.answer = { value, error: undefined, fromDedupe, hasCommit };
+    this.#hold(turn, commit);
+  }
+
+  /** A refusal depends on what the handler saw, so it too is sent only once that is confirmed. */
+  #releaseFailure(turn: Turn, error: LatticeError, commit: StateCommit | undefined): void {
+    const hasCommit = commit !== undefined;
+    turn.answer = { value: noBytes, error, fromDedupe: false, hasCommit };
+    this.#hold(turn, commit);
+  }
+
+  /**
+   * The failure of a retry is recorded, because an earlier attempt may still be in flight and must
+   * not take effect after its caller was told that it failed.
+   */
+  #confirmFailure(turn: Turn, error: LatticeError): void {
+    let commit: StateCommit | undefined;
+    const { store, platform } = this.#services;
+    const open = turn.heldBy > 0 ? undefined : store.open(turn.request.address);
+    if (turn.heldBy === 0 && open?.leadership !== turn.leadership) {
+      this.#ends.settle(turn, failed(failures.leadershipEnded(turn)));
+      return;
+    }
+    if (open !== undefined && turn.isProtected && turn.request.retry && !turn.operation.isQuery) {
+      const draft = draftOf(turn, open, store.hybridTime(platform.clock.now()));
+      const { code, message } = error;
+      const data =
+        error.data === undefined ? noBytes : this.#services.values.encode(error.data as Value);
+      draft.recordResult(recordOf(turn, { type: "failed", code, message, data }));
+      commit = draft.finish(this.#services.settings);
+    }
+    this.#releaseFailure(turn, error, commit);
+  }
+
+  #hold(turn: Turn, commit: StateCommit | undefined): void {
+    const { store } = this.#services;
+    const { address } = turn.request;
+    turn.phase = "confirming";
+    try {
+      if (commit !== undefined) store.commit(address, commit, this.#commitAcks(turn), turn);
+      else if (turn.heldBy > 0)
+        turn.released({ type: "ok", copies: turn.heldBy, synced: false, degraded: false });
+      else if (mustBeFresh(turn)) store.confirmTerm(address, this.#confirmAcks(turn), turn);
+      else store.confirm(address, this.#confirmAcks(turn), turn);
+    } catch (error) {
+      this.#log(turn).error("a turn could not be committed", { error });
+      this.#end(turn, indeterminate(turn, "its commit failed; its outcome is unknown"));
+    }
+    const { isInternal, function: registered } = turn.operation;
+    if (registered.settings.cache && !isInternal && turn.heldBy === 0) store.used(address);
+    if (isInPhase(turn, "confirming")) this.#ends.isConfirming(turn);
+  }
+
+  /** Enough copies hold what the turn did or saw, or the outcome is unknown. */
+  released(turn: Turn, release: Release): void {
+    const { answer } = turn;
+    if (answer === undefined) return;
+    const { value, error, fromDedupe, hasCommit } = answer;
+    if (release.type === "ok") {
+      const { copies, synced, degraded } = release;
+      if (error !== undefined) this.#end(turn, failed(error));
+      else
+        this.#end(turn, {
+          type: "ok",
+          value,
+          copies,
+          synced,
+          degraded,
+          fromDedupe,
+          seen: seenBy(turn, this.#services),
+        });
+      if (turn.hasAfterCommit && error === undefined) this.#runAfterCommit(turn);
+    } else if (hasCommit || (error === undefined && !turn.operation.isQuery)) {
+      this.#end(turn, indeterminate(turn, unconfirmed));
+    } else {
+      this.#end(turn, failed(failures.unstableAnswer(turn, "not confirmed in time")));
+    }
+  }
+
+  /**
+   * `acks: 1` only concerns the call's own change: what it shows of others' changes must still be
+   * confirmed.
+   */
+  #confirmAcks(turn: Turn): Acks {
+    return turn.acks === 1 ? this.#services.settings.acksDefault : this.#commitAcks(turn);
+  }
+
+  /** Queries and what was sent do not need disks: durable is for them what can be had. */
+  #commitAcks(turn: Turn): Acks {
+    const { store, settings } = this.#services;
+    const { acks, operation, request } = turn;
+    const isModest = acks === "durable" && (operation.isQuery || request.terms.outbox);
+    return isModest && !store.writesDisks(request.address) ? settings.acksDefault : acks;
+  }
+
+  #end(turn: Turn, outcome: TurnOutcome): void {
+    if (turn.phase === "confirming") this.#ends.settle(turn, outcome);
+  }
+
+  #runAfterCommit(turn: Turn): void {
+    for (const run of turn.afterCommit) {
+      try {
+        const result: unknown = this.#ends.meter.run(turn, run);
+        if (!isThenable(result)) continue;
+        Promise.resolve(result).catch((error: unknown) => {
+          failures.logThrown(this.#log(turn), "ctx.afterCommit failed", error);
+        });
+      } catch (error) {
+        failures.logThrown(this.#log(turn), "ctx.afterCommit failed", error);
+      }
+    }
+  }
+
+  /** The error for the caller, given what was thrown. */
+  #errorOf(turn: Turn, thrown: unknown): LatticeError {
+    if (turn.isRefusal(thrown)) return thrown;
+    if (!turn.hasRun && thrown instanceof LatticeError) return thrown;
+    if (turn.isPassable(thrown)) {
+      const code = thrown.code === "not_owner" ? "unavailable" : thrown.code;
+      const { indeterminate: unknown, retryAfterMs } = thrown;
+      return failures.turnError(turn, code, thrown.message, {
+        indeterminate: unknown,
+        ...(retryAfterMs === undefined ? {} : { retryAfterMs }),
+        cause: thrown,
+      });
+    }
+    const { exposeErrors } = this.#services.settings;
+    const error = DataError.is(thrown)
+      ? failures.dataRefused(turn, thrown, exposeErrors)
+      : failures.handlerError(turn, thrown, exposeErrors);
+    failures.logThrown(this.#log(turn), failures.logMessageOf(thrown), thrown);
+    this.#ends.meter.failures.threw(error, thrown);
+    return error;
+  }
+
+  #log(turn: Turn): Logger {
+    return turnLogger(turn, this.#services.platform.logger);
+  }
+}
+
+const noBytes = new Uint8Array(0);
+const unconfirmed =
+  "it ran, but too few copies confirmed it in time: its outcome is unknown; a protected retry is safe";
+
+/** The state that this node leads, or a follower's copy for a query that any owner can answer. */
+function openFor(turn: Turn, { store }: TurnServices): OpenEntity | undefined {
+  const { address, seen } = turn.request;
+  const { readFrom } = turn.request.terms;
+  const isAnywhere = readFrom === "any" || readFrom === 1;
+  if (!isAnywhere || !turn.operation.isQuery) return store.open(address);
+  return store.openCopy(address, seen) ?? store.open(address);
+}
+
+/** Why it must not run on the opened state, if so. Nothing has taken effect then. */
+function refusalTo(turn: Turn, open: OpenEntity, services: TurnServices): TurnOutcome | undefined {
+  const { request, operation } = turn;
+  if (open.degraded) return degradedRefusal(turn);
+  if (open.heldBy !== undefined) return undefined;
+  const { seen, address } = request;
+  if (seen !== undefined && !services.store.hasSeen(address, seen)) {
+    return failed(failures.behindSession(turn));
+  }
+  if (operation.isQuery) return undefined;
+  if (turn.acks === "durable" && !request.terms.outbox) {
+    return services.store.writesDisks(address) ? undefined : failed(failures.tooFewDisks(turn));
+  }
+  const { settings } = operation.function;
+  if (!settings.strictAcks) return undefined;
+  return copiesRefusal(turn, open, services);
+}
+
+function degradedRefusal(turn: Turn): TurnOutcome | undefined {
+  const { request, operation } = turn;
+  const { readFrom, inSession } = request.terms;
+  if (turn.isOwn || readFrom === 1) return failed(failures.notServed(turn));
+  if (inSession) return failed(failures.degradedInSession(turn));
+  if (turn.acks === "durable" && !operation.isQuery) return failed(failures.splitRefused(turn));
+  const isLinearizable = operation.isQuery && readFrom === "linearizable";
+  if (isLinearizable) return failed(failures.unconfirmable(turn));
+  if (whenSplitFor(request.terms, operation.function.settings.whenSplit) === "refuse") {
+    return failed(failures.splitRefused(turn));
+  }
+  return turn.isProtected && !request.degradedAllowed ? failures.degradedOffered : undefined;
+}
+
+function copiesRefusal(
+  turn: Turn,
+  { copiesMax }: OpenEntity,
+  { settings }: TurnServices,
+): TurnOutcome | undefined {
+  const wanted = typeof turn.acks === "number" ? turn.acks : settings.replicas;
+  return copiesMax >= wanted ? undefined : failed(failures.tooFewCopies(turn, copiesMax, wanted));
+}
+
+/** The draft that a turn runs on. @param hybridTime a new stamp */
+function draftOf(turn: Turn, open: OpenEntity, hybridTime: HybridTime, hasExpired = false): Draft {
+  const { entity, writer, usedUp } = open;
+  // Later than the state it overwrites, even if that was stamped by a clock ahead of this one.
+  const stamp = Math.max(hybridTime, entity.hybridTime + 1);
+  const { isInternal, function: registered } = turn.operation;
+  const { shape } = registered;
+  const code = isInternal ? undefined : registered.code;
+  return new Draft({ entity, shape, writer, usedUp, hybridTime: stamp, hasExpired, code });
+}
+
+/**
+ * Takes the timer that started the turn out of the state, or moves it to its next period, before the
+ * handler runs: the same commit then holds both. So after a crash before that commit the timer fires
+ * again, and after it, it does not. Nothing has to be remembered about timers that have fired.
+ *
+ * @throws LatticeError `aborted` when the timer is gone or not due; `not_found` when its handler no
+ *   longer exists
+ */
+function takeTimer(turn: Turn, now: number): void {
+  const { function: registered, name, isQuery } = turn.operation;
+  if (isQuery) {
+    const { handlers } = registered;
+    throw operationNotFound(registered.name, name, { handlers, queries: [] });
+  }
+  const timer = turn.request.timer!;
+  if (timer.at > now || !turn.draft!.take(timer, now)) throw failures.timerNotDue(turn);
+}
+
+function runOperation({ operation, span }: Turn, context: TurnContext, input: unknown): unknown {
+  if (span === undefined) return operation.run(context, input);
+  return span.run(() => operation.run(context, input));
+}
+
+function indeterminate(turn: Turn, message: string): TurnOutcome {
+  return failed(failures.turnError(turn, "indeterminate", message));
+}
+
+/** Marks an internal error as one that may reach the caller unchanged. */
+function refusalOf(turn: Turn, error: unknown): unknown {
+  return error instanceof LatticeError ? turn.refuse(error) : error;
+}
+
+function recordOf(turn: Turn, outcome: Outcome): Parameters<Draft["recordResult"]>[0] {
+  const { request } = turn;
+  const { received, settled, operation, input, terms } = request;
+  const { number, path } = terms;
+  const caller = dedupeName(turn);
+  const digest = callDigest(operation, input, terms.principal);
+  const until = comesUntil(terms);
+  return { caller, number, path, received, settled, until, digest, outcome };
+}
+
+/**
+ * The name of a call in the dedupe table. Idempotency keys cannot collide with callers, and each
+ * principal has its own.
+ */
+function dedupeName({ request }: Turn): string {
+  const { caller, number, principal } = request.terms;
+  if (number !== 0) return caller;
+  return principal === "" ? `=${caller}` : `=${principal}\n${caller}`;
+}
+
+/** A function call may have changed the phase, which the compiler does not see. */
+function isInPhase(turn: Turn, phase: TurnPhase): boolean {
+  return turn.phase === phase;
+}

@@ -1,0 +1,53 @@
+/** What turns need from the node. */
+import type { Acks } from "../../model/acks.ts";
+import type { EntityName } from "../../model/ids.ts";
+import type { Value } from "../../model/value.ts";
+import type { NodePlatform } from "../../platform/platform.ts";
+import { upkeepDefault } from "../../state/draft.ts";
+import type { Upkeep } from "../../state/draft.ts";
+import type { Calls, Compute, Moves, Store } from "./ports.ts";
+import type { Registry } from "../registry/registry.ts";
+
+export interface TurnServices {
+  readonly registry: Registry;
+  readonly store: Store;
+  readonly calls: Calls;
+  readonly compute: Compute;
+  readonly values: ValueCodec;
+  readonly platform: Omit<NodePlatform, "loopDelay">;
+  readonly settings: TurnSettings;
+  /** Absent where nothing moves. */
+  readonly moves?: Moves;
+  /** An import is about to write this entity, with timers that may be overdue. */
+  readonly holdTimers?: (name: EntityName) => void;
+}
+
+/** How values become bytes and back. */
+export interface ValueCodec {
+  /** `value` has been checked. */
+  encode(value: Value): Uint8Array;
+  /** @throws LatticeError `invalid_argument` for bytes that are no value. */
+  decode(bytes: Uint8Array): Value;
+}
+
+export interface TurnSettings extends Upkeep {
+  /** Copies that must hold a change if neither the call nor the function sets `acks`. */
+  readonly acksDefault: Acks;
+  /** Owners that a partition has when the cluster is large enough: what `acks: "all"` promises. */
+  readonly replicas: number;
+  /** Send the message of what a handler threw to its caller. */
+  readonly exposeErrors: boolean;
+  /** Share of the traces started here that are marked as sampled, 0 … 1. */
+  readonly traceShare: number;
+  /** Calls that the events of an entity may have in its outbox, for one function that follows it. */
+  readonly eventWindow: number;
+}
+
+export const turnSettingsDefault: TurnSettings = {
+  acksDefault: 2,
+  replicas: 3,
+  exposeErrors: true,
+  traceShare: 1,
+  eventWindow: 128,
+  ...upkeepDefault,
+};

@@ -1,0 +1,63 @@
+/** The span of a turn, in the trace of its caller or in a new one. */
+import type { Trace } from "../../definition/contexts.ts";
+import {
+  firstFlags,
+  spanIdDigits,
+  spanIdOf,
+  traceFlagsOf,
+  traceIdDigits,
+  traceIdOf,
+  traceparentOf,
+} from "../../model/traceparent.ts";
+import type { Span, Tracer } from "../../platform/platform.ts";
+import { spanOf } from "../../platform/traced-call.ts";
+import type { TurnOutcome } from "./ports.ts";
+import type { TurnRequest } from "./turn-request.ts";
+import type { TurnServices } from "./turn-services.ts";
+
+/** Ids alone, for whoever records spans elsewhere. @param parent a traceparent, "" for none */
+export function spanBelow(
+  parent: string,
+  { platform, settings }: Pick<TurnServices, "platform" | "settings">,
+): Trace {
+  const { traceIds } = platform;
+  const isRoot = parent === "";
+  const traceId = isRoot ? traceIds.hex(traceIdDigits) : traceIdOf(parent);
+  const spanId = traceIds.hex(spanIdDigits);
+  // A node records no spans itself, but passes the flags on to those that do.
+  const flags = isRoot ? firstFlags(traceId, settings.traceShare) : traceFlagsOf(parent);
+  return Object.freeze({ traceId, spanId, traceparent: traceparentOf(traceId, spanId, flags) });
+}
+
+/** Where the program records traces: a turn from its arrival to its answer. */
+export class RecordedSpan {
+  readonly trace: Trace;
+  readonly #tracer: Tracer;
+  readonly #span: Span;
+  /** Its wait for copies. */
+  #copies: Span | undefined;
+
+  constructor(tracer: Tracer, { address, operation, terms }: TurnRequest) {
+    const { functionName, key } = address;
+    this.#tracer = tracer;
+    this.#span = tracer.begin(spanOf({ functionName, key, operation }, "server", terms.trace));
+    const { traceparent } = this.#span;
+    const ids = { traceId: traceIdOf(traceparent), spanId: spanIdOf(traceparent) };
+    this.trace = Object.freeze({ ...ids, traceparent });
+  }
+
+  run<T>(code: () => T): T {
+    return this.#span.run(code);
+  }
+
+  waitsForCopies(): void {
+    const parent = this.trace.traceparent;
+    this.#copies = this.#tracer.begin({ name: "copies", kind: "internal", parent });
+  }
+
+  end(outcome: TurnOutcome): void {
+    const error = outcome.type === "failed" ? outcome.error : undefined;
+    this.#copies?.end(error);
+    this.#span.end(error);
+  }
+}

@@ -1,0 +1,517 @@
+/**
+ * Every call of every function on this node: handlers run one at a time per entity, in order of
+ * arrival; queries lock nothing and run at once.
+ *
+ *     submit ─▶ bounds ─▶ queue of its entity ─▶ run (`turn-runner.ts`) ─▶ copies ─▶ settle
+ *
+ * Handlers never run inside one another's stack: calls that arrive while one runs synchronously are
+ * queued and run right after it, in order of arrival.
+ *
+ * An entity has a queue only while a turn holds it, so a synchronous handler costs one map lookup.
+ * A call that is sent twice waits behind its first attempt and is then answered from the dedupe
+ * table.
+ */
+import { callId, type EntityName } from "../../model/ids.ts";
+import { acksFor } from "../../model/call-metadata.ts";
+import { LatticeError, ofCall } from "../../model/error.ts";
+import { limits } from "../../model/limits.ts";
+import { DeadlineWheel } from "../../platform/deadline-wheel.ts";
+import { TransientMap } from "../../platform/transient-map.ts";
+import type { Trace } from "../../definition/contexts.ts";
+import type { Draft } from "../../state/draft.ts";
+import type { Entity } from "../../state/entity.ts";
+import type { EntityTimer } from "../../state/envelope/timers.ts";
+import { adoptionOperation } from "../../features/backup/adopt-operation.ts";
+import { reentry, tooDeep } from "../context/ask.ts";
+import { callerOperation } from "../outbox/end-operation.ts";
+import { editingOperation } from "../../features/documents/editing.ts";
+import { EntityQueue } from "./entity-queue.ts";
+import type { EntityAddress } from "./entity-address.ts";
+import { eventOperation } from "../../features/events/operations.ts";
+import { needsPump } from "../../features/events/pump.ts";
+import { failedSendOperation } from "../../features/failed-sends/failed-send-operations.ts";
+import type { Release, TurnOutcome } from "./ports.ts";
+import type { RegisteredOperation } from "../registry/registry.ts";
+import { isInternalName } from "../registry/internal-name.ts";
+import { internalOperation } from "../registry/internal-operation.ts";
+import { Latencies } from "../metering/latencies.ts";
+import { StatelessStore } from "./stateless-store.ts";
+import { Turn } from "./turn.ts";
+import type { TurnWatcher } from "./turn.ts";
+import * as failures from "./turn-failures.ts";
+import { failed, named } from "./turn-failures.ts";
+import { largeResultBytes, TurnMeter } from "../metering/turn-meter.ts";
+import { ownTurn, type SubmittedTurn, type TurnRequest } from "./turn-request.ts";
+import { RecordedSpan, spanBelow } from "./turn-span.ts";
+import { TurnRunner } from "./turn-runner.ts";
+import type { TurnEnds } from "./turn-runner.ts";
+import type { TurnServices } from "./turn-services.ts";
+
+export class Turns implements TurnWatcher, TurnEnds {
+  readonly meter: TurnMeter;
+  readonly latencies = new Latencies();
+  readonly #services: TurnServices;
+  readonly #wheel: DeadlineWheel;
+  readonly #runner: TurnRunner;
+  /** For functions without state. */
+  readonly #statelessRunner: TurnRunner;
+  /** Only for entities that an asynchronous turn holds. */
+  readonly #queues = new TransientMap<EntityName, EntityQueue>();
+  /** All unsettled turns that can be aborted: waiting, running asynchronously or confirming. */
+  readonly #open = new TransientMap<number, Turn>();
+  #openedCount = 0;
+  #inFlightCount = 0;
+  #dedupeHitCount = 0;
+  #degradedReplyCount = 0;
+  #abortedCount = 0;
+  /** A turn runs synchronously right now. */
+  #isBusy = false;
+  #isStopped = false;
+  readonly #arrivals: Turn[] = [];
+  readonly #freed: EntityQueue[] = [];
+
+  constructor(services: TurnServices) {
+    this.#services = services;
+    const { clock, timers } = services.platform;
+    this.#wheel = new DeadlineWheel(clock, timers);
+    this.#runner = new TurnRunner(services, this);
+    const store = new StatelessStore(services.store);
+    this.#statelessRunner = new TurnRunner({ ...services, store }, this);
+    this.meter = new TurnMeter(services);
+  }
+
+  readonly spanBelow = (parent: string): Trace => spanBelow(parent, this.#services);
+
+  /** Calls without an answer so far, queries included. */
+  get inFlightCount(): number {
+    return this.#inFlightCount;
+  }
+
+  /** Those of them that take longer than one pass of the event loop. */
+  get open(): readonly object[] {
+    return this.#open.values();
+  }
+
+  /** Retries that were answered with the result of their first run. */
+  get dedupeHitCount(): number {
+    return this.#dedupeHitCount;
+  }
+
+  /** Calls that were served without a majority of the owners. */
+  get degradedReplyCount(): number {
+    return this.#degradedReplyCount;
+  }
+
+  /** Nested calls that were refused because they would have waited behind an older chain. */
+  get abortedCount(): number {
+    return this.#abortedCount;
+  }
+
+  /** Turns that wait for, or hold, `name` beyond one pass of the event loop. */
+  queuedCount(name: EntityName): number {
+    const queue = this.#queues.get(name);
+    return queue === undefined ? 0 : queue.waitingCount + (queue.running === undefined ? 0 : 1);
+  }
+
+  /** Takes one call. Reports its end to `request.settle`, once, possibly before this returns. */
+  submit(request: TurnRequest): SubmittedTurn {
+    let operation: RegisteredOperation;
+    try {
+      operation = this.#operationOf(request);
+    } catch (error) {
+      if (!(error instanceof LatticeError)) throw error;
+      const { caller, number, path } = request.terms;
+      request.settle(failed(caller === "" ? error : ofCall(error, callId(caller, number, path))));
+      return alreadyOver;
+    }
+    const turn = this.#turnOf(request, operation);
+    const refusal = this.#admission(turn);
+    if (refusal !== undefined) {
+      turn.phase = "settled";
+      request.settle(named(turn, failed(refusal)));
+      return turn;
+    }
+    this.#enlist(turn);
+    this.#arrive(turn);
+    return turn;
+  }
+
+  #turnOf(request: TurnRequest, operation: RegisteredOperation): Turn {
+    const { settings } = operation.function;
+    const terms = {
+      deadlineAt: deadlineOf(request, settings.deadlineMs),
+      acks: acksFor(request.terms, settings.acks ?? this.#services.settings.acksDefault),
+    };
+    return new Turn(request, operation, terms, this);
+  }
+
+  #enlist(turn: Turn): void {
+    this.#inFlightCount += 1;
+    const { tracer } = this.#services.platform;
+    if (tracer !== undefined && !turn.operation.isInternal)
+      turn.record(new RecordedSpan(tracer, turn.request));
+  }
+
+  /**
+   * Commits an internal change, in the entity's order like any handler's, but exempt from all
+   * limits, because no caller waits for it. `change` must not use the draft after it returns.
+   */
+  runInternal(
+    address: EntityAddress,
+    change: (draft: Draft) => void,
+    done: (outcome: TurnOutcome) => void,
+  ): void {
+    const { registry, settings, platform } = this.#services;
+    const operation = internalOperation(registry, address.functionName, (draft) => {
+      change(draft);
+    });
+    const request = ownTurn({
+      address,
+      operation: operation.name,
+      input: noBytes,
+      arrivedAt: platform.clock.now(),
+      deadlineAt: Infinity,
+      settle: done,
+    });
+    const terms = { deadlineAt: Infinity, acks: settings.acksDefault };
+    const turn = new Turn(request, operation, terms, this);
+    this.#inFlightCount += 1;
+    if (this.#isStopped) this.settle(turn, failed(failures.stopped(turn)));
+    else this.#arrive(turn);
+  }
+
+  /** Whether `pump` would bring the events of this entity further. */
+  needsPump(address: EntityAddress, entity: Entity): boolean {
+    return needsPump(entity, address, this.#services);
+  }
+
+  /** Passes events on in a commit of its own: every turn that uses the feed ends so. */
+  pump(address: EntityAddress, done: (outcome: TurnOutcome) => void): void {
+    this.runInternal(address, (draft) => draft.feed, done);
+  }
+
+  /**
+   * Ends everything: waiting and running turns take no effect, the outcome of those being confirmed
+   * is unknown.
+   */
+  stop(): void {
+    this.#isStopped = true;
+    const open = this.#open.values();
+    // Waiting turns first, because they would start when running ones are aborted.
+    for (const turn of open) {
+      if (turn.phase === "waiting") this.#cutOff(turn, failures.stopped(turn));
+    }
+    for (const turn of open) {
+      if (turn.phase === "running") this.#cutOff(turn, failures.stopped(turn));
+      else if (turn.phase === "confirming") {
+        this.settle(turn, failed(failures.unconfirmed(turn)));
+      }
+    }
+    this.#wheel.clear();
+  }
+
+  released(turn: Turn, release: Release): void {
+    this.#runner.released(turn, release);
+  }
+
+  cancelled(turn: Turn): void {
+    if (turn.phase === "confirming") {
+      const error = failures.turnError(turn, "cancelled", "it ran; it may or may not stay", {
+        indeterminate: !turn.operation.isQuery,
+      });
+      this.settle(turn, failed(error));
+    } else {
+      this.#cutOff(turn, failures.cancelled(turn));
+    }
+  }
+
+  expired(turn: Turn): void {
+    if (turn.phase !== "confirming") this.#cutOff(turn, failures.expired(turn));
+    else if (turn.operation.isQuery) {
+      this.settle(turn, failed(failures.unstableAnswer(turn, "not confirmed in time")));
+    } else this.settle(turn, failed(failures.unconfirmed(turn)));
+  }
+
+  isConfirming(turn: Turn): void {
+    const now = this.#now();
+    this.meter.pause(turn, now);
+    turn.span?.waitsForCopies();
+    this.#watch(turn, now);
+  }
+
+  beganAsking(turn: Turn): void {
+    const queue = this.#queues.get(turn.name);
+    if (queue?.running !== turn) return;
+    for (const waiting of queue.takeYounger(turn)) {
+      this.#cutOff(waiting, this.#letGo(waiting));
+    }
+  }
+
+  expireFirst(turn: Turn, timer: EntityTimer): void {
+    const now = this.#now();
+    this.meter.pause(turn, now);
+    const { address } = turn.request;
+    const queue = this.#queues.get(turn.name) ?? new EntityQueue(turn.name);
+    this.#queues.set(turn.name, queue);
+    turn.waitForExpiry();
+    queue.pushFirst(turn);
+    this.#watch(turn, now);
+    const { operation, input } = timer;
+    const settle = (outcome: TurnOutcome): void => {
+      if (outcome.type === "ok" || turn.phase !== "waiting") return;
+      this.#cutOff(turn, failures.expiryFailed(turn, outcome));
+    };
+    const request = { address, operation, input, timer, arrivedAt: now, deadlineAt: Infinity };
+    const registered = turn.operation.function.operations.get(operation)!;
+    const first = this.#turnOf(ownTurn({ ...request, settle }), registered);
+    this.#enlist(first);
+    this.#begin(first, queue, now);
+    if (queue.running === undefined) this.#freed.push(queue);
+  }
+
+  #operationOf(request: TurnRequest): RegisteredOperation {
+    const { registry, values } = this.#services;
+    const { address, operation } = request;
+    const internal = isInternalName(operation)
+      ? (failedSendOperation(registry, values, request) ??
+        callerOperation(registry, values, request) ??
+        adoptionOperation(this.#services, request) ??
+        editingOperation(registry, request) ??
+        eventOperation(this.#services, request))
+      : undefined;
+    return internal ?? registry.operation(address.functionName, operation);
+  }
+
+  #admission(turn: Turn): LatticeError | undefined {
+    const { chain } = turn.request.terms;
+    if (this.#isStopped) return failures.stopped(turn);
+    if (this.#inFlightCount >= limits.callsPerNodeMax) return failures.nodeOverloaded(turn);
+    if (turn.deadlineAt <= turn.request.arrivedAt) return failures.expired(turn);
+    if (chain.length === 0) return undefined;
+    if (chain.length > limits.callDepthMax) return tooDeep(turn.label);
+    return chain.includes(turn.name) ? reentry(turn.name, chain) : undefined;
+  }
+
+  #arrive(turn: Turn): void {
+    if (this.#isBusy) {
+      this.#noteOpen(turn);
+      this.#arrivals.push(turn);
+      return;
+    }
+    this.#isBusy = true;
+    try {
+      this.#place(turn, turn.request.arrivedAt);
+    } finally {
+      this.#takeUp();
+    }
+  }
+
+  /** Runs the calls that arrived while a turn ran, after those that waited for a freed entity. */
+  #takeUp(): void {
+    try {
+      while (this.#freed.length > 0 || this.#arrivals.length > 0) {
+        const queue = this.#freed.shift();
+        const turn = queue === undefined ? this.#arrivals.shift() : undefined;
+        if (queue !== undefined) this.#runQueue(queue);
+        if (turn?.phase === "waiting") this.#place(turn, this.#now());
+      }
+    } finally {
+      this.#isBusy = false;
+    }
+  }
+
+  /** Runs a turn, or lets it wait for its entity. */
+  #place(turn: Turn, now: number): void {
+    const mayWait = this.#queues.size > 0 && !turn.operation.isQuery && !turn.isStateless;
+    const queue = mayWait ? this.#queues.get(turn.name) : undefined;
+    if (queue === undefined) {
+      this.#beginUnlessMoving(turn, undefined, now);
+      return;
+    }
+    const refusal = this.#waitRefusal(turn, queue);
+    if (refusal !== undefined) {
+      this.settle(turn, failed(refusal));
+      return;
+    }
+    queue.push(turn);
+    this.#watch(turn, this.#now());
+  }
+
+  #waitRefusal(turn: Turn, queue: EntityQueue): LatticeError | undefined {
+    if (turn.operation.isInternal && !turn.isNested) return undefined;
+    if (queue.waitingCount >= limits.entityQueueMax) return failures.entityOverloaded(turn);
+    return queue.mustNotWait(turn) ? this.#letGo(turn) : undefined;
+  }
+
+  #letGo(turn: Turn): LatticeError {
+    this.#abortedCount += 1;
+    return failures.mustNotWait(turn);
+  }
+
+  /** A nested call always begins: the handler that asks may be what the move waits for. */
+  #beginUnlessMoving(turn: Turn, queue: EntityQueue | undefined, now: number): void {
+    const { request, operation } = turn;
+    const deadlineAt = isUnattended(request) ? Infinity : turn.deadlineAt;
+    const { partition } = request.address;
+    const retryAfterMs = this.#services.moves?.retryAfterMs(partition, operation, deadlineAt) ?? 0;
+    if (retryAfterMs === 0 || turn.isNested) {
+      this.#begin(turn, queue, now);
+      return;
+    }
+    // Not metered: the call comes again, and has not failed.
+    this.#report(turn, failed(failures.moving(turn, retryAfterMs)));
+  }
+
+  /** Starts a turn; `queue` is that of its entity, if there is one. */
+  #begin(turn: Turn, queue: EntityQueue | undefined, now: number): void {
+    const { request, operation } = turn;
+    if (isUnattended(request)) {
+      turn.deadlineAt = Math.min(request.deadlineAt, now + operation.function.settings.deadlineMs);
+    }
+    this.meter.begin(turn, now);
+    const runner = turn.isStateless ? this.#statelessRunner : this.#runner;
+    const promise = runner.begin(turn, now);
+    if (promise === undefined) return;
+    const pausedAt = this.#now();
+    this.meter.pause(turn, pausedAt);
+    if (!turn.isStateless) this.#services.moves?.began(request.address.partition, turn, operation);
+    if (!operation.isQuery && !turn.isStateless) this.#holdEntity(turn, queue);
+    this.#watch(turn, pausedAt);
+    promise.then(
+      (result) => {
+        this.#enter(turn, () => {
+          runner.complete(turn, result);
+        });
+      },
+      (error: unknown) => {
+        this.#enter(turn, () => {
+          runner.fail(turn, error);
+        });
+      },
+    );
+  }
+
+  #holdEntity(turn: Turn, existing: EntityQueue | undefined): void {
+    const queue = existing ?? new EntityQueue(turn.name);
+    queue.running = turn;
+    if (existing === undefined) this.#queues.set(turn.name, queue);
+    if (turn.isAsking) this.beganAsking(turn);
+  }
+
+  #noteOpen(turn: Turn): void {
+    if (turn.openId > 0) return;
+    turn.openId = ++this.#openedCount;
+    this.#open.set(turn.openId, turn);
+  }
+
+  /** Makes it possible to abort a turn that is not over yet. */
+  #watch(turn: Turn, now: number): void {
+    this.#noteOpen(turn);
+    if (turn.deadlineAt === Infinity) return;
+    this.#wheel.cancel(turn);
+    this.#wheel.add(turn, turn.deadlineAt - now, now);
+  }
+
+  /** Continues a turn whose promise settled, and then runs those that waited for its entity. */
+  #enter(turn: Turn, goOn: () => void): void {
+    if (turn.phase !== "running") return;
+    this.#isBusy = true;
+    this.#wheel.cancel(turn);
+    this.meter.begin(turn, this.#now());
+    try {
+      goOn();
+    } finally {
+      this.#free(turn);
+      this.#takeUp();
+    }
+  }
+
+  /** Releases the entity and its partition, if `turn` holds them. */
+  #free(turn: Turn): void {
+    this.#services.moves?.ended(turn.request.address.partition, turn);
+    const queue = this.#queues.get(turn.name);
+    if (queue?.running !== turn) return;
+    queue.running = undefined;
+    this.#freed.push(queue);
+  }
+
+  #runQueue(queue: EntityQueue): void {
+    while (queue.running === undefined) {
+      const turn = queue.shift();
+      if (turn === undefined) {
+        if (this.#queues.get(queue.name) === queue) this.#queues.delete(queue.name);
+        return;
+      }
+      const now = this.#now();
+      if (turn.deadlineAt > now) this.#beginUnlessMoving(turn, queue, now);
+      else this.settle(turn, failed(failures.expired(turn)));
+    }
+  }
+
+  /** Aborts a turn that waits or runs. The handler may go on, but its context is revoked. */
+  #cutOff(turn: Turn, error: LatticeError): void {
+    this.#queues.get(turn.name)?.drop(turn);
+    turn.revoke(error);
+    this.settle(turn, failed(error));
+    this.#free(turn);
+    if (this.#isBusy || this.#freed.length === 0) return;
+    this.#isBusy = true;
+    this.#takeUp();
+  }
+
+  #now(): number {
+    return this.#services.platform.clock.now();
+  }
+
+  settle(turn: Turn, outcome: TurnOutcome): void {
+    const { isInternal } = turn.operation;
+    const resultBytes = outcome.type === "ok" ? outcome.value.length : 0;
+    if (outcome.type === "ok") {
+      if (outcome.fromDedupe) this.#dedupeHitCount += 1;
+      if (outcome.degraded) this.#degradedReplyCount += 1;
+      if (!isInternal) this.meter.succeeded(turn, resultBytes);
+    } else if (outcome.type === "failed" && !isInternal) this.meter.failed(turn, outcome.error);
+    this.#noteLatency(turn);
+    // A call that is offered degraded service will be repeated, and is counted then.
+    this.#report(turn, outcome);
+    if (isInternal || resultBytes > largeResultBytes) this.meter.skip();
+  }
+
+  #report(turn: Turn, outcome: TurnOutcome): void {
+    turn.phase = "settled";
+    this.#inFlightCount -= 1;
+    if (turn.openId > 0) this.#open.delete(turn.openId);
+    this.#wheel.cancel(turn);
+    turn.span?.end(outcome);
+    turn.request.settle(named(turn, outcome));
+  }
+
+  #noteLatency({ operation, request }: Turn): void {
+    if (operation.isInternal || !this.latencies.isWanted) return;
+    this.latencies.note(operation.function.name, this.#now() - request.arrivedAt);
+  }
+}
+
+/** Nobody waits for a sent call or a timer: it is made again until it is answered. */
+function isUnattended({ terms, timer }: TurnRequest): boolean {
+  return terms.outbox || timer !== undefined;
+}
+
+/**
+ * An unattended call waits only while all of `deadlineMs` is left for its run. Otherwise, behind a long
+ * queue, every attempt would begin too late to finish.
+ */
+function deadlineOf(request: TurnRequest, deadlineMs: number): number {
+  const { arrivedAt, deadlineAt } = request;
+  const lastStartAt = deadlineAt - deadlineMs;
+  if (isUnattended(request) && lastStartAt > arrivedAt) return lastStartAt;
+  return Math.min(deadlineAt, arrivedAt + deadlineMs);
+}
+
+const alreadyOver: SubmittedTurn = Object.freeze({
+  cancel: () => {
+    return;
+  },
+});
+
+const noBytes = new Uint8Array(0);

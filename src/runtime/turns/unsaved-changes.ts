@@ -1,0 +1,27 @@
+/** What becomes of a handler that changed a value read from its state, and did not write it back. */
+import type { RegisteredOperation } from "../registry/registry.ts";
+import type { Turn } from "./turn.ts";
+import { turnLogger } from "./turn-log.ts";
+import type { TurnServices } from "./turn-services.ts";
+
+const problem = "a value read from the state was changed but not written back";
+const advice = "write it back, or make a copy if the change is not meant for the state";
+
+/** Each handler is warned about once. */
+const warned = new WeakSet<RegisteredOperation>();
+
+/**
+ * Refuses the call if the value is that of a register, set or map. For what is put together on each
+ * read it only warns, since there `list.toArray().sort()` is ordinary use.
+ * @throws DataError `invalid_argument`
+ */
+export function checkUnsaved(turn: Turn, { platform }: TurnServices): void {
+  const changes = turn.draft!.unsaved;
+  if (changes === undefined) return;
+  for (const { place, isStored } of changes) {
+    if (isStored) throw place.refusal(`${problem}; ${advice}`);
+    if (warned.has(turn.operation)) continue;
+    warned.add(turn.operation);
+    turnLogger(turn, platform.logger).warn(`${problem}; ${advice}`, { field: place.label });
+  }
+}

@@ -1,0 +1,49 @@
+/**
+ * What a vector remembers of retired writers (`README.md`, "Retirement"). Immutable, and absent
+ * from most vectors.
+ *
+ * The recently retired ones are listed. A copy from before their retirement may still arrive, and
+ * so may a commit of theirs that was already applied: both are then recognised as already included.
+ */
+import type { WriterId } from "../../model/ids.ts";
+import { entityDigest } from "../encoding/digest.ts";
+
+export interface PastWriters {
+  /** The recently retired writers, ascending; never empty after the first retirement. */
+  readonly left: readonly WriterId[];
+  /**
+   * Digest of all commits of all retired writers, so that a copy which lacked one stays different.
+   */
+  readonly digest: number;
+  /** More copies with another genesis may name any of the writers, so none is retired any more. */
+  readonly stays: boolean;
+}
+
+/** Once so many are listed, all but the last to be retired are forgotten. */
+const leftMax = 64;
+
+export const noPast: PastWriters = { left: [], digest: 0, stays: false };
+
+/** @param pairs flat (writer, sequence) pairs of the writers to retire, ascending; at least one */
+export function pastAfter(past: PastWriters, pairs: readonly number[]): PastWriters {
+  const leaving = pairs.filter((_, index) => index % 2 === 0);
+  const isLong = past.left.length + leaving.length > leftMax;
+  const left = isLong ? leaving : [...past.left, ...leaving].sort(compareNumbers);
+  return { left, digest: entityDigest(String(past.digest), 0, pairs), stays: past.stays };
+}
+
+/**
+ * Joins the pasts of two copies. Keeps one of their digests, so that joining the same copy again
+ * changes nothing.
+ */
+export function joinedPast(a: PastWriters, b: PastWriters): PastWriters {
+  return {
+    left: [...new Set([...a.left, ...b.left])].sort(compareNumbers),
+    digest: Math.max(a.digest, b.digest),
+    stays: a.stays || b.stays,
+  };
+}
+
+function compareNumbers(a: number, b: number): number {
+  return a - b;
+}

@@ -1,0 +1,57 @@
+/**
+ * Retirement: every term numbers its commits with a new writer id, so a long-lived entity would
+ * name more and more of them. A later term retires those of ended terms as part of one of its
+ * commits, so that all owners do it at the same position of the stream.
+ */
+import type { WriterId } from "../../model/ids.ts";
+import { isTermWriter } from "../../model/writer.ts";
+import type { CausalVector } from "./causal-vector.ts";
+import { foldRuns } from "./counter-run.ts";
+import type { Folding } from "./counter-run.ts";
+import { DictNode } from "./dict-node.ts";
+import type { StateNode } from "./dict-node.ts";
+import { LayeredMap } from "./layered-map.ts";
+import type { RetireOperation } from "../operation.ts";
+import type { Owner } from "./copy-on-write.ts";
+
+/** Ended terms that an entity names before they are retired. */
+export const retireAtDefault = 32;
+
+/**
+ * The operation that retires the ended terms, if there are `retireAt` of them and `writer` belongs
+ * to a term.
+ */
+export function retirementBy(
+  writer: WriterId,
+  context: CausalVector,
+  retireAt: number,
+): RetireOperation | undefined {
+  if (!isTermWriter(writer) || context.past?.stays === true) return undefined;
+  const writers: WriterId[] = [];
+  const { pairs } = context;
+  for (let index = 0; index < pairs.length; index += 2) {
+    const other = pairs[index]!;
+    if (other !== writer && isTermWriter(other)) writers.push(other);
+  }
+  return writers.length < Math.max(1, retireAt) ? undefined : { type: "retire", writers };
+}
+
+/**
+ * Folds the counters at and below a node.
+ *
+ * @param owner of the dicts that change
+ * @returns the node itself if there is nothing to fold, `undefined` if nothing is left
+ */
+export function foldNode(node: StateNode, folding: Folding, owner: Owner): StateNode | undefined {
+  if (node.type === "cell") return node;
+  if (node.type === "counter") return foldRuns(node, folding);
+  const children = new Map<string, StateNode>();
+  let isSame = true;
+  for (const [key, child] of node.children) {
+    const kept = foldNode(child, folding, owner);
+    if (kept !== child) isSame = false;
+    if (kept !== undefined) children.set(key, kept);
+  }
+  if (isSame) return node;
+  return children.size === 0 ? undefined : new DictNode(owner, new LayeredMap(children));
+}

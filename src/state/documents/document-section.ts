@@ -1,0 +1,275 @@
+/**
+ * The document section of an entity: one Yjs document whose root types are its texts, lists and documents.
+ *
+ * It is stored as bytes, a base and later updates, because a backup needs no more: a change only
+ * costs an append. The document is parsed when somebody reads or edits it. Afterwards it stays
+ * parsed as long as there is memory, and is guaranteed to from `keep` to `passivate`. Only V1
+ * updates: `mergeUpdatesV2` hangs on some inputs in Yjs 13.6.
+ *
+ * Merged updates keep all text that was ever deleted; only a parsed document forgets it. So every
+ * copy parses its section when it has grown by half, and stores what is left. The positions of
+ * deleted text still remain, until a fresh document replaces them (`fresh-document.ts`).
+ *
+ * A turn edits a *working document*: it takes the parsed document from here (`take`). Its commit
+ * returns the changed document (`apply` with `working`); if there is none, the document is
+ * discarded.
+ */
+import type { Doc } from "yjs";
+import { hash53 } from "../../codec/hash53.ts";
+import { LatticeError } from "../../model/error.ts";
+import type { Value } from "../../model/value.ts";
+import { keepFormatting } from "./text.ts";
+import { treeOf } from "./tree.ts";
+import { plainOfPart } from "./values.ts";
+import { fetchYjs, loadedYjs, requireYjs } from "../yjs.ts";
+
+/** Bytes of all texts, lists and documents of one entity. */
+export const documentBytesMax = 4 * 1024 * 1024;
+/** Beyond this many updates the latest are merged into one. */
+const updatesMax = 64;
+/** Fewer bytes are not worth parsing a document. */
+const slackBytes = 8 * 1024;
+
+/** A document that a turn edits, and the state of the section that it was made from. */
+export interface WorkingDocument {
+  readonly document: Doc;
+  readonly section: DocumentSection;
+  readonly version: number;
+}
+
+export class DocumentSection {
+  /** Is told of each update; `undefined` stands for the end of this document. Clones have none. */
+  listener: ((update: Uint8Array | undefined) => void) | undefined;
+  readonly #guid: string;
+  #updates: readonly Uint8Array[] = [];
+  #bytes = 0;
+  /** Size after the last compaction; 0 before that. */
+  #compactBytes = 0;
+  /**
+   * Counts changes, so that a working document is only taken back by the state that it was made
+   * from.
+   */
+  #version = 0;
+  #parsed: WeakRef<Doc> | undefined;
+  #isKept = false;
+  /** What `#parsed` refers to, while it is kept. */
+  #kept: Doc | undefined;
+
+  /** @param guid name of the Yjs document; by default Yjs would use a random one */
+  constructor(guid: string) {
+    this.#guid = guid;
+  }
+
+  /** Makes a section of stored updates, without reading them. */
+  static of(guid: string, updates: readonly Uint8Array[]): DocumentSection {
+    const section = new DocumentSection(guid);
+    section.#updates = updates;
+    section.#bytes = updates.reduce((sum, update) => sum + update.length, 0);
+    return section;
+  }
+
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  /** Whether its document is in memory beside its bytes. */
+  get isParsed(): boolean {
+    return this.#document !== undefined;
+  }
+
+  get updates(): readonly Uint8Array[] {
+    return this.#updates;
+  }
+
+  /** Appends one V1 update; `working` already holds it. */
+  apply(update: Uint8Array, working: WorkingDocument | undefined): void {
+    const isCurrent = working?.section === this && working.version === this.#version;
+    this.#updates = [...this.#updates, update];
+    this.#bytes += update.length;
+    this.#version += 1;
+    const document = isCurrent ? working.document : this.#document;
+    if (isCurrent) this.#document = document;
+    else if (document !== undefined) applyUpdate(document, update);
+    this.listener?.(update);
+    if (this.#bytes > this.#compactBytes * 1.5 + slackBytes) this.#compact();
+    else if (this.#updates.length > updatesMax) this.#mergeLatest();
+  }
+
+  /** Forgets everything: the next update starts a new document. */
+  restart(): void {
+    this.listener?.(undefined);
+    this.#document = undefined;
+    this.#updates = [];
+    this.#bytes = 0;
+    this.#compactBytes = 0;
+    this.#version += 1;
+  }
+
+  /** The document, which must not be changed or kept; `undefined` if nothing has been written. */
+  read(): Doc | undefined {
+    return this.#updates.length === 0 ? undefined : this.#open();
+  }
+
+  /** The fields that hold something, as a string, an array or an object. */
+  fields(): readonly (readonly [string, Value])[] {
+    return [...(this.read()?.share ?? [])].flatMap(([name, root]) => {
+      const tree = treeOf(root);
+      return tree.parts.length + tree.entries.length === 0
+        ? []
+        : [[name, plainOfPart(tree)] as const];
+    });
+  }
+
+  /** Hands the document to one turn. */
+  take(): WorkingDocument {
+    const document = this.#open();
+    this.#document = undefined;
+    return { document, section: this, version: this.#version };
+  }
+
+  /** Its turn has not changed it. */
+  takeBack({ document, version }: WorkingDocument): void {
+    if (version === this.#version) this.#document = document;
+  }
+
+  /** A parsed document is in use: it stays until `passivate`. */
+  keep(): void {
+    this.#isKept = true;
+    this.#kept = this.#document;
+  }
+
+  /** Releases the parsed document and keeps only its bytes. */
+  passivate(): void {
+    this.#isKept = false;
+    this.#document = undefined;
+  }
+
+  /** Joins another copy; Yjs ignores duplicates. */
+  merge(other: DocumentSection): void {
+    const known = new Set(this.#updates.map(fingerprint));
+    for (const update of other.#updates) {
+      if (!known.has(fingerprint(update))) this.apply(update, undefined);
+    }
+  }
+
+  clone(): DocumentSection {
+    const copy = new DocumentSection(this.#guid);
+    copy.#updates = this.#updates;
+    copy.#bytes = this.#bytes;
+    copy.#compactBytes = this.#compactBytes;
+    return copy;
+  }
+
+  /**
+   * A hash of what the document holds, deletes included: state vector, delete set and content. The
+   * encoded form depends on the order of updates.
+   */
+  contentHash(): number {
+    if (this.#updates.length === 0) return 0;
+    const yjs = requireYjs();
+    const document = this.#open();
+    const vector = [...yjs.decodeStateVector(yjs.encodeStateVector(document))];
+    const deletes = [...yjs.createDeleteSetFromStructStore(document.store).clients];
+    const fields = this.fields().toSorted(([a], [b]) => (a < b ? -1 : 1));
+    const byClient = (a: readonly [number, unknown], b: readonly [number, unknown]): number =>
+      a[0] - b[0];
+    const whole = [vector.sort(byClient), deletes.sort(byClient), fields];
+    return hash53(JSON.stringify(whole));
+  }
+
+  get #document(): Doc | undefined {
+    return this.#kept ?? this.#parsed?.deref();
+  }
+
+  set #document(document: Doc | undefined) {
+    this.#parsed = document && new WeakRef(document);
+    this.#kept = this.#isKept ? document : undefined;
+  }
+
+  #open(): Doc {
+    const document = this.#document ?? this.#parse();
+    this.#document = document;
+    return document;
+  }
+
+  #parse(): Doc {
+    const yjs = requireYjs();
+    const document = new yjs.Doc({ guid: this.#guid });
+    document.on("afterTransaction", keepFormatting);
+    // A document that is only read gets an id that no writer has, because Yjs draws a new random
+    // one when it finds its own id in an update.
+    document.clientID = 0;
+    try {
+      // In one transaction, because Yjs does extra work at the end of each.
+      document.transact(() => {
+        for (const update of this.#updates) yjs.applyUpdate(document, update);
+      });
+    } catch (cause) {
+      const message = `the document of ${this.#guid} cannot be read: its bytes are not a Yjs update`;
+      throw new LatticeError("incompatible", message, { cause });
+    }
+    return document;
+  }
+
+  /** Stores only what the parsed document holds. */
+  #compact(): void {
+    const yjs = loadedYjs();
+    if (yjs === undefined) {
+      if (this.#updates.length % updatesMax === 0) fetchYjs();
+      return;
+    }
+    try {
+      const update = yjs.encodeStateAsUpdate(this.#document ?? this.#parse());
+      this.#updates = [update];
+      this.#bytes = update.length;
+    } catch {
+      // It cannot be read. The error is left to callers that want to read it.
+    }
+    this.#compactBytes = this.#bytes;
+  }
+
+  /**
+   * Merges the latest updates, and earlier ones that are not longer than those together, so that
+   * each byte is merged only a few times and not with every change.
+   */
+  #mergeLatest(): void {
+    const yjs = loadedYjs();
+    if (yjs === undefined) return;
+    const updates = this.#updates;
+    let from = updates.length;
+    let bytes = 0;
+    while (
+      from > 0 &&
+      (updates.length - from < updatesMax / 2 || updates[from - 1]!.length <= bytes)
+    ) {
+      from -= 1;
+      bytes += updates[from]!.length;
+    }
+    const merged = yjs.mergeUpdates(updates.slice(from));
+    this.#updates = [...updates.slice(0, from), merged];
+    this.#bytes += merged.length - bytes;
+  }
+}
+
+/** Whether Yjs can read the structure of `update`; true if Yjs is not loaded. */
+export function isUpdate(update: Uint8Array): boolean {
+  try {
+    loadedYjs()?.parseUpdateMeta(update);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+function applyUpdate(document: Doc, update: Uint8Array): void {
+  document.clientID = 0;
+  try {
+    requireYjs().applyUpdate(document, update);
+  } catch (cause) {
+    throw new LatticeError("incompatible", "a change of a document is not a Yjs update", { cause });
+  }
+}
+
+function fingerprint(update: Uint8Array): string {
+  return `${String(update.length)}:${String(hash53(update))}`;
+}

@@ -1,0 +1,150 @@
+/**
+ * Merges a fork's edits of a document that has since been replaced. The fork's update refers to
+ * neighbours that no longer exist, so the primary that merges the commit applies the same plain
+ * edits to the present document, and puts the resulting update into the stream. Followers apply it
+ * like any other. Merging never refuses, so the text may become larger than a call could make it.
+ */
+import type { Doc } from "yjs";
+import { editorIdsEnd } from "../../model/documents.ts";
+import { hashText } from "../../model/hash-text.ts";
+import type { WriterId } from "../../model/ids.ts";
+import type { Value } from "../../model/value.ts";
+import { canonicalKey } from "../crdt/canonical-key.ts";
+import { winner } from "../crdt/cell-entry.ts";
+import type { CommitLike } from "../commit-like.ts";
+import { StateCommit } from "../commit.ts";
+import { Contents } from "../crdt/contents.ts";
+import { writeDelta } from "../encoding/delta-bytes.ts";
+import { asCell } from "../crdt/dict-node.ts";
+import type { StateNode } from "../crdt/dict-node.ts";
+import { DocumentDraft } from "../drafts/document-draft.ts";
+import { DocumentSection } from "./document-section.ts";
+import { applyPatches } from "./apply-patch.ts";
+import { insertText } from "./text.ts";
+import { appendPlain, plainOfRoot } from "./values.ts";
+import { patchesIn } from "../encoding/edits-bytes.ts";
+import { readImage, writeImage } from "../encoding/entity-image.ts";
+import type { EntityParts } from "../entity-parts.ts";
+import { documentField } from "../crdt/field-tag.ts";
+import type { Operation } from "../operation.ts";
+import type { Seen } from "../crdt/seen.ts";
+import { loadedYjs, requireYjs } from "../yjs.ts";
+
+/** The name of an entity's document. @param field what is in `documentField` */
+export function documentOf(field: StateNode | undefined): Seen {
+  const cell = asCell(field);
+  if (cell === undefined) return [];
+  const { writer, sequence } = winner(cell);
+  return [writer, sequence];
+}
+
+/** The same as a number for editors, which also differs between generations. */
+export function documentIdOf({ name, mark, contents }: EntityParts): number {
+  const named = [name, Math.ceil(mark / 2), ...documentOf(contents.get(documentField))];
+  return editorIdsEnd + hashText(named.join(" "));
+}
+
+/** See `Entity.refit`. */
+export function refitted(entity: EntityParts, commit: CommitLike): Uint8Array | undefined {
+  const decoded = StateCommit.decode(commit);
+  const edits = decoded.operations.find((operation) => operation.type === "edits");
+  if (edits === undefined || decoded.mark !== entity.mark || loadedYjs() === undefined) return;
+  if (isSame(edits.document, documentOf(entity.contents.get(documentField)))) return;
+  const update = hasArrived(entity, decoded)
+    ? undefined
+    : updateOf(entity, commit.writer, (document) => applyPatches(document, patchesIn(edits)));
+  const operations = decoded.operations.flatMap((operation): readonly Operation[] => {
+    if (operation.type === "edits") return [];
+    if (operation.type !== "text") return [operation];
+    return update === undefined ? [] : [{ type: "text", update }];
+  });
+  const { mark, hybridTime, begins } = decoded;
+  return writeDelta({ mark, hybridTime, begins, operations, sequence: commit.sequence });
+}
+
+/** The same for a whole entity that is joined: what is missing of its document becomes an edit. */
+export function refittedCopy(
+  parts: EntityParts,
+  { writer, delta }: CommitLike,
+): Uint8Array | undefined {
+  const theirs = readImage(parts.name, delta);
+  const own = parts.contents.get(documentField);
+  if (theirs.mark !== parts.mark || loadedYjs() === undefined) return;
+  if (isSame(documentOf(own), documentOf(theirs.contents.get(documentField)))) return;
+  const update = updateOf(parts, writer, (document) => {
+    for (const [name, plain] of theirs.documentsIfAny?.fields() ?? [])
+      insertMissing(document, name, plain);
+  });
+  theirs.documentsIfAny = update && DocumentSection.of(parts.name, [update]);
+  // The name of the present document stays.
+  const contents = new Contents();
+  if (own !== undefined) contents.put(documentField, own);
+  for (const [field, node] of theirs.contents.entries(false)) {
+    if (field !== documentField) contents.put(field, node);
+  }
+  theirs.contents = contents;
+  return writeImage(theirs);
+}
+
+/** An editor has sent the same edits to the other side too, before the document was replaced. */
+function hasArrived({ documentsIfAny }: EntityParts, { operations, writer }: StateCommit): boolean {
+  const yjs = requireYjs();
+  const ends = operations
+    .flatMap((operation) =>
+      operation.type === "text" ? [...yjs.parseUpdateMeta(operation.update).to] : [],
+    )
+    .filter(([client]) => client < editorIdsEnd && client !== writer);
+  const document = ends.length > 0 ? documentsIfAny?.read() : undefined;
+  return (
+    document !== undefined &&
+    ends.every(([client, end]) => end <= yjs.getState(document.store, client))
+  );
+}
+
+function updateOf(
+  { name, documentsIfAny }: EntityParts,
+  writer: WriterId,
+  change: (document: Doc) => void,
+): Uint8Array | undefined {
+  const draft = new DocumentDraft(name, documentsIfAny ?? new DocumentSection(name), writer);
+  change(draft.working.document);
+  return draft.end();
+}
+
+function insertMissing(document: Doc, name: string, theirs: Value): void {
+  const root = document.share.get(name);
+  if (typeof theirs === "string") {
+    const [index, missing] = missingOf(theirs, plainOfRoot(root, "Text") as string);
+    insertText(document.getText(name), index, missing);
+  } else if (Array.isArray(theirs)) {
+    const ours = new Set(
+      (plainOfRoot(root, "Array") as readonly Value[]).map((item) => canonicalKey(item)),
+    );
+    appendPlain(
+      document,
+      name,
+      theirs.filter((item: Value) => !ours.has(canonicalKey(item))),
+    );
+  } else {
+    const missing = Object.entries(theirs as object).filter(
+      ([key]) => !document.getMap(name).has(key),
+    );
+    appendPlain(document, name, Object.fromEntries(missing));
+  }
+}
+
+/**
+ * What `ours` lacks of `theirs`, and where: everything, unless both are versions of the same text.
+ */
+function missingOf(theirs: string, ours: string): readonly [number, string] {
+  if (ours.includes(theirs)) return [0, ""];
+  let head = 0;
+  while (head < ours.length && ours[head] === theirs[head]) head += 1;
+  return theirs.endsWith(ours.slice(head))
+    ? [head, theirs.slice(head, theirs.length - ours.length + head)]
+    : [ours.length, theirs];
+}
+
+function isSame(a: Seen, b: Seen): boolean {
+  return a[0] === b[0] && a[1] === b[1];
+}

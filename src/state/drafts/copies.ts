@@ -1,0 +1,100 @@
+/**
+ * The objects, arrays and bytes that a handler reads from its state are copies, which it may change
+ * and write back. This notices those that it changed and did not write back. Freezing them instead
+ * would not do: sloppy mode ignores assignments to frozen objects, and bytes cannot be frozen.
+ */
+import { sameBytes } from "../../codec/same-bytes.ts";
+import { setProperty, type Value } from "../../model/value.ts";
+
+/** The field or entry that a value was read from. */
+interface Place {
+  readonly label: string;
+  refusal(problem: string): Error;
+}
+
+interface Copy {
+  readonly value: Value;
+  readonly original: Value;
+  /** What the state holds there now. */
+  readonly read: () => Value | undefined;
+  /** The original is the stored object itself, and not one that was put together for this read. */
+  readonly isStored: boolean;
+}
+
+/** A change of a copy that never reached the state. */
+export interface UnsavedChange {
+  readonly place: Place;
+  readonly isStored: boolean;
+}
+
+export class Copies {
+  /** One for each place and key, so that reading in a loop does not pile them up. */
+  readonly #byPlace = new Map<Place, Map<string, Copy>>();
+
+  /** A copy of a stored value: the same one until something else is stored there. */
+  ofStored(place: Place, key: string, original: Value, read: Copy["read"]): Value {
+    const copies = this.#at(place);
+    const earlier = copies.get(key);
+    if (earlier?.original === original) return earlier.value;
+    const value = copyOf(original);
+    copies.set(key, { value, original, read, isStored: true });
+    return value;
+  }
+
+  /** A new copy of a value that `read` puts together, such as a part of a document. */
+  ofComposed(place: Place, key: string, original: Value, read: Copy["read"]): Value {
+    const copies = this.#at(place);
+    const earlier = copies.get(key);
+    const value = copyOf(original);
+    if (earlier === undefined || !isUnsaved(earlier))
+      copies.set(key, { value, original, read, isStored: false });
+    return value;
+  }
+
+  unsaved(): readonly UnsavedChange[] {
+    const changes: UnsavedChange[] = [];
+    for (const [place, copies] of this.#byPlace) {
+      const copy = [...copies.values()].find(isUnsaved);
+      if (copy !== undefined) changes.push({ place, isStored: copy.isStored });
+    }
+    return changes;
+  }
+
+  #at(place: Place): Map<string, Copy> {
+    let copies = this.#byPlace.get(place);
+    if (copies === undefined) this.#byPlace.set(place, (copies = new Map<string, Copy>()));
+    return copies;
+  }
+}
+
+/** A deep copy that can be changed. */
+export function copyOf(value: Value): Value {
+  if (typeof value !== "object" || value === null) return value;
+  if (value instanceof Uint8Array) return value.slice();
+  if (Array.isArray(value)) return (value as readonly Value[]).map(copyOf);
+  const record = value as Readonly<Record<string, Value>>;
+  const copy: Record<string, Value> = {};
+  for (const key of Object.keys(record)) setProperty(copy, key, copyOf(record[key]!));
+  return copy;
+}
+
+function isUnsaved({ value, original, read, isStored }: Copy): boolean {
+  if (isSame(original, value)) return false;
+  return isStored ? read() === original : isSame(original, read());
+}
+
+/** @param other anything, since a handler has had it */
+function isSame(value: Value, other: unknown): boolean {
+  if (typeof value !== "object" || value === null) return value === other;
+  if (typeof other !== "object" || other === null) return false;
+  if (value instanceof Uint8Array) return other instanceof Uint8Array && sameBytes(value, other);
+  if (Array.isArray(value)) {
+    const items = value as readonly Value[];
+    if (!Array.isArray(other) || other.length !== items.length) return false;
+    return items.every((item, index) => isSame(item, other[index]));
+  }
+  const record = value as Readonly<Record<string, Value>>;
+  const keys = Object.keys(record);
+  if (keys.length !== Object.keys(other).length) return false;
+  return keys.every((key) => isSame(record[key]!, Reflect.get(other, key)));
+}

@@ -1,0 +1,89 @@
+/**
+ * The parts of a draft: one node per field or map entry that a turn has touched. A node reads
+ * through to the committed state and keeps the turn's changes separately; committed state is never
+ * modified. What an operation has to list as seen is noted when the change is made.
+ */
+import type { Kind } from "../../definition/kinds.ts";
+import { DataError } from "../../model/data-error.ts";
+import { limits } from "../../model/limits.ts";
+import { unpairedSurrogateAt } from "../../model/names.ts";
+import { typeOf } from "../../model/shown.ts";
+import type { Value } from "../../model/value.ts";
+import { utf8Length } from "../../codec/utf8.ts";
+import { Copies } from "./copies.ts";
+import type { StateNode } from "../crdt/dict-node.ts";
+import type { Path } from "../operation.ts";
+import type { OperationList } from "./operation-list.ts";
+import type { Scope } from "./scope.ts";
+
+export type AnyKind = Kind<unknown, unknown, unknown>;
+
+export interface DraftNode {
+  /** Whether a reader sees anything here. */
+  readonly isPresent: boolean;
+  /** Forgets this turn's changes here and below. */
+  reset(): void;
+  /** Appends this turn's operations here. `sequence`: that of the new commit. */
+  collect(operations: OperationList, sequence: number): void;
+  /** The plain value, this turn's changes included. */
+  plain(): Value | undefined;
+  /** The object that users work with. */
+  handle(isWritable: boolean): unknown;
+}
+
+/** A container of nodes: a map, or the fields of the entity. */
+export interface Container {
+  committedChild(key: string): StateNode | undefined;
+}
+
+/** The location of a node. */
+export class Place {
+  readonly scope: Scope;
+  readonly kind: AnyKind;
+  readonly path: Path;
+  readonly #container: Container | undefined;
+
+  /** @param container `undefined` for a field. */
+  constructor(scope: Scope, kind: AnyKind, path: Path, container: Container | undefined) {
+    this.scope = scope;
+    this.kind = kind;
+    this.path = path;
+    this.#container = container;
+  }
+
+  /** The committed node as this turn sees it: nothing once the turn has deleted its container. */
+  committed(): StateNode | undefined {
+    const key = this.path[this.path.length - 1]!;
+    if (this.#container === undefined) return this.scope.committed(key);
+    return this.#container.committedChild(key);
+  }
+
+  /** What handlers have read in this turn. */
+  get copies(): Copies {
+    return (this.scope.copies ??= new Copies());
+  }
+
+  /** The field and keys, for messages. */
+  get label(): string {
+    const [field, ...keys] = this.path;
+    return [field!.slice(field!.indexOf("/") + 1), ...keys].join(".");
+  }
+
+  /** The error for an impossible request of a handler. @param problem must not quote state */
+  refusal(problem: string): DataError {
+    return new DataError("invalid_argument", this.label, problem);
+  }
+
+  /**
+   * Any well-formed text can be a key of a map, even an empty one. @throws DataError
+   * `invalid_argument`
+   */
+  checkKey(key: unknown): asserts key is string {
+    if (typeof key !== "string") throw this.refusal(`a key must be a string, not ${typeOf(key)}`);
+    const half = unpairedSurrogateAt(key);
+    if (half >= 0) throw this.refusal(`a key has an unpaired surrogate at index ${String(half)}`);
+    if (key.length * 3 <= limits.keyBytesMax || utf8Length(key) <= limits.keyBytesMax) return;
+    const most = `${String(limits.keyBytesMax)} bytes of UTF-8`;
+    throw this.refusal(`a key must not be longer than ${most}`);
+  }
+}

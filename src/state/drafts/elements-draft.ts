@@ -1,0 +1,270 @@
+/** A set or value map in a turn: the elements written or removed, on top of the committed ones. */
+import type { SetOf, ValueMap } from "../../definition/kinds.ts";
+import { losesArguments, tooManyArguments } from "../../definition/calling/one-input.ts";
+import type { Value } from "../../model/value.ts";
+import { canonicalKey } from "../crdt/canonical-key.ts";
+import { entryGrowth } from "./cell-draft.ts";
+import { seenInCell, winner } from "../crdt/cell-entry.ts";
+import { copyOf } from "./copies.ts";
+import { asCell, asDict } from "../crdt/dict-node.ts";
+import type { DictNode } from "../crdt/dict-node.ts";
+import type { DraftNode, Place } from "./draft-node.ts";
+import { guardHandles } from "./field-handle.ts";
+import type { RemoveOperation } from "../operation.ts";
+import type { OperationList } from "./operation-list.ts";
+import { recordOf, setOf } from "../crdt/plain-node.ts";
+import { removalAt } from "./removal-draft.ts";
+import type { Seen } from "../crdt/seen.ts";
+import { showValue, storeValue, valueBytes } from "../crdt/stored-value.ts";
+
+interface Change {
+  /** `undefined`: removed. */
+  readonly value: Value | undefined;
+  readonly seen: Seen;
+  /** What it counts towards the growth of the turn. */
+  readonly bytes: number;
+}
+
+export class ElementsDraft implements DraftNode {
+  readonly place: Place;
+  #changes: Map<string, Change> | undefined;
+  #cleared: RemoveOperation | undefined;
+
+  constructor(place: Place) {
+    this.place = place;
+  }
+
+  get isPresent(): boolean {
+    return !this.keys().next().done;
+  }
+
+  get size(): number {
+    const children = this.#committed();
+    let size = children?.size ?? 0;
+    for (const [key, change] of this.#changes ?? []) {
+      const was = children?.has(key) === true ? 1 : 0;
+      size += (change.value === undefined ? 0 : 1) - was;
+    }
+    return size;
+  }
+
+  has(key: string): boolean {
+    const change = this.#changes?.get(key);
+    return change === undefined ? this.#committed()?.has(key) === true : change.value !== undefined;
+  }
+
+  get(key: string): Value | undefined {
+    const stored = this.#stored(key);
+    return stored === undefined ? undefined : showValue(stored);
+  }
+
+  /** The same as a copy, for users. */
+  copy(key: string, isWritable: boolean): Value | undefined {
+    const stored = this.#stored(key);
+    if (typeof stored !== "object" || stored === null) return stored;
+    if (!isWritable) return copyOf(stored);
+    return this.place.copies.ofStored(this.place, key, stored, () => this.#stored(key));
+  }
+
+  /** Committed elements first, in their order, then this turn's. */
+  *keys(): IterableIterator<string> {
+    this.place.scope.checkReadable();
+    const children = this.#committed();
+    for (const key of children?.keys() ?? []) {
+      if (this.has(key)) yield key;
+    }
+    for (const [key, { value }] of this.#changes ?? []) {
+      if (value !== undefined && children?.has(key) !== true) yield key;
+    }
+  }
+
+  *entries(): IterableIterator<[string, Value]> {
+    for (const key of this.keys()) yield [key, this.get(key)!];
+  }
+
+  /** @param value belongs to the state from now on. */
+  write(key: string, value: Value): void {
+    const bytes = entryGrowth + key.length + valueBytes(value);
+    this.#count(key, bytes);
+    const seen = seenInCell(asCell(this.#committed()?.get(key)), this.place.scope.writer);
+    this.#changes ??= new Map();
+    this.#changes.set(key, { value, seen, bytes });
+  }
+
+  remove(key: string): void {
+    this.#count(key, 0);
+    const cell = asCell(this.#committed()?.get(key));
+    if (cell === undefined) {
+      this.#changes?.delete(key);
+      return;
+    }
+    const seen = seenInCell(cell, this.place.scope.writer);
+    this.#changes ??= new Map();
+    this.#changes.set(key, { value: undefined, seen, bytes: 0 });
+  }
+
+  clear(): void {
+    this.#cleared ??= removalAt(this.place.scope, this.place.path, this.place.committed());
+    this.#dropChanges();
+  }
+
+  reset(): void {
+    this.#dropChanges();
+    this.#cleared = undefined;
+  }
+
+  collect(operations: OperationList): void {
+    if (this.#cleared !== undefined) operations.push(this.#cleared);
+    for (const [key, { value, seen }] of this.#changes ?? []) {
+      const path = [...this.place.path, key];
+      operations.push(
+        value === undefined
+          ? { type: "remove", path, seen, floors: [] }
+          : { type: "write", path, seen, value },
+      );
+    }
+  }
+
+  plain(): Value {
+    if (this.place.kind.kind === "value-map") return recordOf(this.entries());
+    return setOf([...this.entries()]);
+  }
+
+  handle(isWritable: boolean): SetOf<Value> | ValueMap<Value> {
+    return this.place.kind.kind === "set"
+      ? new SetHandle(this, isWritable)
+      : new ValueMapHandle(this, isWritable);
+  }
+
+  #stored(key: string): Value | undefined {
+    const change = this.#changes?.get(key);
+    if (change !== undefined) return change.value;
+    const cell = asCell(this.#committed()?.get(key));
+    return cell === undefined ? undefined : winner(cell).value;
+  }
+
+  /** Counts these bytes in place of what the turn has written under the key before. */
+  #count(key: string, bytes: number): void {
+    this.place.scope.grow(bytes - (this.#changes?.get(key)?.bytes ?? 0));
+  }
+
+  #dropChanges(): void {
+    for (const { bytes } of this.#changes?.values() ?? []) this.place.scope.grow(-bytes);
+    this.#changes = undefined;
+  }
+
+  #committed(): DictNode["children"] | undefined {
+    return this.#cleared === undefined ? asDict(this.place.committed())?.children : undefined;
+  }
+}
+
+class SetHandle implements SetOf<Value> {
+  readonly #draft: ElementsDraft;
+  readonly #isWritable: boolean;
+
+  constructor(draft: ElementsDraft, isWritable: boolean) {
+    this.#draft = draft;
+    this.#isWritable = isWritable;
+  }
+
+  get size(): number {
+    this.#draft.place.scope.checkReadable();
+    return this.#draft.size;
+  }
+
+  has(value: Value): boolean {
+    this.#draft.place.scope.checkReadable();
+    return this.#draft.has(canonicalKey(storeValue(value, this.#draft.place.label)));
+  }
+
+  *values(): IterableIterator<Value> {
+    for (const key of this.#draft.keys()) yield this.#draft.copy(key, this.#isWritable)!;
+  }
+
+  add(value: Value, ...extra: unknown[]): void {
+    const element = this.#element(value, extra);
+    this.#draft.write(canonicalKey(element), element);
+  }
+
+  delete(value: Value, ...extra: unknown[]): void {
+    this.#draft.remove(canonicalKey(this.#element(value, extra)));
+  }
+
+  clear(): void {
+    this.#draft.place.scope.checkWritable(this.#isWritable);
+    this.#draft.clear();
+  }
+
+  toJSON(): Value {
+    return this.#draft.plain();
+  }
+
+  #element(value: Value, extra: readonly unknown[]): Value {
+    const { scope, label } = this.#draft.place;
+    scope.checkWritable(this.#isWritable);
+    if (losesArguments(value, extra))
+      throw tooManyArguments(label, "a set takes one element at a time");
+    return storeValue(value, label);
+  }
+}
+guardHandles(SetHandle, "use add(value) or delete(value) on a set");
+
+class ValueMapHandle implements ValueMap<Value> {
+  readonly #draft: ElementsDraft;
+  readonly #isWritable: boolean;
+
+  constructor(draft: ElementsDraft, isWritable: boolean) {
+    this.#draft = draft;
+    this.#isWritable = isWritable;
+  }
+
+  get size(): number {
+    this.#draft.place.scope.checkReadable();
+    return this.#draft.size;
+  }
+
+  get(key: string): Value | undefined {
+    this.#draft.place.scope.checkReadable();
+    return this.#draft.copy(key, this.#isWritable);
+  }
+
+  has(key: string): boolean {
+    this.#draft.place.scope.checkReadable();
+    return this.#draft.has(key);
+  }
+
+  keys(): IterableIterator<string> {
+    return this.#draft.keys();
+  }
+
+  *values(): IterableIterator<Value> {
+    for (const key of this.#draft.keys()) yield this.#draft.copy(key, this.#isWritable)!;
+  }
+
+  *entries(): IterableIterator<[string, Value]> {
+    for (const key of this.#draft.keys()) yield [key, this.#draft.copy(key, this.#isWritable)!];
+  }
+
+  set(key: string, value: Value): void {
+    this.#draft.place.scope.checkWritable(this.#isWritable);
+    this.#draft.place.checkKey(key);
+    this.#draft.write(key, storeValue(value, `${this.#draft.place.label}.${key}`));
+  }
+
+  delete(key: string): void {
+    this.#draft.place.scope.checkWritable(this.#isWritable);
+    // A number would miss the key that it spells.
+    if (typeof key === "number" && this.#draft.has(String(key))) this.#draft.place.checkKey(key);
+    this.#draft.remove(key);
+  }
+
+  clear(): void {
+    this.#draft.place.scope.checkWritable(this.#isWritable);
+    this.#draft.clear();
+  }
+
+  toJSON(): Value {
+    return this.#draft.plain();
+  }
+}
+guardHandles(ValueMapHandle, "use set(key, value) on a map");

@@ -1,0 +1,97 @@
+/** A turn's changes of the envelope, apart from its recorded result. Few turns have any. */
+import { DataError } from "../../model/data-error.ts";
+import { limits } from "../../model/limits.ts";
+import { eventBytes, type Feed, type StoredEvent } from "../envelope/feed.ts";
+import type { EndOperation, Operation } from "../operation.ts";
+import type { OperationList } from "./operation-list.ts";
+import type { FailedSend } from "../envelope/failed-sends.ts";
+import { checkOutboxRoom, outboxBytesMax, sendBytes, sendsMax } from "../envelope/outbox.ts";
+import type { Scope } from "./scope.ts";
+import { isSameSend, requestOf } from "../envelope/send.ts";
+import type { SendId, SendRequest } from "../envelope/send.ts";
+
+export class EnvelopeDraft {
+  readonly emitted: StoredEvent[] = [];
+  feed: Feed | undefined = undefined;
+  readonly #scope: Scope;
+  readonly #operations: Operation[] = [];
+  #sends = 0;
+  #sendBytes = 0;
+  #emittedBytes = 0;
+
+  constructor(scope: Scope) {
+    this.#scope = scope;
+  }
+
+  /** See `Draft.endCalls`. */
+  endCalls(ended: Omit<EndOperation, "type">): void {
+    this.#add({ type: "end", ...ended });
+  }
+
+  emit(event: StoredEvent): void {
+    const bytes = this.#emittedBytes + eventBytes(event);
+    if (bytes > limits.emittedBytesMax) {
+      const most = `${String(limits.emittedBytesMax)} bytes of events`;
+      throw new DataError("too_large", "ctx.emit", `one run emits at most ${most}: use several`);
+    }
+    this.#emittedBytes = bytes;
+    this.emitted.push(event);
+  }
+
+  canSend(request: SendRequest): boolean {
+    const { entries, bytes } = this.#scope.entity.outbox;
+    const fits = bytes + this.#sendBytes + sendBytes(request) <= outboxBytesMax;
+    return fits && entries.length + this.#sends < sendsMax;
+  }
+
+  send(request: SendRequest): void {
+    const { outbox } = this.#scope.entity;
+    const bytes = this.#sendBytes + sendBytes(request);
+    const waiting = { count: outbox.entries.length, bytes: outbox.bytes };
+    checkOutboxRoom({ count: this.#sends + 1, bytes }, waiting);
+    this.#add({ type: "send", index: this.#sends, ...request });
+    this.#sends += 1;
+    this.#sendBytes = bytes;
+  }
+
+  confirm(ids: readonly SendId[]): void {
+    if (ids.length === 0) return;
+    this.#add({
+      type: "confirm",
+      ids: ids.flatMap(({ writer, number }) => [writer, number]),
+    });
+  }
+
+  fail(id: SendId, error: { readonly code: string; readonly message: string }): void {
+    const entry = this.#scope.entity.outbox.get(id);
+    if (entry === undefined) return;
+    const { writer, number } = entry;
+    const { code, message } = error;
+    this.#add({ type: "fail", writer, number, ...requestOf(entry), code, message });
+    this.confirm([id]);
+  }
+
+  /** Drops a finally refused call. Returns it, or `undefined` if there is none. */
+  discard(id: SendId): FailedSend | undefined {
+    const { failed, failures } = this.#scope.entity.outbox;
+    const send = failed.find((kept) => isSameSend(kept, id));
+    if (send === undefined) return undefined;
+    const refusals = failures.refusalsOf(send);
+    const named = refusals.map(({ writer, number, hybridTime }) => ({
+      writer,
+      number,
+      hybridTime,
+    }));
+    this.#add({ type: "discard", refusals: named });
+    return send;
+  }
+
+  collect(operations: OperationList): void {
+    for (const operation of this.#operations) operations.push(operation);
+    this.feed?.collect(operations, this.#scope.writer);
+  }
+
+  #add(operation: Operation): void {
+    this.#operations.push(operation);
+  }
+}

@@ -1,0 +1,58 @@
+/**
+ * What the handles of all kinds of state have in common: they refuse assignments, and show their
+ * value when they are printed. JavaScript would accept `ctx.state.items[sku] = 1` and lose it, and in
+ * sloppy mode `ctx.state.count.value = 1` as well.
+ */
+import { DataError } from "../../model/data-error.ts";
+import { LatticeError } from "../../model/error.ts";
+import { liveState } from "../../model/value-check.ts";
+
+/** `toJSON` returns the plain value. */
+interface Printable {
+  toJSON(): unknown;
+}
+
+/**
+ * Completes a class of handles. A proxy at the end of the prototype chain sees assignments to unknown
+ * names, so that the methods cost no more than those of any class.
+ * @param advice how this kind is changed
+ */
+export function guardHandles(
+  { prototype }: { readonly prototype: Printable },
+  advice: string,
+): void {
+  const refuse = (name: string | symbol): never => {
+    const problem = `state cannot be changed by assignment; ${advice}`;
+    throw new DataError("invalid_argument", `the assignment to ${String(name)}`, problem);
+  };
+  for (const [name, member] of Object.entries(Object.getOwnPropertyDescriptors(prototype))) {
+    if (member.get !== undefined)
+      Object.defineProperty(prototype, name, { set: () => refuse(name) });
+  }
+  Object.setPrototypeOf(prototype, new Proxy(printing, { set: (_, name) => refuse(name) }));
+}
+
+/** The members by which `ctx.state` and its fields are printed, and `checkValue` knows them. */
+export const printing = {
+  [liveState]: true,
+  /** Or `${count}` would be "[object Object]", and `balance < amount` always false. */
+  [Symbol.toPrimitive](this: Printable): unknown {
+    const plain = this.toJSON();
+    return typeof plain === "object" && plain !== null ? JSON.stringify(plain) : plain;
+  },
+  [Symbol.for("nodejs.util.inspect.custom")](
+    this: Printable,
+    _depth: number,
+    options: unknown,
+    inspect: (value: unknown, options: unknown) => string,
+  ): unknown {
+    try {
+      const plain = this.toJSON();
+      // Node.js would print a string without its quotes.
+      return typeof plain === "string" ? inspect(plain, options) : plain;
+    } catch (error) {
+      if (error instanceof LatticeError) return `[${error.message}]`;
+      throw error;
+    }
+  },
+};

@@ -1,0 +1,64 @@
+/** Makes the operation that removes what a turn sees at a path. */
+import { entriesOf } from "../crdt/cell-entry.ts";
+import { runsOf } from "../crdt/counter-run.ts";
+import type { CausalVector } from "../crdt/causal-vector.ts";
+import { isPresent } from "../crdt/dict-node.ts";
+import type { StateNode } from "../crdt/dict-node.ts";
+import type { Floor, Path, RemoveOperation } from "../operation.ts";
+import type { WriterId } from "../../model/ids.ts";
+import type { Scope } from "./scope.ts";
+import { seenByAll } from "../crdt/seen.ts";
+import type { Seen } from "../crdt/seen.ts";
+
+/**
+ * `undefined` if there is nothing to remove, such as the remains of a deleted counter whose term
+ * has not been retired yet.
+ */
+export function removalAt(
+  scope: Scope,
+  path: Path,
+  node: StateNode | undefined,
+): RemoveOperation | undefined {
+  if (node === undefined || !isPresent(node)) return undefined;
+  const { context } = scope.entity;
+  const known = seenByAll(context, scope.writer);
+  const seen = context.hasRetired ? [...known, ...seenOfRetired(context, node)] : known;
+  const floors: Floor[] = [];
+  // This writer's own runs end with its delete; only those of others need floors.
+  if (seen.length > 0) collectFloors(scope, path, node, floors);
+  return { type: "remove", path, seen, floors };
+}
+
+/** Entries that retired writers left in cells: these writers are not in the vector any more. */
+function seenOfRetired(context: CausalVector, node: StateNode): Seen {
+  const latest = new Map<WriterId, number>();
+  collectRetired(context, node, latest);
+  return [...latest].flat();
+}
+
+function collectRetired(
+  context: CausalVector,
+  node: StateNode,
+  latest: Map<WriterId, number>,
+): void {
+  if (node.type === "counter") return;
+  if (node.type === "dict") {
+    for (const child of node.children.values()) collectRetired(context, child, latest);
+    return;
+  }
+  for (const { writer, sequence } of entriesOf(node)) {
+    if (context.get(writer) > 0) continue;
+    latest.set(writer, Math.max(sequence, latest.get(writer) ?? 0));
+  }
+}
+
+function collectFloors(scope: Scope, path: Path, node: StateNode, floors: Floor[]): void {
+  if (node.type === "cell") return;
+  if (node.type === "dict") {
+    for (const [key, child] of node.children) collectFloors(scope, [...path, key], child, floors);
+    return;
+  }
+  for (const { writer, first, last, floor, total } of runsOf(node)) {
+    if (writer !== scope.writer && last > floor) floors.push({ path, writer, first, total });
+  }
+}

@@ -1,0 +1,323 @@
+/**
+ * A text, list or document field in a turn: a root of the entity's Yjs document. Reading uses the
+ * committed document; the first edit takes it for the turn. So handles keep paths, and no Yjs types.
+ */
+import type * as Yjs from "yjs";
+import type { Document, DocumentPath, List, Text } from "../../definition/kinds.ts";
+import { isRecord } from "../../definition/checks/options.ts";
+import { sharedTypes, type SharedKindName } from "../../model/documents.ts";
+import { typeOf } from "../../model/shown.ts";
+import { checkValue } from "../../model/value-check.ts";
+import type { Value } from "../../model/value.ts";
+import { DocumentDraft } from "./document-draft.ts";
+import { DocumentSection } from "../documents/document-section.ts";
+import { deleteText, insertText } from "../documents/text.ts";
+import { deleteAll, rootOf } from "../documents/tree.ts";
+import { isEmpty, plainOfElement, plainOfRoot, toShared, toStored } from "../documents/values.ts";
+import type { DraftNode, Place } from "./draft-node.ts";
+import { guardHandles } from "./field-handle.ts";
+import type { Scope } from "./scope.ts";
+import { loadedYjs, requireYjs } from "../yjs.ts";
+
+type Steps = readonly (string | number)[];
+
+interface Shared {
+  readonly text: Yjs.Text;
+  readonly list: Yjs.Array<unknown>;
+  readonly document: Yjs.Map<unknown>;
+}
+
+export class SharedDraft implements DraftNode {
+  readonly #place: Place;
+  readonly #kind: SharedKindName;
+
+  constructor(place: Place) {
+    this.#place = place;
+    this.#kind = place.kind.kind as SharedKindName;
+  }
+
+  get isPresent(): boolean {
+    return !isEmpty(this.plain());
+  }
+
+  /** The scope drops the whole document. */
+  reset(): void {
+    this.#place.scope.document = undefined;
+  }
+
+  /** The scope's document contains the changes of all its fields; the draft collects it. */
+  collect(): void {
+    return;
+  }
+
+  plain(): Value {
+    const { scope, label } = this.#place;
+    return plainOfRoot(readDocument(scope)?.share.get(label), sharedTypes[this.#kind]);
+  }
+
+  handle(isWritable: boolean): Text | List<Value> | Document<Value> {
+    const root = new Location(this.#place, [], isWritable);
+    if (this.#kind === "text") return new TextHandle(root);
+    return this.#kind === "list" ? new ListHandle(root, toStored) : new DocumentHandle(root);
+  }
+}
+
+/**
+ * The document that a turn edits. That of an expired entity is emptied and not replaced, so that
+ * copies which have not seen this can still merge with it.
+ */
+export function openDocument(scope: Scope): DocumentDraft {
+  if (scope.document !== undefined) return scope.document;
+  const { entity, writer, isBlank, isDeleted } = scope;
+  const section = isDeleted ? new DocumentSection(entity.name) : entity.documents;
+  scope.document = new DocumentDraft(entity.name, section, writer);
+  if (isBlank && !isDeleted) scope.document.edit().transact(deleteAll);
+  return scope.document;
+}
+
+function readDocument({ document, isBlank, entity }: Scope): Yjs.Doc | undefined {
+  if (document !== undefined) return document.working.document;
+  return isBlank ? undefined : entity.documents.read();
+}
+
+/** A field, or something inside it. */
+class Location {
+  readonly #place: Place;
+  readonly #steps: Steps;
+  readonly #isWritable: boolean;
+
+  constructor(place: Place, steps: Steps, isWritable: boolean) {
+    this.#place = place;
+    this.#steps = steps;
+    this.#isWritable = isWritable;
+  }
+
+  below(path: DocumentPath): Location {
+    const steps: Steps = Array.isArray(path) ? path : [path];
+    if (steps.length === 0) throw this.refusal("a path needs a key");
+    for (const step of steps) if (!Number.isInteger(step)) this.#place.checkKey(step);
+    return new Location(this.#place, [...this.#steps, ...steps], this.#isWritable);
+  }
+
+  /** A shared type or a stored value; `undefined` if there is nothing. */
+  find(): unknown {
+    this.#place.scope.checkReadable();
+    const document = readDocument(this.#place.scope);
+    return document && this.#steps.reduce(childOf, this.#rootIn(document));
+  }
+
+  plain(): Value | undefined {
+    const found = this.find();
+    return found === undefined ? undefined : plainOfElement(found);
+  }
+
+  /** The same for users. @param empty stands for nothing */
+  copy(empty?: Value): Value | undefined {
+    const read = (): Value | undefined => {
+      const plain = this.plain();
+      return plain === undefined ? empty : plain;
+    };
+    const plain = read();
+    if (typeof plain !== "object" || !this.#isWritable) return plain;
+    return this.#place.copies.ofComposed(this.#place, JSON.stringify(this.#steps), plain, read);
+  }
+
+  /** The text or list here, or the value that stands for one. */
+  sequence(kind: "text" | "list"): { readonly length: number } {
+    const found = this.find() ?? emptyOf[kind];
+    if (isLike(found, kind) || isShared(found, kind)) return found as { length: number };
+    throw this.refusal(`it holds no ${kind} there`);
+  }
+
+  /** The shared type here, to be changed. It is made if there is nothing, or a plain value like it. */
+  open<K extends SharedKindName>(kind: K): Shared[K] {
+    this.#place.scope.checkWritable(this.#isWritable);
+    openDocument(this.#place.scope).edit();
+    const found = this.find() ?? emptyOf[kind];
+    if (isShared(found, kind)) return found as Shared[K];
+    if (!isLike(found, kind)) throw this.refusal(`it holds no ${kind} there`);
+    const plain = this.checked(plainOfElement(found));
+    const shared = typeof plain === "string" ? new (requireYjs().Text)(plain) : toShared(plain);
+    this.put(shared);
+    return shared as Shared[K];
+  }
+
+  /** @param element `undefined` deletes */
+  put(element: unknown): void {
+    this.#place.scope.checkWritable(this.#isWritable);
+    if (element === undefined && this.find() === undefined) return;
+    const parent = new Location(this.#place, this.#steps.slice(0, -1), this.#isWritable);
+    const step = this.#steps.at(-1)!;
+    if (typeof step === "number") {
+      parent.checkRange("list", step, 1);
+      parent.open("list").delete(step);
+      if (element !== undefined) parent.open("list").insert(step, [element]);
+    } else if (element === undefined) parent.open("document").delete(step);
+    else parent.open("document").set(step, element);
+  }
+
+  /** Checks it as deep inside the field as it is going to be. */
+  checked(value: unknown): Value {
+    const whole = checkValue(
+      this.#steps.reduce((inner) => [inner], value),
+      this.#place.label,
+    );
+    return this.#steps.reduce<Value>((outer) => (outer as readonly Value[])[0]!, whole);
+  }
+
+  checkRange(kind: "text" | "list", index: number, length: number): void {
+    this.#place.scope.checkWritable(this.#isWritable);
+    const most = this.sequence(kind).length;
+    const isRange = Number.isInteger(index) && Number.isInteger(length) && index >= 0;
+    if (isRange && length >= 0 && index + length <= most) return;
+    const range = `${String(index)} … ${String(index + length)}`;
+    const parts = kind === "text" ? "characters" : "items";
+    throw this.refusal(`${range} is outside the ${kind}, which has ${String(most)} ${parts}`);
+  }
+
+  refusal(problem: string): Error {
+    return this.#place.refusal(problem);
+  }
+
+  #rootIn(document: Yjs.Doc): unknown {
+    const { label, kind } = this.#place;
+    return rootOf(document, label, sharedTypes[kind.kind as SharedKindName]);
+  }
+}
+
+const emptyOf = { text: "", list: [], document: {} } as const;
+
+function isShared(found: unknown, kind: SharedKindName): boolean {
+  const yjs = loadedYjs();
+  return yjs !== undefined && found instanceof yjs[sharedTypes[kind]];
+}
+
+function isLike(found: unknown, kind: SharedKindName): boolean {
+  if (kind !== "document")
+    return kind === "text" ? typeof found === "string" : Array.isArray(found);
+  return (
+    isRecord(found) && !(found instanceof Uint8Array || found instanceof requireYjs().AbstractType)
+  );
+}
+
+function childOf(parent: unknown, step: string | number): unknown {
+  const kind = typeof step === "string" ? "document" : "list";
+  if (typeof step === "number" && step < 0) return undefined;
+  if (isShared(parent, kind)) return (parent as { get(at: typeof step): unknown }).get(step);
+  return isLike(parent, kind) && Object.hasOwn(parent as object, step)
+    ? Reflect.get(parent as object, step)
+    : undefined;
+}
+
+class TextHandle implements Text {
+  readonly #at: Location;
+
+  constructor(at: Location) {
+    this.#at = at;
+  }
+
+  get length(): number {
+    return this.#at.sequence("text").length;
+  }
+
+  toString(): string {
+    return this.length === 0 ? "" : (this.#at.plain() as string);
+  }
+
+  insert(index: number, text: string): void {
+    this.#at.checkRange("text", index, 0);
+    if (typeof text !== "string") throw this.#at.refusal(`cannot insert ${typeOf(text)}`);
+    insertText(this.#at.open("text"), index, text);
+  }
+
+  delete(index: number, length: number): void {
+    this.#at.checkRange("text", index, length);
+    if (length > 0) deleteText(this.#at.open("text"), index, length);
+  }
+
+  toJSON(): string {
+    return this.toString();
+  }
+}
+guardHandles(TextHandle, "use insert(index, text) or delete(index, length) on a text");
+
+class ListHandle<T> implements List<T> {
+  readonly #at: Location;
+  readonly #store: (value: Value) => unknown;
+
+  constructor(at: Location, store: (value: Value) => unknown) {
+    this.#at = at;
+    this.#store = store;
+  }
+
+  get length(): number {
+    return this.#at.sequence("list").length;
+  }
+
+  get(index: number): T | undefined {
+    return Number.isInteger(index) ? (this.#at.below([index]).copy() as T | undefined) : undefined;
+  }
+
+  toArray(): T[] {
+    this.#at.sequence("list");
+    return (this.#at.copy([]) ?? []) as T[];
+  }
+
+  insert(index: number, ...items: T[]): void {
+    this.#at.checkRange("list", index, 0);
+    const values = this.#at.checked(items) as readonly Value[];
+    this.#at.open("list").insert(index, values.map(this.#store));
+  }
+
+  push(...items: T[]): void {
+    this.insert(this.length, ...items);
+  }
+
+  delete(index: number, count = 1): void {
+    this.#at.checkRange("list", index, count);
+    if (count > 0) this.#at.open("list").delete(index, count);
+  }
+
+  toJSON(): Value {
+    return this.#at.plain() ?? [];
+  }
+}
+guardHandles(ListHandle, "use push(item), insert(index, item) or delete(index) on a list");
+
+class DocumentHandle implements Document<Value> {
+  readonly #at: Location;
+
+  constructor(at: Location) {
+    this.#at = at;
+  }
+
+  get value(): Value {
+    return this.#at.copy({})!;
+  }
+
+  get(path: DocumentPath): never {
+    return this.#at.below(path).copy() as never;
+  }
+
+  set(path: DocumentPath, value: unknown): void {
+    const at = this.#at.below(path);
+    at.put(toShared(at.checked(value)));
+  }
+
+  delete(path: DocumentPath): void {
+    this.#at.below(path).put(undefined);
+  }
+
+  text(path: DocumentPath): Text {
+    return new TextHandle(this.#at.below(path));
+  }
+
+  list<T>(path: DocumentPath): List<T> {
+    return new ListHandle(this.#at.below(path), toShared);
+  }
+
+  toJSON(): Value {
+    return this.#at.plain() ?? {};
+  }
+}
+guardHandles(DocumentHandle, "use set(path, value) on a document");

@@ -1,0 +1,191 @@
+/**
+ * A function's `state`, compiled for fast use: the key of every field, and what makes
+ * `ctx.state`. A turn creates drafts only for the fields it uses.
+ */
+import type { Shape } from "../../definition/kinds.ts";
+import { didYouMean } from "../../definition/checks/known-names.ts";
+import { DataError } from "../../model/data-error.ts";
+import type { Value } from "../../model/value.ts";
+import { CellDraft } from "./cell-draft.ts";
+import { CounterDraft } from "./counter-draft.ts";
+import { Place } from "./draft-node.ts";
+import type { AnyKind, DraftNode } from "./draft-node.ts";
+import { ElementsDraft } from "./elements-draft.ts";
+import { printing } from "./field-handle.ts";
+import { fieldKey, tagOf } from "../crdt/field-tag.ts";
+import { MapDraft } from "./map-draft.ts";
+import type { Path } from "../operation.ts";
+import type { OperationList } from "./operation-list.ts";
+import { recordOf } from "../crdt/plain-node.ts";
+import type { Scope } from "./scope.ts";
+import { SharedDraft } from "./shared-draft.ts";
+
+export interface FieldShape {
+  readonly name: string;
+  readonly kind: AnyKind;
+  /** A path of one step: the field's key in the entity. */
+  readonly path: Path;
+}
+
+export interface StateShape {
+  readonly fields: readonly FieldShape[];
+  /** Makes `ctx.state`. */
+  stateOf(nodes: FieldDrafts, isWritable: boolean): object;
+}
+
+/** A cache: each shape is compiled once. */
+const compiled = new WeakMap<Shape, StateShape>();
+
+/** @throws LatticeError `invalid_argument` for an unsupported kind. */
+export function stateShape(shape: Shape): StateShape {
+  let ready = compiled.get(shape);
+  if (ready === undefined) {
+    ready = compile(shape);
+    compiled.set(shape, ready);
+  }
+  return ready;
+}
+
+/** The field drafts of one turn, made when first used. Many turns use only one field. */
+export class FieldDrafts {
+  readonly scope: Scope;
+  readonly #shape: StateShape;
+  #only: DraftNode | undefined = undefined;
+  #onlyIndex = 0;
+  /** By field, with holes, once several are used. */
+  #nodes: (DraftNode | undefined)[] | undefined = undefined;
+
+  constructor(scope: Scope, shape: StateShape) {
+    this.scope = scope;
+    this.#shape = shape;
+  }
+
+  at(index: number): DraftNode {
+    if (this.#nodes !== undefined) return (this.#nodes[index] ??= this.#make(index));
+    if (this.#only === undefined) {
+      this.#onlyIndex = index;
+      this.#only = this.#make(index);
+    } else if (this.#onlyIndex !== index) {
+      this.#nodes = new Array<undefined>(this.#shape.fields.length).fill(undefined);
+      this.#nodes[this.#onlyIndex] = this.#only;
+      return (this.#nodes[index] = this.#make(index));
+    }
+    return this.#only;
+  }
+
+  /** The plain values of all fields, with the turn's changes. */
+  plain(): Value {
+    return recordOf(this.#shape.fields.map(({ name }, index) => [name, this.at(index).plain()]));
+  }
+
+  /** Those made so far, with their fields. */
+  used(): readonly (readonly [FieldShape, DraftNode])[] {
+    const { fields } = this.#shape;
+    if (this.#only === undefined) return [];
+    if (this.#nodes === undefined) return [[fields[this.#onlyIndex]!, this.#only]];
+    return this.#nodes.flatMap((node, index) =>
+      node === undefined ? [] : [[fields[index]!, node] as const],
+    );
+  }
+
+  /** Forgets all changes. */
+  reset(): void {
+    if (this.#nodes === undefined) this.#only?.reset();
+    else for (const node of this.#nodes) node?.reset();
+  }
+
+  /** Appends the turn's operations, field by field. */
+  collect(operations: OperationList, sequence: number): void {
+    if (this.#nodes === undefined) this.#only?.collect(operations, sequence);
+    else for (const node of this.#nodes) node?.collect(operations, sequence);
+  }
+
+  #make(index: number): DraftNode {
+    const { kind, path } = this.#shape.fields[index]!;
+    return makeDraft(new Place(this.scope, kind, path, undefined));
+  }
+}
+
+function makeDraft(place: Place): DraftNode {
+  switch (place.kind.kind) {
+    case "counter":
+      return new CounterDraft(place);
+    case "map":
+      return new MapDraft(place, makeDraft);
+    case "set":
+    case "value-map":
+      return new ElementsDraft(place);
+    case "text":
+    case "list":
+    case "document":
+      return new SharedDraft(place);
+    case "register":
+    case "flag":
+    case "max":
+    case "min":
+      return new CellDraft(place);
+  }
+}
+
+function compile(shape: Shape): StateShape {
+  const fields = Object.entries(shape).map(([name, kind]) => ({
+    name,
+    kind,
+    path: [fieldKey(tagOf(kind, name), name)],
+  }));
+  const traps = trapsOf(fields.map(({ name }) => name));
+  return { fields, stateOf: (nodes, isWritable) => new Proxy(new State(nodes, isWritable), traps) };
+}
+
+/** What lies behind `ctx.state`. */
+class State {
+  readonly #nodes: FieldDrafts;
+  readonly #isWritable: boolean;
+
+  constructor(nodes: FieldDrafts, isWritable: boolean) {
+    this.#nodes = nodes;
+    this.#isWritable = isWritable;
+  }
+
+  static field(state: State, index: number): unknown {
+    state.#nodes.scope.checkReadable();
+    return state.#nodes.at(index).handle(state.#isWritable);
+  }
+
+  toJSON(): Value {
+    this.#nodes.scope.checkReadable();
+    return this.#nodes.plain();
+  }
+}
+Object.setPrototypeOf(State.prototype, printing);
+
+/**
+ * A proxy, because the fields have to be own properties for `{ ...ctx.state }` and `Object.keys`, and
+ * defining them anew in every turn would cost more.
+ */
+function trapsOf(names: readonly string[]): ProxyHandler<State> {
+  const indexes = new Map<string | symbol, number>(names.map((name, index) => [name, index]));
+  const refuse = (_: State, name: string | symbol): never => {
+    const problem = indexes.has(name)
+      ? "a field cannot be assigned or deleted; use its methods, such as add(n) or set(value)"
+      : `the state has no such field${didYouMean(String(name), names)}; declare it in \`state\``;
+    throw new DataError("invalid_argument", `ctx.state.${String(name)}`, problem);
+  };
+  return {
+    get(state, name): unknown {
+      const index = indexes.get(name);
+      if (index !== undefined) return State.field(state, index);
+      return name === "toJSON" ? () => state.toJSON() : Reflect.get(state, name);
+    },
+    has: (state, name) => indexes.has(name) || name in state,
+    ownKeys: () => names,
+    getOwnPropertyDescriptor(state, name) {
+      const index = indexes.get(name);
+      if (index === undefined) return undefined;
+      return { get: () => State.field(state, index), enumerable: true, configurable: true };
+    },
+    set: refuse,
+    defineProperty: refuse,
+    deleteProperty: (state, name) => !indexes.has(name) || refuse(state, name),
+  };
+}

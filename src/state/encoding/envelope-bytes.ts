@@ -1,0 +1,149 @@
+/**
+ * The parts of an entity's image that are not contents: dedupe table, outbox, document, postponed.
+ */
+import type { ByteReader } from "../../codec/byte-reader.ts";
+import type { ByteWriter } from "../../codec/byte-writer.ts";
+import { recordOf } from "../envelope/call-record.ts";
+import { StateCommit } from "../commit.ts";
+import { malformed } from "./damage.ts";
+import { DedupeTable } from "../envelope/dedupe.ts";
+import {
+  codeOf,
+  readCall,
+  readOperation,
+  readTimedSend,
+  writeCall,
+  writeOperation,
+  writeTimedSend,
+} from "./delta-bytes.ts";
+import { DocumentSection } from "../documents/document-section.ts";
+import type { StoredParts } from "../entity-parts.ts";
+import { FailedSends, failedSendsMax } from "../envelope/failed-sends.ts";
+import { Outbox } from "../envelope/outbox.ts";
+import type { OutboxEntry } from "../envelope/outbox.ts";
+import { Postponed } from "../postponed.ts";
+import type { DeferredOperation } from "../postponed.ts";
+import * as scalars from "./scalar-bytes.ts";
+import { readRequest, writeRequest } from "./request-bytes.ts";
+
+type EnvelopeParts = Pick<
+  StoredParts,
+  "dedupeIfAny" | "outboxIfAny" | "documentsIfAny" | "postponed"
+>;
+
+/** @param hashAt see `writeImage` */
+export function writeEnvelope(
+  writer: ByteWriter,
+  parts: EnvelopeParts,
+  hashAt: number | undefined,
+): void {
+  const { dedupeIfAny: dedupe, outboxIfAny: outbox, documentsIfAny, postponed } = parts;
+  writeList(writer, dedupe?.records(hashAt), (to, record) => {
+    // How long a record is kept, and what it declares as settled, is not part of its meaning.
+    writeCall(to, hashAt === undefined ? record : { ...record, received: 0, settled: 0, until: 0 });
+    to.varint(record.hybridTime);
+  });
+  writeList(writer, outbox?.entries, writeSend);
+  writeList(writer, outbox?.failures.kept, (to, failed) => {
+    writeSend(to, failed);
+    to.string(failed.code);
+    to.string(failed.message);
+  });
+  writeList(writer, outbox?.failures.dropped, writeTimedSend);
+  const updates = hashAt === undefined ? documentsIfAny?.updates : undefined;
+  writeList(writer, updates, (to, update) => to.bytes(update));
+  writeList(writer, postponed?.held, writeHeld);
+  writeList(writer, postponed?.deferred, (to, deferred) => {
+    to.varint(deferred.writer);
+    to.varint(deferred.sequence);
+    to.varint(deferred.index);
+    to.u8(codeOf(deferred.operation));
+    writeOperation(to, deferred.operation, deferred.sequence);
+  });
+}
+
+export function readEnvelope(reader: ByteReader, name: string): EnvelopeParts {
+  const dedupeIfAny = readDedupe(reader);
+  const outboxIfAny = readOutbox(reader);
+  const updates = readList(reader, scalars.lengthMax, () => scalars.readBytes(reader));
+  const held = readList(reader, scalars.lengthMax, () => readHeld(reader, name));
+  const deferred = readList(reader, scalars.lengthMax, () => readDeferred(reader));
+  const isComplete = held.length + deferred.length === 0;
+  return {
+    dedupeIfAny,
+    outboxIfAny,
+    documentsIfAny: updates.length === 0 ? undefined : DocumentSection.of(name, updates),
+    postponed: isComplete ? undefined : Postponed.of(held, deferred),
+  };
+}
+
+function readDedupe(reader: ByteReader): DedupeTable | undefined {
+  const records = readList(reader, scalars.lengthMax, () =>
+    recordOf(readCall(reader), reader.varint()),
+  );
+  return records.length === 0 ? undefined : DedupeTable.of(records);
+}
+
+function writeSend(writer: ByteWriter, entry: OutboxEntry): void {
+  writeTimedSend(writer, entry);
+  writeRequest(writer, entry);
+}
+
+function readSend(reader: ByteReader): OutboxEntry {
+  return { ...readTimedSend(reader), ...readRequest(reader) };
+}
+
+function readOutbox(reader: ByteReader): Outbox | undefined {
+  const entries = readList(reader, scalars.lengthMax, () => readSend(reader));
+  const failed = readList(reader, failedSendsMax, () => ({
+    ...readSend(reader),
+    code: scalars.readString(reader),
+    message: scalars.readString(reader),
+  }));
+  const dropped = readList(reader, failedSendsMax, () => readTimedSend(reader));
+  if (entries.length + failed.length + dropped.length === 0) return undefined;
+  return Outbox.of(entries, FailedSends.of(failed, dropped));
+}
+
+function writeHeld(writer: ByteWriter, commit: StateCommit): void {
+  writer.varint(commit.writer);
+  writer.varint(commit.sequence);
+  writer.bytes(commit.delta);
+}
+
+function readHeld(reader: ByteReader, entity: string): StateCommit {
+  const writer = scalars.readPositive(reader);
+  const sequence = scalars.readPositive(reader);
+  return StateCommit.decode({ entity, writer, sequence, delta: scalars.readBytes(reader) });
+}
+
+function readDeferred(reader: ByteReader): DeferredOperation {
+  const writer = scalars.readPositive(reader);
+  const sequence = scalars.readPositive(reader);
+  const index = reader.varint();
+  const operation = readOperation(reader, sequence);
+  switch (operation.type) {
+    case "remove":
+    case "confirm":
+      return { writer, sequence, index, operation };
+    default:
+      return malformed("has deferred an operation that cannot be deferred");
+  }
+}
+
+function writeList<T>(
+  writer: ByteWriter,
+  items: readonly T[] | undefined,
+  write: (writer: ByteWriter, item: T) => void,
+): void {
+  writer.varint(items?.length ?? 0);
+  if (items !== undefined) for (const item of items) write(writer, item);
+}
+
+/** Items take at least one byte each, so a wrong count fails at the end of the bytes. */
+function readList<T>(reader: ByteReader, countMax: number, read: () => T): T[] {
+  const count = reader.count(countMax, 1);
+  const items: T[] = [];
+  for (let index = 0; index < count; index += 1) items.push(read());
+  return items;
+}

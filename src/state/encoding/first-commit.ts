@@ -1,0 +1,71 @@
+/**
+ * Tells from the bytes of an entity's first commit (`delta-bytes.ts`) whether the entity may rest. A
+ * node that starts has a million of them, and need not build an entity for each.
+ */
+import { ByteReader } from "../../codec/byte-reader.ts";
+import type { CommitLike } from "../commit-like.ts";
+import { beginningVersion, codes, followingVersion } from "./delta-bytes.ts";
+import { entityDigest } from "./digest.ts";
+import { expiryField, feedField, timersField } from "../crdt/field-tag.ts";
+import { readName, readNumber } from "./scalar-bytes.ts";
+import { shortBytesMax } from "./short-bytes.ts";
+
+const deltaBytesMax = 512;
+
+/**
+ * The digest of an entity that has only this commit, if it is small and nothing of it waits.
+ * `undefined` in any doubt: then the commit has to be applied.
+ * @throws MalformedBytes
+ */
+export function restingDigestOf({
+  entity,
+  writer,
+  sequence,
+  delta,
+}: CommitLike): number | undefined {
+  if (delta.length > deltaBytesMax) return undefined;
+  const reader = new ByteReader(delta);
+  const version = reader.u8();
+  const isFirst = version === beginningVersion || (version === followingVersion && sequence === 1);
+  if (!isFirst) return undefined;
+  const mark = reader.varint();
+  reader.varint(); // its time
+  if (mark % 2 === 1) return undefined;
+  for (let left = reader.varint(); left > 0; left--) {
+    const code = reader.u8();
+    const isPlain =
+      code === codes.record ? left === 1 && skipsCall(reader) : skipsChange(reader, code);
+    if (!isPlain) return undefined;
+  }
+  reader.finish();
+  return entityDigest(entity, mark, [writer, sequence]);
+}
+
+/** False unless it adds or writes where nothing was, in a field that nobody has to look after. */
+function skipsChange(reader: ByteReader, code: number): boolean {
+  if (code !== codes.add && code !== codes.write) return false;
+  const stepCount = reader.varint();
+  const field = readName(reader);
+  if (field === timersField || field === expiryField || field === feedField) return false;
+  for (let step = 1; step < stepCount; step++) skipBytes(reader);
+  // How long ago the run of a counter began, or how many writes were seen.
+  if (reader.varint() !== 0) return false;
+  if (code === codes.add) readNumber(reader);
+  else skipBytes(reader);
+  return true;
+}
+
+/** False unless it has succeeded with a short result: other records have to be forgotten in time. */
+function skipsCall(reader: ByteReader): boolean {
+  skipBytes(reader); // caller
+  reader.varint(); // number
+  skipBytes(reader); // path
+  for (let count = 0; count < 4; count++) reader.varint(); // received, settled, until, digest
+  return reader.u8() === 0 && skipBytes(reader) <= shortBytesMax;
+}
+
+function skipBytes(reader: ByteReader): number {
+  const length = reader.varint();
+  reader.skip(length);
+  return length;
+}

@@ -1,0 +1,38 @@
+/**
+ * A sent call as bytes: its target and input, then a byte that says whether its trace and its
+ * principal follow.
+ */
+import type { ByteReader } from "../../codec/byte-reader.ts";
+import type { ByteWriter } from "../../codec/byte-writer.ts";
+import { readTraceparent, writeTraceparent } from "../../codec/traceparent-bytes.ts";
+import { malformed } from "./damage.ts";
+import * as scalars from "./scalar-bytes.ts";
+import { requestOf, type SendRequest } from "../envelope/send.ts";
+
+const parts = { trace: 1, principal: 2 } as const;
+const allParts = 3;
+
+export function writeRequest(writer: ByteWriter, request: SendRequest): void {
+  const { trace, principal } = request;
+  writer.string(request.functionName);
+  writer.string(request.key);
+  writer.string(request.operation);
+  writer.bytes(request.input);
+  writer.u8(
+    (trace === undefined ? 0 : parts.trace) | (principal === undefined ? 0 : parts.principal),
+  );
+  if (trace !== undefined) writeTraceparent(writer, trace);
+  if (principal !== undefined) writer.string(principal);
+}
+
+export function readRequest(reader: ByteReader): SendRequest {
+  const functionName = scalars.readString(reader);
+  const key = scalars.readString(reader);
+  const operation = scalars.readString(reader);
+  const input = scalars.readBytes(reader);
+  const present = reader.u8();
+  if (present > allParts) malformed("has an unknown form of a sent call");
+  const trace = (present & parts.trace) === 0 ? undefined : readTraceparent(reader);
+  const principal = (present & parts.principal) === 0 ? undefined : scalars.readString(reader);
+  return requestOf({ functionName, key, operation, input, trace, principal });
+}

@@ -1,0 +1,117 @@
+/**
+ * The recorded calls of one caller, in order. Settled records are ignored, and removed once they
+ * outnumber the others, so that the cost of a record does not depend on their number.
+ */
+import { bytesOfCall, compareCalls, firstOf, isSettled } from "./call-record.ts";
+import type { CallName, CallRecord, Settled } from "./call-record.ts";
+import type { Owner } from "../crdt/copy-on-write.ts";
+
+/** Up to so many records are checked every time. */
+const fewMax = 8;
+
+export class CallerRecords implements Settled {
+  readonly owner: Owner;
+  received = 0;
+  settled = 0;
+  /** The latest `until` of all its records. */
+  until = 0;
+  bytes = 0;
+  #records: CallRecord[] = [];
+  /** Bytes left after the last cleanup. */
+  #keptBytes = 0;
+
+  /** @param owner the copy of an entity that may change it in place */
+  constructor(owner: Owner) {
+    this.owner = owner;
+  }
+
+  /** This object if `owner` may change it, otherwise a copy that it may. */
+  ownedBy(owner: Owner): CallerRecords {
+    if (this.owner === owner) return this;
+    const copy = new CallerRecords(owner);
+    copy.received = this.received;
+    copy.settled = this.settled;
+    copy.until = this.until;
+    copy.bytes = this.bytes;
+    copy.#records = this.#records.slice();
+    copy.#keptBytes = this.#keptBytes;
+    return copy;
+  }
+
+  get count(): number {
+    return this.#records.length;
+  }
+
+  /** The unsettled records, in the order of their calls. */
+  get records(): readonly CallRecord[] {
+    return this.#records.filter((record) => !isSettled(record, this));
+  }
+
+  /** The record of a call, settled or not. */
+  find(call: Omit<CallName, "caller">): CallRecord | undefined {
+    const record = this.#records[this.#placeOf(call)];
+    return record !== undefined && compareCalls(record, call) === 0 ? record : undefined;
+  }
+
+  add(record: CallRecord): void {
+    this.received = Math.max(this.received, record.received);
+    this.settled = Math.max(this.settled, record.settled);
+    this.until = Math.max(this.until, record.until);
+    const at = this.#placeOf(record);
+    const known = this.#records[at];
+    if (known !== undefined && compareCalls(known, record) === 0) {
+      const first = firstOf(known, record);
+      this.bytes += bytesOfCall(first) - bytesOfCall(known);
+      this.#records[at] = {
+        ...first,
+        // Copies that are made of the records have to know as much.
+        received: Math.max(known.received, record.received),
+        settled: Math.max(known.settled, record.settled),
+        until: Math.max(known.until, record.until),
+      };
+      return;
+    }
+    // Most calls arrive in the order of their numbers.
+    if (at === this.#records.length) this.#records.push(record);
+    else this.#records.splice(at, 0, record);
+    this.bytes += bytesOfCall(record);
+    const isDue = this.#records.length <= fewMax || this.bytes > 2 * this.#keptBytes;
+    if (isDue) this.#keep(() => true);
+  }
+
+  /** The caller's calls below a number cannot be repeated after `until`. */
+  endBelow(below: number, until: number): void {
+    this.#records = this.#records.map((record) =>
+      record.number < below ? { ...record, until: Math.min(record.until, until) } : record,
+    );
+    this.until = this.#records.reduce((latest, record) => Math.max(latest, record.until), 0);
+  }
+
+  /**
+   * Drops records of calls that cannot be repeated. @param horizon calls that ended before it do
+   * not run
+   */
+  expire(horizon: number): void {
+    this.#keep((record) => record.until >= horizon);
+  }
+
+  #keep(isWanted: (record: CallRecord) => boolean): void {
+    this.#records = this.#records.filter((record) => isWanted(record) && !isSettled(record, this));
+    this.bytes = this.#records.reduce((sum, record) => sum + bytesOfCall(record), 0);
+    this.#keptBytes = this.bytes;
+  }
+
+  /** The index where the call's record is, or would be. */
+  #placeOf(call: Omit<CallName, "caller">): number {
+    const records = this.#records;
+    let end = records.length;
+    if (end === 0 || compareCalls(records[end - 1]!, call) < 0) return end;
+    let start = 0;
+    while (start < end) {
+      const middle = (start + end) >>> 1;
+      if (compareCalls(records[middle]!, call) < 0) start = middle + 1;
+      else end = middle;
+    }
+    return start;
+  }
+}

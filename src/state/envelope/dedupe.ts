@@ -1,0 +1,342 @@
+/**
+ * The dedupe table of an entity: which calls have run, and with what outcome, so that a repeated
+ * call gets the first result instead of running again (RIFL: Lee et al., SOSP 2015). It is
+ * replicated with the state that it protects, and only commits add to it.
+ *
+ * A record can go once its call cannot be repeated: the caller has confirmed the answer, or the
+ * call's end is below the partition's horizon (`replication/README.md`). Copies may remove such a
+ * record late and at different times; until then it is ignored.
+ *
+ * Most entities remember only the last call of one caller. This *lone* record is stored in the
+ * table object itself and overwritten by the next one, so that calls create no garbage.
+ */
+import type { HybridTime } from "../../model/time.ts";
+import { bytesOfCall, compareCalls, isSettled, recordOf } from "./call-record.ts";
+import type { CallName, CallRecord, EndedCall, Settled } from "./call-record.ts";
+import { CallerRecords } from "./caller-records.ts";
+import { highHalf, joinHalves, lowHalf } from "../encoding/halves.ts";
+import { LayeredMap } from "../crdt/layered-map.ts";
+import { ownOutcome } from "./outcome.ts";
+import type { Outcome } from "./outcome.ts";
+import { newOwner, nobody } from "../crdt/copy-on-write.ts";
+import type { Owner } from "../crdt/copy-on-write.ts";
+import { bytesOfShort, shortBytesMax, shortHead, shortTail } from "../encoding/short-bytes.ts";
+
+export type DedupeLookup =
+  /** It has run: return this outcome if the retry has the same `digest`. */
+  | { readonly type: "hit"; readonly outcome: Outcome; readonly digest: number }
+  /** A late duplicate of a call that its caller already has the answer to: it must not run. */
+  | { readonly type: "forgotten" }
+  | { readonly type: "new" };
+
+const isNew: DedupeLookup = { type: "new" };
+const isForgotten: DedupeLookup = { type: "forgotten" };
+/**
+ * Callers sampled to estimate when an eighth of them will have expired: that is when all are
+ * checked again.
+ */
+const sampleSize = 64;
+
+export class DedupeTable {
+  /** All records, once there are several. */
+  #callers: LayeredMap<CallerRecords> | undefined = undefined;
+  /** Owner mark for changes in place; `nobody` while a clone shares the records. */
+  #owner: Owner = nobody;
+  #bytes = 0;
+  /** Below this horizon hardly anything would expire, so nothing is checked. */
+  #expireAt = 0;
+  /** The lone record; none without a caller. */
+  #caller: string | undefined = undefined;
+  #path = "";
+  #number = 0;
+  #received = 0;
+  #settled = 0;
+  #untilHigh = 0;
+  #untilLow = 0;
+  #digestHigh = 0;
+  #digestLow = 0;
+  #timeHigh = 0;
+  #timeLow = 0;
+  /** A short result, inline; other outcomes are objects. */
+  #shortHead = 0;
+  #shortTail = 0;
+  #outcome: Outcome | undefined = undefined;
+
+  /** Makes a table of records in any order. */
+  static of(records: readonly CallRecord[]): DedupeTable {
+    const table = new DedupeTable();
+    for (const record of records) table.#add(record);
+    return table;
+  }
+
+  /** Estimated bytes in memory beyond the table itself, which includes one short result. */
+  get bytes(): number {
+    if (this.#callers !== undefined) return this.#bytes;
+    return this.#outcome === undefined ? 0 : bytesOfCall(this.#lone());
+  }
+
+  /** See `Entity.fetch`: of its first, middle and last fields. */
+  fetch(): number {
+    return this.#bytes + this.#number + this.#shortTail;
+  }
+
+  /** What is known of a call of `caller`, which says by it what is settled. */
+  lookup(caller: string, call: Omit<CallName, "caller">, settled: Settled): DedupeLookup {
+    if (isSettled(call, settled)) return isForgotten;
+    if (this.#callers !== undefined) {
+      const records = this.#callers.get(caller);
+      if (records === undefined) return isNew;
+      return isSettled(call, records) ? isForgotten : resultOf(records.find(call));
+    }
+    if (caller !== this.#caller) return isNew;
+    if (call.number < this.#settled) return isForgotten;
+    if (call.path === "" && call.number < this.#received) return isForgotten;
+    const isSame = call.number === this.#number && call.path === this.#path;
+    return isSame ? resultOf(this.#lone()) : isNew;
+  }
+
+  /**
+   * Records how a call ended, and drops the calls that it declares as settled. Late duplicates of
+   * those are recognized by this record, which therefore stays as long as any earlier one of its
+   * caller.
+   */
+  record(call: EndedCall, hybridTime: HybridTime): void {
+    const until = Math.max(call.until, this.#knownUntil(call.caller));
+    if (this.#isReplacedBy(call)) this.#become(call, until, hybridTime);
+    else this.#add({ ...recordOf(call, hybridTime), until });
+  }
+
+  /** The calls of `caller` below a number cannot be repeated after `until`. */
+  endBelow(caller: string, below: number, until: number): void {
+    if (this.#callers !== undefined) {
+      const records = this.#callers.get(caller);
+      if (records !== undefined) this.#own(caller, records).endBelow(below, until);
+      this.#expireAt = 0;
+    } else if (this.#caller === caller && this.#number < below) {
+      this.#setUntil(Math.min(this.#until, until));
+    }
+  }
+
+  /**
+   * Drops records of calls that cannot be repeated. @param horizon calls that ended before it do
+   * not run
+   */
+  expire(horizon: number): void {
+    if (this.#callers === undefined) {
+      if (this.#caller !== undefined && this.#until < horizon) this.#clear();
+      return;
+    }
+    if (horizon <= this.#expireAt) return;
+    const sample: number[] = [];
+    const step = Math.ceil(this.#callers.size / sampleSize);
+    let place = 0;
+    for (const [caller, records] of [...this.#callers]) {
+      if (records.until < horizon) {
+        this.#ownCallers().delete(caller);
+        this.#bytes -= records.bytes;
+        continue;
+      }
+      place += 1;
+      if (place % step === 0) sample.push(records.until);
+      // The newest record stays as long as any.
+      if (records.count === 1) continue;
+      const before = records.bytes;
+      const own = this.#own(caller, records);
+      own.expire(horizon);
+      this.#bytes += own.bytes - before;
+    }
+    this.#expireAt = sample.sort((a, b) => a - b)[Math.floor(sample.length / 8)] ?? 0;
+    this.#shrink();
+  }
+
+  /** Whether none of its calls can be repeated. */
+  isOver(horizon: number): boolean {
+    if (this.#callers === undefined) return this.#caller === undefined || this.#until < horizon;
+    for (const { until } of this.#callers.values()) if (until >= horizon) return false;
+    return true;
+  }
+
+  /** Joins another copy. */
+  merge(other: DedupeTable): void {
+    for (const record of other.records()) this.#add(record);
+  }
+
+  clone(): DedupeTable {
+    const copy = new DedupeTable();
+    copy.#callers = this.#callers;
+    this.#owner = nobody;
+    copy.#bytes = this.#bytes;
+    copy.#expireAt = this.#expireAt;
+    copy.#caller = this.#caller;
+    copy.#path = this.#path;
+    copy.#number = this.#number;
+    copy.#received = this.#received;
+    copy.#settled = this.#settled;
+    copy.#untilHigh = this.#untilHigh;
+    copy.#untilLow = this.#untilLow;
+    copy.#digestHigh = this.#digestHigh;
+    copy.#digestLow = this.#digestLow;
+    copy.#timeHigh = this.#timeHigh;
+    copy.#timeLow = this.#timeLow;
+    copy.#shortHead = this.#shortHead;
+    copy.#shortTail = this.#shortTail;
+    copy.#outcome = this.#outcome;
+    return copy;
+  }
+
+  /** The records that still count, by caller and call. @param horizon see `expire` */
+  records(horizon = 0): CallRecord[] {
+    if (this.#callers === undefined) {
+      const isLive = this.#caller !== undefined && this.#until >= horizon;
+      return isLive ? [this.#lone()] : [];
+    }
+    const records = [...this.#callers.values()].flatMap((caller) => caller.records);
+    return records.filter(({ until }) => until >= horizon).sort(compareRecords);
+  }
+
+  /** Whether this call can replace the lone record, because it settles it. */
+  #isReplacedBy(call: EndedCall): boolean {
+    if (this.#callers !== undefined) return false;
+    if (this.#caller === undefined) return true;
+    if (this.#caller !== call.caller) return false;
+    const isCovered = this.#number < call.settled;
+    const isReceived = this.#path === "" && this.#number < call.received;
+    // What the lone record declares as settled must stay known.
+    return (
+      (isCovered || isReceived) && call.received >= this.#received && call.settled >= this.#settled
+    );
+  }
+
+  #knownUntil(caller: string): number {
+    if (this.#callers !== undefined) return this.#callers.get(caller)?.until ?? 0;
+    return this.#caller === caller ? this.#until : 0;
+  }
+
+  get #until(): number {
+    return joinHalves(this.#untilHigh, this.#untilLow);
+  }
+
+  #setUntil(until: number): void {
+    this.#untilHigh = highHalf(until);
+    this.#untilLow = lowHalf(until);
+  }
+
+  /** The lone record, which must exist, as a separate object. */
+  #lone(): CallRecord {
+    const short = (): Uint8Array => bytesOfShort(this.#shortHead, this.#shortTail);
+    return {
+      caller: this.#caller!,
+      number: this.#number,
+      path: this.#path,
+      received: this.#received,
+      settled: this.#settled,
+      until: this.#until,
+      digest: joinHalves(this.#digestHigh, this.#digestLow),
+      outcome: this.#outcome ?? { type: "ok", value: short() },
+      hybridTime: joinHalves(this.#timeHigh, this.#timeLow),
+    };
+  }
+
+  /** Makes a call the lone record. */
+  #become(call: EndedCall, until: number, hybridTime: HybridTime): void {
+    const { digest, outcome } = call;
+    // Usually an equal string: keeping the old one creates no garbage.
+    if (this.#caller !== call.caller) this.#caller = call.caller;
+    if (this.#path !== call.path) this.#path = call.path;
+    this.#number = call.number;
+    this.#received = call.received;
+    this.#settled = call.settled;
+    this.#setUntil(until);
+    this.#digestHigh = highHalf(digest);
+    this.#digestLow = lowHalf(digest);
+    this.#timeHigh = highHalf(hybridTime);
+    this.#timeLow = lowHalf(hybridTime);
+    if (
+      outcome.type === "ok" &&
+      outcome.seen === undefined &&
+      outcome.value.length <= shortBytesMax
+    ) {
+      this.#shortHead = shortHead(outcome.value);
+      this.#shortTail = shortTail(outcome.value);
+      if (this.#outcome !== undefined) this.#outcome = undefined;
+    } else {
+      this.#outcome = ownOutcome(outcome);
+    }
+  }
+
+  #clear(): void {
+    this.#caller = undefined;
+    this.#outcome = undefined;
+  }
+
+  /** Adds a record to the others. */
+  #add(record: CallRecord): void {
+    if (this.#callers === undefined && this.#caller === undefined) {
+      this.#become(record, record.until, record.hybridTime);
+      return;
+    }
+    const { caller } = record;
+    const known = this.#spread().get(caller);
+    const before = known?.bytes ?? 0;
+    const records = this.#own(caller, known);
+    records.add(record);
+    this.#bytes += records.bytes - before;
+    this.#expireAt = Math.min(this.#expireAt, record.until);
+    if (this.#callers?.size === 1 && records.count === 1) this.#shrink();
+  }
+
+  /** Moves the lone record to the others. */
+  #spread(): LayeredMap<CallerRecords> {
+    if (this.#callers !== undefined) return this.#callers;
+    this.#callers = new LayeredMap<CallerRecords>();
+    this.#owner = newOwner();
+    this.#bytes = 0;
+    this.#expireAt = 0;
+    const record = this.#lone();
+    this.#clear();
+    const records = this.#own(record.caller, undefined);
+    records.add(record);
+    this.#bytes = records.bytes;
+    return this.#callers;
+  }
+
+  /** The callers, for changes. */
+  #ownCallers(): LayeredMap<CallerRecords> {
+    if (this.#owner === nobody) {
+      this.#owner = newOwner();
+      this.#callers = this.#callers!.fork();
+    }
+    return this.#callers!;
+  }
+
+  /** The records of a caller, for changes. */
+  #own(caller: string, known: CallerRecords | undefined): CallerRecords {
+    const callers = this.#ownCallers();
+    const own = known?.ownedBy(this.#owner) ?? new CallerRecords(this.#owner);
+    if (own !== known) callers.set(caller, own);
+    return own;
+  }
+
+  /** Stores what is left in the smallest form. */
+  #shrink(): void {
+    if (this.#callers === undefined || this.#callers.size > 1) return;
+    const [only] = this.#callers.values();
+    if (only !== undefined && only.count > 1) return;
+    const record = only?.records[0];
+    this.#callers = undefined;
+    this.#bytes = 0;
+    if (only === undefined || record === undefined) return;
+    const { received, settled, until } = only;
+    this.#become({ ...record, received, settled }, until, record.hybridTime);
+  }
+}
+
+function resultOf(record: CallRecord | undefined): DedupeLookup {
+  if (record === undefined) return isNew;
+  return { type: "hit", outcome: record.outcome, digest: record.digest };
+}
+
+function compareRecords(a: CallRecord, b: CallRecord): number {
+  if (a.caller !== b.caller) return a.caller < b.caller ? -1 : 1;
+  return compareCalls(a, b);
+}

@@ -1,0 +1,166 @@
+/**
+ * The outbox of an entity: calls that its turns sent and that are not yet known to have arrived. It
+ * is part of the replicated state, so the next primary continues with what is left. An entry's
+ * number is derived from the dot of its commit, so the numbers of a writer rise and are unique, and
+ * the outbox merges like any dot store.
+ */
+import { traceparentBytes } from "../../codec/traceparent-bytes.ts";
+import { DataError } from "../../model/data-error.ts";
+import { LatticeError } from "../../model/error.ts";
+import type { CausalVector } from "../crdt/causal-vector.ts";
+import { FailedSends } from "./failed-sends.ts";
+import type { FailedSend } from "./failed-sends.ts";
+import { compareSends, isSameSend } from "./send.ts";
+import type { SendId, SendRequest, TimedSend } from "./send.ts";
+
+export const sendsMax = 1_024;
+/** Half of the largest message between nodes, so that any commit fits. */
+export const outboxBytesMax = 8 * 1024 * 1024;
+/** A commit's sends are numbered sequence × this + index. Part of the protocol. */
+export const sendsPerCommitMax = 1_024;
+
+/** `hybridTime` is that of the commit that sent it. */
+export interface OutboxEntry extends TimedSend, SendRequest {}
+
+export class Outbox {
+  /** In the order of `compareSends`; replaced, never modified, so that clones can share it. */
+  #entries: readonly OutboxEntry[] = [];
+  #failures = FailedSends.none;
+  #bytes = 0;
+
+  /** Builds an outbox from entries in any order and failed sends. */
+  static of(entries: OutboxEntry[], failures: FailedSends): Outbox {
+    const outbox = new Outbox();
+    outbox.#put(entries);
+    outbox.#failures = failures;
+    return outbox;
+  }
+
+  /** Calls to be delivered, oldest first. Each target receives its calls in this order. */
+  get entries(): readonly OutboxEntry[] {
+    return this.#entries;
+  }
+
+  /** Finally refused calls, oldest first. */
+  get failed(): readonly FailedSend[] {
+    return this.#failures.shown;
+  }
+
+  /** The same, including dropped ones. */
+  get failures(): FailedSends {
+    return this.#failures;
+  }
+
+  /** Estimated encoded bytes of the entries to be delivered. */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  get(id: SendId): OutboxEntry | undefined {
+    return this.#entries[this.#indexOf(id)];
+  }
+
+  add(entry: OutboxEntry): void {
+    const last = this.#entries.at(-1);
+    if (last !== undefined && compareSends(last, entry) > 0) {
+      this.#put([...this.#entries, entry]);
+      return;
+    }
+    this.#entries = [...this.#entries, entry];
+    this.#bytes += sendBytes(entry);
+  }
+
+  remove(id: SendId): void {
+    const index = this.#indexOf(id);
+    const removed = this.#entries[index];
+    if (removed === undefined) return;
+    this.#entries = this.#entries.toSpliced(index, 1);
+    this.#bytes -= sendBytes(removed);
+  }
+
+  fail(failed: FailedSend): void {
+    this.#failures = this.#failures.with(failed);
+  }
+
+  /** Drops refusals, even if they have not arrived here yet. */
+  discard(refusals: readonly TimedSend[]): void {
+    this.#failures = this.#failures.without(refusals);
+  }
+
+  /** Joins another copy: an entry that one side has seen but does not hold was confirmed there. */
+  merge(vector: CausalVector, other: Outbox, otherVector: CausalVector): void {
+    const missing = (entries: readonly OutboxEntry[], id: SendId): boolean =>
+      !entries.some((entry) => isSameSend(entry, id));
+    const mine = this.#entries.filter(
+      (entry) => !missing(other.#entries, entry) || !coversSend(otherVector, entry),
+    );
+    const theirs = other.#entries.filter(
+      (entry) => missing(this.#entries, entry) && !coversSend(vector, entry),
+    );
+    this.#put([...mine, ...theirs]);
+    this.#failures = this.#failures.joined(other.#failures);
+  }
+
+  clone(): Outbox {
+    const copy = new Outbox();
+    copy.#entries = this.#entries;
+    copy.#failures = this.#failures;
+    copy.#bytes = this.#bytes;
+    return copy;
+  }
+
+  /**
+   * The index of an entry, or −1. Searches from the front, because older calls usually arrive
+   * first.
+   */
+  #indexOf(id: SendId): number {
+    return this.#entries.findIndex((entry) => isSameSend(entry, id));
+  }
+
+  #put(entries: OutboxEntry[]): void {
+    this.#entries = entries.sort(compareSends);
+    this.#bytes = entries.reduce((sum, entry) => sum + sendBytes(entry), 0);
+  }
+}
+
+/** Whether the commit that sent the entry is covered. */
+function coversSend(vector: CausalVector, id: SendId): boolean {
+  return vector.covers(id.writer, sequenceOfSend(id));
+}
+
+/** Sequence of the commit that sent the entry. */
+export function sequenceOfSend({ number }: SendId): number {
+  return Math.floor(number / sendsPerCommitMax);
+}
+
+/** Estimated encoded bytes of one entry. */
+export function sendBytes(request: SendRequest): number {
+  const { functionName, key, operation, input, trace, principal = "" } = request;
+  const names = functionName.length + key.length + operation.length;
+  return (
+    24 + names + principal.length + input.length + (trace === undefined ? 0 : traceparentBytes)
+  );
+}
+
+/** Calls and their bytes. */
+export interface SendLoad {
+  readonly count: number;
+  readonly bytes: number;
+}
+
+/**
+ * @throws LatticeError `overloaded` if `sent` does not fit next to the waiting calls, `too_large`
+ *   if it can never fit
+ */
+export function checkOutboxRoom(sent: SendLoad, waiting: SendLoad): void {
+  const isTooMuch = (count: number, bytes: number): boolean =>
+    count > sendsMax || bytes > outboxBytesMax;
+  if (!isTooMuch(sent.count + waiting.count, sent.bytes + waiting.bytes)) return;
+  const room = `${String(sendsMax)} calls of ${String(outboxBytesMax)} bytes together`;
+  if (isTooMuch(sent.count, sent.bytes)) {
+    const problem = `one turn can send ${room}: send less, or the rest in a later turn`;
+    throw new DataError("too_large", "ctx.send", problem);
+  }
+  const message = `the outbox is full: it holds ${room}; send less per turn, or wait until its targets can be reached`;
+  throw new LatticeError("overloaded", message, { retryAfterMs: 1_000 });
+}

@@ -1,0 +1,81 @@
+/** How a call ended, as recorded in the dedupe table. Final, so that a retry gets the same. */
+import { emptyBytes } from "../../codec/byte-reader.ts";
+import { hash53 } from "../../codec/hash53.ts";
+import { sharedEncoding } from "../../codec/value-bytes.ts";
+import type { ErrorCode } from "../../model/error.ts";
+import type { SeenMark } from "../../model/log-position.ts";
+
+export type Outcome =
+  /**
+   * `value`: the encoded result, empty for `undefined`. `seen`: what the asks of a session's call were
+   * shown, if it made any; a retry does not ask again, and its session has to learn that too.
+   */
+  | { readonly type: "ok"; readonly value: Uint8Array; readonly seen?: readonly SeenMark[] }
+  /** `data`: the encoded data of `ctx.fail`, empty for none. */
+  | {
+      readonly type: "failed";
+      readonly code: ErrorCode;
+      readonly message: string;
+      readonly data: Uint8Array;
+    };
+
+export function okOutcome(value: Uint8Array, seen?: readonly SeenMark[]): Outcome {
+  return seen === undefined || seen.length === 0
+    ? { type: "ok", value }
+    : { type: "ok", value, seen };
+}
+
+/** Estimated bytes in memory. */
+const markBytes = 150;
+
+export function outcomeBytes(outcome: Outcome): number {
+  return outcome.type === "ok"
+    ? outcome.value.length + markBytes * (outcome.seen?.length ?? 0)
+    : outcome.message.length + outcome.data.length + outcome.code.length;
+}
+
+/** Longer outcomes make up most of the buffer that they are in, and are not worth copying. */
+const copiedBytesMax = 1_024;
+
+/**
+ * The outcome with its own copy of the bytes. Encoded bytes are a view, which would keep the whole
+ * underlying buffer alive.
+ */
+export function ownOutcome(outcome: Outcome): Outcome {
+  const bytes = outcome.type === "ok" ? outcome.value : outcome.data;
+  if (bytes.length > copiedBytesMax) return outcome;
+  if (outcome.type === "failed") return { ...outcome, data: ownBytes(bytes) };
+  return okOutcome(ownBytes(bytes), outcome.seen);
+}
+
+function ownBytes(bytes: Uint8Array): Uint8Array {
+  if (bytes.length === 0) return emptyBytes;
+  return (bytes.length === 1 ? sharedEncoding(bytes[0]!) : undefined) ?? bytes.slice();
+}
+
+const digestModulus = 2 ** 53;
+const noInputDigest = hash53(new Uint8Array(0));
+/** Most names of operations whose hashes are cached. */
+const operationDigestsMax = 4_096;
+const operationDigests = new Map<string, number>();
+
+/**
+ * Distinguishes calls with the same number: a 53-bit hash of handler name, encoded input and
+ * principal. A retry with another digest is a mistake of the caller.
+ */
+export function callDigest(operation: string, input: Uint8Array, principal = ""): number {
+  const name = operationDigests.get(operation) ?? operationDigest(operation);
+  const call = sum(name, input.length === 0 ? noInputDigest : hash53(input));
+  return principal === "" ? call : sum(call, hash53(principal));
+}
+
+/** The sum of two 53-bit numbers may be inexact; the difference is exact. */
+function sum(a: number, b: number): number {
+  return a >= digestModulus - b ? a - (digestModulus - b) : a + b;
+}
+
+function operationDigest(operation: string): number {
+  const digest = hash53(operation);
+  if (operationDigests.size < operationDigestsMax) operationDigests.set(operation, digest);
+  return digest;
+}

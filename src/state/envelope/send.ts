@@ -1,0 +1,43 @@
+/** A call that one entity sends to another, as its outbox keeps it. */
+import type { WriterId } from "../../model/ids.ts";
+import type { HybridTime } from "../../model/time.ts";
+
+/** Identifies a sent call. */
+export interface SendId {
+  readonly writer: WriterId;
+  /** Rises per sending entity and writer, with gaps. */
+  readonly number: number;
+}
+
+/** A call that a turn wants to send. */
+export interface SendRequest {
+  readonly functionName: string;
+  readonly key: string;
+  readonly operation: string;
+  /** The encoded input, empty for none. */
+  readonly input: Uint8Array;
+  /** The span of the turn that sent it, as a W3C traceparent; absent if it has none. */
+  readonly trace?: string | undefined;
+  /** On whose behalf it was sent; absent for nobody's. */
+  readonly principal?: string | undefined;
+}
+
+/** A sent call with the time when it was sent, or refused. */
+export interface TimedSend extends SendId {
+  readonly hybridTime: HybridTime;
+}
+
+/** The part of a sent call that is the same in all attempts. */
+export function requestOf(sent: SendRequest): SendRequest {
+  const { functionName, key, operation, input, trace, principal } = sent;
+  return { functionName, key, operation, input, trace, principal };
+}
+
+export function isSameSend(a: SendId, b: SendId): boolean {
+  return a.number === b.number && a.writer === b.writer;
+}
+
+/** Orders by time first. */
+export function compareSends(a: TimedSend, b: TimedSend): number {
+  return a.hybridTime - b.hybridTime || a.writer - b.writer || a.number - b.number;
+}

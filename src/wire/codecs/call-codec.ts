@@ -1,0 +1,312 @@
+/**
+ * `call`, `reply` and `failure`, written by hand: these messages are on the hot path, and a closure
+ * or a computed property per field would cost more than the rest of the codec. Fields that most
+ * calls lack (age, chain, trace) take one bit of `parts`; the payload comes last without a length,
+ * because the message has one.
+ */
+import { emptyBytes, type ByteReader } from "../../codec/byte-reader.ts";
+import { KeyTable, noSlot } from "../../codec/key-table.ts";
+import { MalformedBytes } from "../../codec/malformed.ts";
+import { readTraceparent, writeTraceparent } from "../../codec/traceparent-bytes.ts";
+import { sharedEncoding } from "../../codec/value-bytes.ts";
+import { plainTerms, type CallName, type CallTerms } from "../../model/call-metadata.ts";
+import { errorCodes, LatticeError } from "../../model/error.ts";
+import { limits } from "../../model/limits.ts";
+import type { Mark, SeenMark } from "../../model/log-position.ts";
+import { list, milliseconds, oneOf, prose, struct, text, varint } from "./field.ts";
+import type { CallKeys, Field, Incoming, Outgoing } from "./field.ts";
+import { acksByte, acksOf, callFlags, flagsOf, readFromOf, whenSplitOf } from "../call-flags.ts";
+import { replyFlags } from "../messages.ts";
+import type { CallMessage, FailureCode, FailureMessage, ReplyMessage } from "../messages.ts";
+
+/**
+ * Well above what `checkKey` allows, so that a key that is slightly too long gets a helpful error
+ * instead of a closed connection.
+ */
+export const keyBytesMax = 4096;
+/** `function/key`, with the same margin. */
+export const entityBytesMax = keyBytesMax + limits.nameLengthMax + 1;
+const ageIdBytesMax = 256;
+/** More than chains of 16 calls can produce. */
+const pathBytesMax = 256;
+
+const key = text(keyBytesMax);
+const ageId = text(ageIdBytesMax);
+const path = text(pathBytesMax);
+const chain: Field<readonly string[]> = list(text(entityBytesMax), limits.callDepthMax);
+/** For receivers that do not need the keys of calls. */
+const noKeys: CallKeys = /* @__PURE__ */ new KeyTable();
+
+/** A term and a position; their process is one of the link's names. */
+const mark: Field<Mark> = {
+  bytesMin: 3,
+  write(to, { term, position }) {
+    to.bytes.varint(term.number);
+    to.names.write(to.bytes, term.process);
+    to.bytes.varint(position);
+  },
+  read(from) {
+    const term = { number: from.bytes.varint(), process: from.names.read(from.bytes) };
+    return { term, position: from.bytes.varint() };
+  },
+};
+const seenPartitions: Field<readonly SeenMark[]> = list(
+  struct<SeenMark>({ partition: varint, mark }),
+  limits.seenMarksMax,
+);
+
+/** One byte. Its last bit is kept free, so that it can become a varint when more are needed. */
+const parts = {
+  protection: 1,
+  acks: 2,
+  age: 4,
+  chain: 8,
+  seen: 16,
+  trace: 32,
+  principal: 64,
+} as const;
+const allParts = 127;
+
+export function writeCall(to: Outgoing, call: CallMessage): void {
+  const { bytes, names } = to;
+  const { terms } = call;
+  const acks = acksByte(terms.acks);
+  const present = partsOf(call, acks);
+  bytes.u8(present);
+  bytes.varint(flagsOf(call));
+  bytes.varint(call.id);
+  bytes.varint(call.partition);
+  bytes.u32(call.tableId);
+  bytes.u8(call.hop);
+  names.write(bytes, call.functionName);
+  key.write(to, call.key);
+  names.write(bytes, call.operation);
+  milliseconds.write(to, call.timeoutMs);
+  if ((present & parts.protection) !== 0) {
+    // There can be as many outboxes as entities, so they get no slots.
+    if (terms.outbox) names.writeInline(bytes, terms.caller);
+    else names.write(bytes, terms.caller);
+    bytes.varint(terms.number);
+    bytes.varint(call.received);
+    if (to.agreed.protocol >= 8) {
+      bytes.varint(call.settled);
+      bytes.varint(terms.endsAt);
+      path.write(to, terms.path);
+    }
+  }
+  if (acks !== 0) bytes.u8(acks);
+  if ((present & parts.age) !== 0) {
+    bytes.varint(terms.ageTime);
+    ageId.write(to, terms.ageId);
+  }
+  if ((present & parts.chain) !== 0) chain.write(to, terms.chain);
+  if (call.seen !== undefined) mark.write(to, call.seen);
+  if (terms.trace !== "") writeTraceparent(bytes, terms.trace);
+  if (terms.principal !== "") names.write(bytes, terms.principal);
+  bytes.raw(call.input);
+}
+
+function partsOf({ terms, received, seen }: CallMessage, acks: number): number {
+  let present = 0;
+  if (terms.number !== 0 || received !== 0 || terms.caller !== "") present |= parts.protection;
+  if (acks !== 0) present |= parts.acks;
+  if (terms.ageTime !== 0 || terms.ageId !== "") present |= parts.age;
+  if (terms.chain.length > 0) present |= parts.chain;
+  if (seen !== undefined) present |= parts.seen;
+  if (terms.trace !== "") present |= parts.trace;
+  if (terms.principal !== "") present |= parts.principal;
+  return present;
+}
+
+export function readCall(from: Incoming): CallMessage {
+  const { bytes, names, keys = noKeys } = from;
+  const present = readParts(bytes);
+  const flags = bytes.varint();
+  const id = bytes.varint();
+  const partition = bytes.varint();
+  const tableId = bytes.u32();
+  const hop = bytes.u8();
+  const functionName = names.read(bytes);
+  const keyLength = bytes.varint();
+  const keySlot = bytes.slotOf(keyLength, keys, functionName);
+  const keyText = keySlot === noSlot ? readKey(bytes, keyLength) : keys.keyAt(keySlot);
+  if (keySlot !== noSlot) bytes.skip(keyLength);
+  const operation = names.read(bytes);
+  const timeoutMs = bytes.varint();
+  const protection = readProtection(from, (present & parts.protection) !== 0);
+  const acks = (present & parts.acks) === 0 ? undefined : acksOf(bytes.u8());
+  const hasAge = (present & parts.age) !== 0;
+  const ageTime = hasAge ? bytes.varint() : 0;
+  const ageText = hasAge ? bytes.string(ageIdBytesMax) : "";
+  const rare = present < parts.chain ? nothingRare : readRare(from, present);
+  return {
+    type: "call",
+    id,
+    partition,
+    tableId,
+    hop,
+    functionName,
+    key: keyText,
+    keySlot,
+    operation,
+    terms: {
+      caller: protection.caller,
+      number: protection.number,
+      path: protection.path,
+      endsAt: protection.endsAt,
+      principal: from.principal ?? rare.principal,
+      outbox: (flags & callFlags.outbox) !== 0,
+      acks,
+      whenSplit: whenSplitOf(flags),
+      readFrom: readFromOf(flags),
+      inSession: (flags & callFlags.session) !== 0,
+      ageTime,
+      ageId: ageText,
+      chain: rare.chain,
+      trace: rare.trace,
+    },
+    timeoutMs,
+    received: protection.received,
+    settled: protection.settled,
+    retry: (flags & callFlags.retry) !== 0,
+    degradedAllowed: (flags & callFlags.degradedAllowed) !== 0,
+    piped: (flags & callFlags.piped) !== 0,
+    seen: rare.seen,
+    input: bytes.remaining === 0 ? emptyBytes : bytes.raw(bytes.remaining),
+  };
+}
+
+type Protection = CallName & Pick<CallMessage, "received" | "settled">;
+
+/** One literal for all cases, which V8 then need not allocate. */
+function readProtection({ agreed, bytes, names }: Incoming, isProtected: boolean): Protection {
+  const hasEnd = isProtected && agreed.protocol >= 8;
+  return {
+    caller: isProtected ? names.read(bytes) : "",
+    number: isProtected ? bytes.varint() : 0,
+    received: isProtected ? bytes.varint() : 0,
+    settled: hasEnd ? bytes.varint() : 0,
+    endsAt: hasEnd ? bytes.varint() : 0,
+    path: hasEnd ? bytes.string(pathBytesMax) : "",
+  };
+}
+
+type Rare = Pick<CallTerms, "chain" | "trace" | "principal"> & Pick<CallMessage, "seen">;
+
+const nothingRare: Rare = Object.freeze({
+  ...{ chain: plainTerms.chain, seen: undefined, trace: "", principal: "" },
+});
+
+function readRare(from: Incoming, present: number): Rare {
+  return {
+    chain: (present & parts.chain) === 0 ? plainTerms.chain : chain.read(from),
+    seen: (present & parts.seen) === 0 ? undefined : mark.read(from),
+    trace: (present & parts.trace) === 0 ? "" : readTraceparent(from.bytes),
+    principal: (present & parts.principal) === 0 ? "" : from.names.read(from.bytes),
+  };
+}
+
+function readParts(bytes: ByteReader): number {
+  const present = bytes.u8();
+  if (present > allParts) throw new MalformedBytes("has unknown parts");
+  return present;
+}
+
+function readKey(bytes: ByteReader, length: number): string {
+  if (length > keyBytesMax) throw new MalformedBytes("has a key that is too long");
+  return bytes.text(length);
+}
+
+/** The error for a client's call that is too large to send, or `undefined`. */
+export function oversizedInput(call: {
+  readonly functionName: string;
+  readonly key: string;
+  readonly input: Uint8Array;
+}): LatticeError | undefined {
+  const most = limits.clientPayloadBytesMax;
+  if (call.input.length <= most) return undefined;
+  const size = call.input.length.toLocaleString("en-US");
+  const problem = `${call.functionName}/${call.key}: the input has ${size} bytes encoded`;
+  return new LatticeError(
+    "too_large",
+    `${problem}, at most ${most.toLocaleString("en-US")} can be sent`,
+  );
+}
+
+export function writeReply(to: Outgoing, reply: ReplyMessage): void {
+  const { bytes } = to;
+  bytes.varint(reply.id);
+  bytes.u8(reply.flags);
+  bytes.u8(reply.copies);
+  bytes.u8(reply.hops);
+  to.names.write(bytes, reply.node);
+  if ((reply.flags & replyFlags.seen) !== 0) seenPartitions.write(to, reply.seen ?? []);
+  bytes.raw(reply.value);
+}
+
+export function readReply(from: Incoming): ReplyMessage {
+  const { bytes } = from;
+  const id = bytes.varint();
+  const flags = bytes.u8();
+  return {
+    type: "reply",
+    id,
+    flags,
+    copies: bytes.u8(),
+    hops: bytes.u8(),
+    node: from.names.read(bytes),
+    seen: (flags & replyFlags.seen) === 0 ? undefined : seenPartitions.read(from),
+    value: readPayload(bytes),
+  };
+}
+
+/** The rest of the message. Small numbers, which are common answers, share their bytes. */
+function readPayload(bytes: ByteReader): Uint8Array {
+  if (bytes.remaining !== 1) return bytes.raw(bytes.remaining);
+  const byte = bytes.u8();
+  return sharedEncoding(byte) ?? Uint8Array.of(byte);
+}
+
+const failureCode: Field<FailureCode> = oneOf<FailureCode>([
+  ...errorCodes,
+  "degraded_offered",
+  "late",
+]);
+
+export function writeFailure(to: Outgoing, failure: FailureMessage): void {
+  to.bytes.varint(failure.id);
+  // To an older end, send a failure that makes it retry.
+  const isKnown = failure.code !== "late" || to.agreed.protocol >= 8;
+  failureCode.write(to, isKnown ? failure.code : "unavailable");
+  to.bytes.u8(failure.indeterminate ? 1 : 0);
+  milliseconds.write(to, failure.retryAfterMs);
+  to.names.write(to.bytes, failure.node);
+  to.names.write(to.bytes, failure.primary);
+  prose.write(to, failure.call);
+  prose.write(to, failure.message);
+  to.bytes.raw(failure.data);
+}
+
+export function readFailure(from: Incoming): FailureMessage {
+  const { bytes } = from;
+  const id = bytes.varint();
+  const code = failureCode.read(from);
+  const indeterminate = bytes.u8() !== 0;
+  const retryAfterMs = bytes.varint();
+  const node = from.names.read(bytes);
+  const primary = from.names.read(bytes);
+  const call = prose.read(from);
+  const message = prose.read(from);
+  return {
+    type: "failure",
+    id,
+    code,
+    message,
+    indeterminate,
+    retryAfterMs,
+    node,
+    primary,
+    call,
+    data: bytes.remaining === 0 ? emptyBytes : bytes.raw(bytes.remaining),
+  };
+}

@@ -1,0 +1,24 @@
+/** The codecs for clients, without the code that only nodes need. */
+import { assert } from "../../model/assert.ts";
+import { limits } from "../../model/limits.ts";
+import { readFailure, readReply, writeCall } from "./call-codec.ts";
+import type { FrameLimits } from "./link-codec.ts";
+import { sharedLayouts, tableOf } from "./message-codecs.ts";
+
+const clientCodecs = tableOf({
+  ...sharedLayouts,
+  call: { write: writeCall, read: notOfClients },
+  reply: { write: notOfClients, read: readReply },
+  failure: { write: notOfClients, read: readFailure },
+});
+
+export const clientFrameLimits: FrameLimits = {
+  maxFrameBytes: limits.nodeFrameBytesMax,
+  afterWelcome: "to-client",
+  codecs: clientCodecs,
+};
+
+/** The rules of client links never let this happen. */
+function notOfClients(): never {
+  assert(false, "a client used a codec of nodes");
+}

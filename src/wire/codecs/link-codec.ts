@@ -1,0 +1,328 @@
+/**
+ * Messages ⇄ frames, one encoder and one decoder per connection. A frame is a version byte and
+ * messages, each a type, a length and a payload; `README.md` has the bytes.
+ *
+ * The decoder protects everything else from the network: for any bytes, it returns messages or
+ * advises to close the connection. It never throws by itself, never reads past a frame and never
+ * allocates more than the frame holds. It follows the handshake: before that it only reads a hello
+ * of at most 8 KiB, and afterwards clients may send less than nodes.
+ */
+import { ByteReader } from "../../codec/byte-reader.ts";
+import { ByteWriter } from "../../codec/byte-writer.ts";
+import { MalformedBytes } from "../../codec/malformed.ts";
+import { assert } from "../../model/assert.ts";
+import { LatticeError } from "../../model/error.ts";
+import { limits } from "../../model/limits.ts";
+import { protocolMax } from "../agreement.ts";
+import { oversizedInput, readReply, writeCall } from "./call-codec.ts";
+import { closeCodes } from "../close-codes.ts";
+import type { CloseAdvice } from "../close-codes.ts";
+import type { EncodedTable } from "./encoded-table.ts";
+import type { Agreed, CallKeys, Incoming, Outgoing } from "./field.ts";
+import { ReceiverNames, SenderNames } from "./link-names.ts";
+import { linkRules } from "../link-rules.ts";
+import type { LinkKind, LinkRules } from "../link-rules.ts";
+import type { Codecs, MessageCodec } from "./message-codecs.ts";
+import { messageCodes } from "../message-codes.ts";
+import type { HelloMessage, Message } from "../messages.ts";
+
+/**
+ * First byte of every frame: the layout of frames and of the handshake (hello, welcome, refused),
+ * which must be readable before a protocol version is agreed on, and so hardly ever changes.
+ */
+const frameVersion = 1;
+
+const { call: callCode, hello: helloCode, reply: replyCode } = messageCodes;
+
+/** What an end of a connection accepts. */
+export interface FrameLimits {
+  /** For the transport: the largest frame at any time. */
+  readonly maxFrameBytes: number;
+  /** The kind of a dialled connection after its welcome. */
+  readonly afterWelcome: LinkKind;
+  /** The known messages: clients carry no code for those of nodes. */
+  readonly codecs: Codecs;
+}
+
+/** Valid until the welcome: before that only the handshake is sent, which all versions share. */
+export function newestProtocol(): Agreed {
+  return { protocol: protocolMax };
+}
+
+/**
+ * Collects messages into frames. It sends nothing itself: after a batch of `write`, call `take`
+ * until it returns `undefined`.
+ */
+export class LinkEncoder {
+  readonly #to: Outgoing;
+  readonly #codecs: Codecs;
+  /** Cached, because nodes mostly write replies. */
+  readonly #reply: MessageCodec;
+  #rules: LinkRules = linkRules.greeting;
+  readonly #sealed: Uint8Array[] = [];
+  #sealedBytes = 0;
+
+  /** @param agreed shared with the decoder of this end, because a welcome concerns both */
+  constructor({ codecs }: Pick<FrameLimits, "codecs">, agreed: Agreed = newestProtocol()) {
+    const names = new SenderNames(linkRules.greeting);
+    this.#to = { agreed, bytes: new ByteWriter(), names };
+    this.#codecs = codecs;
+    this.#reply = codecs.byType.reply;
+  }
+
+  /** Bytes written and not yet taken. */
+  get pendingBytes(): number {
+    return this.#sealedBytes + this.#to.bytes.length;
+  }
+
+  /** Sets the kind of this direction from now on. Hello and welcome do that automatically. */
+  become(kind: LinkKind): void {
+    this.#rules = linkRules[kind];
+    this.#to.names.setLimits(this.#rules);
+  }
+
+  /**
+   * Adds a message to the frame. If it throws, nothing was added.
+   * @throws LatticeError `too_large` above the limit of the link, `invalid_argument` for a name or
+   *   key that every receiver would refuse
+   */
+  write(message: Message): void {
+    const { bytes, names } = this.#to;
+    const mark = bytes.length;
+    try {
+      if (mark === 0) bytes.u8(frameVersion);
+      this.#writeBlock(message);
+    } catch (error) {
+      bytes.truncate(mark);
+      names.forget();
+      throw error;
+    }
+    names.keep();
+    if (bytes.length >= this.#rules.sealBytes) this.#seal();
+    if (message.type === "hello") this.become(kindAfterHello(message));
+    else if (message.type === "welcome") {
+      this.#to.agreed.protocol = message.protocol;
+      if (this.#rules.kind === "greeting") this.become("data");
+    }
+  }
+
+  /**
+   * Adds a table that was encoded for many links.
+   * @throws LatticeError `too_large` as `write` does
+   */
+  writeTable(table: EncodedTable): void {
+    const { agreed, bytes } = this.#to;
+    const mark = bytes.length;
+    try {
+      if (mark === 0) bytes.u8(frameVersion);
+      bytes.u8(messageCodes.table);
+      const block = bytes.openBlock();
+      bytes.raw(table.payload(agreed.protocol));
+      this.#close("table", block);
+    } catch (error) {
+      bytes.truncate(mark);
+      throw error;
+    }
+    if (bytes.length >= this.#rules.sealBytes) this.#seal();
+  }
+
+  #writeBlock(message: Message): void {
+    const to = this.#to;
+    const { bytes } = to;
+    if (message.type === "call") {
+      const refused = this.#rules.kind === "from-client" ? oversizedInput(message) : undefined;
+      if (refused !== undefined) throw refused;
+      bytes.u8(callCode);
+      const block = bytes.openBlock();
+      writeCall(to, message);
+      this.#close(message.type, block);
+    } else if (message.type === "reply") {
+      bytes.u8(replyCode);
+      const block = bytes.openBlock();
+      this.#reply.write(to, message);
+      this.#close(message.type, block);
+    } else {
+      const codec = this.#codecs.byType[message.type];
+      assert(codec !== undefined, `a client cannot send ${message.type}`);
+      bytes.u8(codec.code);
+      const block = bytes.openBlock();
+      codec.write(to, message);
+      this.#close(message.type, block);
+    }
+  }
+
+  #close(type: Message["type"], block: number): void {
+    const { bytes } = this.#to;
+    const length = bytes.length - block;
+    if (length > this.#rules.messageBytesMax) {
+      const size = `${length.toLocaleString("en-US")} bytes`;
+      const most = this.#rules.messageBytesMax.toLocaleString("en-US");
+      const where = `on a ${this.#rules.kind} link`;
+      throw new LatticeError("too_large", `a ${type} of ${size}, at most ${most} ${where}`);
+    }
+    bytes.closeBlock(block);
+  }
+
+  /** The next frame, or `undefined` if there is none. It is never written to again. */
+  take(): Uint8Array | undefined {
+    const sealed = this.#sealed.shift();
+    if (sealed !== undefined) {
+      this.#sealedBytes -= sealed.length;
+      return sealed;
+    }
+    return this.#to.bytes.length === 0 ? undefined : this.#to.bytes.take();
+  }
+
+  #seal(): void {
+    const frame = this.#to.bytes.take();
+    this.#sealed.push(frame);
+    this.#sealedBytes += frame.length;
+  }
+}
+
+export class LinkDecoder {
+  readonly #from: Incoming;
+  readonly #codecs: Codecs;
+  /** Cached, because nodes mostly read calls. */
+  readonly #call: MessageCodec;
+  readonly #afterWelcome: LinkKind;
+  #rules: LinkRules = linkRules.greeting;
+  #isDecoding = false;
+  #advice: CloseAdvice | undefined;
+
+  /**
+   * @param keys in which calls find their `keySlot`
+   * @param agreed shared with the encoder of this end
+   */
+  constructor(frameLimits: FrameLimits, keys?: CallKeys, agreed: Agreed = newestProtocol()) {
+    this.#from = {
+      agreed,
+      bytes: new ByteReader(),
+      names: new ReceiverNames(linkRules.greeting),
+      keys,
+      principal: undefined,
+    };
+    this.#codecs = frameLimits.codecs;
+    this.#call = frameLimits.codecs.byType.call;
+    this.#afterWelcome = frameLimits.afterWelcome;
+  }
+
+  /** Whose calls arrive from now on, on a client's link. */
+  set principal(id: string) {
+    this.#from.principal = id;
+  }
+
+  /** The present kind of the connection. */
+  get kind(): LinkKind {
+    return this.#rules.kind;
+  }
+
+  /** Sets the kind of this direction from now on. Hello and welcome do that automatically. */
+  become(kind: LinkKind): void {
+    this.#rules = linkRules[kind];
+    this.#from.names.setLimits(this.#rules);
+  }
+
+  /**
+   * Passes the messages of a frame to `handler`, in order and synchronously; their payloads are
+   * views into the frame. For a bad frame, returns how to close the connection; messages before the
+   * bad one have been passed on. Throws only what `handler` throws.
+   */
+  decode(frame: Uint8Array, handler: (message: Message) => void): CloseAdvice | undefined {
+    assert(!this.#isDecoding, "a frame arrived while another was being handled");
+    if (frame.length > this.#rules.frameBytesMax) return tooLarge("frame", frame.length);
+    const { bytes } = this.#from;
+    bytes.reset(frame);
+    if (bytes.remaining === 0) return malformed("an empty frame");
+    const version = bytes.u8();
+    if (version !== frameVersion) {
+      const reason = `frame version ${String(version)}, this node reads ${String(frameVersion)}`;
+      return { code: closeCodes.protocol, reason };
+    }
+    this.#isDecoding = true;
+    try {
+      while (bytes.remaining > 0) {
+        const message = this.#next(frame);
+        if (message === undefined) return this.#advice;
+        this.#follow(message);
+        handler(message);
+      }
+    } finally {
+      this.#isDecoding = false;
+      // Do not keep the frame alive.
+      bytes.reset(nothing);
+    }
+    return undefined;
+  }
+
+  /** The next message, or `undefined` with the reason in `#advice`. */
+  #next(frame: Uint8Array): Message | undefined {
+    const { bytes } = this.#from;
+    const code = bytes.u8();
+    try {
+      if (this.#from.agreed.protocol < this.#rules.acceptedSince[code]!) {
+        const problem = `${nameOf(code)} is not accepted on a ${this.#rules.kind} link`;
+        this.#advice = malformed(problem);
+        return undefined;
+      }
+      const length = bytes.varint();
+      if (length > this.#rules.messageBytesMax) {
+        this.#advice = tooLarge(nameOf(code), length);
+        return undefined;
+      }
+      if (code === helloCode && frame.length > limits.helloFrameBytesMax) {
+        this.#advice = tooLarge("frame with a hello", frame.length);
+        return undefined;
+      }
+      return this.#read(code, length);
+    } catch (error) {
+      if (!(error instanceof MalformedBytes)) throw error;
+      const at = String(bytes.position);
+      this.#advice = malformed(`${nameOf(code)} ${error.message} at byte ${at}`);
+      return undefined;
+    }
+  }
+
+  #read(code: number, length: number): Message {
+    const from = this.#from;
+    const outer = from.bytes.narrow(length);
+    const message =
+      code === callCode
+        ? this.#call.read(from)
+        : code === replyCode
+          ? readReply(from)
+          : this.#codecs.byCode[code]!.read(from);
+    from.bytes.finish();
+    from.bytes.widen(outer);
+    return message;
+  }
+
+  #follow(message: Message): void {
+    if (message.type === "hello") {
+      this.become(kindAfterHello(message));
+      if (message.node === undefined) this.principal = "";
+    } else if (message.type === "welcome") {
+      this.become(this.#afterWelcome);
+      this.#from.agreed.protocol = message.protocol;
+    }
+  }
+}
+
+const nothing = new Uint8Array(0);
+
+function kindAfterHello(hello: HelloMessage): LinkKind {
+  return hello.node === undefined ? "from-client" : hello.channel;
+}
+
+function nameOf(code: number): string {
+  const entry = Object.entries(messageCodes).find(([, known]) => known === code);
+  return entry === undefined ? `message ${String(code)}` : entry[0];
+}
+
+function malformed(reason: string): CloseAdvice {
+  return { code: closeCodes.malformed, reason: reason.slice(0, 123) };
+}
+
+function tooLarge(what: string, length: number): CloseAdvice {
+  return { code: closeCodes.tooLarge, reason: `a ${what} of ${String(length)} bytes is too large` };
+}

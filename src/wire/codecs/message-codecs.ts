@@ -1,0 +1,83 @@
+/**
+ * The layouts of messages that both clients and nodes use. The others are in `client-codecs.ts` and
+ * `node-codecs.ts`, so that clients carry no unnecessary code.
+ */
+import { limits } from "../../model/limits.ts";
+import { bool, compile, text, varint } from "./field.ts";
+import type { FieldsOf, Incoming, Outgoing } from "./field.ts";
+import { goodbyeFields, helloFields, refusedFields, welcomeFields } from "./greeting-fields.ts";
+import { messageCodes } from "../message-codes.ts";
+import type { MessageType } from "../message-codes.ts";
+import type { Message } from "../messages.ts";
+import {
+  cancelFields,
+  changeFields,
+  primariesFields,
+  snapshotFields,
+  tableFields,
+  unwatchFields,
+  watchEndFields,
+  watchFields,
+} from "./table-fields.ts";
+
+type MessageOf<T extends MessageType> = Extract<Message, { readonly type: T }>;
+
+interface ByHand<M> {
+  readonly write: (to: Outgoing, message: M) => void;
+  /** @throws MalformedBytes */
+  readonly read: (from: Incoming) => M;
+}
+
+/** Of every message: its fields in their order, or functions of its own. */
+export type Layouts = {
+  readonly [T in MessageType]: FieldsOf<Omit<MessageOf<T>, "type">> | ByHand<MessageOf<T>>;
+};
+
+export interface MessageCodec extends ByHand<Message> {
+  readonly code: number;
+}
+
+type CodecsByType = Readonly<
+  Partial<Record<MessageType, MessageCodec>> & Record<"call" | "reply", MessageCodec>
+>;
+
+/** What one side of a connection can write and read. */
+export interface Codecs {
+  readonly byType: CodecsByType;
+  /** By number. */
+  readonly byCode: readonly (MessageCodec | undefined)[];
+}
+
+export const sharedLayouts = {
+  hello: helloFields,
+  welcome: welcomeFields,
+  refused: refusedFields,
+  goodbye: goodbyeFields,
+  echo: { reply: bool },
+  cancel: cancelFields,
+  time: { time: varint },
+  credentials: { token: text(limits.helloFrameBytesMax) },
+  renew: {},
+  table: tableFields,
+  primaries: primariesFields,
+  watch: watchFields,
+  unwatch: unwatchFields,
+  snapshot: snapshotFields,
+  change: changeFields,
+  "watch-end": watchEndFields,
+} satisfies Partial<Layouts>;
+
+export function tableOf(layouts: Partial<Layouts> & Pick<Layouts, "call" | "reply">): Codecs {
+  const byType: Partial<Record<MessageType, MessageCodec>> = {};
+  const byCode: (MessageCodec | undefined)[] = new Array<undefined>(256).fill(undefined);
+  for (const [type, layout] of Object.entries(layouts) as [MessageType, object][]) {
+    const code = messageCodes[type];
+    const codec = { code, ...(isByHand(layout) ? layout : compile<Message>(layout, type)) };
+    byType[type] = byCode[code] = codec;
+  }
+  return { byType: byType as CodecsByType, byCode };
+}
+
+function isByHand(layout: object): layout is ByHand<Message> {
+  return "write" in layout && typeof layout.write === "function";
+}

@@ -1,0 +1,36 @@
+/** The codecs for nodes: all messages, including those between nodes. */
+import { limits } from "../../model/limits.ts";
+import {
+  readCall,
+  readFailure,
+  readReply,
+  writeCall,
+  writeFailure,
+  writeReply,
+} from "./call-codec.ts";
+import { list, name, oneOf, varint } from "./field.ts";
+import type { FrameLimits } from "./link-codec.ts";
+import { membershipField } from "./membership-fields.ts";
+import { sharedLayouts, tableOf, type Layouts } from "./message-codecs.ts";
+import { replicationField } from "./replication-fields.ts";
+import { functionsFields } from "./table-fields.ts";
+
+const livesMax = 65_536;
+
+export const nodeCodecs = tableOf({
+  ...sharedLayouts,
+  call: { write: writeCall, read: readCall },
+  reply: { write: writeReply, read: readReply },
+  failure: { write: writeFailure, read: readFailure },
+  memory: { level: oneOf(["ample", "tight", "full"]), percent: varint },
+  membership: { message: membershipField },
+  disk: { state: oneOf(["none", "works", "fails"]), lives: list(varint, livesMax) },
+  replication: { from: name, to: name, message: replicationField },
+  functions: functionsFields,
+} satisfies Layouts);
+
+export const nodeFrameLimits: FrameLimits = {
+  maxFrameBytes: limits.nodeFrameBytesMax,
+  afterWelcome: "data",
+  codecs: nodeCodecs,
+};

@@ -1,0 +1,216 @@
+/** Replication on the wire. Processes repeat, so they are interned; entities are not. */
+import { MalformedBytes } from "../../codec/malformed.ts";
+import type { Term } from "../../model/term.ts";
+import { entityBytesMax } from "./call-codec.ts";
+import { bool, float, list, name, optional, struct, text, union, varint, view } from "./field.ts";
+import type { Field } from "./field.ts";
+import type {
+  Commit,
+  CommitKind,
+  CopyImage,
+  Horizon,
+  HorizonMark,
+  ImageBasis,
+  ImageMessage,
+  ImagePiece,
+  Owners,
+  PartitionMessage,
+  PreviousOwners,
+  ReplicationMessage,
+  Standing,
+  StreamPosition,
+  LogEntry,
+} from "../replication-messages.ts";
+
+const processesMax = 64;
+const previousOwnersMax = 8;
+const genesisBytesMax = 512;
+/** For lists that are limited only by the size of a frame. */
+const itemsMax = 1_048_576;
+
+const entity = text(entityBytesMax);
+const genesis = text(genesisBytesMax);
+const processes = list(name, processesMax);
+
+/** Written by hand, like all that crosses the network with every commit. */
+export const term: Field<Term> = {
+  bytesMin: 2,
+  write(to, value) {
+    to.bytes.varint(value.number);
+    to.names.write(to.bytes, value.process);
+  },
+  read(from) {
+    return { number: from.bytes.varint(), process: from.names.read(from.bytes) };
+  },
+};
+
+/** By index: the first is by far the most common. */
+const kinds: readonly (CommitKind | undefined)[] = [undefined, "begin", "whole", "reap"];
+
+const commit: Field<Commit> = {
+  bytesMin: 5,
+  write(to, value) {
+    entity.write(to, value.entity);
+    to.bytes.varint(value.writer);
+    to.bytes.varint(value.sequence);
+    to.bytes.bytes(value.delta);
+    to.bytes.u8(value.kind === undefined ? 0 : kinds.indexOf(value.kind));
+  },
+  read(from) {
+    const { bytes } = from;
+    const read = {
+      entity: bytes.string(entityBytesMax),
+      writer: bytes.varint(),
+      sequence: bytes.varint(),
+      delta: bytes.bytes(),
+    };
+    const code = bytes.u8();
+    if (code === 0) return read;
+    const kind = kinds[code];
+    if (kind === undefined) throw new MalformedBytes("has a commit of an unknown kind");
+    return { ...read, kind };
+  },
+};
+
+const commits = list(commit, itemsMax);
+
+export const owners: Field<Owners> = struct<Owners>({
+  processes,
+  position: varint,
+  previous: list(
+    struct<PreviousOwners>({ processes, position: varint, hasDisks: bool }),
+    previousOwnersMax,
+  ),
+});
+
+const streamPosition = struct<StreamPosition>({ synced: term, position: varint });
+
+const standing = struct<Standing>({
+  promised: optional(term),
+  synced: optional(term),
+  position: varint,
+  owners: processes,
+  primary: name,
+  genesis,
+});
+
+const entities = list(
+  struct<CopyImage["entities"][number]>({ name: entity, image: view }),
+  itemsMax,
+);
+const log = list(struct<LogEntry>({ position: varint, commit }), itemsMax);
+
+export const copy: Field<CopyImage> = struct<CopyImage>({
+  genesis,
+  synced: term,
+  position: varint,
+  committed: varint,
+  owners,
+  newMark: varint,
+  horizon: struct<HorizonMark>({ time: varint, reach: varint, position: varint }),
+  entities,
+  log,
+  from: optional(struct<ImageBasis>({ synced: term, position: varint, committed: varint })),
+});
+
+const horizon = struct<Horizon>({ time: varint, reach: varint });
+
+type MergedCommit = Extract<PartitionMessage, { readonly type: "merged" }>["commits"][number];
+const mergedCommit = struct<MergedCommit>({ entity, writer: varint, sequence: varint });
+
+type Content = NonNullable<Extract<PartitionMessage, { readonly type: "digest" }>["content"]>;
+const content = struct<Content>({ share: varint, sum: float });
+
+export const commitIfAny = optional(commit);
+export const ownersIfAny = optional(owners);
+export const horizonIfAny = optional(horizon);
+
+const delta: Field<Extract<PartitionMessage, { readonly type: "delta" }>> = {
+  bytesMin: 8,
+  write(to, value) {
+    term.write(to, value.term);
+    to.bytes.varint(value.position);
+    to.bytes.varint(value.committed);
+    commitIfAny.write(to, value.commit);
+    ownersIfAny.write(to, value.owners);
+    horizonIfAny.write(to, value.horizon);
+    bool.write(to, value.sync);
+  },
+  read: (from) => ({
+    type: "delta",
+    term: term.read(from),
+    position: from.bytes.varint(),
+    committed: from.bytes.varint(),
+    commit: commitIfAny.read(from),
+    owners: ownersIfAny.read(from),
+    horizon: horizonIfAny.read(from),
+    sync: bool.read(from),
+  }),
+};
+
+/** How far a follower has come. */
+function progress<T extends string>(type: T): Field<{ type: T; term: Term; position: number }> {
+  return {
+    bytesMin: 3,
+    write(to, value) {
+      term.write(to, value.term);
+      to.bytes.varint(value.position);
+    },
+    read: (from) => ({ type, term: term.read(from), position: from.bytes.varint() }),
+  };
+}
+
+const imageCodes = {
+  copy: { code: 6, fields: { term, copy } },
+  snapshot: { code: 7, fields: { term, copy } },
+} as const;
+
+const partitionMessage = union<PartitionMessage | ImagePiece>({
+  prepare: { code: 1, fields: { term, handover: bool, leap: bool, genesis } },
+  promise: {
+    code: 2,
+    fields: { term, synced: optional(term), position: varint, committed: varint, owners },
+  },
+  refuse: { code: 3, fields: { term, standing } },
+  stale: { code: 4, fields: { standing } },
+  fetch: { code: 5, fields: { term, have: optional(streamPosition) } },
+  ...imageCodes,
+  delta: { code: 8, field: delta },
+  committed: { code: 9, fields: { term, committed: varint } },
+  ack: { code: 10, field: progress("ack") },
+  need: { code: 11, fields: { term, have: optional(streamPosition) } },
+  digest: {
+    code: 12,
+    fields: { term, position: varint, digest: float, content: optional(content) },
+  },
+  removed: { code: 13, fields: { term, owners } },
+  handover: { code: 14, fields: { term } },
+  forked: { code: 15, fields: { commits } },
+  merged: { code: 16, fields: { commits: list(mergedCommit, itemsMax) } },
+  hello: { code: 17, fields: { standing } },
+  synced: { code: 19, field: progress("synced") },
+  settled: { code: 20, fields: { term, position: varint } },
+  piece: {
+    code: 18,
+    fields: {
+      image: varint,
+      index: varint,
+      entities,
+      log,
+      rest: optional(union<ImageMessage>(imageCodes)),
+    },
+  },
+});
+
+const entry: Field<ReplicationMessage["entries"][number]> = {
+  bytesMin: 2,
+  write(to, value) {
+    to.bytes.varint(value.partition);
+    partitionMessage.write(to, value.message);
+  },
+  read: (from) => ({ partition: from.bytes.varint(), message: partitionMessage.read(from) }),
+};
+
+export const replicationField: Field<ReplicationMessage> = struct<ReplicationMessage>({
+  entries: list(entry, itemsMax),
+});

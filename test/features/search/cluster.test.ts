@@ -1,0 +1,277 @@
+/** Keys, matches and totals in whole clusters. */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { crdt, defineFunction, type LatticeError } from "../../../src/entry/main.ts";
+import { createTestCluster, type TestCluster } from "../../../src/entry/testing.ts";
+import { collect } from "../../support/collect.ts";
+import { nextOf } from "../../support/next-of.ts";
+
+const state = { customer: crdt.register(""), amount: crdt.counter() };
+let computedCount = 0;
+const order = defineFunction({
+  state,
+  version: 2,
+  index: {
+    customer: ({ customer }) => {
+      computedCount += 1;
+      if (customer.value === "bad") throw new Error("no such customer");
+      return customer.value || undefined;
+    },
+    amount: ({ amount }) => amount.value,
+  },
+  handlers: {
+    add(ctx, { customer, amount }: { customer: string; amount: number }) {
+      ctx.state.customer.set(customer);
+      ctx.state.amount.add(amount);
+    },
+    remove: (ctx) => ctx.delete(),
+    expire: (ctx, ms: number) => ctx.expireIn(ms),
+    touch: () => 0,
+  },
+});
+const plain = defineFunction({ state, handlers: order.handlers });
+const functions = { order, plain };
+type Cluster = TestCluster<typeof functions>;
+
+const keyOf = (number: number): string => `o${String(number).padStart(4, "0")}`;
+const keysOf = (matches: readonly { key: string }[]): string[] => matches.map(({ key }) => key);
+
+/** Order n is of ann, bob or cy in turn, and has the amount n. */
+async function fill({ client }: Cluster, count: number): Promise<string[]> {
+  const keys = Array.from({ length: count }, (_, number) => keyOf(number));
+  const customers = ["ann", "bob", "cy"];
+  await Promise.all(
+    keys.map((key, amount) =>
+      client.get("order", key).add({ customer: customers[amount % 3]!, amount }),
+    ),
+  );
+  return keys;
+}
+
+describe("keys", () => {
+  it("are those of one function, in the order of their UTF-8 bytes", async () => {
+    await using cluster = await createTestCluster({ functions });
+    const keys = ["B", "a", "a/b", "ab", "é", "\uff5e", "😀"];
+    await fill(cluster, 3);
+    for (const key of keys) await cluster.client.get("plain", key).add({ customer: "", amount: 1 });
+    const staying = await cluster.connect({ direct: false });
+    for (const who of [cluster.client, staying, cluster.node("node-2")]) {
+      assert.deepEqual(await collect(who.keys("plain")), keys);
+      assert.deepEqual(await collect(who.keys("plain", { prefix: "a", after: "a" })), [
+        "a/b",
+        "ab",
+      ]);
+      assert.deepEqual(await collect(who.keys("plain", { after: "aa", limit: 2 })), ["ab", "é"]);
+    }
+  });
+
+  it("show what was just written or is at rest, and not what is deleted, expired or empty", async () => {
+    await using cluster = await createTestCluster({ functions });
+    const { client } = cluster;
+    await fill(cluster, 3);
+    await cluster.advance(120_000);
+    assert.equal((await collect(client.keys("order"))).length, 3);
+    await client.get("order", keyOf(0)).remove();
+    await client.get("order", keyOf(1)).expire(1_000);
+    await client.get("order", "empty").touch();
+    await client.get("order", "new").add({ customer: "", amount: 7 });
+    assert.equal((await client.total("order")).count, 3);
+    await cluster.advance(1_100);
+    assert.deepEqual(await collect(client.keys("order")), ["new", keyOf(2)]);
+    assert.deepEqual(keysOf(await collect(client.find("order", {}))), ["new", keyOf(2)]);
+  });
+});
+
+describe("find", () => {
+  it("takes values, ranges and prefixes, in any order, page by page", async () => {
+    await using cluster = await createTestCluster({ functions });
+    const { client } = cluster;
+    await fill(cluster, 30);
+    const where = { customer: { prefix: "b" }, amount: { gt: 4, lte: 22 } };
+    const options = { order: "amount", descending: true, limit: 4 } as const;
+    const first = await collect(client.find("order", where, options));
+    assert.deepEqual(first[0], { key: keyOf(22), values: { customer: "bob", amount: 22 } });
+    const rest = await collect(client.find("order", where, { ...options, after: first.at(-1) }));
+    assert.deepEqual(keysOf([...first, ...rest]), [22, 19, 16, 13, 10, 7].map(keyOf));
+    await client.get("order", keyOf(4)).add({ customer: "", amount: 0 });
+    assert.deepEqual(keysOf(await collect(client.find("order", { customer: null }))), [keyOf(4)]);
+  });
+
+  it("misses and repeats nothing when a node dies between two pages", async () => {
+    await using cluster = await createTestCluster({ functions });
+    const keys = await fill(cluster, 5_000);
+    const seen: string[] = [];
+    for await (const { key } of cluster.client.find("order", {})) {
+      if (seen.push(key) === 1) cluster.crash("node-1");
+    }
+    assert.deepEqual(seen, keys);
+  });
+
+  it("says what is wrong with a question", async () => {
+    await using cluster = await createTestCluster({ functions });
+    const { client } = cluster;
+    const wrong: [() => AsyncIterable<unknown>, RegExp][] = [
+      [() => client.find("order", { custmer: "" } as never), /no 'custmer'.*'customer'/],
+      [() => client.find("order", { custmer: "" } as never).watch(), /no 'custmer'/],
+      [() => client.find("order", { customer: undefined } as never), /customer is undefined/],
+      [() => client.find("order", { amount: { min: 1 } } as never), /'min'/],
+      [() => client.find("order", {}, { after: "o1" as never }), /after must be a match/],
+      [() => client.find("plain", {} as never), /plain has no index/],
+      [() => client.keys("order", { limit: -1 }), /limit must be/],
+    ];
+    for (const [ask, message] of wrong) {
+      await assert.rejects(async () => collect(ask()), { code: "invalid_argument", message });
+    }
+  });
+
+  for (const direct of [true, false]) {
+    it(`is live through a crash, for a client that is ${direct ? "direct" : "staying"}`, async () => {
+      await using cluster = await createTestCluster({ functions });
+      const client = await cluster.connect({ direct });
+      await fill(cluster, 9);
+      const top = { order: "amount", descending: true, limit: 2 } as const;
+      const next = nextOf(client.find("order", { customer: "ann" }, top).watch());
+      assert.deepEqual(keysOf(await next()), [6, 3].map(keyOf));
+      await cluster.advance(2_000);
+      await client.get("order", keyOf(6)).add({ customer: "bob", amount: 0 });
+      assert.deepEqual(keysOf(await next()), [3, 0].map(keyOf));
+      await client.get("order", keyOf(3)).expire(3_000);
+      assert.deepEqual(keysOf(await next()), [keyOf(0)]);
+      cluster.crash(cluster.primaryOf("order", "new"));
+      await client.get("order", "new").add({ customer: "ann", amount: 50 });
+      assert.deepEqual(keysOf(await next(({ length }) => length > 1)), ["new", keyOf(0)]);
+    });
+  }
+});
+
+describe("total", () => {
+  it("counts and adds up by group, and runs again only for what concerns it", async () => {
+    await using cluster = await createTestCluster({ functions });
+    const { client } = cluster;
+    await fill(cluster, 6);
+    const total = client.total("order", {
+      by: "customer",
+      sum: "amount",
+      where: { amount: { gt: 1 } },
+    });
+    const { at, ...rest } = await total;
+    assert.deepEqual(rest, {
+      ...{ count: 4, sum: 14, missing: [], versions: [2] },
+      groups: [
+        { value: "ann", count: 1, sum: 3 },
+        { value: "bob", count: 1, sum: 4 },
+        { value: "cy", count: 2, sum: 7 },
+      ],
+    });
+    const next = nextOf(total.watch());
+    await next();
+    await cluster.advance(5_000);
+    await client.get("order", "small").add({ customer: "ann", amount: 1 });
+    await cluster.advance(5_000);
+    assert.ok((await next()).at < at + 5_000);
+    await client.get("order", "small").add({ customer: "ann", amount: 1 });
+    assert.equal((await next()).sum, 16);
+  });
+
+  it("has what both sides of a split wrote, once that has healed", async () => {
+    await using cluster = await createTestCluster({ functions });
+    await fill(cluster, 6);
+    cluster.split(["node-1"], ["node-2", "node-3"]);
+    await cluster.advance(15_000);
+    for (const node of cluster.nodes)
+      await node.get("order", "x").add({ customer: "", amount: 100 });
+    assert.equal((await cluster.client.total("order", { sum: "amount" })).sum, 215);
+    cluster.heal();
+    await cluster.settled();
+    assert.equal((await cluster.client.total("order", { sum: "amount" })).sum, 315);
+  });
+
+  it("names the partitions that have no majority, and leaves them out if asked to", async () => {
+    await using cluster = await createTestCluster({ functions, nodes: 5 });
+    const keys = await fill(cluster, 60);
+    const dead = ["node-1", "node-2"];
+    const left = keys.filter(
+      (key) => !dead.every((id) => cluster.ownersOf("order", key).includes(id)),
+    );
+    for (const id of dead) cluster.crash(id);
+    await cluster.advance(15_000);
+    const { count, missing } = await cluster.client.total("order", { partial: true });
+    assert.equal(count, left.length);
+    await assert.rejects(cluster.client.total("order").then(), (error: LatticeError) => {
+      assert.deepEqual([error.code, error.data], ["unavailable", { missing }]);
+      return error.message.includes(`partitions ${String(missing[0])}, `);
+    });
+  });
+});
+
+describe("an index", () => {
+  it("is built from the data that is there when a deploy brings it", async () => {
+    const before = { order: plain } as unknown as typeof functions;
+    await using cluster = await createTestCluster({ functions: before });
+    await fill(cluster, 100);
+    for (const { id } of cluster.nodes) {
+      await cluster.leave(id);
+      await cluster.restart(id, { functions });
+      await cluster.settled();
+    }
+    assert.equal((await cluster.client.total("order", { sum: "amount" })).sum, 4_950);
+  });
+
+  it("leaves out a key for which it throws, and counts that and its memory", async () => {
+    await using cluster = await createTestCluster({ functions, nodes: 1 });
+    const stats = () =>
+      cluster
+        .node("node-1")
+        .stats()
+        .functions.map(({ index }) => index);
+    await fill(cluster, 2);
+    await cluster.client.get("order", keyOf(0)).add({ customer: "bad", amount: 1 });
+    assert.equal((await cluster.client.total("order")).count, 1);
+    assert.deepEqual(stats(), [{ keys: 1, bytes: 216, failures: 1, building: 0 }, undefined]);
+    for (const number of [0, 1]) await cluster.client.get("order", keyOf(number)).remove();
+    await cluster.advance(100);
+    assert.deepEqual(stats()[0], { keys: 0, bytes: 0, failures: 0, building: 0 });
+  });
+
+  it("is computed once for many changes of a key at once", async () => {
+    await using cluster = await createTestCluster({ functions });
+    await cluster.advance(1_000);
+    computedCount = 0;
+    const hot = cluster.client.get("order", "hot");
+    await Promise.all(Array.from({ length: 200 }, () => hot.add({ customer: "ann", amount: 1 })));
+    assert.equal((await cluster.client.total("order", { sum: "amount" })).sum, 200);
+    assert.equal(computedCount, 1);
+  });
+});
+
+describe("a search that takes a value for another type", () => {
+  it("is refused, though only one partition holds a key", async () => {
+    await using cluster = await createTestCluster({ functions });
+    const { client } = cluster;
+    const asText = { amount: { gte: "100" } } as never;
+    assert.deepEqual(await collect(client.find("order", asText)), []);
+    await fill(cluster, 1);
+    const refused = { code: "invalid_argument", message: /to be a \w+, but the index holds/ };
+    for (const where of [asText, { amount: "0" }, { customer: 7 }, { customer: { lt: 7 } }]) {
+      await assert.rejects(collect(client.find("order", where as never)), refused);
+      await assert.rejects(async () => client.total("order", { where: where as never }), refused);
+    }
+    await assert.rejects(async () => client.total("order", { sum: "customer" as never }), refused);
+    await assert.rejects(collect(client.find("order", asText).watch()), refused);
+  });
+
+  it("is answered if the index holds both types, or if a word stands for no number", async () => {
+    const cell = defineFunction({
+      state: { value: crdt.register<number | string>(0) },
+      index: { value: ({ value }) => value.value },
+      handlers: { set: (ctx, value: number | string) => ctx.state.value.set(value) },
+    });
+    await using cluster = await createTestCluster({ functions: { cell } });
+    const { client } = cluster;
+    await client.get("cell", "a").set(5);
+    assert.deepEqual(await collect(client.find("cell", { value: "none" })), []);
+    await client.get("cell", "b").set("7");
+    assert.deepEqual(keysOf(await collect(client.find("cell", { value: { gte: "1" } }))), ["b"]);
+    assert.equal((await client.total("cell", { sum: "value" as never })).sum, 5);
+  });
+});

@@ -1,0 +1,128 @@
+/** `jwtAuth` with the keys, clocks and key sets that issuers have. */
+import assert from "node:assert/strict";
+import { generateKeyPairSync, type KeyObject } from "node:crypto";
+import { createServer } from "node:http";
+import { test } from "node:test";
+import { SignJWT } from "jose";
+import { jwtAuth, type Authenticate, type JwtOptions } from "../../src/entry/node.ts";
+import type { LatticeError } from "../../src/model/error.ts";
+import { listen } from "./support/listen.ts";
+
+const secret = "0123456789abcdef0123456789abcdef";
+const bytesOf = (text: string) => new TextEncoder().encode(text);
+const newPair = () => generateKeyPairSync("ec", { namedCurve: "P-256" });
+const inSeconds = (count: number) => Math.floor(Date.now() / 1_000) + count;
+
+function sign(key: KeyObject | Uint8Array, claims: object = {}, kid?: string): Promise<string> {
+  const alg = key instanceof Uint8Array ? "HS256" : "ES256";
+  return new SignJWT({ sub: "ann", aud: "app", exp: inSeconds(3_600), ...claims })
+    .setProtectedHeader(kid === undefined ? { alg } : { alg, kid })
+    .sign(key);
+}
+
+/** The id of the principal, or the code of the error. */
+async function outcome(auth: Authenticate, token: Promise<string>): Promise<string | undefined> {
+  try {
+    return (await auth({ token: await token, headers: {}, remoteAddress: "" }))?.id;
+  } catch (error) {
+    return (error as LatticeError).code;
+  }
+}
+
+async function startIssuer() {
+  const issuer = { isDown: false, fetchCount: 0, keys: [] as object[] };
+  const server = await listen(
+    createServer((_, response) => {
+      issuer.fetchCount += 1;
+      response.writeHead(issuer.isDown ? 503 : 200).end(JSON.stringify({ keys: issuer.keys }));
+    }),
+  );
+  const publish = (kid?: string): KeyObject => {
+    const { publicKey, privateKey } = newPair();
+    issuer.keys.push({ ...publicKey.export({ format: "jwk" }), kid });
+    return privateKey;
+  };
+  return { ...server, issuer, publish, auth: jwtAuth({ key: server.url, audience: "app" }) };
+}
+
+test("a secret and a public key may be strings, and a public key is never taken for a secret", async () => {
+  assert.equal(
+    await outcome(jwtAuth({ key: secret, audience: "app" }), sign(bytesOf(secret))),
+    "ann",
+  );
+  const { publicKey, privateKey } = newPair();
+  const pem = String(publicKey.export({ type: "spki", format: "pem" }));
+  for (const key of [pem, pem.replaceAll("\n", "\\n"), bytesOf(pem)]) {
+    const auth = jwtAuth({ key, audience: "app" });
+    assert.equal(await outcome(auth, sign(privateKey)), "ann");
+    assert.equal(await outcome(auth, sign(bytesOf(pem))), "unauthenticated");
+  }
+});
+
+test("a key that is missing or guessable is refused at once, without being repeated", () => {
+  const { publicKey } = newPair();
+  for (const key of [
+    undefined,
+    "hunter2",
+    "login.example.org/.well-known/openid/keys",
+    "/etc/latticework/keys/the-public-key.pem",
+    "-----BEGIN PUBLIC KEY-----",
+    JSON.stringify(publicKey.export({ format: "jwk" })),
+    publicKey.export({ type: "spki", format: "der" }).toString("base64"),
+  ]) {
+    assert.throws(
+      () => jwtAuth({ key, audience: "app" } as JwtOptions),
+      ({ code, message }: LatticeError) =>
+        code === "invalid_argument" && (key === undefined || !message.includes(key)),
+      key,
+    );
+  }
+});
+
+test("a clock that is ahead is forgiven, and an expired token only if that is asked for", async () => {
+  const cases = [
+    [undefined, { nbf: inSeconds(30) }, "ann"],
+    [undefined, { nbf: inSeconds(300) }, "unavailable"],
+    [undefined, { nbf: inSeconds(3_000) }, "unauthenticated"],
+    [undefined, { nbf: "soon" }, "unauthenticated"],
+    [undefined, { exp: inSeconds(-1) }, "unauthenticated"],
+    [0, { nbf: inSeconds(250) }, "unavailable"],
+    [600, { exp: inSeconds(-1) }, "ann"],
+    [600, { exp: inSeconds(-601) }, "unauthenticated"],
+  ] as const;
+  for (const [clockTolerance, claims, expected] of cases) {
+    const auth = jwtAuth({ key: secret, audience: "app", clockTolerance });
+    const token = sign(bytesOf(secret), claims);
+    assert.equal(await outcome(auth, token), expected, JSON.stringify([clockTolerance, claims]));
+  }
+});
+
+test("while a key set is away a token is not called wrong", async () => {
+  using served = await startIssuer();
+  const token = sign(served.publish("one"), {}, "one");
+  served.issuer.isDown = true;
+  assert.equal(await outcome(served.auth, token), "unavailable");
+  served.issuer.isDown = false;
+  assert.equal(await outcome(served.auth, token), "ann");
+  served[Symbol.dispose]();
+  assert.equal(await outcome(served.auth, token), "ann");
+  assert.equal(await outcome(jwtAuth({ key: served.url, audience: "app" }), token), "unavailable");
+});
+
+test("a key works as soon as it is published, also if tokens do not name it", async () => {
+  using served = await startIssuer();
+  for (const kid of ["one", "two", undefined]) {
+    assert.equal(await outcome(served.auth, sign(served.publish(kid), {}, kid)), "ann");
+  }
+});
+
+test("forged tokens are refused for good, and share their fetches of the key set", async () => {
+  using served = await startIssuer();
+  assert.equal(await outcome(served.auth, sign(served.publish("one"), {}, "one")), "ann");
+  const { privateKey } = newPair();
+  const forged = Array.from({ length: 50 }, (_, index) => sign(privateKey, {}, String(index)));
+  await Promise.all(forged);
+  const outcomes = await Promise.all(forged.map((token) => outcome(served.auth, token)));
+  assert.deepEqual(new Set(outcomes), new Set(["unauthenticated"]));
+  assert.ok(served.issuer.fetchCount <= 3, String(served.issuer.fetchCount));
+});

@@ -1,0 +1,221 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { crdt, defineFunction } from "latticework";
+import { endInput, endOperation } from "../../../src/runtime/outbox/end-operation.ts";
+import { outboxCaller } from "../../../src/runtime/outbox/outbox-caller.ts";
+import type { TurnOutcome } from "../../../src/runtime/turns/ports.ts";
+import { Registry } from "../../../src/runtime/registry/registry.ts";
+import { LatticeError } from "../../../src/model/error.ts";
+import { Addresses } from "../../../src/runtime/calls/addresses.ts";
+import type { NodeCallEnd, NodeCallRequest } from "../../../src/runtime/calls/node-call-request.ts";
+import {
+  OutboxDriver,
+  type OutboxDriverOptions,
+} from "../../../src/runtime/outbox/outbox-driver.ts";
+import { Defects } from "../../../src/runtime/diagnostics/defects.ts";
+import { silentLogger } from "../../../src/platform/silent-logger.ts";
+import { VirtualTime } from "../../../src/platform/virtual/virtual-time.ts";
+import { Draft } from "../../../src/state/draft.ts";
+import { Entity } from "../../../src/state/entity.ts";
+
+type Change = (draft: Draft) => void;
+
+const shop = defineFunction({
+  state: { sold: crdt.counter() },
+  handlers: { sell: () => undefined },
+});
+const answer = {
+  value: new Uint8Array(0),
+  degraded: false,
+  seen: undefined,
+  copies: 1,
+  synced: false,
+  hops: 0,
+  node: "a",
+};
+const released = { value: answer.value, degraded: false, fromDedupe: false, seen: [] };
+
+/** A cart to which each of these writers has sent a call of a shop of its own. */
+function sent(writers: readonly number[], name = "cart/alice"): Entity {
+  const entity = Entity.create(name);
+  for (const writer of writers) {
+    const hybridTime = entity.hybridTime + 1;
+    const draft = new Draft({ entity, shape: {}, writer, hybridTime });
+    const input = new Uint8Array(0);
+    draft.send({ functionName: "shop", key: `of-${String(writer)}`, operation: "sell", input });
+    entity.apply(draft.finish()!);
+  }
+  return entity;
+}
+
+/** A driver over one entity, whose changes are committed by `commit`. */
+function stage(entity: Entity) {
+  const time = new VirtualTime({ seed: 1 });
+  const calls: { request: NodeCallRequest; done: (end: NodeCallEnd) => void }[] = [];
+  const changes: Change[] = [];
+  const ends: ((outcome: TurnOutcome) => void)[] = [];
+  const told: unknown[] = [];
+  const replica = {
+    writer: 2,
+    serving: "primary",
+    owners: { processes: ["a", "b", "c"] },
+    committedEntity: () => entity,
+    tip: () => entity,
+    reach: 0,
+    committedReach: 0,
+    extendReach: (reach: number) => {
+      replica.reach = reach;
+      return [];
+    },
+  };
+  /** The cluster's. */
+  const clock = { now: 0 };
+  const parts = {
+    platform: time.node("a"),
+    defects: new Defects(time.clock, silentLogger),
+    turns: {
+      runInternal: (_: unknown, change: Change, done: (outcome: TurnOutcome) => void) => {
+        changes.push(change);
+        ends.push(done);
+      },
+    },
+    registry: new Registry({ shop }, true),
+    moves: { ended: () => undefined },
+    addresses: new Addresses(64),
+    caller: {
+      call: (request: NodeCallRequest, done: (end: NodeCallEnd) => void) =>
+        calls.push({ request, done }),
+      change: (...change: unknown[]) => {
+        told.push(change.slice(0, 3));
+        return Promise.resolve();
+      },
+    },
+    clusterNow: () => clock.now,
+    partitions: {
+      perform: () => undefined,
+      replica: () => replica,
+    },
+    events: { tell: () => undefined },
+    buggify: { settledMin: 1 },
+  };
+  const driver = new OutboxDriver(parts as unknown as OutboxDriverOptions);
+  return { time, driver, parts, calls, changes, ends, told, replica, clock };
+}
+
+test("a delivered call is confirmed also beside a refused one of another writer with its number", async () => {
+  const entity = sent([2, 4]);
+  const [first, second] = entity.outbox.entries;
+  assert.equal(first?.number, second?.number);
+  const { time, driver, calls, changes } = stage(entity);
+  driver.entityChanged(1, entity);
+  assert.equal(calls.length, 2);
+  for (const { request, done } of calls) {
+    if (request.key === "of-2") {
+      done({ type: "failed", error: new LatticeError("not_found", "no such shop") });
+    } else {
+      done({ type: "ok", ...answer });
+    }
+  }
+  await time.run();
+  assert.equal(changes.length, 1);
+  const draft = new Draft({ entity, shape: {}, writer: 2, hybridTime: entity.hybridTime + 1 });
+  changes[0]!(draft);
+  entity.apply(draft.finish()!);
+  assert.deepEqual(entity.outbox.entries, []);
+  assert.deepEqual(
+    entity.outbox.failed.map(({ key }) => key),
+    ["of-2"],
+  );
+});
+
+test("without a majority, nothing is delivered that an earlier primary has left", async () => {
+  const entity = sent([2, 4]);
+  const { time, driver, calls, replica } = stage(entity);
+  replica.serving = "degraded";
+  driver.entityChanged(1, entity);
+  await time.run({ untilAt: time.clock.now() + 60_000 });
+  const asked = (): string[] => calls.map(({ request }) => request.key);
+  assert.deepEqual(asked(), ["of-2"]);
+  replica.serving = "primary";
+  await time.run({ untilAt: time.clock.now() + 60_000 });
+  assert.deepEqual(asked(), ["of-2", "of-4"]);
+});
+
+test("what was delivered before is not made again while the word of it waits to be committed", async () => {
+  const entity = sent([2, 4]);
+  const { time, driver, calls, replica } = stage(entity);
+  const newest = entity.clone();
+  const draft = new Draft({ entity: newest, shape: {}, writer: 4, hybridTime: 9 });
+  draft.confirmSent(entity.outbox.entries.filter(({ writer }) => writer === 4));
+  newest.apply(draft.finish()!);
+  replica.tip = () => newest;
+  driver.entityChanged(1, entity);
+  await time.run({ untilAt: time.clock.now() + 60_000 });
+  assert.deepEqual(
+    calls.map(({ request }) => request.key),
+    ["of-2"],
+  );
+});
+
+test("what a delivery makes another entity send is known to be out once it is", () => {
+  const [alice, bob] = [sent([2]), sent([2], "cart/bob")];
+  const { driver, calls, parts } = stage(alice);
+  parts.caller.call = (request, done) => {
+    calls.push({ request, done });
+    if (calls.length === 1) driver.entityChanged(1, bob);
+    return calls.length;
+  };
+  driver.entityChanged(1, alice);
+  assert.deepEqual([calls.length, driver.depth], [2, 2]);
+  driver.entityChanged(1, Entity.create("cart/bob"));
+  driver.entityChanged(1, Entity.create("cart/alice"));
+  assert.equal(driver.depth, 0);
+});
+
+test("a target is told that a send is over when a majority holds that, with the end of all attempts", async () => {
+  for (const [copies, isTold] of [
+    [2, true],
+    [1, false],
+  ] as const) {
+    for (const writer of [2, 4]) {
+      const entity = sent([writer]);
+      const { time, driver, calls, ends, told } = stage(entity);
+      driver.entityChanged(1, entity);
+      const { endsAt } = calls[0]!.request.terms;
+      calls[0]!.done({ type: "ok", ...answer });
+      await time.run({ untilAt: time.clock.now() + 10 });
+      assert.deepEqual(told, []);
+      ends[0]!({ type: "ok", ...released, synced: false, copies });
+      const below = entity.outbox.entries[0]!.number + 1;
+      const over = endInput([{ caller: outboxCaller("cart/alice", writer), below, until: endsAt }]);
+      assert.deepEqual(told, isTold ? [[`shop/of-${String(writer)}`, endOperation, over]] : []);
+    }
+  }
+});
+
+test("no attempt ends later than a majority knows", async () => {
+  const entity = sent([2]);
+  const { time, driver, calls, replica, clock } = stage(entity);
+  clock.now = 70_000;
+  driver.entityChanged(1, entity);
+  assert.deepEqual([calls.length, replica.reach], [0, 140_000]);
+  await time.run({ untilAt: time.clock.now() + 60_000 });
+  assert.equal(calls.length, 0);
+  replica.committedReach = replica.reach;
+  await time.run({ untilAt: time.clock.now() + 100 });
+  assert.equal(calls[0]!.request.terms.endsAt, 140_000);
+  // The target's clock is ahead.
+  const error = new LatticeError("unavailable", "it had ended");
+  calls[0]!.done({ type: "failed", error, lateAt: 500_000 });
+  assert.equal(replica.reach, 560_000);
+});
+
+test("a sent call leaves it to the function of its target whether a minority may serve it", () => {
+  const entity = sent([2]);
+  const { driver, calls } = stage(entity);
+  driver.entityChanged(1, entity);
+  assert.deepEqual(
+    calls.map(({ request }) => request.terms.whenSplit),
+    [undefined],
+  );
+});

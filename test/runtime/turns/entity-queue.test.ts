@@ -1,0 +1,48 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import fc from "fast-check";
+import { isYounger } from "../../../src/runtime/turns/age.ts";
+import { EntityQueue } from "../../../src/runtime/turns/entity-queue.ts";
+import type { Turn } from "../../../src/runtime/turns/turn.ts";
+
+function turnOf(ageTime: number, isNested: boolean): Turn {
+  return { ageTime, ageId: "", isNested, isQueued: false } as unknown as Turn;
+}
+
+const step = fc.oneof(
+  fc.record({ do: fc.constant("come" as const), age: fc.nat(9), isNested: fc.boolean() }),
+  fc.record({ do: fc.constant("shift" as const) }),
+  fc.record({ do: fc.constant("drop" as const), place: fc.nat(40) }),
+  fc.record({ do: fc.constant("ask" as const), age: fc.nat(9) }),
+);
+
+test("a queue lets wait and sends away whom a plain list of all who wait would", () => {
+  fc.assert(
+    fc.property(fc.array(step, { minLength: 1, maxLength: 300 }), (steps) => {
+      const queue = new EntityQueue("f/k");
+      let waiting: Turn[] = [];
+      for (const one of steps) {
+        if (one.do === "come") {
+          const turn = turnOf(one.age, one.isNested);
+          const isRefused =
+            turn.isNested && waiting.some((ahead) => ahead.isNested && isYounger(turn, ahead));
+          assert.equal(queue.mustNotWait(turn), isRefused);
+          if (isRefused) continue;
+          queue.push(turn);
+          waiting.push(turn);
+        } else if (one.do === "shift") {
+          assert.equal(queue.shift(), waiting.shift());
+        } else if (one.do === "drop") {
+          const [turn] = waiting.splice(one.place % Math.max(1, waiting.length), 1);
+          if (turn !== undefined) queue.drop(turn);
+        } else {
+          const asking = turnOf(one.age, false);
+          const isSentAway = (turn: Turn): boolean => turn.isNested && isYounger(turn, asking);
+          assert.deepEqual(new Set(queue.takeYounger(asking)), new Set(waiting.filter(isSentAway)));
+          waiting = waiting.filter((turn) => !isSentAway(turn));
+        }
+        assert.equal(queue.waitingCount, waiting.length);
+      }
+    }),
+  );
+});
