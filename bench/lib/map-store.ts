@@ -18,7 +18,15 @@ export class MapStore implements Store {
     let entity = this.#entities.get(name);
     if (entity === undefined) this.#entities.set(name, (entity = Entity.create(name)));
     const leadership = this.#leadership;
-    return { entity, writer: 7, usedUp: 0, degraded: false, horizon: 0, copiesMax: 1, leadership };
+    return {
+      entity,
+      writer: 7,
+      usedUp: 0,
+      degraded: false,
+      watermark: 0,
+      copiesMax: 1,
+      leadership,
+    };
   }
 
   openCopy(): undefined {
@@ -29,7 +37,7 @@ export class MapStore implements Store {
     return true;
   }
 
-  markOf(): undefined {
+  logPositionOf(): undefined {
     return undefined;
   }
 

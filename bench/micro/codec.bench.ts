@@ -1,6 +1,6 @@
 /** Calls and replies as bytes and back, in batches as they travel. */
 import { encodeValue } from "../../src/codec/value-bytes.ts";
-import { plainTerms } from "../../src/model/call-metadata.ts";
+import { plainMetadata } from "../../src/model/call-metadata.ts";
 import { LinkDecoder, LinkEncoder } from "../../src/wire/codecs/link-codec.ts";
 import { nodeFrameLimits } from "../../src/wire/codecs/node-codecs.ts";
 import type { CallMessage, Message, ReplyMessage } from "../../src/wire/messages.ts";
@@ -17,7 +17,7 @@ const call: CallMessage = {
   functionName: "counter",
   key: "account-1234",
   operation: "increment",
-  terms: { ...plainTerms, caller: "V1StGXR8_Z5jdHi6B-myT", number: 123_456 },
+  metadata: { ...plainMetadata, caller: "V1StGXR8_Z5jdHi6B-myT", number: 123_456 },
   received: 123_456,
   settled: 0,
   timeoutMs: 5_000,

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { decodeValue, encodeValue } from "../../src/codec/value-bytes.ts";
 import { crdt, defineFunction } from "../../src/entry/main.ts";
 import { EntityAddress } from "../../src/runtime/turns/entity-address.ts";
-import { plainTerms } from "../../src/model/call-metadata.ts";
+import { plainMetadata } from "../../src/model/call-metadata.ts";
 import { Registry } from "../../src/runtime/registry/registry.ts";
 import type { TurnRequest } from "../../src/runtime/turns/turn-request.ts";
 import { turnSettingsDefault } from "../../src/runtime/turns/turn-services.ts";
@@ -74,8 +74,8 @@ function request(key: string, operation: string, number: number, now: number): T
     address: addressOf(key),
     operation,
     input: noBytes,
-    terms: {
-      ...plainTerms,
+    metadata: {
+      ...plainMetadata,
       caller: number === 0 ? "" : "V1StGXR8_Z5jdHi6B-myT",
       number,
       endsAt: now + timeoutMs,

@@ -33,10 +33,10 @@ export interface PartitionReport {
 export interface CopyReport {
   readonly partition: number;
   readonly digest: number;
-  /** Over all contents; equal digests and horizons with unequal hashes would be a bug. */
+  /** Over all contents; equal digests and watermarks with unequal hashes would be a bug. */
   readonly contentHash: number;
   /** Calls that ended before it are left out of the hash. It moves on in a cluster at rest too. */
-  readonly horizon: number;
+  readonly watermark: number;
   /** The stamp of its newest change, in milliseconds since the epoch. */
   readonly stampMs: number;
   /** As a watcher would get it. */
@@ -73,12 +73,12 @@ export function copyReport(
   const replica = partitions.replica(partition);
   const entity = replica?.committedEntity(name);
   if (entity === undefined || definition === undefined) return undefined;
-  const horizon = replica?.forgottenBefore ?? 0;
+  const watermark = replica?.forgottenBefore ?? 0;
   return {
     partition,
     digest: entity.digest,
-    contentHash: entity.contentHash(horizon),
-    horizon,
+    contentHash: entity.contentHash(watermark),
+    watermark,
     stampMs: hybridTimeToMs(entity.hybridTime),
     plain: plainOf(entity, definition.state),
   };

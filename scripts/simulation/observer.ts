@@ -232,7 +232,7 @@ export class Observer {
     const areLate = this.#isLossy || this.#faults.ledger.networkTroubleAt === Infinity;
     this.#violations.check("P3", length <= (areLate ? lateTermsMax : termsMax), () => {
       const window = `${String(Math.round(this.#now - since))} ms`;
-      return `partition ${String(partition)} had ${String(length)} terms in ${window}`;
+      return `partition ${String(partition)} had ${String(length)} metadata in ${window}`;
     });
   }
 

@@ -105,8 +105,8 @@ export interface Scenario {
     | "retireAt"
     | "historyBytes"
     | "settledMin"
-    | "horizonLagMs"
-    | "sendReachMs"
+    | "watermarkLagMs"
+    | "deliveryWindowMs"
   >;
   /**
    * Nodes write down what they hold, and calls wait for that: they outlast the crash of all nodes,
@@ -200,7 +200,7 @@ function drawScenario(seed: number): Scenario {
       retireAt: drawRetireAt(seededRandom(seed, "retirement")),
       historyBytes: drawHistoryBytes(seededRandom(seed, "histories")),
       settledMin: drawSettledMin(seededRandom(seed, "settled sends")),
-      ...drawForgetting(seededRandom(seed, "horizons")),
+      ...drawForgetting(seededRandom(seed, "watermarks")),
     },
     lostShare: random() < 0.85 ? 0 : random() * 0.1,
     hasDisks: false,
@@ -325,11 +325,13 @@ function drawSettledMin(random: Random): number | undefined {
 }
 
 /** Calls are forgotten as soon as they are over, or as late as in earnest. */
-function drawForgetting(random: Random): Pick<Scenario["buggify"], "horizonLagMs" | "sendReachMs"> {
+function drawForgetting(
+  random: Random,
+): Pick<Scenario["buggify"], "watermarkLagMs" | "deliveryWindowMs"> {
   if (random() < 0.3) return {};
   return {
-    horizonLagMs: 50 + Math.floor(random() ** 2 * 3_000),
-    sendReachMs: 1_000 + 2 * randomBelow(random, 7_000),
+    watermarkLagMs: 50 + Math.floor(random() ** 2 * 3_000),
+    deliveryWindowMs: 1_000 + 2 * randomBelow(random, 7_000),
   };
 }
 

@@ -2,14 +2,14 @@
  * Assigns calls to links in the order in which they were made: sends them at once if the link has
  * room, otherwise queues them for that link, or, while no node can be reached, for any link.
  */
-import { termsOfCall, type CallTerms } from "../model/call-metadata.ts";
+import { metadataOfCall, type CallMetadata } from "../model/call-metadata.ts";
 import { nextHybridTime } from "../model/time.ts";
 import type { PartitionId } from "../model/ids.ts";
 import type { Random } from "../model/random.ts";
 import type { Clock } from "../platform/platform.ts";
 import type { CallEngine } from "../routing/call-engine.ts";
 import type { RoutingTable } from "../routing/routing-table.ts";
-import type { SessionMarks } from "../routing/session-marks.ts";
+import type { SessionPositions } from "../routing/session-positions.ts";
 import { CallLine } from "./call-line.ts";
 import type { ClusterTime } from "./cluster-time.ts";
 import type { NodeLink } from "./node-link.ts";
@@ -24,7 +24,7 @@ export interface CallDispatchOptions {
   readonly clusterTime: ClusterTime;
   /** The caller id of this client. */
   readonly caller: string;
-  readonly session: SessionMarks | undefined;
+  readonly session: SessionPositions | undefined;
   readonly random: Random;
 }
 
@@ -35,9 +35,9 @@ export class CallDispatch {
   readonly #engine: CallEngine<PendingCall, number>;
   readonly #clusterTime: ClusterTime;
   readonly #caller: string;
-  readonly #session: SessionMarks | undefined;
+  readonly #session: SessionPositions | undefined;
   readonly #random: Random;
-  readonly #behalf: Pick<CallTerms, "principal" | "inSession">;
+  readonly #behalf: Pick<CallMetadata, "principal" | "inSession">;
   /** Calls that wait for one link: for its handshake, or for room. */
   readonly #lines = new Map<NodeLink, CallLine>();
   /** Calls for which no node can be reached now. */
@@ -163,7 +163,7 @@ export class CallDispatch {
       functionName: request.functionName,
       key: request.key,
       operation: request.operation,
-      terms: this.#termsOf(call, now),
+      metadata: this.#metadataOf(call, now),
       timeoutMs: Math.max(1, Math.ceil(call.deadlineAt - now)),
       received: call.number === 0 ? 0 : this.#engine.received(call),
       settled: call.number === 0 ? 0 : this.#engine.settled,
@@ -176,18 +176,18 @@ export class CallDispatch {
     link.noteSent(call.input.length);
   }
 
-  #termsOf(call: PendingCall, now: number): CallTerms {
+  #metadataOf(call: PendingCall, now: number): CallMetadata {
     if (call.endsAt === 0 && call.isProtected) call.endsAt = this.#clusterTime.at(call.deadlineAt);
     const { number, endsAt } = call;
     const caller = number > 0 ? this.#caller : call.idempotencyKey;
     const name = { caller, number, path: "", endsAt };
-    const terms = termsOfCall(name, this.#behalf, call.request.options, call.isQuery);
+    const metadata = metadataOfCall(name, this.#behalf, call.request.options, call.isQuery);
     if (call.attempts?.keepsAge === true && call.ageTime === 0) {
       // Wait–die needs the same age for all attempts of a call: that of its start.
       call.ageTime = nextHybridTime(0, this.#clock.wallNow() - (now - call.startedAt));
     }
-    if (call.ageTime === 0) return terms;
-    return { ...terms, ageTime: call.ageTime, ageId: `${this.#caller}.${String(call.sequence)}` };
+    if (call.ageTime === 0) return metadata;
+    return { ...metadata, ageTime: call.ageTime, ageId: `${this.#caller}.${String(call.sequence)}` };
   }
 }
 

@@ -10,13 +10,13 @@ import { chainDeadlineMs } from "../definition/calling/pipe.ts";
 import { assert } from "../model/assert.ts";
 import { LatticeError, withDetails } from "../model/error.ts";
 import { limits } from "../model/limits.ts";
-import type { SeenMark } from "../model/log-position.ts";
+import type { SeenPosition } from "../model/log-position.ts";
 import type { AbortListeners } from "../platform/abort-listeners.ts";
 import { DeadlineWheel, notInWheel, type WheelEntry } from "../platform/deadline-wheel.ts";
 import type { Platform, Timer } from "../platform/platform.ts";
 import { CallEngine, type AttemptFailure } from "../routing/call-engine.ts";
 import type { RoutingTable } from "../routing/routing-table.ts";
-import { tokenOf, type SessionMarks } from "../routing/session-marks.ts";
+import { tokenOf, type SessionPositions } from "../routing/session-positions.ts";
 import { replyFlags, type FailureMessage, type ReplyMessage } from "../wire/messages.ts";
 import { cancelledError, deadlineError, failureError, linkError } from "./call-errors.ts";
 import { catalogueEntry, encodeInput, entryFor, isQuery } from "./call-preparation.ts";
@@ -41,7 +41,7 @@ export interface CallerOptions {
   readonly links: NodeLinks;
   readonly protection: boolean;
   /** `undefined`: the calls belong to no session. */
-  readonly session: SessionMarks | undefined;
+  readonly session: SessionPositions | undefined;
   readonly clusterTime: ClusterTime;
   readonly partitionOf: (functionName: string, key: string) => number;
   readonly aborts: AbortListeners;
@@ -53,7 +53,7 @@ export class Caller implements CallOwner {
   readonly #table: RoutingTable;
   readonly #links: NodeLinks;
   readonly #protection: boolean;
-  readonly #session: SessionMarks | undefined;
+  readonly #session: SessionPositions | undefined;
   readonly #clusterTime: ClusterTime;
   readonly #partitionOf: CallerOptions["partitionOf"];
   readonly #aborts: AbortListeners;
@@ -200,7 +200,7 @@ export class Caller implements CallOwner {
     call.resolve(reply.seen === undefined ? full : this.#withToken(full, reply.seen));
   }
 
-  #withToken(full: Reply<unknown>, seen: readonly SeenMark[]): Reply<unknown> {
+  #withToken(full: Reply<unknown>, seen: readonly SeenPosition[]): Reply<unknown> {
     return { ...full, token: tokenOf(this.#table.partitionCount, seen) };
   }
 

@@ -1,6 +1,6 @@
 /** The options of `connect`, and their check: mistakes are reported before anything is dialled. */
 import { checkClusterName } from "../model/names.ts";
-import { SessionMarks } from "../routing/session-marks.ts";
+import { SessionPositions } from "../routing/session-positions.ts";
 import { boolean, checkOptions, invalid, milliseconds } from "../definition/checks/options.ts";
 import type { OfflineOptions } from "./offline/offline-options.ts";
 
@@ -61,7 +61,7 @@ export interface ConnectSettings {
   readonly direct: boolean;
   readonly protection: boolean;
   /** `undefined`: the calls are in no session. */
-  readonly session: SessionMarks | undefined;
+  readonly session: SessionPositions | undefined;
   readonly auth: Credentials | undefined;
   /** `auth` was given as a string, so a refusal of it is final. */
   readonly hasFixedToken: boolean;
@@ -109,10 +109,10 @@ export function checkConnectOptions(options: ConnectOptions): ConnectSettings {
 }
 
 function marksOf(session: boolean | undefined, token: string | undefined) {
-  if (token === undefined) return session === true ? new SessionMarks("") : undefined;
+  if (token === undefined) return session === true ? new SessionPositions("") : undefined;
   if (session === false)
     throw invalid("connect", "a token needs a session: leave out `session: false`");
-  return new SessionMarks(token === "" ? "empty" : token);
+  return new SessionPositions(token === "" ? "empty" : token);
 }
 
 function checkNodes(nodes: unknown): readonly string[] {

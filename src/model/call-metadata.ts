@@ -11,7 +11,7 @@ import type { Acks, OwnReadFrom, ReadFrom, WhenSplit } from "./acks.ts";
 import type { EntityName } from "./ids.ts";
 import type { HybridTime } from "./time.ts";
 
-export interface CallTerms {
+export interface CallMetadata {
   /**
    * With `number`, identifies a call that must not run twice; "" for none. With the number 0 it is
    * an idempotency key: one call, whoever makes it.
@@ -56,7 +56,7 @@ export interface CallTerms {
 }
 
 /** Of a root call without protection that asks for nothing special. */
-export const plainTerms: CallTerms = Object.freeze({
+export const plainMetadata: CallMetadata = Object.freeze({
   caller: "",
   number: 0,
   path: "",
@@ -74,7 +74,7 @@ export const plainTerms: CallTerms = Object.freeze({
 });
 
 /** Under this name a call takes effect once, however often it is sent. */
-export type CallName = Pick<CallTerms, "caller" | "number" | "path" | "endsAt">;
+export type CallName = Pick<CallMetadata, "caller" | "number" | "path" | "endsAt">;
 
 /** Those options of `.with(…)` that go with the call. */
 interface Options {
@@ -85,12 +85,12 @@ interface Options {
 }
 
 /** Of a call through the handle of a client or a node. */
-export function termsOfCall(
+export function metadataOfCall(
   name: CallName,
-  behalf: Pick<CallTerms, "principal" | "inSession">,
+  behalf: Pick<CallMetadata, "principal" | "inSession">,
   options: Options,
   isQuery: boolean,
-): CallTerms {
+): CallMetadata {
   return {
     caller: name.caller,
     number: name.number,
@@ -104,7 +104,7 @@ export function termsOfCall(
     inSession: behalf.inSession,
     ageTime: 0,
     ageId: "",
-    chain: plainTerms.chain,
+    chain: plainMetadata.chain,
     trace: options.traceparent ?? "",
   };
 }
@@ -113,11 +113,11 @@ export function termsOfCall(
  * Of a call that a turn awaits.
  * @param asking of the call that the turn runs
  */
-export function termsOfAsk(
+export function metadataOfAsk(
   name: CallName,
-  asking: CallTerms,
-  turn: Pick<CallTerms, "acks" | "ageTime" | "ageId" | "chain" | "trace">,
-): CallTerms {
+  asking: CallMetadata,
+  turn: Pick<CallMetadata, "acks" | "ageTime" | "ageId" | "chain" | "trace">,
+): CallMetadata {
   return {
     caller: name.caller,
     number: name.number,
@@ -138,7 +138,7 @@ export function termsOfAsk(
 }
 
 /** Of a later stage of a `pipe`. The stage before it is over, and holds nothing. */
-export function termsOfStage(name: CallName, before: CallTerms): CallTerms {
+export function metadataOfStage(name: CallName, before: CallMetadata): CallMetadata {
   return {
     caller: name.caller,
     number: name.number,
@@ -152,7 +152,7 @@ export function termsOfStage(name: CallName, before: CallTerms): CallTerms {
     inSession: before.inSession,
     ageTime: 0,
     ageId: "",
-    chain: plainTerms.chain,
+    chain: plainMetadata.chain,
     trace: before.trace,
   };
 }
@@ -161,11 +161,11 @@ export function termsOfStage(name: CallName, before: CallTerms): CallTerms {
  * Of a call from an outbox.
  * @param sent what the outbox has kept of the sending turn
  */
-export function termsOfSend(
+export function metadataOfSend(
   name: CallName,
   sent: { readonly principal?: string | undefined; readonly trace?: string | undefined },
-  delivery: Pick<CallTerms, "acks" | "whenSplit">,
-): CallTerms {
+  delivery: Pick<CallMetadata, "acks" | "whenSplit">,
+): CallMetadata {
   return {
     caller: name.caller,
     number: name.number,
@@ -179,7 +179,7 @@ export function termsOfSend(
     inSession: false,
     ageTime: 0,
     ageId: "",
-    chain: plainTerms.chain,
+    chain: plainMetadata.chain,
     trace: sent.trace ?? "",
   };
 }
@@ -188,17 +188,17 @@ export function termsOfSend(
  * Copies to wait for. Whoever has a principal is not trusted to weaken what the function asks for.
  * @param own what the function asks for
  */
-export function acksFor(terms: CallTerms, own: Acks): Acks {
-  const { acks } = terms;
+export function acksFor(metadata: CallMetadata, own: Acks): Acks {
+  const { acks } = metadata;
   if (acks === undefined) return own;
-  if (terms.principal === "") return acks;
+  if (metadata.principal === "") return acks;
   if (typeof own === "string") return own;
   return typeof acks === "string" ? acks : Math.max(acks, own);
 }
 
 /** What happens without a majority, by the same rule. */
-export function whenSplitFor(terms: CallTerms, own: WhenSplit): WhenSplit {
-  const { whenSplit } = terms;
+export function whenSplitFor(metadata: CallMetadata, own: WhenSplit): WhenSplit {
+  const { whenSplit } = metadata;
   if (whenSplit === undefined) return own;
-  return terms.principal !== "" && own === "refuse" ? own : whenSplit;
+  return metadata.principal !== "" && own === "refuse" ? own : whenSplit;
 }

@@ -35,7 +35,7 @@ export const limits = {
   /** Calls waiting for one entity. */
   entityQueueMax: 12_288,
   /** Partitions that one answer in a session can report as seen; those of its own call first. */
-  seenMarksMax: 256,
+  seenPositionsMax: 256,
   /** Characters of a session's token: several times what one of 65,536 partitions takes. */
   tokenLengthMax: 1_048_576,
   /** Calls that ask calls that ask calls. */
@@ -44,8 +44,8 @@ export const limits = {
   retryHeapShare: 0.25,
   deadlineMsDefault: 30_000,
   deadlineMsMax: 300_000,
-  /** How far the horizon of a partition stays behind the clock, to allow for clocks that differ. */
-  horizonLagMs: 10_000,
+  /** How far the watermark of a partition stays behind the clock, to allow for clocks that differ. */
+  watermarkLagMs: 10_000,
 
   /** Bytes waiting for a slow client; beyond it, changes are replaced by one resync. */
   slowClientResyncBytes: 4 * 1024 * 1024,

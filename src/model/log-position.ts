@@ -5,33 +5,33 @@ import type { PartitionId } from "./ids.ts";
 import { compareTerms } from "./term.ts";
 import type { Term } from "./term.ts";
 
-export interface Mark {
+export interface LogPosition {
   readonly term: Term;
   /** Position of the newest commit that was seen; 0 is the snapshot that the term started from. */
   readonly position: number;
 }
 
 /** What an answer shows of one partition. */
-export interface SeenMark {
+export interface SeenPosition {
   readonly partition: PartitionId;
-  readonly mark: Mark;
+  readonly mark: LogPosition;
 }
 
 /** The newest mark of each partition, in the order in which the partitions come first. */
-export function newestMarks(seen: readonly SeenMark[]): SeenMark[] {
-  const newest = new Map<PartitionId, SeenMark>();
+export function newestPositions(seen: readonly SeenPosition[]): SeenPosition[] {
+  const newest = new Map<PartitionId, SeenPosition>();
   for (const one of seen) {
-    if (isNewerMark(one.mark, newest.get(one.partition)?.mark)) newest.set(one.partition, one);
+    if (isNewerPosition(one.mark, newest.get(one.partition)?.mark)) newest.set(one.partition, one);
   }
   return [...newest.values()];
 }
 
-export function isSameMark(mark: Mark, other: Mark | undefined): boolean {
-  return other !== undefined && !isNewerMark(mark, other) && !isNewerMark(other, mark);
+export function isSamePosition(mark: LogPosition, other: LogPosition | undefined): boolean {
+  return other !== undefined && !isNewerPosition(mark, other) && !isNewerPosition(other, mark);
 }
 
 /** Whether `mark` is newer than `other`; everything is newer than nothing. */
-export function isNewerMark(mark: Mark, other: Mark | undefined): boolean {
+export function isNewerPosition(mark: LogPosition, other: LogPosition | undefined): boolean {
   const order = other === undefined ? 1 : compareTerms(mark.term, other.term);
   return order > 0 || (order === 0 && mark.position > other!.position);
 }

@@ -43,7 +43,7 @@ import type { AnyEntry, StateEntry } from "../features/backup/state-entry.ts";
 import { writeState, type WriteOptions, type Writing } from "../features/backup/write-state.ts";
 import { whereIs, type KeyPlace } from "./where-is.ts";
 import type { FunctionSummary } from "../runtime/registry/registry.ts";
-import { SessionMarks } from "../routing/session-marks.ts";
+import { SessionPositions } from "../routing/session-positions.ts";
 
 const readyPollMs = 20;
 const leavePollMs = 50;
@@ -218,7 +218,7 @@ export class LatticeNode {
    * @throws LatticeError `invalid_argument` for anything but a token of this cluster
    */
   session(token: string): NodeSession {
-    const session = new SessionMarks(token);
+    const session = new SessionPositions(token);
     const { partitionCount } = this.#parts.settings;
     session.checkCluster(partitionCount);
     return {

@@ -20,7 +20,7 @@ import { Defects } from "../runtime/diagnostics/defects.ts";
 import { LatticeNode } from "./lattice-node.ts";
 import { lacksYjs } from "./lacks-yjs.ts";
 import type { NodeSettings } from "./options.ts";
-import { NodeDisk, type DiskOwner } from "../runtime/disk/node-disk.ts";
+import { NodeDisk, type DiskIdentity } from "../runtime/disk/node-disk.ts";
 
 /**
  * A boot id is the wall clock in milliseconds times this, plus a random part: it rises with every
@@ -118,7 +118,7 @@ function identityOf(
   settings: NodeSettings,
   bound: string,
   platform: NodePlatform,
-  owner: DiskOwner | undefined,
+  owner: DiskIdentity | undefined,
 ): NodeIdentity {
   const address = advertisedAddress(settings, bound);
   return {
@@ -139,7 +139,7 @@ function identityOf(
 function checkOwner(
   { cluster, partitionCount }: NodeSettings,
   { id }: NodeIdentity,
-  owner: DiskOwner | undefined,
+  owner: DiskIdentity | undefined,
   folder: Folder | undefined,
 ): void {
   if (owner === undefined || folder === undefined) return;

@@ -35,13 +35,13 @@ import { CallServer } from "../runtime/calls/call-server.ts";
 import { FeedDriver } from "../features/events/feed-driver.ts";
 import { NodeCaller, type NodeCallerOptions } from "../runtime/calls/node-caller.ts";
 import { ExpirySweep } from "../features/expiry/expiry-sweep.ts";
-import { Inheritance } from "../runtime/partitions/takeover-scan.ts";
+import { TakeoverScan } from "../runtime/partitions/takeover-scan.ts";
 import { NodeRequests } from "../runtime/calls/node-requests.ts";
 import { OutboxDriver } from "../runtime/outbox/outbox-driver.ts";
 import { TimerDriver } from "../features/timers/timer-driver.ts";
 import { Bootstrap } from "../runtime/cluster/bootstrap.ts";
 import { ClusterDriver, type ClusterEvents } from "../runtime/cluster/cluster-driver.ts";
-import { Comeback } from "../runtime/cluster/restart-recovery.ts";
+import { RestartRecovery } from "../runtime/cluster/restart-recovery.ts";
 import { MinCopies } from "../runtime/cluster/min-copies.ts";
 import { Primaries } from "../runtime/cluster/primaries.ts";
 import { Routes, type RouteMember } from "../runtime/cluster/routes.ts";
@@ -76,7 +76,7 @@ import { CallDoor } from "../runtime/clients/call-door.ts";
 import { ClientSessions } from "../runtime/clients/client-sessions.ts";
 import { WatchServer } from "../features/watch/watch-server.ts";
 import type { DiskEvents } from "../runtime/disk/node-disk.ts";
-import { TimerSet } from "../runtime/scheduler/scheduler.ts";
+import { Scheduler } from "../runtime/scheduler/scheduler.ts";
 import { underReplicated } from "./under-replicated.ts";
 
 /** Changes of the members are written down together: the more there are, the rarer. */
@@ -102,7 +102,7 @@ export class NodeParts {
   readonly requests: NodeRequests;
   readonly calls: CallServer;
   readonly caller: NodeCaller;
-  readonly inheritance: Inheritance;
+  readonly takeoverScan: TakeoverScan;
   readonly outbox: OutboxDriver;
   readonly failedSends = new FailedSendIndex();
   readonly entityTimers: TimerDriver;
@@ -128,7 +128,7 @@ export class NodeParts {
   /** The last term in which each partition was led here: one goes on after a handover that is given up. */
   readonly ledTerms = new Map<PartitionId, number>();
   /** Timers of the node itself, which end with it. */
-  readonly timers: TimerSet;
+  readonly timers: Scheduler;
   readonly events: Announcer;
   readonly news: PartitionNews;
   readonly replicationWatch: ReplicationWatch;
@@ -140,7 +140,7 @@ export class NodeParts {
   readonly #addresses: Addresses;
   readonly #sweep: ExpirySweep;
   readonly #acksDefault: Acks;
-  #comeback: Comeback | undefined;
+  #recovery: RestartRecovery | undefined;
   #isStarted = false;
   #isStopped = false;
   /** The addresses of the others will be written down. */
@@ -154,12 +154,12 @@ export class NodeParts {
     this.#acksDefault = settings.acks ?? majority(settings.replicas);
     this.registry = new Registry(settings.functions, settings.auth === undefined);
     this.#addresses = new Addresses(settings.partitionCount);
-    this.timers = new TimerSet(platform.timers);
+    this.timers = new Scheduler(platform.timers);
     this.events = this.#makeEvents();
     this.news = new PartitionNews(this.events);
     // A clock that was set back meanwhile would find every call too late for what is on the disk.
-    const lagMs = settings.buggify?.horizonLagMs ?? limits.horizonLagMs;
-    const startsAt = Math.max(platform.clock.wallNow(), (foundation.disk?.horizon ?? 0) + lagMs);
+    const lagMs = settings.buggify?.watermarkLagMs ?? limits.watermarkLagMs;
+    const startsAt = Math.max(platform.clock.wallNow(), (foundation.disk?.watermark ?? 0) + lagMs);
     this.clusterClock = new ClusterClock(platform.clock.now(), startsAt);
     this.clockWatch = this.#makeClockWatch();
     this.replicationWatch = this.#makeReplicationWatch();
@@ -248,7 +248,7 @@ export class NodeParts {
       afterPoll: (run) => platform.timers.afterPoll(run),
     });
     const heirs = [this.outbox, this.entityTimers, this.feeds, this.failedSends];
-    this.inheritance = new Inheritance({ timers: this.timers, defects, partitions, heirs });
+    this.takeoverScan = new TakeoverScan({ timers: this.timers, defects, partitions, heirs });
     this.watches = this.#makeWatches();
     this.clients = this.#makeClients();
     this.bootstrap = this.#makeBootstrap();
@@ -264,7 +264,7 @@ export class NodeParts {
 
   /** Whether clients are let in: after a crash of all, not before the elections. */
   get isOpen(): boolean {
-    return this.#comeback?.isOpen ?? true;
+    return this.#recovery?.isOpen ?? true;
   }
 
   /** Writes down where the others are, soon: after a crash of all this is where to look for them. */
@@ -304,8 +304,9 @@ export class NodeParts {
     this.#isStarted = true;
     const { disk, platform } = this.foundation;
     const { routes, bootstrap, peers, settings } = this;
-    this.#comeback =
-      disk && new Comeback({ clock: platform.clock, routes, bootstrap, peers, disk, settings });
+    this.#recovery =
+      disk &&
+      new RestartRecovery({ clock: platform.clock, routes, bootstrap, peers, disk, settings });
     if (disk?.isRestored === true) {
       this.bootstrap.found();
       // There is nobody to wait for.
@@ -330,7 +331,7 @@ export class NodeParts {
       this.watches.partitionEnded(partition);
       this.documents.partitionEnded(partition);
       // What expires may have an `onExpire` now.
-      if (this.partitions.isPrimary(partition)) this.inheritance.began(partition);
+      if (this.partitions.isPrimary(partition)) this.takeoverScan.began(partition);
     }
   }
 
@@ -556,7 +557,7 @@ export class NodeParts {
       mayHandOver: (partition) =>
         (peers.selfLeaving || !this.minCopies.holds(partition)) &&
         this.running.mayHandOver(partition),
-      comeback: () => this.#comeback,
+      recovery: () => this.#recovery,
       events: partitionEvents(this),
       disk: foundation.disk,
     });
@@ -958,10 +959,10 @@ function roleChanged(parts: NodeParts, partition: PartitionId, change: RoleChang
     if (isNew && term.number > 1) parts.counts.takeovers += 1;
     parts.ledTerms.set(partition, term.number);
     parts.primaries.lead(partition, term.number);
-    parts.inheritance.began(partition);
+    parts.takeoverScan.began(partition);
   } else {
     parts.primaries.resign(partition);
-    parts.inheritance.ended(partition);
+    parts.takeoverScan.ended(partition);
     parts.running.partitionEnded(partition);
     parts.outbox.partitionEnded(partition);
     parts.failedSends.partitionEnded(partition);

@@ -2,7 +2,7 @@
 import { compareTerms, sameTerm } from "../model/term.ts";
 import type { Term } from "../model/term.ts";
 import type { ProcessId } from "../model/ids.ts";
-import type { Mark } from "../model/log-position.ts";
+import type { LogPosition } from "../model/log-position.ts";
 import type { CopyImage, PartitionMessage, StreamPosition } from "../wire/replication-messages.ts";
 import { Copy } from "./copy/copy.ts";
 import type { Divergence } from "./effect.ts";
@@ -139,7 +139,7 @@ export function followSteadily(
 function extend(
   s: PartitionState,
   copy: Copy,
-  { term, position, committed, commit, owners, horizon }: Message<"delta">,
+  { term, position, committed, commit, owners, watermark }: Message<"delta">,
   now: number,
 ): void {
   if (commit !== undefined) copy.append(commit);
@@ -149,7 +149,7 @@ function extend(
     s.excluded = false;
     if (s.isOwner) s.dropAt = Infinity;
     s.outlet.emit({ type: "owners-changed", owners: copy.owners });
-  } else if (horizon !== undefined) copy.appendHorizon(horizon);
+  } else if (watermark !== undefined) copy.appendWatermark(watermark);
   else copy.appendBarrier();
   learnCommitted(s, s.infers ? position + 1 : committed, now);
 }
@@ -254,7 +254,7 @@ export function askWhetherFollowing(s: PartitionState): void {
  * to notice. It asks whoever leads the term of the mark. Marks come from callers and are not
  * trusted: they cause one question per `timing.resyncMs` at most, to reachable processes only.
  */
-export function catchUp(s: PartitionState, { term, position }: Mark, now: number): void {
+export function catchUp(s: PartitionState, { term, position }: LogPosition, now: number): void {
   const { copy, role } = s;
   if (role !== "follower" || copy === undefined || now < s.catchUpAt) return;
   const order = compareTerms(copy.synced, term);

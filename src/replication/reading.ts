@@ -4,7 +4,7 @@
  */
 import { majority } from "../model/acks.ts";
 import type { EntityName } from "../model/ids.ts";
-import type { Mark } from "../model/log-position.ts";
+import type { LogPosition } from "../model/log-position.ts";
 import { compareTerms } from "../model/term.ts";
 import type { PartitionState } from "./partition-state.ts";
 import type { ReplicatedEntity } from "./replicated-entity.ts";
@@ -15,7 +15,7 @@ import type { Waiter } from "./primary/waiters.ts";
  * Whether what is served here (by a follower: the known-committed part) is as new as `mark`. A
  * later term holds everything that was committed in earlier ones.
  */
-function hasSeen({ copy, leadership }: PartitionState, { term, position }: Mark): boolean {
+function hasSeen({ copy, leadership }: PartitionState, { term, position }: LogPosition): boolean {
   if (copy === undefined) return false;
   const order = compareTerms(copy.synced, term);
   if (leadership !== undefined) return order > 0 || (order === 0 && copy.position >= position);
@@ -23,7 +23,7 @@ function hasSeen({ copy, leadership }: PartitionState, { term, position }: Mark)
 }
 
 /** What whoever is shown the newest state of the entity here has seen of the partition. */
-function markOf({ copy }: PartitionState, name: EntityName): Mark | undefined {
+function logPositionOf({ copy }: PartitionState, name: EntityName): LogPosition | undefined {
   const slot = copy?.slot(name);
   if (slot !== undefined) return { term: slot.touchedIn, position: slot.touchedAt };
   return copy && { term: copy.synced, position: Math.max(0, copy.committed - 1) };
@@ -62,22 +62,22 @@ export class Reads {
   }
 
   /** Whether what is served here, or may be read of a follower, is as new as `mark`. */
-  hasSeen(mark: Mark): boolean {
+  hasSeen(mark: LogPosition): boolean {
     return hasSeen(this.#state, mark);
   }
 
   /** Whether this follower has a copy to be read, as new as `seen`. */
-  canRead(seen: Mark | undefined): boolean {
+  canRead(seen: LogPosition | undefined): boolean {
     return this.readableCopies > 0 && (seen === undefined || this.hasSeen(seen));
   }
 
   /** What whoever is shown the newest state of the entity here has seen of the partition. */
-  markOf(name: EntityName): Mark | undefined {
-    return markOf(this.#state, name);
+  logPositionOf(name: EntityName): LogPosition | undefined {
+    return logPositionOf(this.#state, name);
   }
 
   /** The last entry of the log, if there is one. */
-  get held(): Mark | undefined {
+  get held(): LogPosition | undefined {
     const { copy } = this.#state;
     const last = copy?.log().at(-1);
     return copy && last && { term: copy.synced, position: last.position };
@@ -86,7 +86,7 @@ export class Reads {
   /**
    * The position up to which a query sees the stream here: everything up to it, and nothing after.
    */
-  get shown(): Mark | undefined {
+  get shown(): LogPosition | undefined {
     const { copy, leadership } = this.#state;
     if (copy === undefined) return undefined;
     if (leadership !== undefined) return { term: copy.synced, position: copy.position };
@@ -94,7 +94,7 @@ export class Reads {
   }
 
   /** Where the newest owner set was set: equal for equal sets. */
-  get ownersSetAt(): Mark | undefined {
+  get ownersSetAt(): LogPosition | undefined {
     const { copy } = this.#state;
     return copy && { term: copy.synced, position: copy.owners.position };
   }

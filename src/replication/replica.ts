@@ -12,7 +12,7 @@
 import { assert } from "../model/assert.ts";
 import { noEffects } from "../model/effect-list.ts";
 import type { EntityName, NodeId, ProcessId, WriterId } from "../model/ids.ts";
-import type { Mark } from "../model/log-position.ts";
+import type { LogPosition } from "../model/log-position.ts";
 import { compareTerms, sameTerm } from "../model/term.ts";
 import type { Term } from "../model/term.ts";
 import type { DiskState } from "../wire/messages.ts";
@@ -20,7 +20,12 @@ import type { Commit, Owners, PartitionMessage, Standing } from "../wire/replica
 import { Copy } from "./copy/copy.ts";
 import type { ReplicationEffect, Role, Serving } from "./effect.ts";
 import * as following from "./following.ts";
-import { extendReach, forgetCalls, reap, type Forgetting } from "./primary/forgetting.ts";
+import {
+  extendDeliveryDeadline,
+  forgetCalls,
+  reap,
+  type Forgetting,
+} from "./primary/forgetting.ts";
 import { flushFork, onForked, onMerged } from "./forking.ts";
 import type { Restored } from "./copy/replay.ts";
 import * as leading from "./primary/leading.ts";
@@ -143,7 +148,7 @@ export class Replica<E extends ReplicatedEntity<E>> {
     return degraded === undefined ? (leadership?.usedUp ?? 0) : 0;
   }
   /** Before this time no protected call runs here: in milliseconds of the cluster's time. */
-  get horizon(): number {
+  get watermark(): number {
     return this.#state.copy?.calls.mark.time ?? 0;
   }
   /** Calls that ended before it are forgotten, though not everywhere at the same moment. */
@@ -151,12 +156,12 @@ export class Replica<E extends ReplicatedEntity<E>> {
     return this.#state.copy?.calls.committed ?? 0;
   }
   /** No call that an entity here has sent ends after it, whoever led it. */
-  get reach(): number {
-    return this.#state.copy?.calls.mark.reach ?? 0;
+  get deliveryDeadline(): number {
+    return this.#state.copy?.calls.mark.deliveryDeadline ?? 0;
   }
   /** Up to here calls that an entity here sends may end now. */
-  get committedReach(): number {
-    return this.#state.copy?.calls.committedReach ?? 0;
+  get committedDeliveryDeadline(): number {
+    return this.#state.copy?.calls.committedDeliveryDeadline ?? 0;
   }
   /** Estimated bytes that are remembered of calls that may come again. */
   get retryBytes(): number {
@@ -426,7 +431,7 @@ export class Replica<E extends ReplicatedEntity<E>> {
   }
 
   /** A caller has seen `mark`: a follower that lacks it asks for it now. Rate-limited. */
-  catchUp(mark: Mark, now: number): Effects {
+  catchUp(mark: LogPosition, now: number): Effects {
     following.catchUp(this.#state, mark, now);
     return this.#effects();
   }
@@ -453,8 +458,8 @@ export class Replica<E extends ReplicatedEntity<E>> {
   }
 
   /** Calls that entities here send are to end up to `time`; a majority has to agree first. */
-  extendReach(time: number, now: number): Effects {
-    extendReach(this.#state, time, now);
+  extendDeliveryDeadline(time: number, now: number): Effects {
+    extendDeliveryDeadline(this.#state, time, now);
     leading.lead(this.#state, now);
     return this.#effects();
   }

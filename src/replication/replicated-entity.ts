@@ -12,13 +12,13 @@ export interface ReplicatedEntity<Self> {
   readonly digest: number;
   /**
    * A hash of the contents: equal wherever `digest` is, unless there is a defect.
-   * @param horizon calls that ended before it do not count
+   * @param watermark calls that ended before it do not count
    */
-  stateHash(horizon: number): number;
+  stateHash(watermark: number): number;
   /** Estimated bytes that it remembers of calls that may come again, beyond a small constant. */
   readonly retryBytes: number;
   /** Forgets calls that ended before this time: they cannot run any more. */
-  expireCalls(horizon: number): void;
+  expireCalls(watermark: number): void;
   /** Counts its lives and deaths: odd while it is deleted. Commits of a lower one change nothing. */
   readonly mark: number;
   /** Adds one commit; false when it was known. */
@@ -39,8 +39,8 @@ export interface ReplicatedEntity<Self> {
   readonly mayRest: boolean;
   /** It was deleted before `time`, and nothing of it waits. */
   mayBeReaped(time: HybridTime): boolean;
-  /** Whether a call that ran on it may come again, where none runs that ended before `horizon`. */
-  mayComeAgain(horizon: number): boolean;
+  /** Whether a call that ran on it may come again, where none runs that ended before `watermark`. */
+  mayComeAgain(watermark: number): boolean;
   clone(): Self;
   encode(): Uint8Array;
 }

@@ -19,11 +19,11 @@ export interface Buggify {
   /** Expired entities are deleted after so many milliseconds. */
   readonly lapsedKeptMs?: number | undefined;
   /** Partitions forget calls that ended so many milliseconds ago, and look for them more often. */
-  readonly horizonLagMs?: number | undefined;
+  readonly watermarkLagMs?: number | undefined;
   /**
    * How long after its commit a sent call may be delivered without a majority extending the time.
    */
-  readonly sendReachMs?: number | undefined;
+  readonly deliveryWindowMs?: number | undefined;
   /** An entity retires ended terms once it names so many. */
   readonly retireAt?: number | undefined;
   /** A short text with so much history starts a fresh document. */

@@ -208,21 +208,21 @@ export class Entity implements EntityParts {
    * A 53-bit hash of everything the entity holds. Equal vectors must have equal hashes; otherwise a
    * copy is corrupt.
    *
-   * @param horizon see `stateHash`
+   * @param watermark see `stateHash`
    * @throws LatticeError `failed_precondition` if it holds documents and Yjs is not loaded
    */
-  contentHash(horizon = 0): number {
+  contentHash(watermark = 0): number {
     const documents = this.documentsIfAny?.contentHash() ?? 0;
-    return hash53(`${String(this.stateHash(horizon))} ${String(documents)}`);
+    return hash53(`${String(this.stateHash(watermark))} ${String(documents)}`);
   }
 
   /**
    * The same without documents, which would have to be parsed.
-   * @param horizon of its partition: calls that ended before it are ignored, because copies forget
+   * @param watermark of its partition: calls that ended before it are ignored, because copies forget
    *   them at different times
    */
-  stateHash(horizon = 0): number {
-    return hash53(writeImage(this, horizon));
+  stateHash(watermark = 0): number {
+    return hash53(writeImage(this, watermark));
   }
 
   /** Estimated bytes kept for retries of calls, beyond what every entity has. */
@@ -231,8 +231,8 @@ export class Entity implements EntityParts {
   }
 
   /** Forgets calls that ended before this time, because they cannot run again. */
-  expireCalls(horizon: number): void {
-    this.dedupeIfAny?.expire(horizon);
+  expireCalls(watermark: number): void {
+    this.dedupeIfAny?.expire(watermark);
   }
 
   /** Estimated encoded bytes. */
@@ -278,10 +278,10 @@ export class Entity implements EntityParts {
 
   /**
    * Whether a call that ran on it may be repeated, given that none runs that ended before
-   * `horizon`.
+   * `watermark`.
    */
-  mayComeAgain(horizon: number): boolean {
-    return !this.dedupe.isOver(horizon);
+  mayComeAgain(watermark: number): boolean {
+    return !this.dedupe.isOver(watermark);
   }
 
   /** Rises when a deleted entity is written again. */

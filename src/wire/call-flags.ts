@@ -23,14 +23,14 @@ const allOwners = 255;
 /** Stands for a majority of disks. No partition has so many owners. */
 const onDisk = 254;
 
-export function flagsOf({ terms, degradedAllowed, retry, piped }: CallMessage): number {
+export function flagsOf({ metadata, degradedAllowed, retry, piped }: CallMessage): number {
   return (
     (degradedAllowed ? callFlags.degradedAllowed : 0) |
-    splitFlags(terms.whenSplit) |
-    (terms.outbox ? callFlags.outbox : 0) |
+    splitFlags(metadata.whenSplit) |
+    (metadata.outbox ? callFlags.outbox : 0) |
     (retry ? callFlags.retry : 0) |
-    (terms.inSession ? callFlags.session : 0) |
-    readFlags(terms.readFrom) |
+    (metadata.inSession ? callFlags.session : 0) |
+    readFlags(metadata.readFrom) |
     (piped ? callFlags.piped : 0)
   );
 }

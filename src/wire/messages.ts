@@ -2,9 +2,9 @@
  * Every message that crosses the network, as one union. A frame holds one or more messages of one
  * channel, in order. See `README.md` for the bytes and the handshake.
  */
-import type { CallTerms } from "../model/call-metadata.ts";
+import type { CallMetadata } from "../model/call-metadata.ts";
 import type { BootId, NodeId, PartitionId, ProcessId } from "../model/ids.ts";
-import type { Mark, SeenMark } from "../model/log-position.ts";
+import type { LogPosition, SeenPosition } from "../model/log-position.ts";
 import type { ErrorCode } from "../model/error.ts";
 import type { MemberIdentity, MembershipMessage } from "./membership-messages.ts";
 import type { ReplicationMessage } from "./replication-messages.ts";
@@ -169,7 +169,7 @@ export interface CallMessage {
   /** The slot of the key in the receiver's `KeyTable`, or `noSlot`; not sent. */
   readonly keySlot?: number;
   readonly operation: string;
-  readonly terms: CallTerms;
+  readonly metadata: CallMetadata;
   /** Milliseconds left when sent. */
   readonly timeoutMs: number;
   /** Below this number the caller has the answers to all its calls of this key. */
@@ -188,7 +188,7 @@ export interface CallMessage {
    * The newest mark that the call's session has seen of the partition, if there is a session. With
    * `readFrom: 1` it is not a query but tells the owner what others have.
    */
-  readonly seen: Mark | undefined;
+  readonly seen: LogPosition | undefined;
   /** The encoded `Value`; empty when there is no input. */
   readonly input: Uint8Array;
 }
@@ -204,7 +204,7 @@ export interface ReplyMessage {
   /** Node that ran it. */
   readonly node: NodeId;
   /** For a call in a session: what it was shown, by partition; with the flag `seen`. */
-  readonly seen: readonly SeenMark[] | undefined;
+  readonly seen: readonly SeenPosition[] | undefined;
   /** The encoded result; empty means `undefined`. */
   readonly value: Uint8Array;
 }

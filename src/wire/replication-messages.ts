@@ -108,8 +108,8 @@ export type PartitionMessage =
       readonly commit: Commit | undefined;
       /** Present when this position changes the owner set. */
       readonly owners: Owners | undefined;
-      /** Present when this position moves the horizon. */
-      readonly horizon: Horizon | undefined;
+      /** Present when this position moves the watermark. */
+      readonly watermark: Watermark | undefined;
       /** `synced` is to tell when this position is on disk. */
       readonly sync: boolean;
     }
@@ -155,15 +155,15 @@ export type PartitionMessage =
  * How long calls are remembered (`replication/primary/call-memory.ts`), in milliseconds of the cluster's
  * time. Neither ever decreases.
  */
-export interface Horizon {
+export interface Watermark {
   /** No protected call runs that ended before it. */
   readonly time: number;
   /** No call that an entity of this partition sends ends after it. */
-  readonly reach: number;
+  readonly deliveryDeadline: number;
 }
 
 /** The same, with its position in the stream. */
-export interface HorizonMark extends Horizon {
+export interface WatermarkEntry extends Watermark {
   readonly position: number;
 }
 
@@ -180,9 +180,9 @@ export interface CopyImage {
   readonly position: number;
   readonly committed: number;
   readonly owners: Owners;
-  /** Mark for new entities: above that of every reaped one. */
+  /** LogPosition for new entities: above that of every reaped one. */
   readonly newMark: number;
-  readonly horizon: HorizonMark;
+  readonly watermark: WatermarkEntry;
   /** The known-committed part, each entity encoded whole. */
   readonly entities: readonly { readonly name: EntityName; readonly image: Uint8Array }[];
   /** The uncommitted log, in stream order. */

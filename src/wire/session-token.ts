@@ -11,12 +11,12 @@
 import { LatticeError } from "../model/error.ts";
 import type { PartitionId } from "../model/ids.ts";
 import { limits } from "../model/limits.ts";
-import type { Mark } from "../model/log-position.ts";
+import type { LogPosition } from "../model/log-position.ts";
 
 export interface SessionToken {
   /** Partition count of the cluster that it is from. */
   readonly partitionCount: number;
-  readonly marks: ReadonlyMap<PartitionId, Mark>;
+  readonly marks: ReadonlyMap<PartitionId, LogPosition>;
 }
 
 const version = "1";
@@ -40,7 +40,7 @@ export function writeToken({ partitionCount, marks }: SessionToken): string {
 
 /** @throws LatticeError `invalid_argument` for anything but a token of this version. */
 export function readToken(text: string): SessionToken {
-  const marks = new Map<PartitionId, Mark>();
+  const marks = new Map<PartitionId, LogPosition>();
   try {
     const [first, count = "", names = "", written = "", ...rest] = text.split(".");
     demand(first === version && rest.length === 0 && text.length <= limits.tokenLengthMax);

@@ -124,9 +124,9 @@ test("numbers handler calls under one caller, says what it received, and leaves 
   await cluster.until(() => open.length === 3);
   const [one, two, three] = open;
   assert.ok(one && two && three);
-  assert.equal(one.terms.caller, two.terms.caller);
-  assert.ok(one.terms.caller.length >= 20);
-  assert.deepEqual([one.terms.number, two.terms.number, three.terms.number], [1, 2, 3]);
+  assert.equal(one.metadata.caller, two.metadata.caller);
+  assert.ok(one.metadata.caller.length >= 20);
+  assert.deepEqual([one.metadata.number, two.metadata.number, three.metadata.number], [1, 2, 3]);
   assert.deepEqual([one.received, two.received, three.received], [1, 1, 3]);
   a.respond(two, FakeCluster.value(2));
   await cluster.time.settled(second);
@@ -140,7 +140,7 @@ test("numbers handler calls under one caller, says what it received, and leaves 
   assert.equal(open[4]?.received, 4);
   const query = alice.total();
   await cluster.until(() => open.length === 6);
-  assert.deepEqual([open[5]?.terms.caller, open[5]?.terms.number], ["", 0]);
+  assert.deepEqual([open[5]?.metadata.caller, open[5]?.metadata.number], ["", 0]);
   for (const call of open) a.respond(call, FakeCluster.value(0));
   await cluster.time.settled(Promise.all([other, third, fourth, query]));
 });
@@ -150,7 +150,7 @@ test("an idempotency key takes the place of caller and number", async () => {
   const client = await cluster.connect();
   await cluster.time.settled(client.get("cart", "a").with({ idempotencyKey: "order-7" }).visit());
   const [call] = cluster.node("a").calls;
-  assert.deepEqual([call?.terms.caller, call?.terms.number], ["order-7", 0]);
+  assert.deepEqual([call?.metadata.caller, call?.metadata.number], ["order-7", 0]);
 });
 
 test("the options of a call travel with it", async () => {
@@ -165,7 +165,7 @@ test("the options of a call travel with it", async () => {
   );
   const seen = cluster
     .node("a")
-    .calls.map(({ terms, timeoutMs }) => [terms.acks, terms.whenSplit, timeoutMs]);
+    .calls.map(({ metadata, timeoutMs }) => [metadata.acks, metadata.whenSplit, timeoutMs]);
   assert.deepEqual(seen, [
     ["all", "refuse", 100],
     [3, "serve", 30_000],
@@ -234,10 +234,10 @@ test("a call carries the trace context that it is given, in every attempt, and n
   await cluster.time.settled(handle.with({ traceparent }).visit());
   await cluster.time.settled(handle.with({ traceparent }).with({ timeoutMs: 500 }).total());
   await cluster.time.settled(handle.visit());
-  const traces = cluster.nodes.flatMap(({ calls }) => calls.map(({ terms }) => terms.trace));
+  const traces = cluster.nodes.flatMap(({ calls }) => calls.map(({ metadata }) => metadata.trace));
   assert.ok(traces.length > 3);
   assert.deepEqual(new Set(traces), new Set([traceparent, ""]));
-  assert.ok(cluster.node("b").calls.some(({ terms }) => terms.trace === traceparent));
+  assert.ok(cluster.node("b").calls.some(({ metadata }) => metadata.trace === traceparent));
 });
 
 test("an error names its call as nodes do: by caller and number, or as the node that ran it says", async () => {
@@ -248,7 +248,7 @@ test("an error names its call as nodes do: by caller and number, or as the node 
   a.answer = () => ({ type: "failure", code: "handler_error" });
   const numbered = await refusal(cluster, handle.visit());
   const [call] = a.calls;
-  assert.equal(numbered.call, `${String(call?.terms.caller)}:${String(call?.terms.number)}`);
+  assert.equal(numbered.call, `${String(call?.metadata.caller)}:${String(call?.metadata.number)}`);
   const keyed = await refusal(cluster, handle.with({ idempotencyKey: "order-7" }).visit());
   assert.equal(keyed.call, "order-7:0");
   const unnamed = await refusal(cluster, handle.total());
@@ -257,9 +257,9 @@ test("an error names its call as nodes do: by caller and number, or as the node 
   assert.equal((await refusal(cluster, handle.total())).call, "f00d");
   a.answer = () => undefined;
   const late = await refusal(cluster, handle.with({ timeoutMs: 10 }).visit());
-  const number = String(a.calls.at(-1)?.terms.number);
+  const number = String(a.calls.at(-1)?.metadata.number);
   assert.equal(late.code, "deadline_exceeded");
-  assert.equal(late.call, `${String(call?.terms.caller)}:${number}`);
+  assert.equal(late.call, `${String(call?.metadata.caller)}:${number}`);
 });
 
 test("a call that a crash caught is sent again to another owner under the same number", async () => {
@@ -275,8 +275,8 @@ test("a call that a crash caught is sent again to another owner under the same n
   const [first] = a.calls;
   const [again] = cluster.node("b").calls;
   assert.deepEqual(
-    [again?.terms.caller, again?.terms.number],
-    [first?.terms.caller, first?.terms.number],
+    [again?.metadata.caller, again?.metadata.number],
+    [first?.metadata.caller, first?.metadata.number],
   );
   assert.equal(first?.retry, false);
   assert.equal(again?.retry, true);
@@ -343,12 +343,12 @@ test("unavailable and aborted are tried again inside the deadline, aborted with 
       ? { type: "failure", code: a.calls.length < 3 ? "aborted" : "overloaded", retryAfterMs: 30 }
       : FakeCluster.value("done");
   assert.equal(await cluster.time.settled(client.get("cart", "alice").visit()), "done");
-  const ages = a.calls.map((call) => call.terms.ageTime);
+  const ages = a.calls.map((call) => call.metadata.ageTime);
   assert.equal(ages[0], 0);
   assert.ok((ages[1] ?? 0) > 0);
   assert.deepEqual([ages[2], ages[3]], [ages[1], ages[1]]);
-  assert.equal(new Set(a.calls.slice(1).map((call) => call.terms.ageId)).size, 1);
-  assert.equal(new Set(a.calls.map((call) => call.terms.number)).size, 1);
+  assert.equal(new Set(a.calls.slice(1).map((call) => call.metadata.ageId)).size, 1);
+  assert.equal(new Set(a.calls.map((call) => call.metadata.number)).size, 1);
 });
 
 test("an indeterminate answer is asked for again under the same number; unprotected it is an error", async () => {
@@ -361,7 +361,7 @@ test("an indeterminate answer is asked for again under the same number; unprotec
       : FakeCluster.value("first result");
   assert.equal(await cluster.time.settled(client.get("cart", "alice").visit()), "first result");
   assert.equal(a.calls[1]?.retry, true);
-  assert.equal(new Set(a.calls.map((call) => call.terms.number)).size, 1);
+  assert.equal(new Set(a.calls.map((call) => call.metadata.number)).size, 1);
 
   const bare = await cluster.connect({ protection: false });
   a.answer = () => ({ type: "failure", code: "indeterminate" });
@@ -416,7 +416,7 @@ test("whenSplit refuse never agrees, and fails saying that nothing happened", as
   const handle = client.get("cart", "alice").with({ whenSplit: "refuse", timeoutMs: 1_000 });
   const error = await refusal(cluster, handle.visit());
   assert.deepEqual([error.code, error.indeterminate], ["unavailable", false]);
-  assert.ok(cluster.node("a").calls.every((call) => call.terms.whenSplit === "refuse"));
+  assert.ok(cluster.node("a").calls.every((call) => call.metadata.whenSplit === "refuse"));
 });
 
 test("a degraded answer is reported as such", async () => {
@@ -505,7 +505,7 @@ test("ordered calls go one by one and keep their order over a crash", async () =
   a.crash();
   await cluster.time.settled(Promise.all(all));
   assert.deepEqual(done, [0, 1, 2, 3, 4, 5]);
-  const numbers = cluster.node("b").calls.map((call) => call.terms.number);
+  const numbers = cluster.node("b").calls.map((call) => call.metadata.number);
   assert.deepEqual(numbers, [3, 4, 5, 6]);
 });
 
@@ -527,7 +527,7 @@ test("more calls than a connection takes wait in order and all get their answers
     await cluster.time.sleep(5);
     const answered = open;
     open = [];
-    for (const call of answered) a.respond(call, FakeCluster.value(call.terms.number));
+    for (const call of answered) a.respond(call, FakeCluster.value(call.metadata.number));
   }
   const values = await cluster.time.settled(results);
   assert.deepEqual(
@@ -536,7 +536,7 @@ test("more calls than a connection takes wait in order and all get their answers
   );
   assert.ok(most <= 1_024, `${String(most)} in flight`);
   assert.deepEqual(
-    a.calls.map((call) => call.terms.number),
+    a.calls.map((call) => call.metadata.number),
     values,
   );
 });

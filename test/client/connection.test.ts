@@ -45,7 +45,7 @@ test("a call at a primary that fell silent is sent again when the table names an
   await cluster.until(() => a.calls.length === 1);
   cluster.move(["b", "c", "a"], "a");
   assert.equal(await cluster.time.settled(result), 1);
-  assert.equal(cluster.node("b").calls[0]?.terms.number, a.calls[0]?.terms.number);
+  assert.equal(cluster.node("b").calls[0]?.metadata.number, a.calls[0]?.metadata.number);
   assert.equal(cluster.node("b").calls[0]?.retry, true);
 });
 
@@ -90,7 +90,7 @@ test("an outage is waited out: calls made meanwhile are answered in order when a
   await a.start();
   assert.deepEqual(await cluster.time.settled(results), [1, 2, 3]);
   assert.deepEqual(
-    a.calls.map((call) => call.terms.number),
+    a.calls.map((call) => call.metadata.number),
     [1, 2, 3],
   );
 });

@@ -44,7 +44,7 @@ export const statedLimits: Readonly<Record<string, string>> = {
   "lifetime of an idempotency key after the call ends": seconds(idempotencyKeyMs),
   "nested `ctx.get` calls, or stages of a chain": count(limits.callDepthMax),
   "session token": bytes(limits.tokenLengthMax),
-  "partitions that one reply adds to a session": count(limits.seenMarksMax),
+  "partitions that one reply adds to a session": count(limits.seenPositionsMax),
   "timer id": `${count(timerIdLengthMax)} characters`,
   "time until a timer fires or a key expires": `${count(timerDelayMsMax / 86_400_000)} days`,
   "encoded state, excluding texts, lists and documents": bytes(scalarBytesMax),

@@ -28,7 +28,7 @@ type Handle = HandleOf<Functions, "poll">;
 
 async function run({ control, smoke: isSmoke, say }: ProofOptions): Promise<Verdict> {
   const size = isSmoke ? smoke : targets.crowds;
-  const terms = { timeoutMs: isSmoke ? timeoutMs.smoke : timeoutMs.full };
+  const metadata = { timeoutMs: isSmoke ? timeoutMs.smoke : timeoutMs.full };
   const plant = control ? smallMemory() : undefined;
   const options = { root: plant?.root };
   const node = await NodeProcess.start(["--port", "0", "--functions", functionsFile], options);
@@ -50,7 +50,7 @@ async function run({ control, smoke: isSmoke, say }: ProofOptions): Promise<Verd
     figures.push(exactly(what, seen, count));
   };
   const all = (key: string, count: number, call: (handle: Handle, n: number) => unknown) => () => {
-    const handle = client.get("poll", key).with(terms);
+    const handle = client.get("poll", key).with(metadata);
     return Promise.allSettled(Array.from({ length: count }, (_, n) => call(handle, n)));
   };
   try {
@@ -58,7 +58,7 @@ async function run({ control, smoke: isSmoke, say }: ProofOptions): Promise<Verd
     for (const [wave, who] of ["browsers that vote", "others after them"].entries()) {
       await judge(who, "browsers", (wave + 1) * browsers, async () => {
         const { address } = node;
-        return [await visit({ address, clients: browsers, key: "browsers", ...terms })];
+        return [await visit({ address, clients: browsers, key: "browsers", ...metadata })];
       });
     }
     await judge(

@@ -25,7 +25,7 @@ import { smokeCluster } from "../support/real-cluster.ts";
 import { runJudge } from "../support/run-judge.ts";
 import type { DeedOrder, DeedPlan, DeedReport } from "./deed-messages.ts";
 import type { DeedJudgement, DeedStory } from "./judges/deed-story.ts";
-import { PoweredCluster, type Comeback } from "./powered-cluster.ts";
+import { PoweredCluster, type RestartRecovery } from "./powered-cluster.ts";
 import { atLeast, atMost, none, type Proof, type ProofOptions, type Verdict } from "./proof.ts";
 import { missing, rounded } from "./tally-verdict.ts";
 import { targets } from "./targets.ts";
@@ -51,7 +51,7 @@ const smoke: Scale = {
   ...{ durableCallsPerS: 20, memoryCallsPerS: 5 },
 };
 
-type Round = Comeback & {
+type Round = RestartRecovery & {
   readonly says: string;
   /** The next cut comes when this share of the partitions answers again. @default all */
   readonly servedShare?: number;

@@ -23,7 +23,7 @@ import { monotonicMs } from "../support/monotonic.ts";
 import { RealCluster, type RealClusterOptions } from "../support/real-cluster.ts";
 
 /** How the nodes come back after a power cut. */
-export interface Comeback {
+export interface RestartRecovery {
   /** Each at the address of another. */
   readonly elsewhere?: boolean;
   /** In any order, with pauses. */
@@ -98,7 +98,7 @@ export class PoweredCluster {
   }
 
   /** Resolves when all run, with when the last one was started. */
-  async comeBack({ elsewhere, oneByOne, disk: fate }: Comeback): Promise<number> {
+  async comeBack({ elsewhere, oneByOne, disk: fate }: RestartRecovery): Promise<number> {
     const unluckyDisk = disk(this.#folder, unlucky);
     if (fate === "lost") {
       for (const folder of Object.values(unluckyDisk)) rmSync(folder, { recursive: true });

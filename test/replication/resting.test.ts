@@ -197,7 +197,7 @@ test("what a replay has left unread forgets calls as the copy did meanwhile", ()
     remember("counter/over", caller, 10);
     remember("counter/open", caller, 30);
   }
-  copy.appendHorizon({ time: 20, reach: 0 });
+  copy.appendWatermark({ time: 20, deliveryDeadline: 0 });
   copy.advance(copy.position + 1, []);
   copy.appendBarrier();
   again.endReplay();

@@ -22,7 +22,7 @@ test("every mutant applies to the source as it is, and compiles", () => {
 });
 
 test("a mutant that names what is not there does not compile", () => {
-  const before = "export const plainTerms";
+  const before = "export const plainMetadata";
   const hunks = [{ file: "src/model/call-metadata.ts", before, after: `gone();\n${before}` }];
   assert.match(compiler.complaint({ name: "stale", text: "", hunks }), /Cannot find name 'gone'/);
 });

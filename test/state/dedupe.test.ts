@@ -245,7 +245,7 @@ const call = fc.record({
 
 test("it answers like a list of all calls that are neither settled nor over", () => {
   fc.assert(
-    fc.property(fc.array(call, { maxLength: 30 }), fc.nat(40), (calls, horizon) => {
+    fc.property(fc.array(call, { maxLength: 30 }), fc.nat(40), (calls, watermark) => {
       let table = new DedupeTable();
       const all: EndedCall[] = [];
       for (const [at, { caller, number, path, back, until }] of calls.entries()) {
@@ -260,13 +260,16 @@ test("it answers like a list of all calls that are neither settled nor over", ()
         Math.max(0, ...all.filter((each) => each.caller === caller).map((each) => each.settled));
       const live = all.filter((each) => each.number >= settledOf(each.caller));
       assert.equal(table.records().length, live.length);
-      table.expire(horizon);
+      table.expire(watermark);
       for (const each of live) {
-        if (each.until < horizon) continue;
+        if (each.until < watermark) continue;
         assert.equal(table.lookup(each.caller, each, { received: 0, settled: 0 }).type, "hit");
       }
-      if (live.every(({ until }) => until < horizon) && all.every(({ until }) => until < horizon)) {
-        assert.deepEqual([table.records(horizon).length, table.bytes], [0, 0]);
+      if (
+        live.every(({ until }) => until < watermark) &&
+        all.every(({ until }) => until < watermark)
+      ) {
+        assert.deepEqual([table.records(watermark).length, table.bytes], [0, 0]);
       }
     }),
   );

@@ -1,12 +1,12 @@
-import { plainTerms, type CallTerms } from "../../src/model/call-metadata.ts";
+import { plainMetadata, type CallMetadata } from "../../src/model/call-metadata.ts";
 import type { CallMessage } from "../../src/wire/messages.ts";
 
 /** What a test says about a call: its terms and the rest, side by side. */
-export type CallChanges = Partial<Omit<CallMessage, "type" | "terms"> & CallTerms>;
+export type CallChanges = Partial<Omit<CallMessage, "type" | "metadata"> & CallMetadata>;
 
 /** A call of `ledger/k add`, with changes. */
 export function callMessage(changes: CallChanges = {}): CallMessage {
-  const { terms, rest } = split(changes);
+  const { metadata, rest } = split(changes);
   return {
     type: "call",
     id: 1,
@@ -16,7 +16,7 @@ export function callMessage(changes: CallChanges = {}): CallMessage {
     functionName: "ledger",
     key: "k",
     operation: "add",
-    terms,
+    metadata,
     timeoutMs: 5_000,
     received: 0,
     settled: 0,
@@ -30,14 +30,14 @@ export function callMessage(changes: CallChanges = {}): CallMessage {
 }
 
 function split(changes: CallChanges): {
-  readonly terms: CallTerms;
+  readonly metadata: CallMetadata;
   readonly rest: Partial<CallMessage>;
 } {
   const entries = Object.entries(changes);
-  const ofTerms = entries.filter(([name]) => name in plainTerms);
-  const others = entries.filter(([name]) => !(name in plainTerms));
+  const ofTerms = entries.filter(([name]) => name in plainMetadata);
+  const others = entries.filter(([name]) => !(name in plainMetadata));
   return {
-    terms: { ...plainTerms, ...Object.fromEntries(ofTerms) },
+    metadata: { ...plainMetadata, ...Object.fromEntries(ofTerms) },
     rest: Object.fromEntries(others),
   };
 }

@@ -6,7 +6,7 @@ const entities = [{ functionName: "f", key: "k" }];
 
 /** The hashes that two owners show, where each answer is made of the node and the number of its question. */
 async function hashesOf(
-  answer: (node: string, question: number) => { horizon: number; contentHash: number },
+  answer: (node: string, question: number) => { watermark: number; contentHash: number },
 ): Promise<unknown[]> {
   let question = 0;
   const nodes = ["a", "b"].map((id) => ({
@@ -20,16 +20,16 @@ async function hashesOf(
   return [...copies!.values()].map((copy) => copy?.contentHash);
 }
 
-test("equal copies are shown as equal although the horizon moves between two answers", async () => {
+test("equal copies are shown as equal although the watermark moves between two answers", async () => {
   const moving = (_: string, question: number) =>
-    question === 0 ? { horizon: 10, contentHash: 7 } : { horizon: 25, contentHash: 8 };
+    question === 0 ? { watermark: 10, contentHash: 7 } : { watermark: 25, contentHash: 8 };
   assert.deepEqual(await hashesOf(moving), [8, 8]);
 });
 
-test("copies that differ are shown so, also where a horizon stays behind", async () => {
-  const firstOnly = (_: string, question: number) => ({ horizon: 10, contentHash: question });
+test("copies that differ are shown so, also where a watermark stays behind", async () => {
+  const firstOnly = (_: string, question: number) => ({ watermark: 10, contentHash: question });
   assert.deepEqual(await hashesOf(firstOnly), [0, 1]);
   const stuck = (node: string) =>
-    node === "a" ? { horizon: 25, contentHash: 8 } : { horizon: 10, contentHash: 7 };
+    node === "a" ? { watermark: 25, contentHash: 8 } : { watermark: 10, contentHash: 7 };
   assert.deepEqual(await hashesOf(stuck), [8, 7]);
 });

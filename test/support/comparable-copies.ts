@@ -4,11 +4,11 @@ import type { NodeProcess } from "../../scripts/cluster/node-process.ts";
 /** By node id. */
 type Copies = ReadonlyMap<string, CopyReport | undefined>;
 
-/** A horizon that still differs then has not moved in between: the copies are shown as they are. */
+/** A watermark that still differs then has not moved in between: the copies are shown as they are. */
 const questionsMax = 5;
 
 /**
- * What the owners hold of each entity. Nodes answer one after the other, and a horizon that moves
+ * What the owners hold of each entity. Nodes answer one after the other, and a watermark that moves
  * meanwhile makes equal copies look different, so those entities are asked for again.
  */
 export async function comparableCopies<T extends CopyWanted>(
@@ -24,7 +24,7 @@ export async function comparableCopies<T extends CopyWanted>(
     open = open.filter((entity, index) => {
       const copies = new Map(ownersOf(entity).map((id) => [id, held.get(id)?.[index]] as const));
       found.set(entity, copies);
-      return new Set([...copies.values()].map((copy) => copy?.horizon)).size > 1;
+      return new Set([...copies.values()].map((copy) => copy?.watermark)).size > 1;
     });
   }
   return found;

@@ -1,7 +1,7 @@
 /** Keeps entities in one table, as `Store` for turns: what a node does over replication. */
 import type { Acks } from "../../src/model/acks.ts";
 import type { EntityName } from "../../src/model/ids.ts";
-import type { Mark } from "../../src/model/log-position.ts";
+import type { LogPosition } from "../../src/model/log-position.ts";
 import type { HybridTime } from "../../src/model/time.ts";
 import { nextHybridTime } from "../../src/model/time.ts";
 import type { Clock } from "../../src/platform/platform.ts";
@@ -15,7 +15,7 @@ export class MemoryStore implements Store {
   readonly confirmAcks: Acks[] = [];
   readonly commitAcks: Acks[] = [];
   degraded = false;
-  horizon = 0;
+  watermark = 0;
   remembersMore = true;
   /** An owner without memory for new keys. */
   full: string | undefined;
@@ -58,29 +58,29 @@ export class MemoryStore implements Store {
 
   open({ name }: EntityAddress): OpenEntity | undefined {
     if (!this.isServing) return undefined;
-    const { degraded, horizon, copiesMax, leadership } = this;
+    const { degraded, watermark, copiesMax, leadership } = this;
     const entity = this.entity(name);
-    return { entity, writer: 7, usedUp: 0, degraded, horizon, copiesMax, leadership };
+    return { entity, writer: 7, usedUp: 0, degraded, watermark, copiesMax, leadership };
   }
 
-  openCopy({ name }: EntityAddress, seen: Mark | undefined): OpenEntity | undefined {
+  openCopy({ name }: EntityAddress, seen: LogPosition | undefined): OpenEntity | undefined {
     const isBehind = seen !== undefined && !this.#isNewerThan(seen);
     if (this.copiesRead === 0 || isBehind) return undefined;
     const { copiesRead: heldBy, leadership } = this;
     const entity = this.entity(name);
-    const terms = { writer: 0, usedUp: 0, degraded: false, horizon: 0, copiesMax: 0 };
-    return { entity, ...terms, heldBy, leadership };
+    const metadata = { writer: 0, usedUp: 0, degraded: false, watermark: 0, copiesMax: 0 };
+    return { entity, ...metadata, heldBy, leadership };
   }
 
   writesDisks(): boolean {
     return this.hasDisks;
   }
 
-  hasSeen(_address: EntityAddress, seen: Mark): boolean {
+  hasSeen(_address: EntityAddress, seen: LogPosition): boolean {
     return this.#isNewerThan(seen);
   }
 
-  markOf(): Mark {
+  logPositionOf(): LogPosition {
     return { term: { number: 1, process: "p#1" }, position: this.position };
   }
 
@@ -89,7 +89,7 @@ export class MemoryStore implements Store {
     return { shown: { term, position: this.position }, ownersSetAt: { term, position: 0 } };
   }
 
-  #isNewerThan({ position }: Mark): boolean {
+  #isNewerThan({ position }: LogPosition): boolean {
     return position <= this.position;
   }
 

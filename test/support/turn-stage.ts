@@ -13,7 +13,7 @@ import {
 import type { TurnSettings } from "../../src/runtime/turns/turn-services.ts";
 import { turnSettingsDefault } from "../../src/runtime/turns/turn-services.ts";
 import { Turns } from "../../src/runtime/turns/turns.ts";
-import { plainTerms, type CallTerms } from "../../src/model/call-metadata.ts";
+import { plainMetadata, type CallMetadata } from "../../src/model/call-metadata.ts";
 import type { LatticeError } from "../../src/model/error.ts";
 import type { Value } from "../../src/model/value.ts";
 import type { Logger } from "../../src/platform/platform.ts";
@@ -92,7 +92,7 @@ export class TurnStage {
         },
       }),
       ...details,
-      terms: termsOf(details),
+      metadata: metadataOf(details),
     });
     return {
       turn,
@@ -131,14 +131,14 @@ export class TurnStage {
             else reject(outcome.type === "failed" ? outcome.error : new Error(outcome.type));
           },
         }),
-        terms: { ...request.terms, caller: "", number: 0, path: "", endsAt: 0 },
+        metadata: { ...request.metadata, caller: "", number: 0, path: "", endsAt: 0 },
       });
     });
   }
 }
 
 /** A call's own terms, and what is special about its attempt. */
-export type CallDetails = Partial<Omit<TurnRequest, "terms"> & CallTerms>;
+export type CallDetails = Partial<Omit<TurnRequest, "metadata"> & CallMetadata>;
 
 function warningsTo(lines: string[]): Logger {
   const ignore = (): void => undefined;
@@ -150,9 +150,9 @@ function warningsTo(lines: string[]): Logger {
   return logger;
 }
 
-function termsOf(details: CallDetails): CallTerms {
-  const own = Object.entries(details).filter(([name]) => name in plainTerms);
-  return { ...plainTerms, ...Object.fromEntries(own) };
+function metadataOf(details: CallDetails): CallMetadata {
+  const own = Object.entries(details).filter(([name]) => name in plainMetadata);
+  return { ...plainMetadata, ...Object.fromEntries(own) };
 }
 
 function endOf(outcome: TurnOutcome | undefined): string {

@@ -160,7 +160,7 @@ const copy: fc.Arbitrary<CopyImage> = record<CopyImage>(
     committed: count,
     owners,
     newMark: count,
-    horizon: plain({ time: count, reach: count, position: count }),
+    watermark: plain({ time: count, deliveryDeadline: count, position: count }),
     ...copyParts,
     from: maybe(plain({ synced: term, position: count, committed: count })),
   },
@@ -187,7 +187,7 @@ const partitionMessages: Partitions = {
     committed: count,
     commit: maybe(commit),
     owners: maybe(owners),
-    horizon: maybe(plain({ time: count, reach: count })),
+    watermark: maybe(plain({ time: count, deliveryDeadline: count })),
     sync: flag,
   }),
   synced: plain({ term, position: count }),
@@ -275,7 +275,7 @@ const fields: Fields = {
     functionName: name,
     key: text,
     operation: name,
-    terms: plain({
+    metadata: plain({
       caller: name,
       number: count,
       path: text,

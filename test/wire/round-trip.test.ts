@@ -209,7 +209,7 @@ test("the bytes of a call, its repetition and a reply stay what they are", () =>
   );
   const trace = "00-0102030405060708090a0b0c0d0e0f10-f0e0d0c0b0a09080-01";
   assert.equal(
-    hex(link.frames([{ ...call, terms: { ...call.terms, trace } }])[0]!),
+    hex(link.frames([{ ...call, metadata: { ...call.metadata, trace } }])[0]!),
     "01103d" + // 26 bytes more than above
       "23" + // protection, acks and trace
       "0001027856341201020561" +

@@ -31,7 +31,12 @@ export function verbFor(order: Order): { readonly run: RunVerb } {
     if (sender === "" || isAll === (id !== undefined)) {
       throw new UsageError("name a sender, and either the id of one refused send or --all", list);
     }
-    const task = { order, operator: await Operator.reach(invocation), invocation, terminal };
+    const task = {
+      order,
+      operator: await Operator.reach(invocation),
+      invocation,
+      terminal,
+    };
     if (id === undefined) await resolveAll(task, sender);
     else {
       targetOf(sender);

@@ -7,7 +7,7 @@ import { documentsOf, editOperation } from "./editing.ts";
 import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
 import type { Registry } from "../../runtime/registry/registry.ts";
 import type { Turns } from "../../runtime/turns/turns.ts";
-import { plainTerms } from "../../model/call-metadata.ts";
+import { plainMetadata } from "../../model/call-metadata.ts";
 import type { EditRequest, Joined } from "../../model/documents.ts";
 import { LatticeError } from "../../model/error.ts";
 import {
@@ -30,7 +30,7 @@ import {
   type Origin,
 } from "../../runtime/calls/served-call.ts";
 import type { Partitions } from "../../runtime/partitions/partitions.ts";
-import type { TimerSet } from "../../runtime/scheduler/scheduler.ts";
+import type { Scheduler } from "../../runtime/scheduler/scheduler.ts";
 import {
   DocumentRoom,
   type Editor,
@@ -43,7 +43,7 @@ import { readRequest } from "./requests.ts";
 export interface DocumentServerOptions {
   readonly self: NodeId;
   readonly platform: Platform;
-  readonly timers: TimerSet;
+  readonly timers: Scheduler;
   readonly registry: Registry;
   readonly addresses: Addresses;
   readonly turns: Turns;
@@ -114,7 +114,7 @@ export class DocumentServer {
 
   #serve(call: CallMessage, room: DocumentRoom, origin: Origin): CallUnderWay | undefined {
     const request = readRequest(call.input);
-    const { principal } = call.terms;
+    const { principal } = call.metadata;
     const name = `${principal}\n${request.editor}`;
     const editor = room.editors.get(name);
     const answer = (value: unknown): void => this.#answer(call, origin, value);
@@ -170,10 +170,10 @@ export class DocumentServer {
     request: EditRequest,
   ): CallUnderWay | undefined {
     const { self, platform, turns } = this.#options;
-    const { principal, inSession } = call.terms;
-    const terms = { ...plainTerms, principal, inSession };
+    const { principal, inSession } = call.metadata;
+    const metadata = { ...plainMetadata, principal, inSession };
     const input = request.partCount === 0 ? call.input : encodeValue({ ...request });
-    const edit = { ...call, operation: editOperation, terms, input };
+    const edit = { ...call, operation: editOperation, metadata, input };
     const served = new ServedCall(edit, { address, origin, self, now: platform.clock.now() });
     served.turn = turns.submit(served);
     return served.isOver ? undefined : served;

@@ -98,7 +98,7 @@ function edit(context: TurnContext, request: EditRequest): readonly string[] {
   const { document, updates, holdsSaved } = request;
   const turn = TurnContext.turnOf(context);
   const draft = turn.draft!;
-  const { principal } = turn.request.terms;
+  const { principal } = turn.request.metadata;
   const log: Subject["log"] = { warn: (message, fields) => context.log.warn(message, fields) };
   const subject = { key: context.key, state: draft.view, log };
   try {

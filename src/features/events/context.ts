@@ -29,7 +29,7 @@ export function emit(turn: Turn, { values }: TurnServices, type: string, given: 
     throw new DataError("too_large", `the event ${type}`, problem);
   }
   const draft = turn.draft!;
-  const { principal } = turn.request.terms;
+  const { principal } = turn.request.metadata;
   draft.emit({ type, data, stamp: draft.hybridTime, principal, trace: turn.trace.traceparent });
 }
 

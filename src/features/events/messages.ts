@@ -10,7 +10,7 @@ export const relayFunction = "latticework.relay";
 const relaysMax = 32;
 
 /** Before the name of a handler: source → the key that an event names. The input is its data. */
-export const onMark = "(on)";
+export const onPrefix = "(on)";
 
 /** Follower → source. */
 export const followOperation = "(follow)";
@@ -34,7 +34,7 @@ export type Relayed = readonly [
 ];
 
 /** Before the name of a handler: relay → follower. */
-export const heardMark = "(heard)";
+export const heardPrefix = "(heard)";
 export type Heard = readonly [source: EntityName, token: string, data: Uint8Array];
 
 /** Tables in feeds; those of sources are by the function that follows. */

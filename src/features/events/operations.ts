@@ -40,7 +40,7 @@ export function eventOperation(
   { address: { functionName }, operation }: TurnRequest,
 ): RegisteredOperation | undefined {
   const { registry } = services;
-  const mark = [messages.onMark, messages.heardMark].find((own) => operation.startsWith(own));
+  const mark = [messages.onPrefix, messages.heardPrefix].find((own) => operation.startsWith(own));
   if (mark !== undefined) return registry.operation(functionName, operation.slice(mark.length));
   const step = steps.get(operation);
   if (step === undefined) return undefined;
@@ -54,7 +54,7 @@ export function eventOperation(
  * which the source is then told.
  */
 export function eventInput(turn: Turn, services: TurnServices): Uint8Array | undefined {
-  if (!turn.request.operation.startsWith(messages.heardMark)) return turn.request.input;
+  if (!turn.request.operation.startsWith(messages.heardPrefix)) return turn.request.input;
   const [source, token, data] = inputOf(turn, services) as Heard;
   if (turn.draft!.followed.get(source) === token) return data;
   leave(turn, services, source, token);
@@ -95,11 +95,11 @@ function vacant({ feed }: Draft, turn: Turn, services: TurnServices): void {
   if (feed.get(table, relayKey) === id) feed.remove(table, relayKey);
 }
 
-function relay(draft: Draft, { name, request: { input, terms } }: Turn): void {
+function relay(draft: Draft, { name, request: { input, metadata } }: Turn): void {
   if (draft.feed.bytes > relayBytesMax) {
     throw new LatticeError("overloaded", `${name}: its followers are behind`);
   }
-  const { principal, trace } = terms;
+  const { principal, trace } = metadata;
   draft.emit({ type: "", data: Uint8Array.from(input), stamp: draft.hybridTime, principal, trace });
 }
 

@@ -32,7 +32,8 @@ export function routesOf(address: EntityAddress, services: RouteServices): reado
 export function windowOf({ functionName, key, operation }: SendRequest): string | undefined {
   if (functionName === relayFunction) return messages.followerOfRelay(key);
   if (operation === messages.followOperation) return operation;
-  const isEvent = operation.startsWith(messages.onMark) || operation.startsWith(messages.heardMark);
+  const isEvent =
+    operation.startsWith(messages.onPrefix) || operation.startsWith(messages.heardPrefix);
   return isEvent ? functionName : undefined;
 }
 
@@ -48,7 +49,11 @@ function sourceRoute(
       const calls = new Map<string, () => SendRequest>();
       for (const subscription of subscriptions.filter(({ event }) => event.name === type)) {
         const { handler, recipients } = subscription;
-        const toKey = { functionName: follower, operation: messages.onMark + handler, input: data };
+        const toKey = {
+          functionName: follower,
+          operation: messages.onPrefix + handler,
+          input: data,
+        };
         for (const key of keysOf(subscription, data, source, services)) {
           calls.set(`${handler} ${key}`, () => ({ ...toKey, key }));
         }
@@ -96,7 +101,7 @@ function relayRoute(relay: EntityAddress, { values }: RouteServices): Route {
     hearsGaps: false,
     calls(feed, event) {
       const [source, handler, number, data] = values.decode(event.data) as Relayed;
-      const operation = messages.heardMark + handler;
+      const operation = messages.heardPrefix + handler;
       const calls = new Map<string, () => SendRequest>();
       for (const member of feed.keys(tables.members)) {
         if ((feed.get(tables.members, member) as number) > number) continue;

@@ -17,7 +17,7 @@ import type { Turn } from "../../runtime/turns/turn.ts";
 import type { TurnServices, ValueCodec } from "../../runtime/turns/turn-services.ts";
 
 /** Ends the caller id under which a node calls for those who name no client, as by HTTP. */
-export const unconnectedMark = ".http";
+export const unconnectedSuffix = ".http";
 
 export interface ScheduleRequest {
   /** Unchecked, like what follows. */
@@ -51,8 +51,8 @@ export function whileConnected(
 ): string {
   const { handler } = request;
   checkHandler(turn, handler);
-  const { caller, number } = turn.request.terms;
-  if (number === 0 || outboxSender(caller) !== undefined || caller.endsWith(unconnectedMark)) {
+  const { caller, number } = turn.request.metadata;
+  if (number === 0 || outboxSender(caller) !== undefined || caller.endsWith(unconnectedSuffix)) {
     const message =
       "ctx.whileConnected needs the call of a connected client: not one by HTTP, a send or a " +
       "timer, with an idempotency key or without protection; a client with `offline` gives a key " +
@@ -81,7 +81,7 @@ function inputOf(given: unknown, values: ValueCodec): Uint8Array {
 
 function set(turn: Turn, setting: TimerSetting): string {
   try {
-    const { principal } = turn.request.terms;
+    const { principal } = turn.request.metadata;
     const timer = principal === "" ? setting : { ...setting, principal };
     if (timer.lease === undefined) turn.draft!.timers.set(timer);
     else turn.draft!.timers.setLeased(timer);

@@ -40,7 +40,7 @@ import { noBytes } from "../../runtime/calls/served-call.ts";
 import type { LiveSearches } from "../search/live-searches.ts";
 import { ForwardedWatches } from "./forwarded-watches.ts";
 import { WatchedExpiry } from "./watched-expiry.ts";
-import { watcherTerms } from "./watcher-terms.ts";
+import { watcherMetadata } from "./watcher-metadata.ts";
 
 /**
  * Messages sent in one go. When a node dies, its clients bring thousands of watches to the other
@@ -354,11 +354,11 @@ export class WatchServer {
       return;
     }
     const now = this.#now();
-    const terms = watcherTerms(principal ?? "");
+    const metadata = watcherMetadata(principal ?? "");
     const address = this.#options.addresses.ofName(entity);
     this.#expiry.show(this.#options.source.visible(address.partition, entity).entity);
     const query = ownTurn({
-      terms,
+      metadata,
       address,
       operation: field,
       input,
@@ -367,7 +367,7 @@ export class WatchServer {
       deadlineAt: Infinity,
       settle: (outcome) => {
         this.#queries.delete(selection);
-        const isWrong = principal === undefined && terms.isPersonal;
+        const isWrong = principal === undefined && metadata.isPersonal;
         const result = isWrong ? ({ type: "personal" } as const) : queryOutcome(outcome);
         this.#answered(selection, result);
       },

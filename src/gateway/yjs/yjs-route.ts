@@ -2,7 +2,7 @@
 import type { AskDocument } from "../../client/documents/document-link.ts";
 import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
 import { documentsOf } from "../../features/documents/editing.ts";
-import { plainTerms } from "../../model/call-metadata.ts";
+import { plainMetadata } from "../../model/call-metadata.ts";
 import { editorLimits } from "../../model/documents.ts";
 import { LatticeError } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
@@ -101,8 +101,8 @@ export class YjsRoute {
 
 function askerOf(node: LatticeNode, { functionName, key, principal }: Target): AskDocument {
   const writes = isGranted(principal, "call", functionName, key);
-  const terms = { ...plainTerms, principal: principal.id };
-  const call = { functionName, key, operation: documentOperation, isQuery: true, terms };
+  const metadata = { ...plainMetadata, principal: principal.id };
+  const call = { functionName, key, operation: documentOperation, isQuery: true, metadata };
   const unnumbered = { numbers: { settled: 0 }, isRetry: false, session: undefined };
   return (request, { timeoutMs, signal }) =>
     new Promise((resolve, reject) => {

@@ -15,7 +15,7 @@ import type { Term } from "../../model/term.ts";
 import type {
   Commit,
   CopyImage,
-  Horizon,
+  Watermark,
   Owners,
   StreamPosition,
   LogEntry,
@@ -295,8 +295,8 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     return this.#position;
   }
 
-  /** Takes the next position for a later horizon. */
-  appendHorizon({ time, reach }: Horizon): void {
+  /** Takes the next position for a later watermark. */
+  appendWatermark({ time, reach }: Watermark): void {
     this.#position++;
     this.calls.set({ time, reach, position: this.#position });
     this.#note(undefined, undefined, { time, reach });
@@ -322,7 +322,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     committed,
     commit,
     owners,
-    horizon,
+    watermark,
   }: Extract<JournalEntry, { type: "position" }>): void {
     if (commit !== undefined) {
       if (committed > this.#position + 1 && this.#committed > this.#position) {
@@ -331,7 +331,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
       }
       this.append(commit);
     } else if (owners !== undefined) this.appendOwners(owners);
-    else if (horizon !== undefined) this.appendHorizon(horizon);
+    else if (watermark !== undefined) this.appendWatermark(watermark);
     else this.appendBarrier();
     this.advance(committed, []);
   }
@@ -350,11 +350,11 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   #note(
     commit: Commit | undefined,
     owners: Owners | undefined,
-    horizon: Horizon | undefined,
+    watermark: Watermark | undefined,
   ): void {
     if (this.#journal === undefined) return;
     const committed = this.#committed;
-    this.#journal.write({ type: "position", committed, commit, owners, horizon });
+    this.#journal.write({ type: "position", committed, commit, owners, watermark });
   }
 
   /**
@@ -402,7 +402,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
       committed: this.#committed,
       owners: this.#owners,
       newMark: this.#newMark,
-      horizon: this.calls.mark,
+      watermark: this.calls.mark,
       entities,
       log: this.log().map(({ position, commit }) => ({ position, commit })),
       from,
@@ -459,7 +459,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     this.#committed = image.committed;
     this.#owners = image.owners;
     this.#newMark = image.newMark;
-    this.calls.set(image.horizon);
+    this.calls.set(image.watermark);
     for (const { slot } of this.log()) slot.pending--;
     for (const { name, entity } of decoded) {
       const slot = this.place(name);

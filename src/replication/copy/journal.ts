@@ -6,7 +6,7 @@ import type { Term } from "../../model/term.ts";
 import type {
   Commit,
   CopyImage,
-  Horizon,
+  Watermark,
   Owners,
   StreamPosition,
 } from "../../wire/replication-messages.ts";
@@ -18,14 +18,14 @@ export type JournalEntry =
       /** See `promised`: a whole image stands for all that was written before it. */
       readonly promised: Term | undefined;
     }
-  /** The next position: a commit, an owner set, a horizon, or nothing. */
+  /** The next position: a commit, an owner set, a watermark, or nothing. */
   | {
       readonly type: "position";
       /** Positions below it were known to be committed then, itself perhaps among them. */
       readonly committed: number;
       readonly commit: Commit | undefined;
       readonly owners: Owners | undefined;
-      readonly horizon: Horizon | undefined;
+      readonly watermark: Watermark | undefined;
     }
   /** The copy became the snapshot of this term. */
   | {

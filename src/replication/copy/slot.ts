@@ -16,7 +16,7 @@ export interface Service<E> {
   readonly writer: WriterId;
   readonly usedUp: number;
   readonly livingCount: number;
-  readonly horizon: number;
+  readonly watermark: number;
   readonly durable: number;
   commitAlone(slot: Slot<E>, commit: Commit): void;
   fetch(): number;
@@ -93,8 +93,8 @@ export class Slot<E> {
     return this.leadership.livingCount;
   }
   /** Calls that end before it do not run. */
-  get horizon(): number {
-    return this.leadership.horizon;
+  get watermark(): number {
+    return this.leadership.watermark;
   }
   /** Takes no more commits for now. */
   get isFull(): boolean {

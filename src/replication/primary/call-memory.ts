@@ -1,5 +1,5 @@
 /**
- * The horizon of a partition: a time that is part of its stream and only rises. No protected call
+ * The watermark of a partition: a time that is part of its stream and only rises. No protected call
  * runs that ends before it, whoever leads, so that once it is committed nobody has to remember such
  * a call. It stays some seconds behind the clock of the primary that sets it; safety does not
  * depend on any clock.
@@ -13,22 +13,22 @@
  * last call, and how many bytes that takes.
  */
 import type { EntityName } from "../../model/ids.ts";
-import type { HorizonMark } from "../../wire/replication-messages.ts";
+import type { WatermarkEntry } from "../../wire/replication-messages.ts";
 import type { ReplicatedEntity } from "../replicated-entity.ts";
 import type { Slot } from "../copy/slot.ts";
 
 export class CallMemory<E extends ReplicatedEntity<E>> {
-  #mark: HorizonMark = { time: 0, reach: 0, position: 0 };
+  #mark: WatermarkEntry = { time: 0, deliveryDeadline: 0, position: 0 };
   #committed = 0;
-  #committedReach = 0;
+  #committedDeliveryDeadline = 0;
   #retryBytes = 0;
-  /** Something waits for the horizon to move: a remembered call, or a deleted entity. */
+  /** Something waits for the watermark to move: a remembered call, or a deleted entity. */
   isDue = false;
   /** Entities that remember more than the last call. */
   readonly #remembering = new Map<EntityName, Slot<E>>();
 
   /** The newest one with its place in the stream, committed or not. */
-  get mark(): HorizonMark {
+  get mark(): WatermarkEntry {
     return this.#mark;
   }
 
@@ -43,8 +43,8 @@ export class CallMemory<E extends ReplicatedEntity<E>> {
   }
 
   /** Calls that an entity here sends may end up to here. */
-  get committedReach(): number {
-    return this.#committedReach;
+  get committedDeliveryDeadline(): number {
+    return this.#committedDeliveryDeadline;
   }
 
   /** Estimated bytes that the known-committed part remembers of calls that may come again. */
@@ -52,7 +52,7 @@ export class CallMemory<E extends ReplicatedEntity<E>> {
     return this.#retryBytes;
   }
 
-  set(mark: HorizonMark): void {
+  set(mark: WatermarkEntry): void {
     this.#mark = mark;
     this.isDue = false;
   }
@@ -69,7 +69,7 @@ export class CallMemory<E extends ReplicatedEntity<E>> {
     } else this.#remembering.delete(name);
   }
 
-  /** An entity was bytes while the horizon moved: it forgets what it would have. */
+  /** An entity was bytes while the watermark moved: it forgets what it would have. */
   catchUp(name: EntityName, slot: Slot<E>): void {
     if (slot.committed!.retryBytes === 0) return;
     slot.committed!.expireCalls(this.#committed);
@@ -78,9 +78,9 @@ export class CallMemory<E extends ReplicatedEntity<E>> {
 
   /** Positions below `count` are committed: forgets calls that can no longer run. */
   advance(count: number): void {
-    const { time, reach, position } = this.#mark;
+    const { time, deliveryDeadline, position } = this.#mark;
     if (position >= count) return;
-    this.#committedReach = reach;
+    this.#committedDeliveryDeadline = deliveryDeadline;
     if (time <= this.#committed) return;
     this.#committed = time;
     for (const [name, slot] of this.#remembering) {
@@ -96,6 +96,6 @@ export class CallMemory<E extends ReplicatedEntity<E>> {
     this.#remembering.clear();
     this.#retryBytes = 0;
     this.#committed = 0;
-    this.#committedReach = 0;
+    this.#committedDeliveryDeadline = 0;
   }
 }

@@ -53,20 +53,24 @@ function deletedIn(slot: Slot<AnyEntity>, before: HybridTime): AnyEntity | undef
   return newest?.mayBeReaped(before) === true ? newest : undefined;
 }
 
-/** Moves the horizon if something waits for it. @param time to which */
+/** Moves the watermark if something waits for it. @param time to which */
 export function forgetCalls({ leadership, copy }: PartitionState, time: number, now: number): void {
   if (leadership === undefined || copy === undefined) return;
   const { isDue, mark } = copy.calls;
-  if (isDue && time > mark.time) leadership.moveHorizon({ ...mark, time }, now);
+  if (isDue && time > mark.time) leadership.moveWatermark({ ...mark, time }, now);
 }
 
-/** See `Replica.extendReach`. */
-export function extendReach(
+/** See `Replica.extendDeliveryDeadline`. */
+export function extendDeliveryDeadline(
   { leadership, copy }: PartitionState,
-  reach: number,
+  deliveryDeadline: number,
   now: number,
 ): void {
-  if (leadership?.isServing !== true || copy === undefined || reach <= copy.calls.mark.reach)
+  if (
+    leadership?.isServing !== true ||
+    copy === undefined ||
+    deliveryDeadline <= copy.calls.mark.deliveryDeadline
+  )
     return;
-  leadership.moveHorizon({ ...copy.calls.mark, reach }, now);
+  leadership.moveWatermark({ ...copy.calls.mark, deliveryDeadline }, now);
 }

@@ -10,7 +10,7 @@ import { sameTerm } from "../../model/term.ts";
 import type { Term } from "../../model/term.ts";
 import type {
   Commit,
-  Horizon,
+  Watermark,
   Owners,
   PartitionMessage,
   PreviousOwners,
@@ -70,7 +70,7 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
    */
   isCalm = false;
   /** Before it no call runs; kept likewise. */
-  horizon: number;
+  watermark: number;
   /** Disks decide, so that no degraded service is due; kept likewise. */
   awaitsDisks = false;
   /** The highest number of `writer` that was used on entities which have been reaped since. */
@@ -115,7 +115,7 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
   constructor({ term, writer, copy, peers, outlet, entities, flow, disk }: LeadershipOptions<E>) {
     this.term = term;
     this.writer = writer;
-    this.horizon = copy.calls.time;
+    this.watermark = copy.calls.time;
     this.#copy = copy;
     this.#peers = peers;
     this.#outlet = outlet;
@@ -288,7 +288,7 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
 
   /** See `Slot.fetch`. */
   fetch(): number {
-    return this.writer + this.horizon + this.#copy.fetch();
+    return this.writer + this.watermark + this.#copy.fetch();
   }
 
   /** Rule 4: gives a change of the owner set the next position. */
@@ -363,9 +363,9 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
     this.#merges.push({ to, commits: ids, position: this.#copy.position });
   }
 
-  /** Gives a later horizon the next position. */
-  moveHorizon(horizon: Horizon, now: number): void {
-    this.#copy.appendHorizon(horizon);
+  /** Gives a later watermark the next position. */
+  moveWatermark(watermark: Watermark, now: number): void {
+    this.#copy.appendWatermark(watermark);
     this.#stream({ sync: false }, 0, now);
   }
 
@@ -493,7 +493,7 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
       committed,
       commit,
       owners,
-      horizon: calls.mark.position === position ? calls.mark : undefined,
+      watermark: calls.mark.position === position ? calls.mark : undefined,
       sync,
     } as const;
     if (sync) this.#disk.ask(this.#copy.at);

@@ -81,7 +81,7 @@ export function noteService(s: PartitionState): void {
   if (leadership === undefined || copy === undefined) return;
   leadership.isServing = s.serving === "primary";
   leadership.awaitsDisks = isAwaitingDisks(s);
-  leadership.horizon = copy.calls.mark.time;
+  leadership.watermark = copy.calls.mark.time;
   const isOwing = s.isMoving || s.departed.size > 0 || s.fork !== undefined || s.forkAt < Infinity;
   const isSteady = leadership.isServing && !isOwing && !leadership.hasMerges;
   s.isSteady = isSteady && leadership.isShared;

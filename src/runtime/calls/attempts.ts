@@ -59,7 +59,7 @@ export class Attempts {
         ? new LatticeError("unavailable", `there is no link to ${node}; nothing took effect`)
         : this.#links.send(node, "data", { ...call, id });
     if (error === undefined) {
-      const runsHandler = call.terms.outbox || !isInternalName(call.operation);
+      const runsHandler = call.metadata.outbox || !isInternalName(call.operation);
       this.#pending.set(id, { id, node, attempt, runsHandler });
       return id;
     }

@@ -172,7 +172,7 @@ export class CallServer {
     const address = this.#addressOf(call, origin, known);
     if (address === undefined) return undefined;
     const { opened, partition } = address;
-    if (typeof call.terms.readFrom === "number")
+    if (typeof call.metadata.readFrom === "number")
       return this.#read(call, address, origin, arrivedAt);
     const isLed = opened?.isServed === true || this.#options.serving.isPrimary(partition);
     if (isLed || this.#canRead(call, partition) || this.#runsAnywhere(call)) {
@@ -219,9 +219,9 @@ export class CallServer {
   }
 
   /** Whether it is a query that may run here while somebody else leads. */
-  #canRead({ terms, seen }: CallMessage, partition: PartitionId): boolean {
-    const isCompared = terms.readFrom === 1;
-    if (terms.readFrom !== "any" && !isCompared) return false;
+  #canRead({ metadata, seen }: CallMessage, partition: PartitionId): boolean {
+    const isCompared = metadata.readFrom === 1;
+    if (metadata.readFrom !== "any" && !isCompared) return false;
     const { serving } = this.#options;
     if (serving.replica(partition)?.reads.canRead(seen) === true) return true;
     if (seen !== undefined && !isCompared) catchUp(serving, partition, seen, this.now());
@@ -241,7 +241,7 @@ export class CallServer {
     if (!isQuery || this.#runsAnywhere(call)) {
       return this.serve(withReadFrom(call, "primary"), origin, address, arrivedAt);
     }
-    if (call.terms.readFrom === 1) return this.#readHere(call, address, origin, arrivedAt);
+    if (call.metadata.readFrom === 1) return this.#readHere(call, address, origin, arrivedAt);
     if (!serving.isOwner(partition)) return this.#routeAnew(call, address, origin);
     if (this.#options.attempts.count >= limits.callsPerNodeMax) {
       this.#fail(call, origin, tooManyForwarded(call, this.#options.self));
@@ -290,7 +290,7 @@ export class CallServer {
     if (serving.isPrimary(address.partition) || this.#canRead(call, address.partition)) {
       return this.#run(call, address, origin, now);
     }
-    if (call.terms.readFrom === 1) return waiting;
+    if (call.metadata.readFrom === 1) return waiting;
     return this.#route(call, address, origin, waiting);
   }
 
@@ -320,7 +320,7 @@ export class CallServer {
           return this.#run(call, address, origin, this.now());
         }
         // A read that any owner can answer should rather go to another one.
-        const mayWait = call.terms.readFrom !== "any";
+        const mayWait = call.metadata.readFrom !== "any";
         const held = waiting ?? (mayWait ? this.#waiting.hold(call, origin, address) : undefined);
         if (held === undefined) this.#fail(call, origin, this.unavailable(call, address, mayWait));
         else if (waiting === undefined) serving.hurry(partition);
@@ -366,12 +366,12 @@ export class CallServer {
     }
     this.forwardCount += 1;
     const span = tracer?.begin({
-      ...spanOf(call, "client", call.terms.trace),
+      ...spanOf(call, "client", call.metadata.trace),
       name: "forward",
     });
     const passedOn: CallMessage = {
       ...call,
-      ...(span === undefined ? {} : { terms: { ...call.terms, trace: span.traceparent } }),
+      ...(span === undefined ? {} : { metadata: { ...call.metadata, trace: span.traceparent } }),
       partition,
       tableId: routes.tableId >>> 0,
       hop: call.hop + 1,
@@ -403,7 +403,7 @@ export class CallServer {
       const isClients = origin.node === "";
       if (isClients) registry.checkForClients(functionName, operation);
       const isForeign = isClients && !isServed && !isInternalName(operation);
-      if (typeof call.terms.readFrom === "number") registry.operation(functionName, operation);
+      if (typeof call.metadata.readFrom === "number") registry.operation(functionName, operation);
       // Throws for what nobody has.
       else if (isForeign) registry.isQuery(functionName, operation);
       if (isForeign && call.piped) checkStagesForClients(call, registry);

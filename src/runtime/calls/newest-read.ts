@@ -16,7 +16,7 @@ import { sameBytes } from "../../codec/same-bytes.ts";
 import { majority, type OwnReadFrom } from "../../model/acks.ts";
 import { LatticeError } from "../../model/error.ts";
 import { nodeOf, type NodeId, type PartitionId } from "../../model/ids.ts";
-import { isNewerMark, isSameMark, type Mark } from "../../model/log-position.ts";
+import { isNewerPosition, isSamePosition, type LogPosition } from "../../model/log-position.ts";
 import { refusalCodes } from "../../definition/contexts.ts";
 import type { EntityAddress } from "../turns/entity-address.ts";
 import type { Clock, Timer, Timers } from "../../platform/platform.ts";
@@ -85,7 +85,7 @@ interface OwnerAnswer {
   readonly node: NodeId;
   readonly reply: ReplyMessage;
   /** The answer shows everything up to here. */
-  readonly shown: Mark;
+  readonly shown: LogPosition;
   readonly isCounted: boolean;
 }
 
@@ -101,7 +101,7 @@ class NewestRead implements CallUnderWay {
   /** Whom to ask, this node first; those in front are asked already. */
   readonly #owners: readonly NodeId[];
   readonly #needed: number;
-  readonly #ownersSetAt: Mark | undefined;
+  readonly #ownersSetAt: LogPosition | undefined;
   readonly #arrivedAt: number;
   #askedCount = 0;
   readonly #underWay = new Map<NodeId, () => void>();
@@ -127,7 +127,7 @@ class NewestRead implements CallUnderWay {
     const replica = serving.replica(address.partition);
     this.#ownersSetAt = replica?.reads.ownersSetAt;
     this.#owners = startingAt(self, replica?.owners?.processes.map(nodeOf) ?? []);
-    const { readFrom } = call.terms;
+    const { readFrom } = call.metadata;
     const count = typeof readFrom === "number" ? readFrom : 1;
     // A caller that asks for a majority gets one, even if there are more owners while they change.
     const least = count > replicas / 2 ? majority(this.#owners.length) : 0;
@@ -213,7 +213,7 @@ class NewestRead implements CallUnderWay {
       this.#missed(node, `${node} did not say how new its answer is`);
       return;
     }
-    const isCounted = isSameMark(ownersSetAt.mark, this.#ownersSetAt);
+    const isCounted = isSamePosition(ownersSetAt.mark, this.#ownersSetAt);
     if (!isCounted) this.#lastFailure = `${node} names other owners`;
     this.#answers.push({ node, reply: message, shown: shown.mark, isCounted });
     if (this.#countedCount >= this.#needed) this.#finish();
@@ -248,7 +248,7 @@ class NewestRead implements CallUnderWay {
   #finish(): void {
     const newest = newestOf(this.#answers)!;
     const { seen, id } = this.#call;
-    if (seen !== undefined && isNewerMark(seen, newest.shown)) {
+    if (seen !== undefined && isNewerPosition(seen, newest.shown)) {
       this.#lastFailure = "its session has already seen something newer";
       this.#fail();
       return;
@@ -278,11 +278,11 @@ class NewestRead implements CallUnderWay {
   }
 
   /** Read repair: an owner that showed something older is told of `mark`. */
-  #tell(mark: Mark, shown: ReplyMessage | undefined): void {
+  #tell(mark: LogPosition, shown: ReplyMessage | undefined): void {
     const { self, serving, clock, attempts, told } = this.#options;
     for (const { node, reply, shown: before, isCounted } of this.#answers) {
       const isAlike = isCounted && shown !== undefined && sameBytes(reply.value, shown.value);
-      if (isAlike || !isNewerMark(mark, before)) continue;
+      if (isAlike || !isNewerPosition(mark, before)) continue;
       told();
       if (node === self) catchUp(serving, this.#address.partition, mark, clock.now());
       else attempts.send(node, { ...this.#question(), input: noBytes, seen: mark }, unheard);
@@ -291,8 +291,8 @@ class NewestRead implements CallUnderWay {
 
   /** The answer for the caller, with the number of hops to this node. */
   #passedOn({ reply }: OwnerAnswer): ReplyMessage {
-    const { id, hop, terms } = this.#call;
-    const { inSession } = terms;
+    const { id, hop, metadata } = this.#call;
+    const { inSession } = metadata;
     const [shown, , ...others] = reply.seen ?? [];
     return {
       ...reply,
@@ -312,13 +312,18 @@ class NewestRead implements CallUnderWay {
 }
 
 /** Makes an owner that lacks what a caller has seen ask for it now. */
-export function catchUp(serving: Copies, partition: PartitionId, seen: Mark, now: number): void {
+export function catchUp(
+  serving: Copies,
+  partition: PartitionId,
+  seen: LogPosition,
+  now: number,
+): void {
   const replica = serving.replica(partition);
   if (replica !== undefined) serving.perform(partition, replica.catchUp(seen, now));
 }
 
 export function withReadFrom(call: CallMessage, readFrom: OwnReadFrom): CallMessage {
-  return { ...call, terms: { ...call.terms, readFrom } };
+  return { ...call, metadata: { ...call.metadata, readFrom } };
 }
 
 /** Answers a message that asked nothing. */
@@ -345,7 +350,7 @@ function startingAt(self: NodeId, owners: readonly NodeId[]): readonly NodeId[] 
 function newestOf(answers: readonly OwnerAnswer[]): OwnerAnswer | undefined {
   let newest: OwnerAnswer | undefined;
   for (const answer of answers) {
-    if (newest === undefined || isNewerMark(answer.shown, newest.shown)) newest = answer;
+    if (newest === undefined || isNewerPosition(answer.shown, newest.shown)) newest = answer;
   }
   return newest;
 }

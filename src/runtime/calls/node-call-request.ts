@@ -1,8 +1,8 @@
 /** A call that this node itself makes, and how it ends. */
 import type { LatticeError } from "../../model/error.ts";
-import type { CallName, CallTerms } from "../../model/call-metadata.ts";
+import type { CallName, CallMetadata } from "../../model/call-metadata.ts";
 import type { NodeId, PartitionId } from "../../model/ids.ts";
-import type { Mark, SeenMark } from "../../model/log-position.ts";
+import type { LogPosition, SeenPosition } from "../../model/log-position.ts";
 
 /** Knows the number below which a caller has the answers to all its calls. */
 export interface Numbers {
@@ -22,7 +22,7 @@ export interface NodeCallRequest {
   readonly isOrdered?: boolean | undefined;
   /** Encoded. */
   readonly input: Uint8Array;
-  readonly terms: CallTerms;
+  readonly metadata: CallMetadata;
   readonly timeoutMs: number;
   /** Of whoever gave it its number: the engine of this node, an asking call, or an outbox. */
   readonly numbers: Numbers;
@@ -34,8 +34,8 @@ export interface NodeCallRequest {
 
 /** A session as one of its calls needs it. */
 export interface CallSession {
-  seenOf(partition: PartitionId): Mark | undefined;
-  readonly note: (seen: readonly SeenMark[]) => void;
+  seenOf(partition: PartitionId): LogPosition | undefined;
+  readonly note: (seen: readonly SeenPosition[]) => void;
 }
 
 export interface NodeCallSuccess {
@@ -47,7 +47,7 @@ export interface NodeCallSuccess {
   readonly hops: number;
   readonly node: NodeId;
   /** What the session has seen now, for a call in a session. */
-  readonly seen: readonly SeenMark[] | undefined;
+  readonly seen: readonly SeenPosition[] | undefined;
 }
 
 export type NodeCallEnd =

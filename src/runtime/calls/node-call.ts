@@ -4,10 +4,10 @@
  * retried as the call engine says.
  */
 import type { WhenSplit } from "../../model/acks.ts";
-import type { CallTerms } from "../../model/call-metadata.ts";
+import type { CallMetadata } from "../../model/call-metadata.ts";
 import { LatticeError, ofCall, withDetails } from "../../model/error.ts";
 import { callId, type NodeId, type PartitionId } from "../../model/ids.ts";
-import type { Mark } from "../../model/log-position.ts";
+import type { LogPosition } from "../../model/log-position.ts";
 import type { EntityAddress } from "../turns/entity-address.ts";
 import type { TurnOutcome } from "../turns/ports.ts";
 import type { SubmittedTurn, TurnRequest } from "../turns/turn-request.ts";
@@ -91,13 +91,13 @@ export class NodeCall implements Call<NodeCall, NodeId>, Attempt, WheelEntry, Tu
   readonly operation: string;
   readonly input: Uint8Array;
   /** As stated by its maker, but for its age and end, which it may get later. */
-  terms: CallTerms;
+  metadata: CallMetadata;
   received = 0;
   settled = 0;
   retry: boolean;
   readonly timer = undefined;
   arrivedAt = 0;
-  seen: Mark | undefined = undefined;
+  seen: LogPosition | undefined = undefined;
   startedAt: number;
 
   readonly #request: NodeCallRequest;
@@ -124,8 +124,8 @@ export class NodeCall implements Call<NodeCall, NodeId>, Attempt, WheelEntry, Tu
     this.#owner = owner;
     this.#request = request;
     this.#done = done;
-    this.terms = request.terms;
-    this.number = request.numbers === owner.engine ? request.terms.number : 0;
+    this.metadata = request.metadata;
+    this.number = request.numbers === owner.engine ? request.metadata.number : 0;
     this.address = address;
     this.operation = request.operation;
     this.input = request.input;
@@ -134,7 +134,7 @@ export class NodeCall implements Call<NodeCall, NodeId>, Attempt, WheelEntry, Tu
   }
 
   attemptsSoFar(): CallProgress {
-    const { chain, outbox, path } = this.terms;
+    const { chain, outbox, path } = this.metadata;
     // Whoever made the call that this one belongs to may have been here before, and what that did is
     // only remembered until the end of both.
     const mayHaveBegun = this.isProtected && path !== "";
@@ -151,7 +151,7 @@ export class NodeCall implements Call<NodeCall, NodeId>, Attempt, WheelEntry, Tu
   }
 
   get isProtected(): boolean {
-    return this.terms.caller !== "";
+    return this.metadata.caller !== "";
   }
 
   get isOrdered(): boolean {
@@ -163,7 +163,7 @@ export class NodeCall implements Call<NodeCall, NodeId>, Attempt, WheelEntry, Tu
   }
 
   get whenSplit(): WhenSplit {
-    return this.terms.whenSplit ?? this.#owner.whenSplitOf(this.functionName);
+    return this.metadata.whenSplit ?? this.#owner.whenSplitOf(this.functionName);
   }
 
   get functionName(): string {
@@ -186,7 +186,7 @@ export class NodeCall implements Call<NodeCall, NodeId>, Attempt, WheelEntry, Tu
 
   #renewEnd(): void {
     const endsAt = this.#owner.endAfter(this.deadlineAt - this.#owner.now(), this.#lateAt);
-    this.terms = { ...this.terms, endsAt };
+    this.metadata = { ...this.metadata, endsAt };
   }
 
   /** Sends it to the best node that was not tried yet. */
@@ -216,13 +216,13 @@ export class NodeCall implements Call<NodeCall, NodeId>, Attempt, WheelEntry, Tu
   #received(): number {
     if (this.number > 0) return this.#owner.engine.received(this);
     // Outboxes deliver in order, so all earlier calls to this target are over.
-    return this.terms.outbox ? this.terms.number : this.settled;
+    return this.metadata.outbox ? this.metadata.number : this.settled;
   }
 
   #submit(): void {
     this.#isLocal = true;
     this.arrivedAt = this.#owner.now();
-    const isOfSeveral = this.isQuery && typeof this.terms.readFrom === "number";
+    const isOfSeveral = this.isQuery && typeof this.metadata.readFrom === "number";
     const turn =
       isOfSeveral || this.#request.isPiped === true || this.operation === documentOperation
         ? this.#owner.serve({ ...this.#message(), hop: 0 }, this)
@@ -303,7 +303,7 @@ export class NodeCall implements Call<NodeCall, NodeId>, Attempt, WheelEntry, Tu
           synced: outcome.synced,
           hops: 0,
           node: this.#owner.self,
-          seen: this.terms.inSession ? outcome.seen : undefined,
+          seen: this.metadata.inSession ? outcome.seen : undefined,
         });
         return;
       case "failed":
@@ -378,7 +378,7 @@ export class NodeCall implements Call<NodeCall, NodeId>, Attempt, WheelEntry, Tu
         this.attempt();
         return;
       case "wait":
-        if (this.attemptsSoFar().keepsAge && this.terms.ageTime === 0) this.#owner.giveAge(this);
+        if (this.attemptsSoFar().keepsAge && this.metadata.ageTime === 0) this.#owner.giveAge(this);
         this.#wait = this.#owner.timers.after(decision.delayMs, () => {
           this.attempt();
         });
@@ -406,7 +406,7 @@ export class NodeCall implements Call<NodeCall, NodeId>, Attempt, WheelEntry, Tu
       functionName: this.functionName,
       key: this.key,
       operation: this.operation,
-      terms: this.terms,
+      metadata: this.metadata,
       timeoutMs: Math.max(1, Math.ceil(this.deadlineAt - this.#owner.now())),
       received: this.received,
       settled: this.settled,
@@ -432,7 +432,7 @@ export class NodeCall implements Call<NodeCall, NodeId>, Attempt, WheelEntry, Tu
 
   /** Adds the call's id to failures from before it reached a turn. */
   #named(end: NodeCallEnd & { readonly type: "failed" }): NodeCallEnd {
-    const { caller, number, path } = this.terms;
+    const { caller, number, path } = this.metadata;
     return { ...end, error: ofCall(end.error, callId(caller, number, path)) };
   }
 

@@ -13,12 +13,12 @@ import { isInternalName } from "../registry/internal-name.ts";
 import type { Ask, AskEnd, AskRequest, Calls } from "../turns/ports.ts";
 import { internalOperation } from "../registry/internal-operation.ts";
 import type { Registry, RegisteredOperation } from "../registry/registry.ts";
-import { unconnectedMark } from "../../features/timers/schedule.ts";
+import { unconnectedSuffix } from "../../features/timers/schedule.ts";
 import type { SubmittedTurn, TurnRequest } from "../turns/turn-request.ts";
 import type { Turns } from "../turns/turns.ts";
 import type { ClusterClock } from "../../membership/clock/cluster-clock.ts";
 import type { WhenSplit } from "../../model/acks.ts";
-import { termsOfCall, type CallName } from "../../model/call-metadata.ts";
+import { metadataOfCall, type CallName } from "../../model/call-metadata.ts";
 import { LatticeError, withDetails } from "../../model/error.ts";
 import { splitEntityName, type EntityName, type NodeId } from "../../model/ids.ts";
 import { checkFunctionName, checkKey } from "../../model/names.ts";
@@ -28,7 +28,7 @@ import { AbortListeners } from "../../platform/abort-listeners.ts";
 import { DeadlineWheel } from "../../platform/deadline-wheel.ts";
 import type { Platform, Timers } from "../../platform/platform.ts";
 import { traced } from "../../platform/traced-call.ts";
-import { tokenOf } from "../../routing/session-marks.ts";
+import { tokenOf } from "../../routing/session-positions.ts";
 import { CallEngine } from "../../routing/call-engine.ts";
 import type { CallMessage, FailureMessage, ReplyMessage } from "../../wire/messages.ts";
 import type { Routes } from "../cluster/routes.ts";
@@ -102,10 +102,10 @@ export class NodeCaller implements Calls, NodeCallOwner {
   }
 
   giveAge(call: NodeCall): void {
-    const { caller, number } = call.terms;
+    const { caller, number } = call.metadata;
     const { clusterClock, platform } = this.#options;
-    call.terms = {
-      ...call.terms,
+    call.metadata = {
+      ...call.metadata,
       ageTime: clusterClock.reading(call.startedAt),
       ageId: caller === "" ? platform.ids.unique() : `${caller}:${String(number)}`,
     };
@@ -157,20 +157,20 @@ export class NodeCaller implements Calls, NodeCallOwner {
 
   /** A call from inside a turn. */
   ask(request: AskRequest, done: (end: AskEnd) => void): Ask {
-    const { functionName, key, input, terms, timeoutMs, signal, noteSeen } = request;
+    const { functionName, key, input, metadata, timeoutMs, signal, noteSeen } = request;
     const { registry } = this.#options;
     const operation = isInternalName(request.operation)
       ? internalOperation(registry, functionName, nothing, request.operation)
       : registry.operation(functionName, request.operation);
     const { isQuery } = operation;
-    const isNamed = terms.caller !== "" || isQuery || operation.function.isStateless;
+    const isNamed = metadata.caller !== "" || isQuery || operation.function.isStateless;
     return this.callUntil(signal, done, {
       functionName,
       key,
       operation: operation.name,
       isQuery,
       input,
-      terms: isNamed ? terms : { ...terms, ...this.#nextName(timeoutMs, true) },
+      metadata: isNamed ? metadata : { ...metadata, ...this.#nextName(timeoutMs, true) },
       timeoutMs,
       numbers: isNamed ? request : this.engine,
       isRetry: false,
@@ -225,9 +225,9 @@ export class NodeCaller implements Calls, NodeCallOwner {
   }
 
   /** Whether it is a query that owners other than the primary can answer, and this node is one. */
-  #canRead({ isQuery, terms, partition, seen }: NodeCall): boolean {
+  #canRead({ isQuery, metadata, partition, seen }: NodeCall): boolean {
     if (!isQuery) return false;
-    const { readFrom } = terms;
+    const { readFrom } = metadata;
     const { serving } = this.#options;
     if (typeof readFrom === "number") return serving.isOwner(partition);
     if (readFrom !== "any") return false;
@@ -270,8 +270,8 @@ export class NodeCaller implements Calls, NodeCallOwner {
   }
 
   /** The name of the stage after this one. */
-  nextStage({ terms, settled }: CallMessage, timeoutMs: number): StageName {
-    const { caller, number, path, endsAt } = terms;
+  nextStage({ metadata, settled }: CallMessage, timeoutMs: number): StageName {
+    const { caller, number, path, endsAt } = metadata;
     if (caller === "") return { ...this.#nextName(timeoutMs, true), numbers: this.engine };
     return { caller, number, endsAt, path: `${path}>`, numbers: { settled } };
   }
@@ -335,7 +335,12 @@ export class NodeCaller implements Calls, NodeCallOwner {
       operation,
       isQuery,
       input: bytes,
-      terms: termsOfCall(name, { principal, inSession: session !== undefined }, options, isQuery),
+      metadata: metadataOfCall(
+        name,
+        { principal, inSession: session !== undefined },
+        options,
+        isQuery,
+      ),
       timeoutMs,
       numbers: isNumbered ? this.engine : noNumbers,
       isPiped: call.laterStages !== undefined,
@@ -376,7 +381,7 @@ export class NodeCaller implements Calls, NodeCallOwner {
    */
   #nextName(timeoutMs: number, isUnconnected = false): CallName {
     const number = this.engine.nextNumber();
-    const caller = isUnconnected ? this.id + unconnectedMark : this.id;
+    const caller = isUnconnected ? this.id + unconnectedSuffix : this.id;
     return { caller, number, path: "", endsAt: this.endAfter(timeoutMs) };
   }
 

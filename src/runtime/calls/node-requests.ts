@@ -3,7 +3,7 @@
  * can be repeated: whoever gets no answer asks again.
  */
 import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
-import { plainTerms } from "../../model/call-metadata.ts";
+import { plainMetadata } from "../../model/call-metadata.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { NodeId } from "../../model/ids.ts";
 import type { Value } from "../../model/value.ts";
@@ -140,7 +140,12 @@ export class NodeRequests {
 function callOf({ operation, functionName, input, timeoutMs }: NodeRequest): CallMessage {
   return {
     ...{ type: "call", id: 0, partition: 0, tableId: 0, hop: 1, functionName, key: "", operation },
-    ...{ terms: plainTerms, timeoutMs: Math.max(1, Math.ceil(timeoutMs)), received: 0, settled: 0 },
+    ...{
+      metadata: plainMetadata,
+      timeoutMs: Math.max(1, Math.ceil(timeoutMs)),
+      received: 0,
+      settled: 0,
+    },
     ...{ retry: false, degradedAllowed: false, piped: false, seen: undefined },
     input: encodeValue(input as Value),
   };

@@ -13,11 +13,11 @@
 import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
 import type { EntityAddress } from "../turns/entity-address.ts";
 import type { Registry, RegisteredOperation } from "../registry/registry.ts";
-import { termsOfStage } from "../../model/call-metadata.ts";
+import { metadataOfStage } from "../../model/call-metadata.ts";
 import { afterEffects, LatticeError } from "../../model/error.ts";
 import type { NodeId } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
-import { newestMarks } from "../../model/log-position.ts";
+import { newestPositions } from "../../model/log-position.ts";
 import { maxStateDepth, type Value } from "../../model/value.ts";
 import type { Clock } from "../../platform/platform.ts";
 import {
@@ -161,7 +161,7 @@ class PipedCall implements CallUnderWay {
   #goOn(reply: ReplyMessage): void {
     const { call, next, rest, at } = this.#parts;
     const { clock, caller, passedOn } = this.#options;
-    const { terms } = call;
+    const { metadata } = call;
     const timeoutMs = Math.max(1, call.timeoutMs - (clock.now() - this.#arrivedAt));
     const name = caller.nextStage(call, timeoutMs);
     passedOn();
@@ -174,10 +174,10 @@ class PipedCall implements CallUnderWay {
         isPiped: rest.length > 0,
         input: rest.length === 0 ? reply.value : pipedInput(reply.value, rest, at + 1),
         timeoutMs,
-        terms: termsOfStage(name, terms),
+        metadata: metadataOfStage(name, metadata),
         numbers: name.numbers,
         isRetry: call.retry,
-        session: terms.inSession ? unseenSession : undefined,
+        session: metadata.inSession ? unseenSession : undefined,
       },
       (end) => {
         this.#ended(reply, end);
@@ -199,23 +199,23 @@ class PipedCall implements CallUnderWay {
       else this.#settle({ ...failure, message: titled(next, at + 1, at + 1, failure.message) });
       return;
     }
-    const seen = newestMarks([...(reply.seen ?? []), ...(end.seen ?? [])]);
+    const seen = newestPositions([...(reply.seen ?? []), ...(end.seen ?? [])]);
     this.#settle({
       ...reply,
       id: call.id,
       flags: reply.flags | (end.degraded ? replyFlags.degraded : 0),
       copies: Math.min(reply.copies, end.copies),
       node: end.node,
-      seen: seen.slice(0, limits.seenMarksMax),
+      seen: seen.slice(0, limits.seenPositionsMax),
       value: end.value,
     });
   }
 
   /** Without protection the caller must not retry: the stage here has taken effect. */
   #failureOf(error: LatticeError): FailureMessage {
-    const { id, terms } = this.#parts.call;
+    const { id, metadata } = this.#parts.call;
     const failure = failureOf(id, error, this.#options.self);
-    if (terms.caller !== "" || !error.retryable) return failure;
+    if (metadata.caller !== "" || !error.retryable) return failure;
     return { ...failure, code: "indeterminate", indeterminate: true };
   }
 

@@ -2,9 +2,9 @@
  * A call that arrived over a connection, as `functions` sees it. One class for all senders, so that
  * the hot path stays monomorphic.
  */
-import type { CallTerms } from "../../model/call-metadata.ts";
+import type { CallMetadata } from "../../model/call-metadata.ts";
 import type { NodeId } from "../../model/ids.ts";
-import type { Mark } from "../../model/log-position.ts";
+import type { LogPosition } from "../../model/log-position.ts";
 import type { LatticeError } from "../../model/error.ts";
 import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
 import type { Value } from "../../model/value.ts";
@@ -65,8 +65,8 @@ export class ServedCall implements TurnRequest {
   get input(): Uint8Array {
     return this.#call.input;
   }
-  get terms(): CallTerms {
-    return this.#call.terms;
+  get metadata(): CallMetadata {
+    return this.#call.metadata;
   }
   get received(): number {
     return this.#call.received;
@@ -80,7 +80,7 @@ export class ServedCall implements TurnRequest {
   get degradedAllowed(): boolean {
     return this.#call.degradedAllowed;
   }
-  get seen(): Mark | undefined {
+  get seen(): LogPosition | undefined {
     return this.#call.seen;
   }
   get timer(): undefined {

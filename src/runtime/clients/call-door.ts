@@ -131,13 +131,14 @@ export class CallDoor implements Origin {
       this.answer(failureOf(call.id, error, this.#self));
       return undefined;
     }
-    const { terms } = call;
-    if (terms.number > 0) this.#trustedCaller = terms.caller;
+    const { metadata } = call;
+    if (metadata.number > 0) this.#trustedCaller = metadata.caller;
     // A client is one hop away, whatever it says. If it does not know the cluster's time, this node
     // sets the end of its call.
-    const isTimed = terms.endsAt > 0 || terms.caller === "";
-    const endsAt = isTimed ? terms.endsAt : this.#server.endAfter(call.timeoutMs);
-    const leg = call.hop === 1 && isTimed ? call : { ...call, hop: 1, terms: { ...terms, endsAt } };
+    const isTimed = metadata.endsAt > 0 || metadata.caller === "";
+    const endsAt = isTimed ? metadata.endsAt : this.#server.endAfter(call.timeoutMs);
+    const leg =
+      call.hop === 1 && isTimed ? call : { ...call, hop: 1, metadata: { ...metadata, endsAt } };
     if (endsAt > this.#latestEnd) {
       this.#latestEnd = this.#server.endAfter(endsAheadMsMax);
       if (endsAt > this.#latestEnd && this.#server.knowsTime) {

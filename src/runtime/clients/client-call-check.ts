@@ -24,7 +24,7 @@ const nodeMadeInside = /[\t\n]/;
 export function checkClientCall(call: CallMessage, trusted: string): void {
   const oversized = oversizedInput(call);
   if (oversized !== undefined) throw oversized;
-  const { caller, number, outbox, chain } = call.terms;
+  const { caller, number, outbox, chain } = call.metadata;
   if (outbox) throw reserved("the flag `outbox`");
   if (chain.length > 0) throw reserved("a chain of calls");
   if (isInternalName(call.operation) && (call.piped || !isReading(call.operation)))

@@ -26,7 +26,7 @@ const standstillMs = 3_000;
 /** Whatever happens. */
 const patienceMs = 30_000;
 
-export interface ComebackOptions {
+export interface RestartRecoveryOptions {
   readonly clock: Pick<Clock, "now">;
   readonly routes: Pick<Routes, "ledCount" | "partitionCount" | "placement">;
   readonly bootstrap: Pick<Bootstrap, "exists">;
@@ -35,8 +35,8 @@ export interface ComebackOptions {
   readonly disk: Pick<NodeDisk, "isRestored" | "readMs" | "owner">;
 }
 
-export class Comeback {
-  readonly #options: ComebackOptions;
+export class RestartRecovery {
+  readonly #options: RestartRecoveryOptions;
   readonly #endsAt: number;
   /** With a blank disk it cannot tell a comeback from a new cluster: only clients wait then. */
   readonly #isRestored: boolean;
@@ -52,7 +52,7 @@ export class Comeback {
   #progressAt: number;
   #isOpen = false;
 
-  constructor(options: ComebackOptions) {
+  constructor(options: RestartRecoveryOptions) {
     const { clock, disk } = options;
     this.#options = options;
     this.#progressAt = clock.now();

@@ -4,7 +4,7 @@
  * possible deadlocks. It ends when this turn is aborted.
  */
 import type { AskOptions } from "../../definition/calling/call-options.ts";
-import { plainTerms, termsOfAsk, type CallName } from "../../model/call-metadata.ts";
+import { plainMetadata, metadataOfAsk, type CallName } from "../../model/call-metadata.ts";
 import { LatticeError } from "../../model/error.ts";
 import { entityName } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
@@ -73,11 +73,11 @@ function requestOf(turn: Turn, services: TurnServices, call: TurnAsk): AskReques
     key,
     operation,
     input: input === undefined ? noBytes : services.values.encode(input),
-    terms: termsOfAsk(name, turn.request.terms, below),
+    metadata: metadataOfAsk(name, turn.request.metadata, below),
     settled: turn.request.settled,
     timeoutMs: Math.min(options.timeoutMs ?? remainingMs, remainingMs),
     signal: options.signal,
-    noteSeen: turn.request.terms.inSession ? noteSeenBy(turn) : undefined,
+    noteSeen: turn.request.metadata.inSession ? noteSeenBy(turn) : undefined,
   };
 }
 
@@ -92,13 +92,13 @@ function noteSeenBy(turn: Turn): AskRequest["noteSeen"] {
  * a turn that runs again after a crash repeats its asks under the same names.
  */
 function nameOfAsk(turn: Turn, { registry }: TurnServices, call: TurnAsk): CallName {
-  const { caller, number, path, endsAt } = turn.request.terms;
+  const { caller, number, path, endsAt } = turn.request.metadata;
   const { isStateless } = registry.find(call.functionName);
   const askNumber = String(turn.nextAskNumber());
   // Nothing is remembered about runs without state, so a retry cannot be matched with an earlier
   // run. What the system asks differs from run to run.
   if (caller === "" || turn.isStateless || isStateless || isInternalName(call.operation)) {
-    return plainTerms;
+    return plainMetadata;
   }
   return { caller, number, path: path === "" ? askNumber : `${path}.${askNumber}`, endsAt };
 }
@@ -138,7 +138,7 @@ export function tooDeep(label: string): LatticeError {
 /** Gives a root call without an age one with its first ask. */
 function giveAge(turn: Turn, services: TurnServices): void {
   if (turn.ageTime !== 0) return;
-  const { caller, number } = turn.request.terms;
+  const { caller, number } = turn.request.metadata;
   turn.ageTime = services.store.timeAt(services.platform.clock.now());
   turn.ageId = caller === "" ? services.platform.ids.unique() : `${caller}:${String(number)}`;
 }

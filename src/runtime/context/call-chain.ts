@@ -3,7 +3,7 @@
  * function without state holds no entity, so nobody waits for it: its link is marked, and only
  * counts towards the depth of the chain.
  */
-import type { CallTerms } from "../../model/call-metadata.ts";
+import type { CallMetadata } from "../../model/call-metadata.ts";
 import type { EntityName } from "../../model/ids.ts";
 
 /** First character of a link of a function without state; no function's name can start with it. */
@@ -13,12 +13,12 @@ const holdsNothing = "~";
 export interface AskingTurn {
   readonly name: EntityName;
   readonly isStateless: boolean;
-  readonly request: { readonly terms: Pick<CallTerms, "chain"> };
+  readonly request: { readonly metadata: Pick<CallMetadata, "chain"> };
 }
 
 /** The chain for the calls that it makes. */
 export function chainFrom({ name, isStateless, request }: AskingTurn): readonly string[] {
-  return [...request.terms.chain, isStateless ? `${holdsNothing}${name}` : name];
+  return [...request.metadata.chain, isStateless ? `${holdsNothing}${name}` : name];
 }
 
 /** Whether the turn of this link holds its entity until it is answered. */

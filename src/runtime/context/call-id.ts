@@ -11,12 +11,12 @@ const idBytes = 16;
 
 /** `undefined` for a call that carries nothing by which a second run could be recognized. */
 export function stableCallId({ name, operation, request }: Turn): string | undefined {
-  const { timer, terms } = request;
-  if (operation.isQuery || (timer === undefined && terms.caller === "")) return undefined;
+  const { timer, metadata } = request;
+  if (operation.isQuery || (timer === undefined && metadata.caller === "")) return undefined;
   // Each period of a timer is written by a commit of its own.
   const origin =
     timer === undefined
-      ? ["call", terms.principal, terms.caller, terms.number, terms.path]
+      ? ["call", metadata.principal, metadata.caller, metadata.number, metadata.path]
       : ["timer", timer.id, timer.writer, timer.sequence];
   const text = JSON.stringify([name, operation.name, ...origin]);
   return bytesToHex(sha256(utf8ToBytes(text)).subarray(0, idBytes));

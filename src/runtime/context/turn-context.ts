@@ -31,7 +31,7 @@ import { entityOf } from "./call-chain.ts";
 import { stableCallId } from "./call-id.ts";
 import { compute } from "../../features/compute/compute.ts";
 import { emit, follow, unfollow } from "../../features/events/context.ts";
-import { heardMark, type Heard } from "../../features/events/messages.ts";
+import { heardPrefix, type Heard } from "../../features/events/messages.ts";
 import { clusterMs } from "../../features/expiry/expiry.ts";
 import { outboxSender } from "../outbox/outbox-caller.ts";
 import { schedule, timersOf, whileConnected } from "../../features/timers/schedule.ts";
@@ -283,7 +283,7 @@ export class TurnContext implements HandlerContext<Shape> {
     try {
       const { traceparent } = turn.trace;
       const sent = { functionName, key, operation, input: bytes, trace: traceparent };
-      const { principal } = turn.request.terms;
+      const { principal } = turn.request.metadata;
       turn.draft!.send(principal === "" ? sent : { ...sent, principal });
     } catch (error) {
       turn.passOn(error);
@@ -304,12 +304,12 @@ function checkEnd(member: string, last: unknown, extra: readonly unknown[], advi
 }
 
 function callerOf(turn: Turn, { values }: TurnServices): Caller {
-  const { terms, timer, operation, input } = turn.request;
-  const { caller, chain, outbox, principal } = terms;
+  const { metadata, timer, operation, input } = turn.request;
+  const { caller, chain, outbox, principal } = metadata;
   const behalf = principal === "" ? {} : { principal };
   if (timer !== undefined) return { type: "timer", id: timer.id, at: timer.at, ...behalf };
   // The source of an event, and not its relay.
-  const [source] = operation.startsWith(heardMark) ? (values.decode(input) as Heard) : [];
+  const [source] = operation.startsWith(heardPrefix) ? (values.decode(input) as Heard) : [];
   const asking = source ?? (outbox ? outboxSender(caller) : chain.at(-1));
   return asking === undefined
     ? { type: "client", id: caller, ...behalf }

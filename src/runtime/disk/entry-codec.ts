@@ -13,7 +13,7 @@ import { ReceiverNames, SenderNames } from "../../wire/codecs/link-names.ts";
 import {
   commitIfAny,
   copy,
-  horizonIfAny,
+  watermarkIfAny,
   owners,
   ownersIfAny,
   term,
@@ -29,14 +29,14 @@ const position: Field<Extract<JournalEntry, { readonly type: "position" }>> = {
     to.bytes.varint(value.committed);
     commitIfAny.write(to, value.commit);
     ownersIfAny.write(to, value.owners);
-    horizonIfAny.write(to, value.horizon);
+    watermarkIfAny.write(to, value.watermark);
   },
   read: (from) => ({
     type: "position",
     committed: from.bytes.varint(),
     commit: commitIfAny.read(from),
     owners: ownersIfAny.read(from),
-    horizon: horizonIfAny.read(from),
+    watermark: watermarkIfAny.read(from),
   }),
 };
 

@@ -31,7 +31,7 @@ const progressMs = 2_000;
 const livesMin = 16;
 
 /** Who wrote a disk, and whom to look for. */
-export interface DiskOwner {
+export interface DiskIdentity {
   readonly node: NodeId;
   readonly cluster: string;
   readonly partitionCount: number;
@@ -95,7 +95,7 @@ export class NodeDisk {
   readonly #replays = new Map<PartitionId, Replay<Entity>>();
   /** Partitions that want to know. */
   #asking: PartitionJournal[] = [];
-  #owner: DiskOwner | undefined;
+  #owner: DiskIdentity | undefined;
   #events: DiskEvents | undefined;
   #hasEarlierLife = false;
   #readMs = 0;
@@ -143,7 +143,7 @@ export class NodeDisk {
   }
 
   /** Who wrote what was found, without lives if it is damaged; `undefined` for a new disk. */
-  get owner(): DiskOwner | undefined {
+  get owner(): DiskIdentity | undefined {
     return this.#owner;
   }
 
@@ -172,7 +172,7 @@ export class NodeDisk {
   }
 
   /** No protected call runs that ended before it: in milliseconds of the cluster's time. */
-  get horizon(): number {
+  get watermark(): number {
     let latest = 0;
     for (const { copy } of this.#replays.values()) {
       latest = Math.max(latest, copy?.calls.mark.time ?? 0);
@@ -194,7 +194,7 @@ export class NodeDisk {
    * @throws LatticeError `failed_precondition` for other failures, and for a full disk without an earlier
    *   life, which has nothing to serve
    */
-  async begin(owner: DiskOwner, events: DiskEvents): Promise<void> {
+  async begin(owner: DiskIdentity, events: DiskEvents): Promise<void> {
     this.#events = events;
     this.#owner = owner;
     this.#firstMark = this.#writeOwner();
@@ -255,7 +255,7 @@ export class NodeDisk {
     const found = new Map<PartitionId, PartitionRecords>();
     const outcome = await this.#log.read((partition, bytes, kind) => {
       if (partition === ofNode) {
-        this.#owner = decodeValue(bytes) as unknown as DiskOwner;
+        this.#owner = decodeValue(bytes) as unknown as DiskIdentity;
         return;
       }
       let records = found.get(partition);

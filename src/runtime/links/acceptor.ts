@@ -19,12 +19,12 @@ import { isSecretProblem, secretMissingText } from "../../wire/link-secret-texts
 import type { CallKeys } from "../../wire/codecs/field.ts";
 import { nodeFrameLimits } from "../../wire/codecs/node-codecs.ts";
 import type { HelloMessage, Message, NodeIdentity, RefusedMessage } from "../../wire/messages.ts";
-import { TimerSet } from "../scheduler/scheduler.ts";
+import { Scheduler } from "../scheduler/scheduler.ts";
 import { refusal, refusalOf, refuseAddress, welcomeFor, type LocalIdentity } from "./handshake.ts";
 import type { DuplicateNode } from "./link-events.ts";
 import type { LinkChannel } from "./peer-link.ts";
 
-export interface DoorkeeperOptions {
+export interface AcceptorOptions {
   readonly platform: Platform;
   /** Of the entities called here. */
   readonly keys: CallKeys;
@@ -59,17 +59,17 @@ interface Waiting {
   timer: Timer;
 }
 
-export class Doorkeeper {
-  readonly #options: DoorkeeperOptions;
-  readonly #timers: TimerSet;
+export class Acceptor {
+  readonly #options: AcceptorOptions;
+  readonly #timers: Scheduler;
   readonly #waiting = new Set<Waiting>();
   /** Connections that have not finished the handshake, oldest first. */
   readonly #greeting = new Set<Connection>();
   #closed = false;
 
-  constructor(options: DoorkeeperOptions) {
+  constructor(options: AcceptorOptions) {
     this.#options = options;
-    this.#timers = new TimerSet(options.platform.timers);
+    this.#timers = new Scheduler(options.platform.timers);
   }
 
   /** Connections that have not finished the handshake. */

@@ -22,10 +22,10 @@ import type {
 } from "../../transport/transport.ts";
 import { closeCodes } from "../../wire/close-codes.ts";
 import type { Message, NodeIdentity } from "../../wire/messages.ts";
-import { TimerSet } from "../scheduler/scheduler.ts";
+import { Scheduler } from "../scheduler/scheduler.ts";
 import type { LinkRoom } from "../partitions/outgoing.ts";
 import { Dialler, type DialOutcome } from "./dialler.ts";
-import { Doorkeeper, type DoorkeeperOptions } from "./acceptor.ts";
+import { Acceptor, type AcceptorOptions } from "./acceptor.ts";
 import type { LinkEvents } from "./link-events.ts";
 import { LostLinks } from "./lost-links.ts";
 import { PeerLink, type LinkChannel } from "./peer-link.ts";
@@ -43,7 +43,7 @@ const judgedMs = 2_000;
 const soundLinkMs = 1_000;
 
 export interface LinksOptions extends Pick<
-  DoorkeeperOptions,
+  AcceptorOptions,
   "platform" | "keys" | "hasSecret" | "local" | "judgeHello" | "acceptClient"
 > {
   readonly transport: Transport;
@@ -57,15 +57,15 @@ export class Links {
   readonly #wanted = new Map<NodeId, WantedPeer>();
   readonly #lost = new LostLinks();
   readonly #politeWaits = new Map<NodeId, Timer>();
-  readonly #timers: TimerSet;
+  readonly #timers: Scheduler;
   readonly #dialler: Dialler;
   #judgedUntil = 0;
-  readonly #door: Doorkeeper;
+  readonly #door: Acceptor;
   #closed = false;
 
   constructor(options: LinksOptions) {
     this.#options = options;
-    this.#timers = new TimerSet(options.platform.timers);
+    this.#timers = new Scheduler(options.platform.timers);
     this.#dialler = new Dialler({
       platform: options.platform,
       transport: options.transport,
@@ -74,7 +74,7 @@ export class Links {
         this.#dialled(attempt.address, attempt.kind, outcome);
       },
     });
-    this.#door = new Doorkeeper({
+    this.#door = new Acceptor({
       ...options,
       handlersFor: (peer, kind, channel) => this.#handlersFor(peer, kind, channel),
       admitted: (peer, kind, channel) => {

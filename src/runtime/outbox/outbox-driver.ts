@@ -15,7 +15,7 @@ import type { Confirmed, Moves } from "../turns/ports.ts";
 import type { Registry } from "../registry/registry.ts";
 import type { Turns } from "../turns/turns.ts";
 import { majority } from "../../model/acks.ts";
-import { termsOfSend, type CallTerms } from "../../model/call-metadata.ts";
+import { metadataOfSend, type CallMetadata } from "../../model/call-metadata.ts";
 import { LatticeError } from "../../model/error.ts";
 import { callId, entityName, type EntityName, type PartitionId } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
@@ -41,10 +41,10 @@ const deliveryWaitMs = 10_000;
  * Attempts may end up to so long after the commit that sent the call; later ones need a larger
  * reach of the partition.
  */
-const sendReachMs = 60_000;
+const deliveryWindowMs = 60_000;
 
 /** A later end of attempts is usually committed within this time. */
-const reachCommitMs = 50;
+const extensionCommitMs = 50;
 
 export interface OutboxDriverOptions {
   readonly platform: Platform;
@@ -58,7 +58,7 @@ export interface OutboxDriverOptions {
   /** The cluster's time, in milliseconds since the epoch. */
   readonly clusterNow: () => number;
   readonly events: Announcer;
-  readonly buggify?: Pick<Buggify, "settledMin" | "sendReachMs"> | undefined;
+  readonly buggify?: Pick<Buggify, "settledMin" | "deliveryWindowMs"> | undefined;
 }
 
 type Done = (end: DeliveryEnd) => void;
@@ -67,14 +67,14 @@ export class OutboxDriver {
   readonly #options: OutboxDriverOptions;
   readonly #delivery: OutboxDelivery;
   readonly #settled: SettledSends;
-  readonly #reachMs: number;
+  readonly #deliveryWindowMs: number;
   readonly #timeoutMsMax: number;
   #inheritedCount = 0;
 
   constructor(options: OutboxDriverOptions) {
     this.#options = options;
-    this.#reachMs = options.buggify?.sendReachMs ?? sendReachMs;
-    this.#timeoutMsMax = (options.buggify?.sendReachMs ?? Infinity) / 2;
+    this.#deliveryWindowMs = options.buggify?.deliveryWindowMs ?? deliveryWindowMs;
+    this.#timeoutMsMax = (options.buggify?.deliveryWindowMs ?? Infinity) / 2;
     const { timers, logger } = options.platform;
     this.#settled = new SettledSends({
       ...{ calls: options.caller, timers, logger },
@@ -157,14 +157,18 @@ export class OutboxDriver {
     const replica = partitions.replica(sender.partition);
     const isInherited = entry.writer !== replica?.writer;
     if (isInherited && attempt === 1) this.#inheritedCount += 1;
-    const reach = this.#reachOf(entry, replica?.committedReach);
+    const deliveryDeadline = this.#deliveryDeadlineOf(entry, replica?.committedDeliveryDeadline);
     const now = this.#options.clusterNow();
     const timeoutMs = this.#timeoutOf(entry);
-    if (reach < now + timeoutMs) {
+    if (deliveryDeadline < now + timeoutMs) {
       // Not again while an extension is being committed: each one would make the last wait for more.
-      const isAsked = replica !== undefined && replica.reach >= now + timeoutMs;
-      if (!isAsked) this.#extendReach(sender, now + Math.max(0, timeoutMs - this.#reachMs / 2));
-      done({ retryInMs: reachCommitMs });
+      const isAsked = replica !== undefined && replica.deliveryDeadline >= now + timeoutMs;
+      if (!isAsked)
+        this.#extendDeliveryDeadline(
+          sender,
+          now + Math.max(0, timeoutMs - this.#deliveryWindowMs / 2),
+        );
+      done({ retryInMs: extensionCommitMs });
       return;
     }
     const retryInMs = this.#holdSender(sender, entry);
@@ -173,7 +177,7 @@ export class OutboxDriver {
       return;
     }
     const from = outboxCaller(sender.name, entry.writer);
-    const name = { caller: from, number: entry.number, path: "", endsAt: reach };
+    const name = { caller: from, number: entry.number, path: "", endsAt: deliveryDeadline };
     caller.call(
       {
         functionName: entry.functionName,
@@ -181,7 +185,7 @@ export class OutboxDriver {
         operation: entry.operation,
         isQuery: false,
         input: entry.input,
-        terms: termsOfSend(name, entry, safeguardsOf(entry, replica)),
+        metadata: metadataOfSend(name, entry, safeguardsOf(entry, replica)),
         timeoutMs,
         numbers: { settled: settledBelow(entry, replica?.committedEntity(sender.name)) },
         isRetry: attempt > 1 || isInherited,
@@ -189,7 +193,7 @@ export class OutboxDriver {
       },
       (end) => {
         if (end.type === "failed" && end.lateAt !== undefined)
-          this.#extendReach(sender, end.lateAt);
+          this.#extendDeliveryDeadline(sender, end.lateAt);
         if (end.type === "failed") this.#options.moves.ended(sender.partition, entry);
         done(end.type === "ok" ? undefined : end.error);
       },
@@ -262,11 +266,11 @@ export class OutboxDriver {
     );
   }
 
-  #extendReach({ partition }: SendingEntity, time: number): void {
+  #extendDeliveryDeadline({ partition }: SendingEntity, time: number): void {
     const { partitions, platform } = this.#options;
     const effects = partitions
       .replica(partition)
-      ?.extendReach(Math.ceil(time + this.#reachMs), platform.clock.now());
+      ?.extendDeliveryDeadline(Math.ceil(time + this.#deliveryWindowMs), platform.clock.now());
     if (effects !== undefined) partitions.perform(partition, effects);
   }
 
@@ -280,22 +284,22 @@ export class OutboxDriver {
     if (replica?.serving !== "primary" || copies < majority(owners)) return;
     for (const entry of over) {
       const caller = outboxCaller(sender.name, entry.writer);
-      const until = this.#reachOf(entry, replica.reach);
+      const until = this.#deliveryDeadlineOf(entry, replica.deliveryDeadline);
       const target = entityName(entry.functionName, entry.key);
       this.#settled.note(target, { caller, below: entry.number + 1, until });
     }
   }
 
   /** When attempts must end at the latest. @param reach of its partition */
-  #reachOf({ hybridTime }: OutboxEntry, reach = 0): number {
-    return Math.max(hybridTimeToMs(hybridTime) + this.#reachMs, reach);
+  #deliveryDeadlineOf({ hybridTime }: OutboxEntry, deliveryDeadline = 0): number {
+    return Math.max(hybridTimeToMs(hybridTime) + this.#deliveryWindowMs, deliveryDeadline);
   }
 }
 
 function safeguardsOf(
   { operation }: OutboxEntry,
   replica: Replica<Entity> | undefined,
-): Pick<CallTerms, "acks" | "whenSplit"> {
+): Pick<CallMetadata, "acks" | "whenSplit"> {
   return {
     // The sender forgets the call when its target has it on disk, wherever there are disks.
     acks: replica?.diskState === "works" ? "durable" : undefined,

@@ -6,7 +6,7 @@
 import type { Acks } from "../../model/acks.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { NodeId } from "../../model/ids.ts";
-import type { Mark } from "../../model/log-position.ts";
+import type { LogPosition } from "../../model/log-position.ts";
 import type { HybridTime } from "../../model/time.ts";
 import type { EntityAddress, OpenEntity } from "../turns/entity-address.ts";
 import type { Confirmed, CopyStanding, Release, Store } from "../turns/ports.ts";
@@ -23,7 +23,7 @@ import type { Partitions } from "./partitions.ts";
 
 /** For a copy that is only read. */
 const readOnly = Object.freeze({
-  ...{ writer: 0, usedUp: 0, degraded: false, horizon: 0, copiesMax: 0 },
+  ...{ writer: 0, usedUp: 0, degraded: false, watermark: 0, copiesMax: 0 },
   leadership: {},
 });
 const alone: Release = { type: "ok", copies: 1, synced: false, degraded: false };
@@ -62,7 +62,7 @@ export class EntityStore implements Store {
     return open;
   }
 
-  openCopy(address: EntityAddress, seen: Mark | undefined): OpenEntity | undefined {
+  openCopy(address: EntityAddress, seen: LogPosition | undefined): OpenEntity | undefined {
     const replica = this.#partitions.replica(address.partition);
     if (replica?.reads.canRead(seen) !== true) return undefined;
     const heldBy = replica.reads.readableCopies;
@@ -71,12 +71,12 @@ export class EntityStore implements Store {
     return { ...readOnly, entity, heldBy };
   }
 
-  hasSeen({ partition }: EntityAddress, seen: Mark): boolean {
+  hasSeen({ partition }: EntityAddress, seen: LogPosition): boolean {
     return this.#partitions.replica(partition)?.reads.hasSeen(seen) ?? false;
   }
 
-  markOf({ partition, name }: EntityAddress): Mark | undefined {
-    return this.#partitions.replica(partition)?.reads.markOf(name);
+  logPositionOf({ partition, name }: EntityAddress): LogPosition | undefined {
+    return this.#partitions.replica(partition)?.reads.logPositionOf(name);
   }
 
   standingOf({ partition }: EntityAddress): CopyStanding | undefined {
@@ -154,7 +154,7 @@ export class EntityStore implements Store {
       writer: replica.writer,
       usedUp: replica.usedUp,
       degraded: replica.serving === "degraded",
-      horizon: replica.horizon,
+      watermark: replica.watermark,
       leadership,
       copiesMax: replica.owners?.processes.length ?? 1,
     };

@@ -25,7 +25,7 @@ import { Entity } from "../../state/entity.ts";
 import type { PartitionMessage, ReplicationMessage } from "../../wire/replication-messages.ts";
 import type { Buggify } from "../buggify.ts";
 import type { Serving } from "../calls/call-server.ts";
-import type { Comeback } from "../cluster/restart-recovery.ts";
+import type { RestartRecovery } from "../cluster/restart-recovery.ts";
 import type { Defects } from "../diagnostics/defects.ts";
 import type { NodeDisk } from "../disk/node-disk.ts";
 import { SnapshotFlow } from "./snapshot-flow.ts";
@@ -57,7 +57,7 @@ export interface PartitionsOptions {
   /** Whether a handover that is due may begin; if not, `look` is called when it may. */
   readonly mayHandOver: (partition: PartitionId) => boolean;
   /** What has to wait after a crash of all. */
-  readonly comeback?: () => Comeback | undefined;
+  readonly recovery?: () => RestartRecovery | undefined;
   readonly buggify?: Buggify | undefined;
   /** Where to write down what the copies hold, and what earlier processes wrote. */
   readonly disk?: Pick<NodeDisk, "journalOf" | "restored"> | undefined;
@@ -73,7 +73,7 @@ const answers: ReadonlySet<PartitionMessage["type"]> = new Set(["ack", "need", "
 /** Pause after a replica has failed, because the cause may persist. */
 const failedActPauseMs = 1_000;
 /** What waits for a comeback asks again so often. */
-const comebackPollMs = 100;
+const recoveryPollMs = 100;
 const noNodes: readonly NodeId[] = Object.freeze([]);
 
 export class Partitions implements Serving {
@@ -125,7 +125,7 @@ export class Partitions implements Serving {
     this.#snapshots = new SnapshotFlow({
       clock: platform.clock,
       timers: platform.timers,
-      isHeld: (isWhole) => options.comeback?.()?.holdsCopies(isWhole) === true,
+      isHeld: (isWhole) => options.recovery?.()?.holdsCopies(isWhole) === true,
       underWayMax: buggify?.snapshotsUnderWayMax,
       look: (partition) => this.look(partition),
     });
@@ -140,10 +140,10 @@ export class Partitions implements Serving {
       random: platform.random,
       partitionCount,
       compare: (partition, round) => {
-        if (options.comeback?.()?.isRush === true) return;
+        if (options.recovery?.()?.isRush === true) return;
         if (round === undefined && this.#replicas[partition]?.role !== "primary") return;
         this.#act(partition, (replica) => replica.compareCopies(round));
-        const isOften = buggify?.horizonLagMs !== undefined;
+        const isOften = buggify?.watermarkLagMs !== undefined;
         if (round !== undefined || isOften) this.#forget(partition);
       },
     });
@@ -449,33 +449,33 @@ export class Partitions implements Serving {
     const time = clusterTime();
     const keptMs = isTight(partition) ? 0 : (buggify?.tombstoneMs ?? tombstoneMs);
     const deletedBefore = (time - keptMs) * hybridTicksPerMs;
-    const lagMs = buggify?.horizonLagMs ?? limits.horizonLagMs;
+    const lagMs = buggify?.watermarkLagMs ?? limits.watermarkLagMs;
     const what = { deletedBefore, endedBefore: Math.floor(time - lagMs), isBusy };
     this.#act(partition, (replica, now) => replica.forget(what, now));
     this.#act(partition, (replica) => replica.rest(isBusy));
   }
 
   #tick(partition: PartitionId): void {
-    if (this.#options.comeback?.()?.holdsTicks(this.isPrimary(partition)) === true) {
+    if (this.#options.recovery?.()?.holdsTicks(this.isPrimary(partition)) === true) {
       // The same time for all, so that they share a timer.
-      this.#ticks.note(partition, (Math.floor(this.#now() / comebackPollMs) + 1) * comebackPollMs);
+      this.#ticks.note(partition, (Math.floor(this.#now() / recoveryPollMs) + 1) * recoveryPollMs);
     } else this.#act(partition, (replica, now) => replica.tick(now));
   }
 
   #mayStand(partition: PartitionId): boolean {
-    const comeback = this.#options.comeback?.();
-    if (comeback?.isGathering === true) {
+    const recovery = this.#options.recovery?.();
+    if (recovery?.isGathering === true) {
       this.#lookWhenGathered();
       return false;
     }
     // Turns go by the table, and a sweep is about to tell the new one.
-    return comeback?.isRush !== true || this.#told[partition] === this.#placement;
+    return recovery?.isRush !== true || this.#told[partition] === this.#placement;
   }
 
   #lookWhenGathered(): void {
-    this.#gatherTimer ??= this.#options.platform.timers.after(comebackPollMs, () => {
+    this.#gatherTimer ??= this.#options.platform.timers.after(recoveryPollMs, () => {
       this.#gatherTimer = undefined;
-      if (this.#options.comeback?.()?.isGathering === true) this.#lookWhenGathered();
+      if (this.#options.recovery?.()?.isGathering === true) this.#lookWhenGathered();
       else this.#sweep.start();
     });
   }

@@ -15,7 +15,7 @@ const sliceCount = 4;
 /** Before each slice. */
 const pauseMs = 2;
 
-export interface InheritanceOptions {
+export interface TakeoverScanOptions {
   /** Closed when the node stops. */
   readonly timers: Pick<Timers, "after">;
   readonly defects: Defects;
@@ -28,12 +28,12 @@ interface Heir {
   entityChanged(partition: PartitionId, entity: Entity): void;
 }
 
-export class Inheritance {
-  readonly #options: InheritanceOptions;
+export class TakeoverScan {
+  readonly #options: TakeoverScanOptions;
   readonly #waiting = new Set<PartitionId>();
   #isDue = false;
 
-  constructor(options: InheritanceOptions) {
+  constructor(options: TakeoverScanOptions) {
     this.#options = options;
   }
 

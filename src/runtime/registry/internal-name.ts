@@ -1,6 +1,6 @@
 /** First character of the names of internal operations; no handler's name can start with it. */
-const internalMark = "(".charCodeAt(0);
+const internalPrefix = "(".charCodeAt(0);
 
 export function isInternalName(operation: string): boolean {
-  return operation.charCodeAt(0) === internalMark;
+  return operation.charCodeAt(0) === internalPrefix;
 }

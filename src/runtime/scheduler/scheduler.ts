@@ -4,7 +4,7 @@ import type { Timer, Timers } from "../../platform/platform.ts";
  * Timers that are cancelled together: a stopped node must leave none behind, or the process would
  * not exit.
  */
-export class TimerSet {
+export class Scheduler {
   readonly #timers: Timers;
   readonly #running = new Set<Timer>();
   #isClosed = false;

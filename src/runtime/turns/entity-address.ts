@@ -37,7 +37,7 @@ export interface OpenEntity {
   readonly usedUp: number;
   readonly degraded: boolean;
   /** Protected calls that end before it do not run: in milliseconds of the cluster's time. */
-  readonly horizon: number;
+  readonly watermark: number;
   /** For a copy that can only be read: the owners that hold it. */
   readonly heldBy?: number;
   /** How many copies a change can get at most: the size of the owner set; 1 when degraded. */

@@ -3,10 +3,10 @@
  * routing; tests implement them over a single in-memory entity table.
  */
 import type { Acks } from "../../model/acks.ts";
-import type { CallTerms } from "../../model/call-metadata.ts";
+import type { CallMetadata } from "../../model/call-metadata.ts";
 import type { NodeId, PartitionId } from "../../model/ids.ts";
 import type { LatticeError } from "../../model/error.ts";
-import type { Mark, SeenMark } from "../../model/log-position.ts";
+import type { LogPosition, SeenPosition } from "../../model/log-position.ts";
 import type { HybridTime } from "../../model/time.ts";
 import type { StateCommit } from "../../state/commit.ts";
 import type { EntityAddress, OpenEntity } from "./entity-address.ts";
@@ -22,11 +22,11 @@ export interface Store {
    * The known-committed state, for a query that any owner can answer; `undefined` if this node
    * leads the entity or has no usable copy as new as `seen`.
    */
-  openCopy(address: EntityAddress, seen: Mark | undefined): OpenEntity | undefined;
+  openCopy(address: EntityAddress, seen: LogPosition | undefined): OpenEntity | undefined;
   /** Whether what `open` gives is as new as `seen`. */
-  hasSeen(address: EntityAddress, seen: Mark): boolean;
+  hasSeen(address: EntityAddress, seen: LogPosition): boolean;
   /** The mark of a caller that has been shown the newest state of the entity. */
-  markOf(address: EntityAddress): Mark | undefined;
+  logPositionOf(address: EntityAddress): LogPosition | undefined;
   /** The position of the copy, for a query whose answer is compared with those of other owners. */
   standingOf(address: EntityAddress): CopyStanding | undefined;
   /**
@@ -61,9 +61,9 @@ export interface Store {
 /** Two places in the stream of a copy. */
 export interface CopyStanding {
   /** Everything up to here is shown. */
-  readonly shown: Mark;
+  readonly shown: LogPosition;
   /** Where the newest owner set was set: equal for equal sets. */
-  readonly ownersSetAt: Mark;
+  readonly ownersSetAt: LogPosition;
 }
 
 /** Something that waits for replication. */
@@ -120,13 +120,13 @@ export interface AskRequest {
   /** Encoded; empty for none. */
   readonly input: Uint8Array;
   /** Named by the asking call and the path below it: the same whenever the turn runs. */
-  readonly terms: CallTerms;
+  readonly metadata: CallMetadata;
   /** The caller of the root call has the answers to all its calls below this number. */
   readonly settled: number;
   readonly timeoutMs: number;
   readonly signal: AbortSignal | undefined;
   /** Told what it was shown; `undefined` for a call in no session. */
-  readonly noteSeen: ((seen: readonly SeenMark[]) => void) | undefined;
+  readonly noteSeen: ((seen: readonly SeenPosition[]) => void) | undefined;
 }
 
 /** Runs functions of modules beside the event loop. */
@@ -160,7 +160,7 @@ export type TurnOutcome =
       readonly degraded: boolean;
       readonly fromDedupe: boolean;
       /** For a call in a session: what it and the calls it made were shown. */
-      readonly seen: readonly SeenMark[];
+      readonly seen: readonly SeenPosition[];
     }
   | { readonly type: "failed"; readonly error: LatticeError }
   /** Nothing happened; the caller may agree to degraded service and send again. */

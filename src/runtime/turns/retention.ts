@@ -1,5 +1,5 @@
 /** How long an entity remembers that a call ran: as long as the call may be repeated. */
-import type { CallTerms } from "../../model/call-metadata.ts";
+import type { CallMetadata } from "../../model/call-metadata.ts";
 import { outboxSender } from "../outbox/outbox-caller.ts";
 
 /**
@@ -15,7 +15,7 @@ export const idempotencyKeyMs = 10 * 60 * 1_000;
 export const untoldSendMs = 24 * 60 * 60 * 1_000;
 
 /** Until when the call may be repeated, in milliseconds of the cluster's time. */
-export function comesUntil({ caller, number, path, endsAt, outbox }: CallTerms): number {
+export function comesUntil({ caller, number, path, endsAt, outbox }: CallMetadata): number {
   if (outbox) return endsAt + untoldSendMs;
   // Calls made on behalf of an outbox call are repeated with it.
   const isLasting = number === 0 || (path !== "" && outboxSender(caller) !== undefined);

@@ -1,9 +1,9 @@
 /** The rules for turns that run in a session, or as a linearizable read. */
-import type { SeenMark } from "../../model/log-position.ts";
+import type { SeenPosition } from "../../model/log-position.ts";
 import type { Turn } from "./turn.ts";
 import type { TurnServices } from "./turn-services.ts";
 
-const nothingSeen: readonly SeenMark[] = Object.freeze([]);
+const nothingSeen: readonly SeenPosition[] = Object.freeze([]);
 
 /**
  * Whether an answer without a commit needs proof that this node still led when the call arrived.
@@ -11,7 +11,7 @@ const nothingSeen: readonly SeenMark[] = Object.freeze([]);
  * the partition.
  */
 export function mustBeFresh({ request, operation }: Turn): boolean {
-  const { readFrom, inSession, chain } = request.terms;
+  const { readFrom, inSession, chain } = request.metadata;
   if (readFrom === "linearizable" && operation.isQuery) return true;
   return inSession && chain.length > 0;
 }
@@ -22,7 +22,7 @@ export function mustBeFresh({ request, operation }: Turn): boolean {
  */
 export function noteStanding(turn: Turn, { store }: TurnServices): void {
   const { request, operation } = turn;
-  if (operation.isQuery && request.terms.readFrom === 1)
+  if (operation.isQuery && request.metadata.readFrom === 1)
     turn.standing = store.standingOf(request.address);
 }
 
@@ -30,7 +30,7 @@ export function noteStanding(turn: Turn, { store }: TurnServices): void {
  * What the answer shows, for the session of the call. An answer that is compared with those of
  * other owners starts with the position of its copy, and that of its owner set.
  */
-export function seenBy(turn: Turn, services: TurnServices): readonly SeenMark[] {
+export function seenBy(turn: Turn, services: TurnServices): readonly SeenPosition[] {
   const { standing } = turn;
   if (standing === undefined) return seenInSession(turn, services);
   const { partition } = turn.request.address;
@@ -41,10 +41,10 @@ export function seenBy(turn: Turn, services: TurnServices): readonly SeenMark[] 
   ];
 }
 
-function seenInSession(turn: Turn, { store }: TurnServices): readonly SeenMark[] {
-  const { address, terms } = turn.request;
-  if (!terms.inSession) return nothingSeen;
-  const mark = store.markOf(address);
+function seenInSession(turn: Turn, { store }: TurnServices): readonly SeenPosition[] {
+  const { address, metadata } = turn.request;
+  if (!metadata.inSession) return nothingSeen;
+  const mark = store.logPositionOf(address);
   if (mark === undefined) return turn.seenByAsks;
   return [{ partition: address.partition, mark }, ...turn.seenByAsks];
 }

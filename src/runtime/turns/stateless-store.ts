@@ -18,7 +18,7 @@ export class StatelessStore implements Store {
     writer: 1,
     usedUp: 0,
     degraded: false,
-    horizon: 0,
+    watermark: 0,
     copiesMax: Infinity,
     leadership: {},
   };
@@ -52,7 +52,7 @@ export class StatelessStore implements Store {
     return true;
   }
 
-  markOf(): undefined {
+  logPositionOf(): undefined {
     return undefined;
   }
 

@@ -237,7 +237,7 @@ export function migrationFailed(
   exposeErrors: boolean,
 ): LatticeError {
   const { request, operation } = turn;
-  const isKept = request.terms.outbox || request.timer !== undefined;
+  const isKept = request.metadata.outbox || request.timer !== undefined;
   const { version } = operation.function.settings;
   const steps = `from version ${String(from)} to ${String(version)}`;
   const why = DataError.is(thrown) ? thrown.problem : messageOf(thrown);

@@ -1,6 +1,6 @@
 /** One call as it reaches the functions of this node, and the handle that its sender keeps. */
-import { plainTerms, type CallTerms } from "../../model/call-metadata.ts";
-import type { Mark } from "../../model/log-position.ts";
+import { plainMetadata, type CallMetadata } from "../../model/call-metadata.ts";
+import type { LogPosition } from "../../model/log-position.ts";
 import type { EntityTimer } from "../../state/envelope/timers.ts";
 import type { EntityAddress } from "./entity-address.ts";
 import type { TurnOutcome } from "./ports.ts";
@@ -11,7 +11,7 @@ export interface TurnRequest {
   readonly operation: string;
   /** Encoded; empty for none. Decoded only when the turn starts. */
   readonly input: Uint8Array;
-  readonly terms: CallTerms;
+  readonly metadata: CallMetadata;
   /** Below this number the caller has the answers to all its calls of this entity. */
   readonly received: number;
   /** Below this number the caller has the answers to all its calls, whatever they called. */
@@ -21,7 +21,7 @@ export interface TurnRequest {
   /** The caller agreed to degraded service. */
   readonly degradedAllowed: boolean;
   /** The newest that its session has seen of the partition, if it knows of any. */
-  readonly seen: Mark | undefined;
+  readonly seen: LogPosition | undefined;
   /** The due timer that started the turn, which removes it. */
   readonly timer: EntityTimer | undefined;
   /** When it came here, in milliseconds of the monotonic clock. */
@@ -47,7 +47,7 @@ export interface OwnTurn extends Pick<
 > {
   readonly timer?: TurnRequest["timer"];
   /** @default those of nobody, or of whoever set the timer */
-  readonly terms?: CallTerms;
+  readonly metadata?: CallMetadata;
   /** @default false */
   readonly degradedAllowed?: boolean;
 }
@@ -58,9 +58,9 @@ export function ownTurn({
   operation,
   input,
   timer,
-  terms = timer?.principal === undefined
-    ? plainTerms
-    : { ...plainTerms, principal: timer.principal },
+  metadata = timer?.principal === undefined
+    ? plainMetadata
+    : { ...plainMetadata, principal: timer.principal },
   degradedAllowed = false,
   arrivedAt,
   deadlineAt,
@@ -70,7 +70,7 @@ export function ownTurn({
     address,
     operation,
     input,
-    terms,
+    metadata,
     received: 0,
     settled: 0,
     retry: false,

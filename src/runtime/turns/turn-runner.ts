@@ -191,22 +191,22 @@ export class TurnRunner {
   /** Answers a call that has run before, or that must not run. */
   #hasAnswer(turn: Turn, open: OpenEntity, now: HybridTime): boolean {
     const { request } = turn;
-    const { operation, input, terms } = request;
-    const known = open.entity.dedupe.lookup(dedupeName(turn), terms, request);
+    const { operation, input, metadata } = request;
+    const known = open.entity.dedupe.lookup(dedupeName(turn), metadata, request);
     if (known.type === "forgotten") {
       // An outbox sends in order, so below its highest number everything has taken effect.
-      if (terms.outbox) this.#answer(turn, okOutcome(noBytes));
+      if (metadata.outbox) this.#answer(turn, okOutcome(noBytes));
       else this.#ends.settle(turn, failed(failures.answeredLongAgo(turn)));
       return true;
     }
     if (known.type === "hit") {
-      if (known.digest === callDigest(operation, input, terms.principal))
+      if (known.digest === callDigest(operation, input, metadata.principal))
         this.#answer(turn, known.outcome);
       else this.#ends.settle(turn, failed(failures.numberReused(turn)));
       return true;
     }
-    if (terms.endsAt < open.horizon) {
-      const time = Math.max(hybridTimeToMs(now), open.horizon + limits.horizonLagMs);
+    if (metadata.endsAt < open.watermark) {
+      const time = Math.max(hybridTimeToMs(now), open.watermark + limits.watermarkLagMs);
       this.#ends.settle(turn, { type: "late", time });
       return true;
     }
@@ -235,7 +235,9 @@ export class TurnRunner {
     const { operation } = turn;
     if (turn.request.timer !== undefined) takeTimer(turn, clusterMs(this.#services));
     if (operation.isInternal) return operation.run(turn.draft, turn);
-    const bytes = turn.request.terms.outbox ? eventInput(turn, this.#services) : turn.request.input;
+    const bytes = turn.request.metadata.outbox
+      ? eventInput(turn, this.#services)
+      : turn.request.input;
     if (bytes === undefined) return undefined;
     const context = new TurnContext(turn, this.#services);
     const input = this.#input(turn, bytes);
@@ -281,7 +283,7 @@ export class TurnRunner {
       if (ttlMs !== undefined) draft.keepUntil(Math.ceil(clusterMs(this.#services) + ttlMs));
       if (turn.isProtected) {
         // The answer to an outbox carries no value, so none is kept for its retries.
-        const kept = turn.request.terms.outbox ? noBytes : value;
+        const kept = turn.request.metadata.outbox ? noBytes : value;
         draft.recordResult(recordOf(turn, okOutcome(kept, turn.seenByAsks)));
       }
       if (draft.usesFeed) pump(turn, this.#services);
@@ -407,7 +409,7 @@ export class TurnRunner {
   #commitAcks(turn: Turn): Acks {
     const { store, settings } = this.#services;
     const { acks, operation, request } = turn;
-    const isModest = acks === "durable" && (operation.isQuery || request.terms.outbox);
+    const isModest = acks === "durable" && (operation.isQuery || request.metadata.outbox);
     return isModest && !store.writesDisks(request.address) ? settings.acksDefault : acks;
   }
 
@@ -463,7 +465,7 @@ const unconfirmed =
 /** The state that this node leads, or a follower's copy for a query that any owner can answer. */
 function openFor(turn: Turn, { store }: TurnServices): OpenEntity | undefined {
   const { address, seen } = turn.request;
-  const { readFrom } = turn.request.terms;
+  const { readFrom } = turn.request.metadata;
   const isAnywhere = readFrom === "any" || readFrom === 1;
   if (!isAnywhere || !turn.operation.isQuery) return store.open(address);
   return store.openCopy(address, seen) ?? store.open(address);
@@ -479,7 +481,7 @@ function refusalTo(turn: Turn, open: OpenEntity, services: TurnServices): TurnOu
     return failed(failures.behindSession(turn));
   }
   if (operation.isQuery) return undefined;
-  if (turn.acks === "durable" && !request.terms.outbox) {
+  if (turn.acks === "durable" && !request.metadata.outbox) {
     return services.store.writesDisks(address) ? undefined : failed(failures.tooFewDisks(turn));
   }
   const { settings } = operation.function;
@@ -489,13 +491,13 @@ function refusalTo(turn: Turn, open: OpenEntity, services: TurnServices): TurnOu
 
 function degradedRefusal(turn: Turn): TurnOutcome | undefined {
   const { request, operation } = turn;
-  const { readFrom, inSession } = request.terms;
+  const { readFrom, inSession } = request.metadata;
   if (turn.isOwn || readFrom === 1) return failed(failures.notServed(turn));
   if (inSession) return failed(failures.degradedInSession(turn));
   if (turn.acks === "durable" && !operation.isQuery) return failed(failures.splitRefused(turn));
   const isLinearizable = operation.isQuery && readFrom === "linearizable";
   if (isLinearizable) return failed(failures.unconfirmable(turn));
-  if (whenSplitFor(request.terms, operation.function.settings.whenSplit) === "refuse") {
+  if (whenSplitFor(request.metadata, operation.function.settings.whenSplit) === "refuse") {
     return failed(failures.splitRefused(turn));
   }
   return turn.isProtected && !request.degradedAllowed ? failures.degradedOffered : undefined;
@@ -555,11 +557,11 @@ function refusalOf(turn: Turn, error: unknown): unknown {
 
 function recordOf(turn: Turn, outcome: Outcome): Parameters<Draft["recordResult"]>[0] {
   const { request } = turn;
-  const { received, settled, operation, input, terms } = request;
-  const { number, path } = terms;
+  const { received, settled, operation, input, metadata } = request;
+  const { number, path } = metadata;
   const caller = dedupeName(turn);
-  const digest = callDigest(operation, input, terms.principal);
-  const until = comesUntil(terms);
+  const digest = callDigest(operation, input, metadata.principal);
+  const until = comesUntil(metadata);
   return { caller, number, path, received, settled, until, digest, outcome };
 }
 
@@ -568,7 +570,7 @@ function recordOf(turn: Turn, outcome: Outcome): Parameters<Draft["recordResult"
  * principal has its own.
  */
 function dedupeName({ request }: Turn): string {
-  const { caller, number, principal } = request.terms;
+  const { caller, number, principal } = request.metadata;
   if (number !== 0) return caller;
   return principal === "" ? `=${caller}` : `=${principal}\n${caller}`;
 }

@@ -37,10 +37,10 @@ export class RecordedSpan {
   /** Its wait for copies. */
   #copies: Span | undefined;
 
-  constructor(tracer: Tracer, { address, operation, terms }: TurnRequest) {
+  constructor(tracer: Tracer, { address, operation, metadata }: TurnRequest) {
     const { functionName, key } = address;
     this.#tracer = tracer;
-    this.#span = tracer.begin(spanOf({ functionName, key, operation }, "server", terms.trace));
+    this.#span = tracer.begin(spanOf({ functionName, key, operation }, "server", metadata.trace));
     const { traceparent } = this.#span;
     const ids = { traceId: traceIdOf(traceparent), spanId: spanIdOf(traceparent) };
     this.trace = Object.freeze({ ...ids, traceparent });

@@ -13,7 +13,7 @@ import type { Trace } from "../../definition/contexts.ts";
 import { callId, type EntityName } from "../../model/ids.ts";
 import { LatticeError } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
-import { newestMarks, type SeenMark } from "../../model/log-position.ts";
+import { newestPositions, type SeenPosition } from "../../model/log-position.ts";
 import { traceIdOf } from "../../model/traceparent.ts";
 import { notInWheel } from "../../platform/deadline-wheel.ts";
 import type { WheelEntry } from "../../platform/deadline-wheel.ts";
@@ -99,16 +99,16 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
   constructor(
     request: TurnRequest,
     operation: RegisteredOperation,
-    terms: { readonly deadlineAt: number; readonly acks: Acks },
+    metadata: { readonly deadlineAt: number; readonly acks: Acks },
     watcher: TurnWatcher,
   ) {
     this.request = request;
     this.operation = operation;
-    this.deadlineAt = terms.deadlineAt;
-    this.acks = terms.acks;
+    this.deadlineAt = metadata.deadlineAt;
+    this.acks = metadata.acks;
     this.#watcher = watcher;
-    this.ageTime = request.terms.ageTime;
-    this.ageId = request.terms.ageId;
+    this.ageTime = request.metadata.ageTime;
+    this.ageId = request.metadata.ageId;
   }
 
   get name(): EntityName {
@@ -117,7 +117,7 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
 
   /** Called by another turn, which holds its entity meanwhile. */
   get isNested(): boolean {
-    const { chain } = this.request.terms;
+    const { chain } = this.request.metadata;
     return chain.length > 0 && chain.some(isHeld);
   }
 
@@ -139,7 +139,7 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
 
   /** Must not take effect twice. */
   get isProtected(): boolean {
-    return this.request.terms.caller !== "" && !this.operation.isQuery && !this.isStateless;
+    return this.request.metadata.caller !== "" && !this.operation.isQuery && !this.isStateless;
   }
 
   get signal(): AbortSignal {
@@ -151,7 +151,7 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
   /** Its own span, below its caller's. Made when something asks for it: most turns never have one. */
   get trace(): Trace {
     const extras = this.#open();
-    extras.trace ??= this.#watcher.spanBelow(this.request.terms.trace);
+    extras.trace ??= this.#watcher.spanBelow(this.request.metadata.trace);
     return extras.trace;
   }
 
@@ -170,12 +170,12 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
   get traceIdIfAny(): string {
     const made = this.#extras?.trace;
     if (made !== undefined) return made.traceId;
-    return this.request.terms.trace === "" ? "" : traceIdOf(this.request.terms.trace);
+    return this.request.metadata.trace === "" ? "" : traceIdOf(this.request.metadata.trace);
   }
 
   /** Identifies the call in log lines and errors; an unprotected call uses the id of its span. */
   get callId(): string {
-    const { caller, number, path } = this.request.terms;
+    const { caller, number, path } = this.request.metadata;
     return caller === "" ? this.trace.spanId : callId(caller, number, path);
   }
 
@@ -277,16 +277,16 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
   }
 
   /** What the calls that it made were shown. */
-  get seenByAsks(): readonly SeenMark[] {
+  get seenByAsks(): readonly SeenPosition[] {
     return this.#extras?.seen ?? nothingSeen;
   }
 
-  noteSeen(seen: readonly SeenMark[]): void {
+  noteSeen(seen: readonly SeenPosition[]): void {
     if (seen.length === 0) return;
     const extras = this.#open();
-    extras.seen = newestMarks([...(extras.seen ?? nothingSeen), ...seen]).slice(
+    extras.seen = newestPositions([...(extras.seen ?? nothingSeen), ...seen]).slice(
       0,
-      limits.seenMarksMax - 3,
+      limits.seenPositionsMax - 3,
     );
   }
 
@@ -386,12 +386,12 @@ class TurnExtras {
   afterCommit: (() => void | Promise<void>)[] | undefined = undefined;
   endedBecause: LatticeError | undefined = undefined;
   isAfterExpiry = false;
-  seen: readonly SeenMark[] | undefined = undefined;
+  seen: readonly SeenPosition[] | undefined = undefined;
   trace: Trace | undefined = undefined;
   span: RecordedSpan | undefined = undefined;
 }
 
 const nothingToRun: readonly (() => void)[] = [];
-const nothingSeen: readonly SeenMark[] = [];
+const nothingSeen: readonly SeenPosition[] = [];
 /** Calls of `ctx.afterCommit` in one run. */
 export const afterCommitMax = 256;

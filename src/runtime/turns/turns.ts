@@ -120,7 +120,7 @@ export class Turns implements TurnWatcher, TurnEnds {
       operation = this.#operationOf(request);
     } catch (error) {
       if (!(error instanceof LatticeError)) throw error;
-      const { caller, number, path } = request.terms;
+      const { caller, number, path } = request.metadata;
       request.settle(failed(caller === "" ? error : ofCall(error, callId(caller, number, path))));
       return alreadyOver;
     }
@@ -138,11 +138,11 @@ export class Turns implements TurnWatcher, TurnEnds {
 
   #turnOf(request: TurnRequest, operation: RegisteredOperation): Turn {
     const { settings } = operation.function;
-    const terms = {
+    const metadata = {
       deadlineAt: deadlineOf(request, settings.deadlineMs),
-      acks: acksFor(request.terms, settings.acks ?? this.#services.settings.acksDefault),
+      acks: acksFor(request.metadata, settings.acks ?? this.#services.settings.acksDefault),
     };
-    return new Turn(request, operation, terms, this);
+    return new Turn(request, operation, metadata, this);
   }
 
   #enlist(turn: Turn): void {
@@ -173,8 +173,8 @@ export class Turns implements TurnWatcher, TurnEnds {
       deadlineAt: Infinity,
       settle: done,
     });
-    const terms = { deadlineAt: Infinity, acks: settings.acksDefault };
-    const turn = new Turn(request, operation, terms, this);
+    const metadata = { deadlineAt: Infinity, acks: settings.acksDefault };
+    const turn = new Turn(request, operation, metadata, this);
     this.#inFlightCount += 1;
     if (this.#isStopped) this.settle(turn, failed(failures.stopped(turn)));
     else this.#arrive(turn);
@@ -283,7 +283,7 @@ export class Turns implements TurnWatcher, TurnEnds {
   }
 
   #admission(turn: Turn): LatticeError | undefined {
-    const { chain } = turn.request.terms;
+    const { chain } = turn.request.metadata;
     if (this.#isStopped) return failures.stopped(turn);
     if (this.#inFlightCount >= limits.callsPerNodeMax) return failures.nodeOverloaded(turn);
     if (turn.deadlineAt <= turn.request.arrivedAt) return failures.expired(turn);
@@ -493,8 +493,8 @@ export class Turns implements TurnWatcher, TurnEnds {
 }
 
 /** Nobody waits for a sent call or a timer: it is made again until it is answered. */
-function isUnattended({ terms, timer }: TurnRequest): boolean {
-  return terms.outbox || timer !== undefined;
+function isUnattended({ metadata, timer }: TurnRequest): boolean {
+  return metadata.outbox || timer !== undefined;
 }
 
 /**

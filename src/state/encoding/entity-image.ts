@@ -36,7 +36,7 @@ const output = new ByteWriter(8 * 1024);
 /** Bits that state which parts of the past are present. */
 const pastBits = { stays: 1, left: 2 } as const;
 
-/** @param hashAt for a hash: the horizon below which calls do not come again */
+/** @param hashAt for a hash: the watermark below which calls do not come again */
 export function writeImage(parts: StoredParts, hashAt?: number): Uint8Array {
   const canonical = hashAt !== undefined;
   const writer = output;

@@ -6,7 +6,7 @@ import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
 import { errorCodes } from "../../model/error.ts";
 import type { ErrorCode } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
-import type { SeenMark } from "../../model/log-position.ts";
+import type { SeenPosition } from "../../model/log-position.ts";
 import type { Value } from "../../model/value.ts";
 import { malformed } from "./damage.ts";
 import type { Outcome } from "../envelope/outcome.ts";
@@ -119,7 +119,7 @@ export function readOutcome(reader: ByteReader): Outcome {
   return { type: "failed", code, message: readString(reader), data: readBytes(reader) };
 }
 
-function writeMarks(writer: ByteWriter, seen: readonly SeenMark[]): void {
+function writeMarks(writer: ByteWriter, seen: readonly SeenPosition[]): void {
   writer.varint(seen.length);
   for (const { partition, mark } of seen) {
     writer.varint(partition);
@@ -129,9 +129,9 @@ function writeMarks(writer: ByteWriter, seen: readonly SeenMark[]): void {
   }
 }
 
-function readMarks(reader: ByteReader): SeenMark[] {
+function readMarks(reader: ByteReader): SeenPosition[] {
   const count = reader.varint();
-  if (count === 0 || count > limits.seenMarksMax) malformed("has a wrong number of marks");
+  if (count === 0 || count > limits.seenPositionsMax) malformed("has a wrong number of marks");
   return Array.from({ length: count }, () => ({
     partition: reader.varint(),
     mark: {

@@ -88,11 +88,11 @@ export class CallerRecords implements Settled {
   }
 
   /**
-   * Drops records of calls that cannot be repeated. @param horizon calls that ended before it do
+   * Drops records of calls that cannot be repeated. @param watermark calls that ended before it do
    * not run
    */
-  expire(horizon: number): void {
-    this.#keep((record) => record.until >= horizon);
+  expire(watermark: number): void {
+    this.#keep((record) => record.until >= watermark);
   }
 
   #keep(isWanted: (record: CallRecord) => boolean): void {

@@ -4,7 +4,7 @@
  * replicated with the state that it protects, and only commits add to it.
  *
  * A record can go once its call cannot be repeated: the caller has confirmed the answer, or the
- * call's end is below the partition's horizon (`replication/README.md`). Copies may remove such a
+ * call's end is below the partition's watermark (`replication/README.md`). Copies may remove such a
  * record late and at different times; until then it is ignored.
  *
  * Most entities remember only the last call of one caller. This *lone* record is stored in the
@@ -43,7 +43,7 @@ export class DedupeTable {
   /** Owner mark for changes in place; `nobody` while a clone shares the records. */
   #owner: Owner = nobody;
   #bytes = 0;
-  /** Below this horizon hardly anything would expire, so nothing is checked. */
+  /** Below this watermark hardly anything would expire, so nothing is checked. */
   #expireAt = 0;
   /** The lone record; none without a caller. */
   #caller: string | undefined = undefined;
@@ -118,20 +118,20 @@ export class DedupeTable {
   }
 
   /**
-   * Drops records of calls that cannot be repeated. @param horizon calls that ended before it do
+   * Drops records of calls that cannot be repeated. @param watermark calls that ended before it do
    * not run
    */
-  expire(horizon: number): void {
+  expire(watermark: number): void {
     if (this.#callers === undefined) {
-      if (this.#caller !== undefined && this.#until < horizon) this.#clear();
+      if (this.#caller !== undefined && this.#until < watermark) this.#clear();
       return;
     }
-    if (horizon <= this.#expireAt) return;
+    if (watermark <= this.#expireAt) return;
     const sample: number[] = [];
     const step = Math.ceil(this.#callers.size / sampleSize);
     let place = 0;
     for (const [caller, records] of [...this.#callers]) {
-      if (records.until < horizon) {
+      if (records.until < watermark) {
         this.#ownCallers().delete(caller);
         this.#bytes -= records.bytes;
         continue;
@@ -142,7 +142,7 @@ export class DedupeTable {
       if (records.count === 1) continue;
       const before = records.bytes;
       const own = this.#own(caller, records);
-      own.expire(horizon);
+      own.expire(watermark);
       this.#bytes += own.bytes - before;
     }
     this.#expireAt = sample.sort((a, b) => a - b)[Math.floor(sample.length / 8)] ?? 0;
@@ -150,9 +150,9 @@ export class DedupeTable {
   }
 
   /** Whether none of its calls can be repeated. */
-  isOver(horizon: number): boolean {
-    if (this.#callers === undefined) return this.#caller === undefined || this.#until < horizon;
-    for (const { until } of this.#callers.values()) if (until >= horizon) return false;
+  isOver(watermark: number): boolean {
+    if (this.#callers === undefined) return this.#caller === undefined || this.#until < watermark;
+    for (const { until } of this.#callers.values()) if (until >= watermark) return false;
     return true;
   }
 
@@ -184,14 +184,14 @@ export class DedupeTable {
     return copy;
   }
 
-  /** The records that still count, by caller and call. @param horizon see `expire` */
-  records(horizon = 0): CallRecord[] {
+  /** The records that still count, by caller and call. @param watermark see `expire` */
+  records(watermark = 0): CallRecord[] {
     if (this.#callers === undefined) {
-      const isLive = this.#caller !== undefined && this.#until >= horizon;
+      const isLive = this.#caller !== undefined && this.#until >= watermark;
       return isLive ? [this.#lone()] : [];
     }
     const records = [...this.#callers.values()].flatMap((caller) => caller.records);
-    return records.filter(({ until }) => until >= horizon).sort(compareRecords);
+    return records.filter(({ until }) => until >= watermark).sort(compareRecords);
   }
 
   /** Whether this call can replace the lone record, because it settles it. */

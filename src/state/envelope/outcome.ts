@@ -3,14 +3,14 @@ import { emptyBytes } from "../../codec/byte-reader.ts";
 import { hash53 } from "../../codec/hash53.ts";
 import { sharedEncoding } from "../../codec/value-bytes.ts";
 import type { ErrorCode } from "../../model/error.ts";
-import type { SeenMark } from "../../model/log-position.ts";
+import type { SeenPosition } from "../../model/log-position.ts";
 
 export type Outcome =
   /**
    * `value`: the encoded result, empty for `undefined`. `seen`: what the asks of a session's call were
    * shown, if it made any; a retry does not ask again, and its session has to learn that too.
    */
-  | { readonly type: "ok"; readonly value: Uint8Array; readonly seen?: readonly SeenMark[] }
+  | { readonly type: "ok"; readonly value: Uint8Array; readonly seen?: readonly SeenPosition[] }
   /** `data`: the encoded data of `ctx.fail`, empty for none. */
   | {
       readonly type: "failed";
@@ -19,7 +19,7 @@ export type Outcome =
       readonly data: Uint8Array;
     };
 
-export function okOutcome(value: Uint8Array, seen?: readonly SeenMark[]): Outcome {
+export function okOutcome(value: Uint8Array, seen?: readonly SeenPosition[]): Outcome {
   return seen === undefined || seen.length === 0
     ? { type: "ok", value }
     : { type: "ok", value, seen };

@@ -9,10 +9,10 @@ import { KeyTable, noSlot } from "../../codec/key-table.ts";
 import { MalformedBytes } from "../../codec/malformed.ts";
 import { readTraceparent, writeTraceparent } from "../../codec/traceparent-bytes.ts";
 import { sharedEncoding } from "../../codec/value-bytes.ts";
-import { plainTerms, type CallName, type CallTerms } from "../../model/call-metadata.ts";
+import { plainMetadata, type CallName, type CallMetadata } from "../../model/call-metadata.ts";
 import { errorCodes, LatticeError } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
-import type { Mark, SeenMark } from "../../model/log-position.ts";
+import type { LogPosition, SeenPosition } from "../../model/log-position.ts";
 import { list, milliseconds, oneOf, prose, struct, text, varint } from "./field.ts";
 import type { CallKeys, Field, Incoming, Outgoing } from "./field.ts";
 import { acksByte, acksOf, callFlags, flagsOf, readFromOf, whenSplitOf } from "../call-flags.ts";
@@ -38,7 +38,7 @@ const chain: Field<readonly string[]> = list(text(entityBytesMax), limits.callDe
 const noKeys: CallKeys = /* @__PURE__ */ new KeyTable();
 
 /** A term and a position; their process is one of the link's names. */
-const mark: Field<Mark> = {
+const mark: Field<LogPosition> = {
   bytesMin: 3,
   write(to, { term, position }) {
     to.bytes.varint(term.number);
@@ -50,9 +50,9 @@ const mark: Field<Mark> = {
     return { term, position: from.bytes.varint() };
   },
 };
-const seenPartitions: Field<readonly SeenMark[]> = list(
-  struct<SeenMark>({ partition: varint, mark }),
-  limits.seenMarksMax,
+const seenPartitions: Field<readonly SeenPosition[]> = list(
+  struct<SeenPosition>({ partition: varint, mark }),
+  limits.seenPositionsMax,
 );
 
 /** One byte. Its last bit is kept free, so that it can become a varint when more are needed. */
@@ -69,8 +69,8 @@ const allParts = 127;
 
 export function writeCall(to: Outgoing, call: CallMessage): void {
   const { bytes, names } = to;
-  const { terms } = call;
-  const acks = acksByte(terms.acks);
+  const { metadata } = call;
+  const acks = acksByte(metadata.acks);
   const present = partsOf(call, acks);
   bytes.u8(present);
   bytes.varint(flagsOf(call));
@@ -84,37 +84,38 @@ export function writeCall(to: Outgoing, call: CallMessage): void {
   milliseconds.write(to, call.timeoutMs);
   if ((present & parts.protection) !== 0) {
     // There can be as many outboxes as entities, so they get no slots.
-    if (terms.outbox) names.writeInline(bytes, terms.caller);
-    else names.write(bytes, terms.caller);
-    bytes.varint(terms.number);
+    if (metadata.outbox) names.writeInline(bytes, metadata.caller);
+    else names.write(bytes, metadata.caller);
+    bytes.varint(metadata.number);
     bytes.varint(call.received);
     if (to.agreed.protocol >= 8) {
       bytes.varint(call.settled);
-      bytes.varint(terms.endsAt);
-      path.write(to, terms.path);
+      bytes.varint(metadata.endsAt);
+      path.write(to, metadata.path);
     }
   }
   if (acks !== 0) bytes.u8(acks);
   if ((present & parts.age) !== 0) {
-    bytes.varint(terms.ageTime);
-    ageId.write(to, terms.ageId);
+    bytes.varint(metadata.ageTime);
+    ageId.write(to, metadata.ageId);
   }
-  if ((present & parts.chain) !== 0) chain.write(to, terms.chain);
+  if ((present & parts.chain) !== 0) chain.write(to, metadata.chain);
   if (call.seen !== undefined) mark.write(to, call.seen);
-  if (terms.trace !== "") writeTraceparent(bytes, terms.trace);
-  if (terms.principal !== "") names.write(bytes, terms.principal);
+  if (metadata.trace !== "") writeTraceparent(bytes, metadata.trace);
+  if (metadata.principal !== "") names.write(bytes, metadata.principal);
   bytes.raw(call.input);
 }
 
-function partsOf({ terms, received, seen }: CallMessage, acks: number): number {
+function partsOf({ metadata, received, seen }: CallMessage, acks: number): number {
   let present = 0;
-  if (terms.number !== 0 || received !== 0 || terms.caller !== "") present |= parts.protection;
+  if (metadata.number !== 0 || received !== 0 || metadata.caller !== "")
+    present |= parts.protection;
   if (acks !== 0) present |= parts.acks;
-  if (terms.ageTime !== 0 || terms.ageId !== "") present |= parts.age;
-  if (terms.chain.length > 0) present |= parts.chain;
+  if (metadata.ageTime !== 0 || metadata.ageId !== "") present |= parts.age;
+  if (metadata.chain.length > 0) present |= parts.chain;
   if (seen !== undefined) present |= parts.seen;
-  if (terms.trace !== "") present |= parts.trace;
-  if (terms.principal !== "") present |= parts.principal;
+  if (metadata.trace !== "") present |= parts.trace;
+  if (metadata.principal !== "") present |= parts.principal;
   return present;
 }
 
@@ -149,7 +150,7 @@ export function readCall(from: Incoming): CallMessage {
     key: keyText,
     keySlot,
     operation,
-    terms: {
+    metadata: {
       caller: protection.caller,
       number: protection.number,
       path: protection.path,
@@ -191,15 +192,15 @@ function readProtection({ agreed, bytes, names }: Incoming, isProtected: boolean
   };
 }
 
-type Rare = Pick<CallTerms, "chain" | "trace" | "principal"> & Pick<CallMessage, "seen">;
+type Rare = Pick<CallMetadata, "chain" | "trace" | "principal"> & Pick<CallMessage, "seen">;
 
 const nothingRare: Rare = Object.freeze({
-  ...{ chain: plainTerms.chain, seen: undefined, trace: "", principal: "" },
+  ...{ chain: plainMetadata.chain, seen: undefined, trace: "", principal: "" },
 });
 
 function readRare(from: Incoming, present: number): Rare {
   return {
-    chain: (present & parts.chain) === 0 ? plainTerms.chain : chain.read(from),
+    chain: (present & parts.chain) === 0 ? plainMetadata.chain : chain.read(from),
     seen: (present & parts.seen) === 0 ? undefined : mark.read(from),
     trace: (present & parts.trace) === 0 ? "" : readTraceparent(from.bytes),
     principal: (present & parts.principal) === 0 ? "" : from.names.read(from.bytes),

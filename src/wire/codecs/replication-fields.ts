@@ -8,8 +8,8 @@ import type {
   Commit,
   CommitKind,
   CopyImage,
-  Horizon,
-  HorizonMark,
+  Watermark,
+  WatermarkEntry,
   ImageBasis,
   ImageMessage,
   ImagePiece,
@@ -107,13 +107,13 @@ export const copy: Field<CopyImage> = struct<CopyImage>({
   committed: varint,
   owners,
   newMark: varint,
-  horizon: struct<HorizonMark>({ time: varint, reach: varint, position: varint }),
+  watermark: struct<WatermarkEntry>({ time: varint, deliveryDeadline: varint, position: varint }),
   entities,
   log,
   from: optional(struct<ImageBasis>({ synced: term, position: varint, committed: varint })),
 });
 
-const horizon = struct<Horizon>({ time: varint, reach: varint });
+const watermark = struct<Watermark>({ time: varint, deliveryDeadline: varint });
 
 type MergedCommit = Extract<PartitionMessage, { readonly type: "merged" }>["commits"][number];
 const mergedCommit = struct<MergedCommit>({ entity, writer: varint, sequence: varint });
@@ -123,7 +123,7 @@ const content = struct<Content>({ share: varint, sum: float });
 
 export const commitIfAny = optional(commit);
 export const ownersIfAny = optional(owners);
-export const horizonIfAny = optional(horizon);
+export const watermarkIfAny = optional(watermark);
 
 const delta: Field<Extract<PartitionMessage, { readonly type: "delta" }>> = {
   bytesMin: 8,
@@ -133,7 +133,7 @@ const delta: Field<Extract<PartitionMessage, { readonly type: "delta" }>> = {
     to.bytes.varint(value.committed);
     commitIfAny.write(to, value.commit);
     ownersIfAny.write(to, value.owners);
-    horizonIfAny.write(to, value.horizon);
+    watermarkIfAny.write(to, value.watermark);
     bool.write(to, value.sync);
   },
   read: (from) => ({
@@ -143,7 +143,7 @@ const delta: Field<Extract<PartitionMessage, { readonly type: "delta" }>> = {
     committed: from.bytes.varint(),
     commit: commitIfAny.read(from),
     owners: ownersIfAny.read(from),
-    horizon: horizonIfAny.read(from),
+    watermark: watermarkIfAny.read(from),
     sync: bool.read(from),
   }),
 };

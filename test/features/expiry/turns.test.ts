@@ -121,13 +121,13 @@ test("the time of a slow handler counts from its end", async () => {
 
 test("a call that was answered before the expiry gets the same answer after it", async () => {
   const s = stage();
-  const terms = { caller: "ann", number: 1, endsAt: s.node.clock.wallNow() + 60_000 };
-  assert.equal(s.call("note/a write", "hello", terms).end, "5");
+  const metadata = { caller: "ann", number: 1, endsAt: s.node.clock.wallNow() + 60_000 };
+  assert.equal(s.call("note/a write", "hello", metadata).end, "5");
   await s.pass(2_000);
-  assert.equal(s.call("note/a write", "hello", { ...terms, retry: true }).end, "5");
+  assert.equal(s.call("note/a write", "hello", { ...metadata, retry: true }).end, "5");
   assert.equal(s.call("note/a text").end, '""');
-  assert.equal(s.call("note/a write", "hi", { ...terms, number: 2 }).end, "2");
-  assert.equal(s.call("note/a write", "hello", { ...terms, retry: true }).end, "5");
+  assert.equal(s.call("note/a write", "hi", { ...metadata, number: 2 }).end, "2");
+  assert.equal(s.call("note/a write", "hello", { ...metadata, retry: true }).end, "5");
 });
 
 test("a time that is none is refused, and only the node runs onExpire", () => {

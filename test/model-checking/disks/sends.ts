@@ -7,11 +7,11 @@ import type { Budget, Search } from "../exploration/search.ts";
 import type { Rules } from "./rules.ts";
 
 /** Numbers the sends of a partition: era, then number. The target keeps the highest, and takes only higher ones. */
-type Mark = readonly [era: number, number: number];
+type LogPosition = readonly [era: number, number: number];
 
 interface Commit {
   readonly call: number;
-  readonly mark: Mark;
+  readonly mark: LogPosition;
 }
 
 interface Stream {
@@ -55,11 +55,11 @@ export function searchOfSends(rules: Rules): Search<Sends> {
   };
 }
 
-function isBelow(one: Mark, other: Mark): boolean {
+function isBelow(one: LogPosition, other: LogPosition): boolean {
   return one[0] < other[0] || (one[0] === other[0] && one[1] < other[1]);
 }
 
-function highestOf(commits: readonly Commit[]): Mark {
+function highestOf(commits: readonly Commit[]): LogPosition {
   return commits.at(-1)?.mark ?? [-1, 0];
 }
 
@@ -87,7 +87,7 @@ function run({ sender, era, rules }: Sends, call: number): boolean {
   if (sender.commits.some((commit) => commit.call === call)) return false;
   const [lastEra, last] = sender.commits.at(-1)?.mark ?? [0, 0];
   const isSameEra = rules.plainNumbers === true || lastEra === era;
-  const mark: Mark = [rules.plainNumbers === true ? 0 : era, isSameEra ? last + 1 : 1];
+  const mark: LogPosition = [rules.plainNumbers === true ? 0 : era, isSameEra ? last + 1 : 1];
   sender.commits.push({ call, mark });
   return true;
 }

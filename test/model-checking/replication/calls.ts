@@ -1,16 +1,16 @@
 /**
- * How a call runs at most once: records, horizon, asks and sends (H1–H9). Partition 0 holds the entity that
+ * How a call runs at most once: records, watermark, asks and sends (H1–H9). Partition 0 holds the entity that
  * clients call, partition 1 the one that its handler asks, and to which it sends.
  */
 import {
-  committedHorizon,
-  committedReach,
+  committedWatermark,
+  committedDeliveryDeadline,
   hasEntry,
-  horizonOf,
+  watermarkOf,
   isCommitted,
   isSend,
   outboxOf,
-  reachOf,
+  deliveryDeadlineOf,
   recordOf,
   sendOf,
   type RunEntry,
@@ -19,7 +19,7 @@ import type { Place } from "./messages.ts";
 import { copyAt, selfOf } from "./owner-sets.ts";
 import { advance, answer, commit, cutOff, hasPrimary, timeAt } from "./stream.ts";
 import type { Answer, Copy, Maker, Request } from "./world.ts";
-import { callTicks, horizonTicks, nodeOf, reachTicks, termAfter } from "./world.ts";
+import { callTicks, watermarkTicks, nodeOf, reachTicks, termAfter } from "./world.ts";
 
 /** How much longer a record is kept where ends come from clocks: the longest pause that is believed in. */
 const inheritedTicks = 8;
@@ -58,7 +58,7 @@ function forward(place: Place, request: Request): void {
 function serve(place: Place, request: Request): boolean {
   const { rules } = place.world;
   const copy = copyAt(place);
-  const isInTime = request.end >= judgingHorizon(place);
+  const isInTime = request.end >= judgingWatermark(place);
   if (copy.turn !== null) {
     if (rules.checksOnArrival === true && isInTime) request.isAdmitted = true;
     return false;
@@ -74,12 +74,12 @@ function serve(place: Place, request: Request): boolean {
   return true;
 }
 
-/** H3: by the highest horizon in the copy, committed or not. */
-function judgingHorizon(place: Place): number {
+/** H3: by the highest watermark in the copy, committed or not. */
+function judgingWatermark(place: Place): number {
   const copy = copyAt(place);
   const isHeir = copy.promised > termAfter(0, 0);
-  if (place.world.rules.ownClockAlone !== true || !isHeir) return horizonOf(copy);
-  return place.world.nodes[place.node]!.clock - horizonTicks;
+  if (place.world.rules.ownClockAlone !== true || !isHeir) return watermarkOf(copy);
+  return place.world.nodes[place.node]!.clock - watermarkTicks;
 }
 
 function answerFrom(place: Place, request: Request, known: string): void {
@@ -137,7 +137,7 @@ function serveDegraded(place: Place, request: Request): void {
   const isKnown =
     (known !== undefined && isCommitted(copy, known.commit)) ||
     copy.fork.some((entry) => entry.type === "run" && entry.name === request.name);
-  if (!isKnown && request.end < committedHorizon(copy)) {
+  if (!isKnown && request.end < committedWatermark(copy)) {
     answer(place, request, "late", { time: timeAt(place) });
     return;
   }
@@ -180,7 +180,7 @@ export function deliver(place: Place, entry: RunEntry, to: number): void {
   const { world, node } = place;
   const copy = copyAt(place);
   const byClock = Math.max(world.nodes[node]!.clock, copy.toldTime) + callTicks;
-  const end = world.rules.clockEnds === true ? byClock : committedReach(copy);
+  const end = world.rules.clockEnds === true ? byClock : committedDeliveryDeadline(copy);
   const name = sendOf(entry);
   const before = copy.deliveries[name] ?? { count: 0, end: -1 };
   const count = before.count + 1;
@@ -228,25 +228,31 @@ export function tellOver(place: Place, entry: RunEntry, to: number): void {
 /** Any deposed primary delivers by a reach that it knew as committed: no higher than what stands here. */
 function latestEnd(place: Place, entry: RunEntry): number {
   const copy = copyAt(place);
-  if (place.world.rules.clockEnds !== true) return reachOf(copy);
+  if (place.world.rules.clockEnds !== true) return deliveryDeadlineOf(copy);
   const own = copy.deliveries[sendOf(entry)];
   if (own !== undefined && entry.term === copy.promised) return own.end;
   return place.world.nodes[place.node]!.clock + inheritedTicks;
 }
 
-/** H2: the stream carries a horizon, and a reach where there is something to deliver. */
-export function nextTime(place: Place): { horizon: number; reach: number } | undefined {
+/** H2: the stream carries a watermark, and a reach where there is something to deliver. */
+export function nextTime(
+  place: Place,
+): { watermark: number; deliveryDeadline: number } | undefined {
   const copy = copyAt(place);
   const { clock } = place.world.nodes[place.node]!;
-  const horizon = Math.max(horizonOf(copy), clock - horizonTicks);
+  const watermark = Math.max(watermarkOf(copy), clock - watermarkTicks);
   const hasOutbox = outboxOf(copy).length > 0;
   const wanted = hasOutbox ? Math.max(clock, copy.toldTime) + reachTicks : -1;
-  const reach = Math.max(reachOf(copy), wanted);
-  if (horizon === horizonOf(copy) && reach === reachOf(copy)) return undefined;
-  return { horizon, reach };
+  const deliveryDeadline = Math.max(deliveryDeadlineOf(copy), wanted);
+  if (watermark === watermarkOf(copy) && deliveryDeadline === deliveryDeadlineOf(copy))
+    return undefined;
+  return { watermark, deliveryDeadline };
 }
 
-export function moveTime(place: Place, time: { horizon: number; reach: number }): void {
+export function moveTime(
+  place: Place,
+  time: { watermark: number; deliveryDeadline: number },
+): void {
   commit(place, { type: "time", id: newId(place), ...time });
   advance(place);
 }

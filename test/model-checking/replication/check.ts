@@ -107,7 +107,11 @@ function remains(world: World, chance: Chance): string | null {
 function endsAt(place: Parameters<typeof copyAt>[0]): number[] {
   const { records, words, log } = copyAt(place);
   const times = log.flatMap((entry) =>
-    entry.type === "time" ? [entry.horizon, entry.reach] : "end" in entry ? [entry.end] : [],
+    entry.type === "time"
+      ? [entry.watermark, entry.deliveryDeadline]
+      : "end" in entry
+        ? [entry.end]
+        : [],
   );
   return [...Object.values(records), ...Object.values(words)]
     .map(({ end }) => end ?? 0)

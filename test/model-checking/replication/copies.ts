@@ -41,21 +41,21 @@ function settle(copy: Copy, { client, settledBelow }: RunEntry, rules: Rules): v
   copy.words[client] = { below: Math.max(settledBelow, word?.below ?? 0), end };
 }
 
-/** The highest horizon in the copy, committed or not. */
-export function horizonOf(copy: Copy): number {
-  return lastTime(copy, copy.log.length)?.horizon ?? -1;
+/** The highest watermark in the copy, committed or not. */
+export function watermarkOf(copy: Copy): number {
+  return lastTime(copy, copy.log.length)?.watermark ?? -1;
 }
 
-export function committedHorizon(copy: Copy): number {
-  return lastTime(copy, copy.committed)?.horizon ?? -1;
+export function committedWatermark(copy: Copy): number {
+  return lastTime(copy, copy.committed)?.watermark ?? -1;
 }
 
-export function reachOf(copy: Copy): number {
-  return lastTime(copy, copy.log.length)?.reach ?? -1;
+export function deliveryDeadlineOf(copy: Copy): number {
+  return lastTime(copy, copy.log.length)?.deliveryDeadline ?? -1;
 }
 
-export function committedReach(copy: Copy): number {
-  return lastTime(copy, copy.committed)?.reach ?? -1;
+export function committedDeliveryDeadline(copy: Copy): number {
+  return lastTime(copy, copy.committed)?.deliveryDeadline ?? -1;
 }
 
 function lastTime(copy: Copy, length: number) {
@@ -68,15 +68,15 @@ function lastTime(copy: Copy, length: number) {
 
 /** H4: drops what no call can ask for any more. Returns whether there was anything. */
 export function forget(copy: Copy, rules: Rules): boolean {
-  const horizon = rules.forgetsEarly === true ? horizonOf(copy) : committedHorizon(copy);
+  const watermark = rules.forgetsEarly === true ? watermarkOf(copy) : committedWatermark(copy);
   let isChanged = false;
   for (const [name, { end }] of Object.entries(copy.records)) {
-    if (end === null || end >= horizon) continue;
+    if (end === null || end >= watermark) continue;
     remove(copy.records, name);
     isChanged = true;
   }
   for (const [client, { end }] of Object.entries(copy.words)) {
-    if (end >= horizon) continue;
+    if (end >= watermark) continue;
     remove(copy.words, client);
     isChanged = true;
   }

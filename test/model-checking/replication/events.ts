@@ -2,7 +2,7 @@
 import type { Event } from "../exploration/machine.ts";
 import { arrive, ask, deliver, isOver, moveTime, nextTime, onAnswer, tellOver } from "./calls.ts";
 import { makeAttempt, makeCopy, mayCall, receiveAnswer } from "./clients.ts";
-import { committedReach, forget, outboxOf, sendOf, type RunEntry } from "./copies.ts";
+import { committedDeliveryDeadline, forget, outboxOf, sendOf, type RunEntry } from "./copies.ts";
 import { tell, type Place } from "./messages.ts";
 import { changeOwners, isUpToDate, nextOwnerStep } from "./owner-changes.ts";
 import { committedLength, copyAt, ownersOf, peersOf, selfOf } from "./owner-sets.ts";
@@ -217,7 +217,7 @@ function isBusy({ world, partition, node }: Place, other: number): boolean {
 export function deliverable(place: Place): RunEntry[] {
   const copy = copyAt(place);
   if (copy.role !== "primary") return [];
-  if (place.world.rules.clockEnds !== true && committedReach(copy) < 0) return [];
+  if (place.world.rules.clockEnds !== true && committedDeliveryDeadline(copy) < 0) return [];
   return outboxOf(copy);
 }
 

@@ -19,7 +19,7 @@ interface Plan {
   readonly weights: GivenWeights;
 }
 
-/** Half of the walks of `horizon`: no moves, no degraded service, few nodes. */
+/** Half of the walks of `watermark`: no moves, no degraded service, few nodes. */
 const calm = { setTable: 0, degrade: 0, read: 0 };
 const kinds: readonly CallKind[] = ["plain", "ask", "send"];
 
@@ -37,7 +37,7 @@ const profiles = {
     weights: { setClock: 0, setClientClock: 0 },
   }),
   /** One partition with time. */
-  horizon: (seed) => ({
+  watermark: (seed) => ({
     bounds: {
       nodes: 3 + (seed % 2),
       replicas: 3,

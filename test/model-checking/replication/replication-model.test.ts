@@ -6,6 +6,6 @@ testModel(replicationModel, {
   search: "expiry",
   hunts: [
     { mutant: "forksWithoutConsent", profile: "copies", promise: "P2", walks: 300 },
-    { mutant: "renewsAnyway", profile: "horizon", promise: "P2", walks: 300 },
+    { mutant: "renewsAnyway", profile: "watermark", promise: "P2", walks: 300 },
   ],
 });

@@ -12,12 +12,12 @@ export const mutants = {
   smallBarrier: "half of the owners are enough to take over",
   newestSetDecides: "a replaced owner set has no say while its replacement is not committed",
   asksNoWitnesses: "dead members fill a majority and nobody is asked who may know better",
-  // The horizon.
+  // The watermark.
   forwarderRestartsEnd: "a forwarder gives a call a new end",
   answerFreesAsk: "the answer to the asker frees the record of its ask",
-  ownClockAlone: "a new primary trusts its own clock in place of the horizon of its copy",
+  ownClockAlone: "a new primary trusts its own clock in place of the watermark of its copy",
   sendsExpire: "records of sends expire with their delivery",
-  forgetsEarly: "records go by a horizon that is not committed yet",
+  forgetsEarly: "records go by a watermark that is not committed yet",
   renewsAnyway: "a client fixes a new end although an earlier attempt may have run",
   wordGoesToo: "the word that calls are settled goes with their records",
   turnSaysNotRun: "a turn that has asked and is cut off says that nothing has run",

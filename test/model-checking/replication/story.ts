@@ -1,6 +1,6 @@
 /** What an event does, in words: what happens, who is answered, and what the node then holds. */
 import type { Event } from "../exploration/machine.ts";
-import { committedHorizon, horizonOf } from "./copies.ts";
+import { committedWatermark, watermarkOf } from "./copies.ts";
 import { apply } from "./events.ts";
 import { ownersOf } from "./owner-sets.ts";
 import type { Copy, Entry, Term, World } from "./world.ts";
@@ -55,7 +55,7 @@ function copyInWords(copy: Copy): string {
     copy.role === "primary" ? "P" : "f",
     termName(copy.synced),
     ownersOf(copy).map(processName).join(""),
-    `h=${horizonOf(copy)}/${committedHorizon(copy)}`,
+    `h=${watermarkOf(copy)}/${committedWatermark(copy)}`,
     copy.log
       .map((entry, at) => entryInWords(entry) + (at + 1 === copy.committed ? "|" : ""))
       .join(" "),
@@ -65,6 +65,6 @@ function copyInWords(copy: Copy): string {
 
 function entryInWords(entry: Entry): string {
   if (entry.type === "run") return `${entry.name}#${entry.attempt}`;
-  if (entry.type === "time") return `t${entry.horizon},${entry.reach}`;
+  if (entry.type === "time") return `t${entry.watermark},${entry.deliveryDeadline}`;
   return entry.type;
 }

@@ -1,5 +1,5 @@
 /** Rules 1–5, 10 and 17: how a primary feeds the others, what waits for a majority, and how a leadership ends. */
-import { append, hasEntry, horizonOf, imageOf } from "./copies.ts";
+import { append, hasEntry, watermarkOf, imageOf } from "./copies.ts";
 import { isReachable, tell, type Place } from "./messages.ts";
 import { committedLength, copyAt, ownersOf, peersOf, previousSets, selfOf } from "./owner-sets.ts";
 import type {
@@ -13,7 +13,7 @@ import type {
   Turn,
   Waiting,
 } from "./world.ts";
-import { horizonTicks, nodeOf } from "./world.ts";
+import { watermarkTicks, nodeOf } from "./world.ts";
 
 /** The primary gives an entry the next position. */
 export function commit(place: Place, entry: Entry): void {
@@ -152,5 +152,5 @@ export function answer(
 /** H3: what a call that is late is told. */
 export function timeAt(place: Place): number {
   const { clock } = place.world.nodes[place.node]!;
-  return Math.max(clock, horizonOf(copyAt(place)) + horizonTicks);
+  return Math.max(clock, watermarkOf(copyAt(place)) + watermarkTicks);
 }

@@ -3,7 +3,7 @@ import type { Chance } from "../exploration/chance.ts";
 import { Draw } from "../exploration/draw.ts";
 import type { Event } from "../exploration/machine.ts";
 import { isOpen, mayCall } from "./clients.ts";
-import { horizonOf, sendOf } from "./copies.ts";
+import { watermarkOf, sendOf } from "./copies.ts";
 import { deliverable, laggards, overAt } from "./events.ts";
 import type { Place } from "./messages.ts";
 import { nextOwnerStep } from "./owner-changes.ts";
@@ -149,7 +149,7 @@ function offerReplica(place: Place, weights: Weights, draw: Draw): void {
   }
   if (copy.fork.length > 0) draw.offer(0.3, "merge", partition, node);
   if (copy.table !== table) draw.offer(0.3, "learnTable", partition, node);
-  if (horizonOf(copy) >= 0) draw.offer(weights.forget * 0.5, "forget", partition, node);
+  if (watermarkOf(copy) >= 0) draw.offer(weights.forget * 0.5, "forget", partition, node);
   if (copy.role === "primary") offerLeader(place, weights, draw);
 }
 

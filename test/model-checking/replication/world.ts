@@ -13,8 +13,8 @@ export type Term = number;
 
 /** How long a call may take, from the time at which its end is fixed. */
 export const callTicks = 3;
-/** How far the horizon stays behind the clock of the primary that moves it. */
-export const horizonTicks = 1;
+/** How far the watermark stays behind the clock of the primary that moves it. */
+export const watermarkTicks = 1;
 /** How far ahead of its clock a primary lets its deliveries reach. */
 export const reachTicks = 4;
 
@@ -26,7 +26,7 @@ export type Entry = { readonly id: string } & (
   | { readonly type: "sent"; readonly send: string }
   /** Nobody delivers the call any more after `end`: its record may go by then. */
   | { readonly type: "over"; readonly send: string; readonly end: number }
-  | { readonly type: "time"; readonly horizon: number; readonly reach: number }
+  | { readonly type: "time"; readonly watermark: number; readonly deliveryDeadline: number }
 );
 
 /** What a commit says of the call that made it. */

@@ -4,7 +4,7 @@
  */
 import { majority } from "../../../src/model/acks.ts";
 import type { ProcessId } from "../../../src/model/ids.ts";
-import { isNewerMark, type Mark } from "../../../src/model/log-position.ts";
+import { isNewerPosition, type LogPosition } from "../../../src/model/log-position.ts";
 import type { Replica } from "../../../src/replication/replica.ts";
 import type { CommitSet } from "./commit-set.ts";
 
@@ -27,13 +27,13 @@ const openMax = 4;
 interface Asked {
   readonly process: ProcessId;
   /** It was reached, and held this then. */
-  arrival: { readonly held: Mark | undefined } | undefined;
-  answer: { readonly shown: Mark; readonly ids: ReadonlySet<string> } | undefined;
+  arrival: { readonly held: LogPosition | undefined } | undefined;
+  answer: { readonly shown: LogPosition; readonly ids: ReadonlySet<string> } | undefined;
 }
 
 interface Read {
   readonly entity: string;
-  readonly ownersSetAt: Mark;
+  readonly ownersSetAt: LogPosition;
   readonly asked: readonly Asked[];
   /** What was answered or read by then. */
   readonly known: readonly string[];
@@ -100,7 +100,7 @@ export class ComparedReads {
     this.#open.splice(at, 1);
     let newest: Asked["answer"];
     for (const { answer } of asked) {
-      if (newest === undefined || isNewerMark(answer!.shown, newest.shown)) newest = answer;
+      if (newest === undefined || isNewerPosition(answer!.shown, newest.shown)) newest = answer;
     }
     this.doneCount += 1;
     const missed = known.find(
@@ -110,6 +110,6 @@ export class ComparedReads {
   }
 }
 
-function isSame(mark: Mark, other: Mark | undefined): boolean {
-  return other !== undefined && !isNewerMark(mark, other) && !isNewerMark(other, mark);
+function isSame(mark: LogPosition, other: LogPosition | undefined): boolean {
+  return other !== undefined && !isNewerPosition(mark, other) && !isNewerPosition(other, mark);
 }

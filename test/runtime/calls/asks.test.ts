@@ -7,7 +7,7 @@ import { EntityAddress } from "../../../src/runtime/turns/entity-address.ts";
 import { NodeCall, type NodeCallOwner } from "../../../src/runtime/calls/node-call.ts";
 import { failureOf, lateFailure, noBytes } from "../../../src/runtime/calls/served-call.ts";
 import type { NodeCallEnd } from "../../../src/runtime/calls/node-call-request.ts";
-import { plainTerms } from "../../../src/model/call-metadata.ts";
+import { plainMetadata } from "../../../src/model/call-metadata.ts";
 import { LatticeError } from "../../../src/model/error.ts";
 import { limits } from "../../../src/model/limits.ts";
 import { VirtualTime } from "../../../src/platform/virtual/virtual-time.ts";
@@ -100,7 +100,7 @@ test("a call of a node that was refused keeps the age of its start over all atte
     {
       ...{ functionName: "peer", key: "a", operation: "visit", isQuery: false },
       ...{ input: noBytes, timeoutMs: 60_000 },
-      terms: { ...plainTerms, caller: "n", number: 1, whenSplit: "refuse" },
+      metadata: { ...plainMetadata, caller: "n", number: 1, whenSplit: "refuse" },
       ...{ numbers: { settled: 1 }, isRetry: false, session: undefined },
     },
     new EntityAddress("peer", "a", 7),
@@ -113,7 +113,7 @@ test("a call of a node that was refused keeps the age of its start over all atte
     call.answered(failureOf(0, new LatticeError("aborted", "give way"), "other"));
     await time.sleep(2_000);
   }
-  const ages = sent.map(({ terms }) => [terms.ageTime, terms.ageId]);
+  const ages = sent.map(({ metadata }) => [metadata.ageTime, metadata.ageId]);
   assert.deepEqual(ages, [
     [0, ""],
     [1 + startedAt, "n:1"],
@@ -133,7 +133,7 @@ test("a stage that comes too late gets no later end, because an earlier attempt 
     {
       ...{ functionName: "peer", key: "a", operation: "visit", isQuery: false },
       ...{ input: noBytes, timeoutMs: 60_000 },
-      terms: { ...plainTerms, caller: "client", number: 1, path: ">", endsAt: 5_000 },
+      metadata: { ...plainMetadata, caller: "client", number: 1, path: ">", endsAt: 5_000 },
       ...{ numbers: { settled: 1 }, isRetry: true, session: undefined },
     },
     new EntityAddress("peer", "a", 7),
@@ -154,7 +154,7 @@ function ownerOf(time: VirtualTime, sent: CallMessage[]): NodeCallOwner {
     timers: time.timers,
     now: () => time.clock.now(),
     giveAge: (call) => {
-      call.terms = { ...call.terms, ageTime: 1 + call.startedAt, ageId: "n:1" };
+      call.metadata = { ...call.metadata, ageTime: 1 + call.startedAt, ageId: "n:1" };
     },
     endAfter: (remainingMs) => remainingMs,
     whenSplitOf: () => "serve",

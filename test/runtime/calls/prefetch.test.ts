@@ -34,7 +34,7 @@ void test("entities that are no longer served are let alone", () => {
       writer: 1,
       usedUp: 0,
       degraded: false,
-      horizon: 0,
+      watermark: 0,
       copiesMax: 1,
       leadership: {},
       fetch: () => 0,

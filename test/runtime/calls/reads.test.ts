@@ -40,7 +40,7 @@ async function stage(seed: number) {
 }
 
 /** What a token says of the partition of a page. */
-function markOf(key: string, token: string) {
+function logPositionOf(key: string, token: string) {
   const { marks, partitionCount } = readToken(token);
   return marks.get(partitionOf("page", key, partitionCount));
 }
@@ -135,8 +135,8 @@ test("so it does when a call is answered from the record of its first run, by an
   cluster.crash(other);
   const again = await hitOnce();
   assert.ok([primary, lagging].includes(cluster.primaryOf("page", asking)));
-  assert.ok(markOf("a", first.token()));
-  assert.deepEqual(markOf("a", again.token()), markOf("a", first.token()));
+  assert.ok(logPositionOf("a", first.token()));
+  assert.deepEqual(logPositionOf("a", again.token()), logPositionOf("a", first.token()));
 });
 
 test("a repeated call keeps its session from an owner that lags behind what it asked for", async () => {
@@ -160,7 +160,7 @@ test("many asks of one key leave room for what a session has seen of another", a
   await using cluster = await createTestCluster({ functions, nodes: 1, seed: 4 });
   const client = await cluster.connect({ session: true });
   await client.get("page", "asking").hitAll([...new Array<string>(300).fill("busy"), "a"]);
-  assert.ok(markOf("a", client.token()));
+  assert.ok(logPositionOf("a", client.token()));
 });
 
 test("the token of a reply shows the call's own write, also if it asked a key of its partition", async () => {
@@ -171,8 +171,8 @@ test("the token of a reply shows the call's own write, also if it asked a key of
   const keys = Array.from({ length: 10_000 }, (_unused, index) => `other-${String(index)}`);
   const neighbour = keys.find((key) => partitionOf("page", key, partitionCount) === home) ?? "";
   const { token } = await client.get("page", "a").with({ reply: "full" }).hitBoth(neighbour);
-  assert.ok(markOf("a", client.token()));
-  assert.deepEqual(markOf("a", token ?? ""), markOf("a", client.token()));
+  assert.ok(logPositionOf("a", client.token()));
+  assert.deepEqual(logPositionOf("a", token ?? ""), logPositionOf("a", client.token()));
 });
 
 test("a session is not served degraded; others are", async () => {

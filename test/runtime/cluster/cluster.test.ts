@@ -49,13 +49,16 @@ void test("three nodes form a whole cluster within a second", async () => {
 void test("partitions are not passed to and fro while tables differ", async () => {
   const cluster = new VirtualCluster(1);
   await cluster.form(["a", "b", "c"]);
-  const terms = ["a", "b", "c"].flatMap((host) =>
+  const metadata = ["a", "b", "c"].flatMap((host) =>
     cluster
       .node(host)
       .status()
       .primaries.map(({ term }) => term),
   );
-  assert.ok(Math.max(...terms) <= 4, `a partition had ${String(Math.max(...terms))} terms`);
+  assert.ok(
+    Math.max(...metadata) <= 4,
+    `a partition had ${String(Math.max(...metadata))} metadata`,
+  );
   await cluster.end();
 });
 

@@ -1,7 +1,7 @@
 /** What waits, and how long, on a node that has read its disk. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Comeback } from "../../../src/runtime/cluster/restart-recovery.ts";
+import { RestartRecovery } from "../../../src/runtime/cluster/restart-recovery.ts";
 import { placementOf } from "../../../src/ring/placement.ts";
 
 const members = ["a", "b", "c"].map((id) => ({ id, boot: 1, address: id, zone: "", weight: 1 }));
@@ -19,15 +19,15 @@ function start(partitionCount: number, { readMs = 0, isRestored = true, minNodes
     back: "",
   };
   const owner = { node: "a", cluster: "", partitionCount, lives: [], members: members.slice(1) };
-  const comeback = new Comeback({
+  const recovery = new RestartRecovery({
     ...{ clock: { now: () => world.now }, routes: world, bootstrap: world },
     peers: { hasSpoken: (node) => world.back.includes(node) },
     settings: { minNodes },
     disk: { readMs, isRestored, owner },
   });
-  const at = (now: number, changes: Partial<typeof world> = {}): Comeback => {
+  const at = (now: number, changes: Partial<typeof world> = {}): RestartRecovery => {
     Object.assign(world, { now }, changes);
-    return comeback;
+    return recovery;
   };
   return { at, placed, isOpen: (now: number, ledCount: number) => at(now, { ledCount }).isOpen };
 }
@@ -91,10 +91,10 @@ test("no election is given up while others are being won", () => {
 
 test("whole copies and the timeouts of primaries wait for the calls that have piled up", () => {
   const { at } = start(4, { readMs: 2_000 });
-  const held = (comeback: Comeback) => [
-    comeback.holdsCopies(false),
-    comeback.holdsCopies(true),
-    comeback.holdsTicks(true),
+  const held = (recovery: RestartRecovery) => [
+    recovery.holdsCopies(false),
+    recovery.holdsCopies(true),
+    recovery.holdsTicks(true),
   ];
   assert.deepEqual(held(at(2_000, { ledCount: 3 })), [true, true, true]);
   assert.deepEqual(held(at(3_000, { ledCount: 4 })), [false, true, true]);

@@ -18,7 +18,7 @@ const event = fc.oneof(
     share: fc.double({ min: 0, max: 1, noNaN: true }),
   }),
   fc.constant({ type: "owners" } as const),
-  fc.constant({ type: "horizon" } as const),
+  fc.constant({ type: "watermark" } as const),
   fc.constant({ type: "barrier" } as const),
   fc.constant({ type: "term" } as const),
   fc.constant({ type: "image" } as const),
@@ -48,7 +48,8 @@ test("the replay of a journal is the copy that wrote it, whatever had happened",
             position,
             previous: [],
           });
-        } else if (now.type === "horizon") copy.appendHorizon({ time: copy.position, reach: 9 });
+        } else if (now.type === "watermark")
+          copy.appendWatermark({ time: copy.position, deliveryDeadline: 9 });
         else if (now.type === "barrier") copy.appendBarrier();
         else if (now.type === "term") {
           number++;

@@ -61,10 +61,10 @@ function stage(entity: Entity) {
     owners: { processes: ["a", "b", "c"] },
     committedEntity: () => entity,
     tip: () => entity,
-    reach: 0,
-    committedReach: 0,
-    extendReach: (reach: number) => {
-      replica.reach = reach;
+    deliveryDeadline: 0,
+    committedDeliveryDeadline: 0,
+    extendDeliveryDeadline: (deliveryDeadline: number) => {
+      replica.deliveryDeadline = deliveryDeadline;
       return [];
     },
   };
@@ -181,7 +181,7 @@ test("a target is told that a send is over when a majority holds that, with the 
       const entity = sent([writer]);
       const { time, driver, calls, ends, told } = stage(entity);
       driver.entityChanged(1, entity);
-      const { endsAt } = calls[0]!.request.terms;
+      const { endsAt } = calls[0]!.request.metadata;
       calls[0]!.done({ type: "ok", ...answer });
       await time.run({ untilAt: time.clock.now() + 10 });
       assert.deepEqual(told, []);
@@ -198,16 +198,16 @@ test("no attempt ends later than a majority knows", async () => {
   const { time, driver, calls, replica, clock } = stage(entity);
   clock.now = 70_000;
   driver.entityChanged(1, entity);
-  assert.deepEqual([calls.length, replica.reach], [0, 140_000]);
+  assert.deepEqual([calls.length, replica.deliveryDeadline], [0, 140_000]);
   await time.run({ untilAt: time.clock.now() + 60_000 });
   assert.equal(calls.length, 0);
-  replica.committedReach = replica.reach;
+  replica.committedDeliveryDeadline = replica.deliveryDeadline;
   await time.run({ untilAt: time.clock.now() + 100 });
-  assert.equal(calls[0]!.request.terms.endsAt, 140_000);
+  assert.equal(calls[0]!.request.metadata.endsAt, 140_000);
   // The target's clock is ahead.
   const error = new LatticeError("unavailable", "it had ended");
   calls[0]!.done({ type: "failed", error, lateAt: 500_000 });
-  assert.equal(replica.reach, 560_000);
+  assert.equal(replica.deliveryDeadline, 560_000);
 });
 
 test("a sent call leaves it to the function of its target whether a minority may serve it", () => {
@@ -215,7 +215,7 @@ test("a sent call leaves it to the function of its target whether a minority may
   const { driver, calls } = stage(entity);
   driver.entityChanged(1, entity);
   assert.deepEqual(
-    calls.map(({ request }) => request.terms.whenSplit),
+    calls.map(({ request }) => request.metadata.whenSplit),
     [undefined],
   );
 });

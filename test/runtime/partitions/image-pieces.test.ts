@@ -26,7 +26,7 @@ function snapshot(entities: readonly number[], log: readonly number[]): ImageMes
     committed: 5,
     owners: { processes: [from], position: 0, previous: [] },
     newMark: 0,
-    horizon: { time: 0, reach: 0, position: 0 },
+    watermark: { time: 0, deliveryDeadline: 0, position: 0 },
     entities: entities.map((size, index) => ({
       name: `ledger/${String(index)}`,
       image: new Uint8Array(size),

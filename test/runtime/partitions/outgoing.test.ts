@@ -54,7 +54,7 @@ function delta(bytes: number): PartitionMessage {
     committed: 1,
     commit: { entity: "ledger/k", writer: 1, sequence: 1, delta: new Uint8Array(bytes) },
     owners: undefined,
-    horizon: undefined,
+    watermark: undefined,
     sync: false,
   };
 }

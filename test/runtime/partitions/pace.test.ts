@@ -1,13 +1,13 @@
 /** What concerns every partition at once is done a little at a time. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Inheritance } from "../../../src/runtime/partitions/takeover-scan.ts";
+import { TakeoverScan } from "../../../src/runtime/partitions/takeover-scan.ts";
 import { Defects } from "../../../src/runtime/diagnostics/defects.ts";
 import {
   SnapshotFlow,
   snapshotsUnderWayMax,
 } from "../../../src/runtime/partitions/snapshot-flow.ts";
-import { TimerSet } from "../../../src/runtime/scheduler/scheduler.ts";
+import { Scheduler } from "../../../src/runtime/scheduler/scheduler.ts";
 import { Sweep } from "../../../src/runtime/partitions/sweep.ts";
 import type { Partitions } from "../../../src/runtime/partitions/partitions.ts";
 import { silentLogger } from "../../../src/platform/silent-logger.ts";
@@ -176,23 +176,23 @@ test("what is left to do in partitions that a node begins to lead is taken up a 
   const replica = {
     awakeEntities: () => ["f/a", "f/b"].map((name) => Entity.create(name)),
   };
-  const timers = new TimerSet(time.timers);
-  const inheritance = new Inheritance({
+  const timers = new Scheduler(time.timers);
+  const takeoverScan = new TakeoverScan({
     timers,
     defects: new Defects(time.clock, silentLogger),
     partitions: { replica: () => replica } as unknown as Pick<Partitions, "replica">,
     heirs: [{ entityChanged: (partition, { name }) => taken.push(`${String(partition)} ${name}`) }],
   });
-  for (let partition = 0; partition < 9; partition++) inheritance.began(partition);
-  inheritance.began(0);
-  inheritance.ended(1);
+  for (let partition = 0; partition < 9; partition++) takeoverScan.began(partition);
+  takeoverScan.began(0);
+  takeoverScan.ended(1);
   assert.deepEqual(taken, []);
   await time.sleep(3);
   assert.equal(taken.length, 8);
   await time.run();
   assert.equal(taken.length, 16);
   assert.deepEqual(taken.slice(0, 4), ["0 f/a", "0 f/b", "2 f/a", "2 f/b"]);
-  inheritance.began(10);
+  takeoverScan.began(10);
   timers.close();
   await time.run();
   assert.equal(taken.length, 16);

@@ -92,15 +92,15 @@ test("an ask carries its chain, age, protection and the time that is left", asyn
   assert.equal(call.end, "1");
   const [ask] = s.asks;
   assert.ok(ask !== undefined);
-  assert.deepEqual(ask.terms.chain, ["shop/a"]);
-  assert.deepEqual([ask.terms.caller, ask.terms.number, ask.terms.path], ["c", 4, "3.1"]);
-  assert.deepEqual([ask.settled, ask.terms.endsAt], [2, 9]);
-  assert.ok(ask.terms.ageTime > 0);
-  assert.equal(ask.terms.ageId, "c:4");
+  assert.deepEqual(ask.metadata.chain, ["shop/a"]);
+  assert.deepEqual([ask.metadata.caller, ask.metadata.number, ask.metadata.path], ["c", 4, "3.1"]);
+  assert.deepEqual([ask.settled, ask.metadata.endsAt], [2, 9]);
+  assert.ok(ask.metadata.ageTime > 0);
+  assert.equal(ask.metadata.ageId, "c:4");
   assert.equal(ask.timeoutMs, 30_000);
   s.call("shop/a askSoon", "b", nested(5, ["shop/z"]));
-  assert.deepEqual(s.asks[1]?.terms.chain, ["shop/z", "shop/a"]);
-  assert.deepEqual([s.asks[1].terms.ageTime, s.asks[1].timeoutMs], [5, 50]);
+  assert.deepEqual(s.asks[1]?.metadata.chain, ["shop/z", "shop/a"]);
+  assert.deepEqual([s.asks[1].metadata.ageTime, s.asks[1].timeoutMs], [5, 50]);
 });
 
 test("the entity is held until the answer, and queries go on", async () => {

@@ -150,15 +150,15 @@ test("a call is refused before it runs where there is no memory for its result",
   assert.equal(s.call("box/a add", 1).end, "2", "what is not protected needs none");
 });
 
-test("a call that ended before the horizon does not run, whoever asks; what is remembered is answered", () => {
+test("a call that ended before the watermark does not run, whoever asks; what is remembered is answered", () => {
   const s = new TurnStage(functions);
   const ended = from(1, { endsAt: 900 });
   assert.equal(s.call("box/a add", 1, ended).end, "1");
-  s.store.horizon = 901;
+  s.store.watermark = 901;
   assert.equal(s.call("box/a add", 1, ended).end, "1");
   const late = s.call("box/a add", 1, from(2, { endsAt: 900 })).outcome;
   assert.ok(late?.type === "late");
-  assert.ok(late.time >= 901 + limits.horizonLagMs, "with this time it will run here");
+  assert.ok(late.time >= 901 + limits.watermarkLagMs, "with this time it will run here");
   assert.equal(s.call("box/a total").end, "1");
   assert.equal(s.call("box/a add", 1, from(2, { endsAt: late.time })).end, "2");
 });

@@ -94,7 +94,7 @@ test("what a session's turn asks for is confirmed anew, and seen by its caller",
   const at = stage();
   const outer = at.call("counter/a addTo", "b", { inSession: true });
   await at.pass();
-  assert.equal(at.asks[0]?.terms.inSession, true);
+  assert.equal(at.asks[0]?.metadata.inSession, true);
   at.asks[0].noteSeen!([{ partition: 9, mark: mark(3)! }]);
   assert.equal(outer.outcome?.type, "ok");
   assert.equal(at.store.freshCount, 1, "the inner call changed nothing, and shows that it is new");

@@ -124,9 +124,12 @@ test("what it asks is asked under a protection of its own, as a root call", asyn
   assert.equal(call.end, "done");
   const [first, second] = stage.asks;
   for (const asked of [first!, second!]) {
-    assert.deepEqual([asked.terms.caller, asked.terms.number, asked.terms.endsAt], ["", 0, 0]);
-    assert.deepEqual(asked.terms.chain.map(entityOf), ["desk/d"]);
-    assert.equal(asked.terms.chain.some(isHeld), false);
+    assert.deepEqual(
+      [asked.metadata.caller, asked.metadata.number, asked.metadata.endsAt],
+      ["", 0, 0],
+    );
+    assert.deepEqual(asked.metadata.chain.map(entityOf), ["desk/d"]);
+    assert.equal(asked.metadata.chain.some(isHeld), false);
   }
   assert.equal(stage.store.commits.length, 2);
 });
@@ -164,7 +167,7 @@ test("functions without state that ask each other for ever are stopped by their 
 });
 
 test("a link without state counts for the depth of a chain and is held by nobody", () => {
-  const request = { terms: { chain: ["cart/a"] } };
+  const request = { metadata: { chain: ["cart/a"] } };
   const chain = chainFrom({ name: "desk/~x", isStateless: true, request });
   assert.deepEqual(chain.map(entityOf), ["cart/a", "desk/~x"]);
   assert.deepEqual(chain.map(isHeld), [true, false]);

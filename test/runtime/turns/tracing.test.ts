@@ -152,7 +152,7 @@ test("what a handler sends and asks stands below its own span", async () => {
   );
   s.call("box/b ask", undefined, { trace: traceparent });
   await s.pass();
-  assert.equal(s.asks[0]?.terms.trace, seen[1]?.traceparent);
+  assert.equal(s.asks[0]?.metadata.trace, seen[1]?.traceparent);
   assert.notEqual(seen[0]?.spanId, seen[1]?.spanId);
   // Without a caller's trace one begins here, and it is one for all that the run does.
   s.call("box/c send");

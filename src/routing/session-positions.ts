@@ -5,12 +5,12 @@
  */
 import { LatticeError } from "../model/error.ts";
 import type { PartitionId } from "../model/ids.ts";
-import { isNewerMark } from "../model/log-position.ts";
-import type { Mark, SeenMark } from "../model/log-position.ts";
+import { isNewerPosition } from "../model/log-position.ts";
+import type { LogPosition, SeenPosition } from "../model/log-position.ts";
 import { readToken, writeToken } from "../wire/session-token.ts";
 
-export class SessionMarks {
-  readonly #marks: Map<PartitionId, Mark>;
+export class SessionPositions {
+  readonly #marks: Map<PartitionId, LogPosition>;
   /** Partition count of the cluster that the token is from; 0 for none. */
   readonly #partitionCount: number;
 
@@ -36,13 +36,13 @@ export class SessionMarks {
     );
   }
 
-  seenOf(partition: PartitionId): Mark | undefined {
+  seenOf(partition: PartitionId): LogPosition | undefined {
     return this.#marks.get(partition);
   }
 
-  note(seen: readonly SeenMark[]): void {
+  note(seen: readonly SeenPosition[]): void {
     for (const { partition, mark } of seen) {
-      if (isNewerMark(mark, this.#marks.get(partition))) this.#marks.set(partition, mark);
+      if (isNewerPosition(mark, this.#marks.get(partition))) this.#marks.set(partition, mark);
     }
   }
 
@@ -52,10 +52,10 @@ export class SessionMarks {
 }
 
 /** The token of one answer alone. */
-export function tokenOf(partitionCount: number, seen: readonly SeenMark[]): string {
-  const marks = new SessionMarks("");
+export function tokenOf(partitionCount: number, seen: readonly SeenPosition[]): string {
+  const marks = new SessionPositions("");
   marks.note(seen);
   return marks.token(partitionCount);
 }
 
-const nothing = { partitionCount: 0, marks: new Map<PartitionId, Mark>() };
+const nothing = { partitionCount: 0, marks: new Map<PartitionId, LogPosition>() };

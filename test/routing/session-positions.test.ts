@@ -2,14 +2,14 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { LatticeError } from "../../src/model/error.ts";
-import { SessionMarks } from "../../src/routing/session-marks.ts";
+import { SessionPositions } from "../../src/routing/session-positions.ts";
 import { readToken, writeToken } from "../../src/wire/session-token.ts";
 
 const at = (number: number, process: string, position: number) =>
   ({ term: { number, process }, position }) as const;
 
 test("a session remembers the newest of each partition, whatever is told later", () => {
-  const session = new SessionMarks("");
+  const session = new SessionPositions("");
   session.note([{ partition: 3, mark: at(2, "b#1", 7) }]);
   session.note([
     { partition: 3, mark: at(2, "b#1", 6) },
@@ -28,9 +28,9 @@ test("a session remembers the newest of each partition, whatever is told later",
 });
 
 test("a token goes on where the session was", () => {
-  const session = new SessionMarks("");
+  const session = new SessionPositions("");
   session.note([{ partition: 1023, mark: at(12, "ws://10.0.0.1:7400#1764394234000123", 812_345) }]);
-  const next = new SessionMarks(session.token(1024));
+  const next = new SessionPositions(session.token(1024));
   assert.deepEqual(next.seenOf(1023), session.seenOf(1023));
   next.checkCluster(1024);
   assert.throws(() => {
@@ -65,7 +65,7 @@ test("tokens are read as they were written, and are small", () => {
 });
 
 test("what is no token is refused, whatever it is", () => {
-  const good = new SessionMarks("");
+  const good = new SessionPositions("");
   good.note([{ partition: 1, mark: at(1, "a#1", 1) }]);
   const token = good.token(8);
   const isRefused = (error: unknown): boolean =>
