@@ -121,7 +121,7 @@ export class Observer {
     if (this.#faults.lossy.length > 0) return;
     for (const [name, { mark, vector }] of this.#known) {
       const entity = entityOf(name);
-      if (mayBeGone(name) && (entity === undefined || entity.mark > mark)) continue;
+      if (mayBeGone(name) && (entity === undefined || entity.incarnation > mark)) continue;
       for (const [writer, sequence] of vector) {
         this.#violations.check(
           "P7",
@@ -184,7 +184,7 @@ export class Observer {
         if (entity === undefined) continue;
         latest = Math.max(latest, entity.hybridTime);
         if (entity.context.hasRetired) this.retired.add(name);
-        this.#learn(name, entity.mark, entity.context.pairs);
+        this.#learn(name, entity.incarnation, entity.context.pairs);
       }
     }
     return latest;

@@ -102,13 +102,13 @@ export function checkConnectOptions(options: ConnectOptions): ConnectSettings {
   return {
     ...{ nodes, cluster, timeoutMs, protection },
     direct: direct ?? !nodes.some(hasPath),
-    session: marksOf(session, options.token),
+    session: positionsOf(session, options.token),
     auth: typeof auth === "string" ? () => auth : auth,
     hasFixedToken: typeof auth === "string",
   };
 }
 
-function marksOf(session: boolean | undefined, token: string | undefined) {
+function positionsOf(session: boolean | undefined, token: string | undefined) {
   if (token === undefined) return session === true ? new SessionPositions("") : undefined;
   if (session === false)
     throw invalid("connect", "a token needs a session: leave out `session: false`");

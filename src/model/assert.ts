@@ -1,7 +1,7 @@
 import { LatticeError } from "./error.ts";
 
 /**
- * States an invariant at the border of a room. A failure is a bug in this library, never the
+ * States an invariant at the border of a layer. A failure is a bug in this library, never the
  * caller's mistake: it throws `internal`, which drivers turn into a failed call and a log line, not
  * a dead node.
  */

@@ -1,11 +1,11 @@
 /**
  * What holds for a call wherever it goes: who makes it, under which name and until when, what was
- * asked for, and what it is part of. Whoever makes a call states its terms once; they pass through
+ * asked for, and what it is part of. Whoever makes a call states this once; it passes through
  * all layers and nodes as one object. What differs between its attempts, such as the time left,
- * stands beside them.
+ * stands beside it.
  *
  * The four ways to make a call stand side by side here, so that the compiler asks for each what
- * becomes of a new term.
+ * becomes of a new field.
  */
 import type { Acks, OwnReadFrom, ReadFrom, WhenSplit } from "./acks.ts";
 import type { EntityName } from "./ids.ts";

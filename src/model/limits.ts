@@ -1,5 +1,5 @@
 /**
- * All limits that users and operators can run into, in one place. Limits that concern only one room
+ * All limits that users and operators can run into, in one place. Limits that concern only one layer
  * are defined there. Any flood must end in a refusal by one of these, never in exhausted memory.
  */
 export const limits = {

@@ -17,7 +17,7 @@ export interface SeenPosition {
   readonly mark: LogPosition;
 }
 
-/** The newest mark of each partition, in the order in which the partitions come first. */
+/** The newest position of each partition, in the order in which the partitions come first. */
 export function newestPositions(seen: readonly SeenPosition[]): SeenPosition[] {
   const newest = new Map<PartitionId, SeenPosition>();
   for (const one of seen) {
@@ -26,12 +26,12 @@ export function newestPositions(seen: readonly SeenPosition[]): SeenPosition[] {
   return [...newest.values()];
 }
 
-export function isSamePosition(mark: LogPosition, other: LogPosition | undefined): boolean {
-  return other !== undefined && !isNewerPosition(mark, other) && !isNewerPosition(other, mark);
+export function isSamePosition(one: LogPosition, other: LogPosition | undefined): boolean {
+  return other !== undefined && !isNewerPosition(one, other) && !isNewerPosition(other, one);
 }
 
-/** Whether `mark` is newer than `other`; everything is newer than nothing. */
-export function isNewerPosition(mark: LogPosition, other: LogPosition | undefined): boolean {
-  const order = other === undefined ? 1 : compareTerms(mark.term, other.term);
-  return order > 0 || (order === 0 && mark.position > other!.position);
+/** Whether `one` is newer than `other`; everything is newer than nothing. */
+export function isNewerPosition(one: LogPosition, other: LogPosition | undefined): boolean {
+  const order = other === undefined ? 1 : compareTerms(one.term, other.term);
+  return order > 0 || (order === 0 && one.position > other!.position);
 }

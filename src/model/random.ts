@@ -1,5 +1,5 @@
 /**
- * A source of random numbers, uniform in [0, 1). Pure rooms receive one; only `platform` makes real
+ * A source of random numbers, uniform in [0, 1). Pure layers receive one; only `platform` makes real
  * ones.
  */
 export type Random = () => number;

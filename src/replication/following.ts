@@ -251,8 +251,8 @@ export function askWhetherFollowing(s: PartitionState): void {
 
 /**
  * A caller has seen what this follower lacks, so it asks for it and does not wait for the primary
- * to notice. It asks whoever leads the term of the mark. Marks come from callers and are not
- * trusted: they cause one question per `timing.resyncMs` at most, to reachable processes only.
+ * to notice. It asks whoever leads the term of that position. Positions come from callers and
+ * are not trusted: they cause one question per `timing.resyncMs` at most, to reachable processes only.
  */
 export function catchUp(s: PartitionState, { term, position }: LogPosition, now: number): void {
   const { copy, role } = s;

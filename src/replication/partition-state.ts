@@ -1,7 +1,7 @@
 /**
  * What one process knows of one partition (`README.md`, "State"). The protocol has one file a topic
  * (following, taking over, leading, meeting, forking); this is the data they share. Private to this
- * room.
+ * layer.
  */
 import type { NodeId, ProcessId } from "../model/ids.ts";
 import type { Term } from "../model/term.ts";

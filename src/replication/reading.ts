@@ -12,8 +12,8 @@ import type { Slot } from "./copy/slot.ts";
 import type { Waiter } from "./primary/waiters.ts";
 
 /**
- * Whether what is served here (by a follower: the known-committed part) is as new as `mark`. A
- * later term holds everything that was committed in earlier ones.
+ * Whether what is served here (by a follower: the known-committed part) is as new as the given
+ * position. A later term holds everything that was committed in earlier ones.
  */
 function hasSeen({ copy, leadership }: PartitionState, { term, position }: LogPosition): boolean {
   if (copy === undefined) return false;
@@ -61,9 +61,9 @@ export class Reads {
     return readableCopies(this.#state);
   }
 
-  /** Whether what is served here, or may be read of a follower, is as new as `mark`. */
-  hasSeen(mark: LogPosition): boolean {
-    return hasSeen(this.#state, mark);
+  /** Whether what is served here, or may be read of a follower, is as new as `seen`. */
+  hasSeen(seen: LogPosition): boolean {
+    return hasSeen(this.#state, seen);
   }
 
   /** Whether this follower has a copy to be read, as new as `seen`. */

@@ -149,7 +149,7 @@ export class Replica<E extends ReplicatedEntity<E>> {
   }
   /** Before this time no protected call runs here: in milliseconds of the cluster's time. */
   get watermark(): number {
-    return this.#state.copy?.calls.mark.time ?? 0;
+    return this.#state.copy?.calls.watermark.time ?? 0;
   }
   /** Calls that ended before it are forgotten, though not everywhere at the same moment. */
   get forgottenBefore(): number {
@@ -157,7 +157,7 @@ export class Replica<E extends ReplicatedEntity<E>> {
   }
   /** No call that an entity here has sent ends after it, whoever led it. */
   get deliveryDeadline(): number {
-    return this.#state.copy?.calls.mark.deliveryDeadline ?? 0;
+    return this.#state.copy?.calls.watermark.deliveryDeadline ?? 0;
   }
   /** Up to here calls that an entity here sends may end now. */
   get committedDeliveryDeadline(): number {
@@ -230,7 +230,7 @@ export class Replica<E extends ReplicatedEntity<E>> {
   get digest(): number {
     return this.#state.copy?.digest() ?? 0;
   }
-  /** When `tick` must be called next; `Infinity` at rest. */
+  /** When `tick` must be called next; `Infinity` while idle. */
   get nextTickAt(): number {
     const s = this.#state;
     return Math.min(leading.primaryTickAt(s), takeover.watchAt(s), s.forkAt, s.askAt, s.dropAt);
@@ -258,12 +258,12 @@ export class Replica<E extends ReplicatedEntity<E>> {
     return this.#state.copy?.entity(name);
   }
 
-  /** The same, unless it is at rest. */
+  /** The same, unless it is packed. */
   awakeEntity(name: EntityName): E | undefined {
     return this.#state.copy?.slots().peek(name)?.committed;
   }
 
-  /** The same, to be read and let go: what rests goes on resting. */
+  /** The same, to be read and let go: a packed entity stays packed. */
   glance(name: EntityName): E | undefined {
     return this.#state.copy?.glance(name);
   }
@@ -275,7 +275,7 @@ export class Replica<E extends ReplicatedEntity<E>> {
     return copy?.stateBytes(name) ?? 0;
   }
 
-  /** The known-committed form of every entity but those at rest, of which nothing waits. */
+  /** The known-committed form of every entity but the packed ones, of which nothing waits. */
   awakeEntities(): Iterable<E> {
     return this.#state.copy?.awake() ?? [];
   }
@@ -418,7 +418,7 @@ export class Replica<E extends ReplicatedEntity<E>> {
   }
 
   /**
-   * The driver's slow round, every 15 s with jitter: a primary at rest tells its followers its
+   * The driver's slow round, every 15 s with jitter: an idle primary tells its followers its
    * digest (anti-entropy), and a copy that no stream reaches asks who leads.
    * @param round number of the round; each also compares one share of the contents, which costs
    *   more than digests. Without it only digests are compared
@@ -430,16 +430,16 @@ export class Replica<E extends ReplicatedEntity<E>> {
     return this.#effects();
   }
 
-  /** A caller has seen `mark`: a follower that lacks it asks for it now. Rate-limited. */
-  catchUp(mark: LogPosition, now: number): Effects {
-    following.catchUp(this.#state, mark, now);
+  /** A caller has seen this position: a follower that lacks it asks for it now. Rate-limited. */
+  catchUp(seen: LogPosition, now: number): Effects {
+    following.catchUp(this.#state, seen, now);
     return this.#effects();
   }
 
   /** Keeps what nobody has changed for a while as bytes. Nothing follows from it but less memory. */
-  rest(isBusy: Forgetting["isBusy"]): Effects {
+  passivate(isBusy: Forgetting["isBusy"]): Effects {
     const { copy, leadership } = this.#state;
-    copy?.rest(isBusy, (name) => leadership?.tips.unite(name));
+    copy?.passivate(isBusy, (name) => leadership?.tips.unite(name));
     return noEffects;
   }
 

@@ -20,7 +20,7 @@ export interface ReplicatedEntity<Self> {
   /** Forgets calls that ended before this time: they cannot run any more. */
   expireCalls(watermark: number): void;
   /** Counts its lives and deaths: odd while it is deleted. Commits of a lower one change nothing. */
-  readonly mark: number;
+  readonly incarnation: number;
   /** Adds one commit; false when it was known. */
   apply(commit: Commit): boolean;
   /** Joins a whole encoded entity (rule 20); false when it brought nothing new. */
@@ -36,7 +36,7 @@ export interface ReplicatedEntity<Self> {
   /** Estimated bytes of what users keep in it. */
   readonly stateBytes: number;
   /** It is small, and nothing of it waits: it may be kept as bytes until somebody looks at it. */
-  readonly mayRest: boolean;
+  readonly mayBePacked: boolean;
   /** It was deleted before `time`, and nothing of it waits. */
   mayBeReaped(time: HybridTime): boolean;
   /** Whether a call that ran on it may come again, where none runs that ended before `watermark`. */
@@ -52,7 +52,7 @@ export interface AnyEntity extends ReplicatedEntity<AnyEntity> {
 
 /** Makes entities. */
 export interface EntityFactory<E> {
-  /** @param mark of its first commit; without it that is told by the commit */
-  create(name: EntityName, mark?: number): E;
+  /** @param incarnation of its first commit; without it that is told by the commit */
+  create(name: EntityName, incarnation?: number): E;
   decode(name: EntityName, image: Uint8Array): E;
 }

@@ -82,8 +82,8 @@ export const limits = {
   contentShares: 64,
   /** Deleted entities that one partition forgets at once. */
   reaped: 256,
-  /** Entities that one partition lays to rest at once: up to a millisecond. */
-  rested: 128,
+  /** Entities that one partition packs at once: up to a millisecond. */
+  passivated: 128,
   /** Owner sets whose replacement is not committed yet; the wire carries as many. */
   previousOwners: 8,
   /** Streams that a partial image can build upon. */

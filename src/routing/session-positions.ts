@@ -10,14 +10,14 @@ import type { LogPosition, SeenPosition } from "../model/log-position.ts";
 import { readToken, writeToken } from "../wire/session-token.ts";
 
 export class SessionPositions {
-  readonly #marks: Map<PartitionId, LogPosition>;
+  readonly #positions: Map<PartitionId, LogPosition>;
   /** Partition count of the cluster that the token is from; 0 for none. */
   readonly #partitionCount: number;
 
   /** @param token of a session to continue; "" for none */
   constructor(token: string) {
-    const { marks, partitionCount } = token === "" ? nothing : readToken(token);
-    this.#marks = new Map(marks);
+    const { positions, partitionCount } = token === "" ? nothing : readToken(token);
+    this.#positions = new Map(positions);
     this.#partitionCount = partitionCount;
   }
 
@@ -37,25 +37,26 @@ export class SessionPositions {
   }
 
   seenOf(partition: PartitionId): LogPosition | undefined {
-    return this.#marks.get(partition);
+    return this.#positions.get(partition);
   }
 
   note(seen: readonly SeenPosition[]): void {
     for (const { partition, mark } of seen) {
-      if (isNewerPosition(mark, this.#marks.get(partition))) this.#marks.set(partition, mark);
+      if (isNewerPosition(mark, this.#positions.get(partition)))
+        this.#positions.set(partition, mark);
     }
   }
 
   token(partitionCount: number): string {
-    return writeToken({ partitionCount, marks: this.#marks });
+    return writeToken({ partitionCount, positions: this.#positions });
   }
 }
 
 /** The token of one answer alone. */
 export function tokenOf(partitionCount: number, seen: readonly SeenPosition[]): string {
-  const marks = new SessionPositions("");
-  marks.note(seen);
-  return marks.token(partitionCount);
+  const positions = new SessionPositions("");
+  positions.note(seen);
+  return positions.token(partitionCount);
 }
 
-const nothing = { partitionCount: 0, marks: new Map<PartitionId, LogPosition>() };
+const nothing = { partitionCount: 0, positions: new Map<PartitionId, LogPosition>() };

@@ -15,7 +15,7 @@ export interface CommitLike {
 /** The decoded contents of a delta. */
 export interface CommitBody {
   /** Generation × 2, + 1 if deleted: the state that the operations apply to. */
-  readonly mark: number;
+  readonly incarnation: number;
   readonly hybridTime: HybridTime;
   readonly operations: readonly Operation[];
   /**

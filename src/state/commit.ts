@@ -13,7 +13,7 @@ export class StateCommit implements CommitLike {
   readonly entity: EntityName;
   readonly writer: WriterId;
   readonly sequence: number;
-  readonly mark: number;
+  readonly incarnation: number;
   readonly hybridTime: HybridTime;
   readonly operations: readonly Operation[];
   readonly begins: boolean;
@@ -30,7 +30,7 @@ export class StateCommit implements CommitLike {
     this.entity = id.entity;
     this.writer = id.writer;
     this.sequence = id.sequence;
-    this.mark = body.mark;
+    this.incarnation = body.incarnation;
     this.hybridTime = body.hybridTime;
     this.operations = body.operations;
     this.begins = body.begins;

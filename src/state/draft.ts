@@ -10,7 +10,7 @@ import type { WriterId } from "../model/ids.ts";
 import type { HybridTime } from "../model/time.ts";
 import type { Value } from "../model/value.ts";
 import { isTermWriter } from "../model/writer.ts";
-import { versionIn, versionMark } from "./envelope/code-version.ts";
+import { versionIn, versionStamp } from "./envelope/code-version.ts";
 import type { Code } from "./envelope/code-version.ts";
 import { StateCommit } from "./commit.ts";
 import type { UnsavedChange } from "./drafts/copies.ts";
@@ -95,7 +95,7 @@ const gathered = new OperationList();
 export class Draft<S extends Shape = Shape> {
   readonly #scope: Scope;
   #hybridTime: HybridTime;
-  readonly #mark: number;
+  readonly #incarnation: number;
   readonly #usedUp: number;
   readonly #shape: StateShape;
   readonly #code: Code | undefined;
@@ -106,7 +106,7 @@ export class Draft<S extends Shape = Shape> {
   #view: View<S> | undefined;
   #envelope: EnvelopeDraft | undefined;
   #record: EndedCall | undefined;
-  /** What the turn writes about the expiry (`expiry.ts`). */
+  /** What the turn writes about the expiry (`envelope/expiry.ts`). */
   #expiry: number | undefined;
   /** See `keepUntil`; 0: no longer than before. */
   #keptUntil = 0;
@@ -118,7 +118,7 @@ export class Draft<S extends Shape = Shape> {
   constructor(options: DraftOptions<S>) {
     this.#scope = new Scope(options.entity, options.writer, options.hasExpired ?? false);
     this.#hybridTime = options.hybridTime;
-    this.#mark = options.entity.mark;
+    this.#incarnation = options.entity.incarnation;
     this.#usedUp = options.usedUp ?? 0;
     this.#shape = stateShape(options.shape);
     this.#code = options.code;
@@ -187,7 +187,7 @@ export class Draft<S extends Shape = Shape> {
   broughtUp(): void {
     const { entity, writer } = this.#scope;
     // Not when the turn ends: a fork that is merged meanwhile brings what was not looked at.
-    this.#broughtUpTo = versionMark(this.#code?.version ?? 1, entity.context, writer);
+    this.#broughtUpTo = versionStamp(this.#code?.version ?? 1, entity.context, writer);
   }
 
   /** When the entity is to expire, in milliseconds since the epoch; `Infinity`: never. */
@@ -408,15 +408,15 @@ export class Draft<S extends Shape = Shape> {
     const begins = last === 0 && this.#usedUp > 0;
     const sequence = (begins ? this.#usedUp : last) + 1;
     this.#collect(sequence, upkeep);
-    const mark = this.#markAfter(gathered.count);
+    const incarnation = this.#incarnationAfter(gathered.count);
     this.#scope.revoke();
     this.#envelope?.collect(gathered);
     if (this.#record !== undefined) gathered.push({ type: "record", call: this.#record });
-    if (gathered.count === 0 && mark === this.#mark) return undefined;
+    if (gathered.count === 0 && incarnation === this.#incarnation) return undefined;
     if (entity.context.writerCount >= retireAt) this.#collectRetirement(retireAt);
     const operations = gathered.take();
     const id = { entity: entity.name, writer, sequence };
-    const body = { mark, hybridTime: this.#hybridTime, operations, begins };
+    const body = { incarnation, hybridTime: this.#hybridTime, operations, begins };
     const commit = new StateCommit(id, body, this.#scope.document?.working);
     this.#checkSize(commit);
     return commit;
@@ -515,7 +515,7 @@ export class Draft<S extends Shape = Shape> {
     const isBegun = isDeleted || entity.isBlank;
     const isRaised = migrates && before < version && (isBegun || broughtUpTo !== undefined);
     if (isRaised || before > version)
-      this.#write(versionPath, broughtUpTo ?? versionMark(version, entity.context, writer));
+      this.#write(versionPath, broughtUpTo ?? versionStamp(version, entity.context, writer));
   }
 
   #versionBefore(): number {
@@ -563,11 +563,11 @@ export class Draft<S extends Shape = Shape> {
   }
 
   /** The generation that the commit belongs to. */
-  #markAfter(contentChanges: number): number {
-    const isDead = this.#mark % 2 === 1;
+  #incarnationAfter(contentChanges: number): number {
+    const isDead = this.#incarnation % 2 === 1;
     if (contentChanges > 0 && (isDead || this.#scope.isDeleted))
-      return this.#mark + (isDead ? 1 : 2);
-    return this.#scope.isDeleted && !isDead ? this.#mark + 1 : this.#mark;
+      return this.#incarnation + (isDead ? 1 : 2);
+    return this.#scope.isDeleted && !isDead ? this.#incarnation + 1 : this.#incarnation;
   }
 
   /**

@@ -19,7 +19,7 @@ export function mergeParts(mine: EntityParts, theirs: EntityParts): void {
   mine.context.join(theirs.context);
   if (theirs.postponed !== undefined) {
     mine.postponed ??= new Postponed();
-    mine.postponed.merge(theirs.postponed, theirs.mark >= mine.mark);
+    mine.postponed.merge(theirs.postponed, theirs.incarnation >= mine.incarnation);
   }
   if (mine.postponed !== undefined) settle(mine, mine.postponed);
 }
@@ -38,12 +38,12 @@ export function settle(parts: EntityParts, postponed: Postponed): void {
 }
 
 function mergeContents(mine: EntityParts, theirs: EntityParts): void {
-  if (theirs.mark > mine.mark) {
-    mine.mark = theirs.mark;
+  if (theirs.incarnation > mine.incarnation) {
+    mine.incarnation = theirs.incarnation;
     mine.contents = theirs.contents.clone();
     mine.documentsIfAny = theirs.documentsIfAny?.clone();
     mine.postponed?.dropRemovals();
-  } else if (theirs.mark === mine.mark) {
+  } else if (theirs.incarnation === mine.incarnation) {
     mine.contents.merge(mine.context, theirs.contents, theirs.context);
     if (theirs.documentsIfAny !== undefined) {
       mine.documentsIfAny ??= new DocumentSection(mine.name);

@@ -1,7 +1,7 @@
 /**
  * The parts of an entity. They are fields of the entity itself, because a separate object would
  * cost one more memory access per call. Anybody may read them; only commits and merges change them,
- * through this interface, which only the core files of this room use.
+ * through this interface, which only the core files of this layer use.
  */
 import type { EntityName } from "../model/ids.ts";
 import type { HybridTime } from "../model/time.ts";
@@ -15,7 +15,7 @@ import type { Postponed } from "./postponed.ts";
 /** The parts that are stored. */
 export interface StoredParts {
   /** Generation × 2, + 1 if deleted: one number that can be compared directly. */
-  mark: number;
+  incarnation: number;
   /** Of the newest commit. */
   readonly hybridTime: HybridTime;
   /** The commits that are included. */

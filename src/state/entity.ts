@@ -43,12 +43,12 @@ const noDedupe = new DedupeTable();
 /** Estimated bytes of an entity that holds nothing. */
 const envelopeBytes = 64;
 /** Larger entities gain little from being kept as bytes, and take longer to read again. */
-const restingBytesMax = 512;
+const packedBytesMax = 512;
 
 export class Entity implements EntityParts {
   readonly name: EntityName;
   // The parts: see `entity-parts.ts`.
-  readonly mark: number;
+  readonly incarnation: number;
   readonly context: CausalVector;
   readonly contents: Contents;
   readonly dedupeIfAny: DedupeTable | undefined;
@@ -61,7 +61,7 @@ export class Entity implements EntityParts {
 
   private constructor(name: EntityName, parts: StoredParts) {
     this.name = name;
-    this.mark = parts.mark;
+    this.incarnation = parts.incarnation;
     this.context = parts.context;
     this.contents = parts.contents;
     this.dedupeIfAny = parts.dedupeIfAny;
@@ -75,11 +75,11 @@ export class Entity implements EntityParts {
 
   /**
    * An entity without any commit.
-   * @param mark mark of its first commit: above those of reaped entities of this name
+   * @param incarnation that of its first commit: above those of reaped entities of this name
    */
-  static create(name: EntityName, mark = 0): Entity {
+  static create(name: EntityName, incarnation = 0): Entity {
     return new Entity(name, {
-      mark,
+      incarnation,
       hybridTime: 0,
       context: new CausalVector(),
       contents: new Contents(),
@@ -116,7 +116,7 @@ export class Entity implements EntityParts {
   /** An independent copy. Cheap, because both sides copy only what they change. */
   clone(): Entity {
     return new Entity(this.name, {
-      mark: this.mark,
+      incarnation: this.incarnation,
       hybridTime: this.hybridTime,
       context: this.context.clone(),
       contents: this.contents.clone(),
@@ -198,10 +198,10 @@ export class Entity implements EntityParts {
     return this.context.get(writer);
   }
 
-  /** Covers name, generation, deletion, version vector and retired writers (`digest.ts`). */
+  /** Covers name, generation, deletion, version vector and retired writers (`encoding/digest.ts`). */
   get digest(): number {
     const { pairs, past } = this.context;
-    return entityDigest(this.name, this.mark, pairs, past?.digest);
+    return entityDigest(this.name, this.incarnation, pairs, past?.digest);
   }
 
   /**
@@ -254,12 +254,12 @@ export class Entity implements EntityParts {
 
   /** Whether it is deleted, and has not been written since. */
   get dead(): boolean {
-    return this.mark % 2 === 1;
+    return this.incarnation % 2 === 1;
   }
 
   /** Whether it is small, and nothing of it waits for a later time or another entity. */
-  get mayRest(): boolean {
-    if (this.dead || this.retryBytes > 0 || this.contents.bytes > restingBytesMax) return false;
+  get mayBePacked(): boolean {
+    if (this.dead || this.retryBytes > 0 || this.contents.bytes > packedBytesMax) return false;
     if (this.contents.get(timersField) !== undefined || this.feedIfAny !== undefined) return false;
     if ((this.expireAt ?? Infinity) !== Infinity) return false;
     if (this.outbox.entries.length > 0 || this.outbox.failures !== FailedSends.none) return false;
@@ -286,7 +286,7 @@ export class Entity implements EntityParts {
 
   /** Rises when a deleted entity is written again. */
   get generation(): number {
-    return Math.floor(this.mark / 2);
+    return Math.floor(this.incarnation / 2);
   }
 
   /** Of the newest commit. */
@@ -294,7 +294,7 @@ export class Entity implements EntityParts {
     return joinHalves(this.#timeHigh, this.#timeLow);
   }
 
-  /** For this room's core. */
+  /** For this layer's core. */
   raiseTime(time: HybridTime): void {
     if (time <= this.hybridTime) return;
     this.#timeHigh = highHalf(time);

@@ -35,13 +35,13 @@ import { valueBytes } from "./crdt/stored-value.ts";
 export function performCommit(parts: EntityParts, commit: StateCommit): void {
   parts.context.advance(commit.writer, commit.sequence);
   parts.raiseTime(commit.hybridTime);
-  if (commit.mark > parts.mark) {
-    parts.mark = commit.mark;
+  if (commit.incarnation > parts.incarnation) {
+    parts.incarnation = commit.incarnation;
     parts.contents = new Contents();
     parts.documentsIfAny = undefined;
     parts.postponed?.dropRemovals();
   }
-  const isCurrent = commit.mark === parts.mark && commit.mark % 2 === 0;
+  const isCurrent = commit.incarnation === parts.incarnation && commit.incarnation % 2 === 0;
   const { operations } = commit;
   for (let index = 0; index < operations.length; index += 1) {
     const operation = operations[index]!;

@@ -2,8 +2,8 @@
  * What a commit does, as data. Operations are self-contained: each lists what it had seen, so that
  * it can be applied to any later, earlier or diverged state (`README.md`, "Laws").
  *
- * A path starts with the field's key (`field-tag.ts`), followed by map keys; what an operation had
- * seen of its own writer is implied (`seen.ts`).
+ * A path starts with the field's key (`crdt/field-tag.ts`), followed by map keys; what an operation had
+ * seen of its own writer is implied (`crdt/seen.ts`).
  */
 import type { WriterId } from "../model/ids.ts";
 import type { Value } from "../model/value.ts";
@@ -69,7 +69,7 @@ export interface TextOperation {
 
 /**
  * Accompanies the update of a fork: the same as plain edits, which a primary can apply to another
- * document (`refit.ts`). Has no effect by itself.
+ * document (`documents/refit.ts`). Has no effect by itself.
  */
 export interface EditsOperation {
   readonly type: "edits";
@@ -126,7 +126,7 @@ export interface DiscardOperation {
   readonly refusals: readonly TimedSend[];
 }
 
-/** Retires writers that write no more (`retirement.ts`): terms that have ended, ascending. */
+/** Retires writers that write no more (`crdt/retirement.ts`): terms that have ended, ascending. */
 export interface RetireOperation {
   readonly type: "retire";
   readonly writers: readonly WriterId[];

@@ -185,7 +185,7 @@ export interface CallMessage {
    */
   readonly piped: boolean;
   /**
-   * The newest mark that the call's session has seen of the partition, if there is a session. With
+   * The newest position that the call's session has seen of the partition, if there is a session. With
    * `readFrom: 1` it is not a query but tells the owner what others have.
    */
   readonly seen: LogPosition | undefined;

@@ -180,8 +180,8 @@ export interface CopyImage {
   readonly position: number;
   readonly committed: number;
   readonly owners: Owners;
-  /** LogPosition for new entities: above that of every reaped one. */
-  readonly newMark: number;
+  /** The incarnation that new entities start with: above that of every reaped one. */
+  readonly newIncarnation: number;
   readonly watermark: WatermarkEntry;
   /** The known-committed part, each entity encoded whole. */
   readonly entities: readonly { readonly name: EntityName; readonly image: Uint8Array }[];

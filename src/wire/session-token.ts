@@ -2,7 +2,8 @@
  * What a session has seen, as text that can be passed on. It only uses characters that need no
  * escaping in URLs, headers and cookies (RFC 3986, "unreserved"):
  *
- *     1 . partition count . process ~ process … . mark ~ mark …       mark: partition-process-term-position
+ *     1 . partition count . process ~ process … . entry ~ entry …
+ *     entry: partition-process-term-position
  *
  * Numbers are in base 36, partitions are differences from the previous one, processes are indexes
  * into a list in base64url. About eight characters a partition. The code is small, because browsers
@@ -16,16 +17,16 @@ import type { LogPosition } from "../model/log-position.ts";
 export interface SessionToken {
   /** Partition count of the cluster that it is from. */
   readonly partitionCount: number;
-  readonly marks: ReadonlyMap<PartitionId, LogPosition>;
+  readonly positions: ReadonlyMap<PartitionId, LogPosition>;
 }
 
 const version = "1";
 const base = 36;
 
-export function writeToken({ partitionCount, marks }: SessionToken): string {
+export function writeToken({ partitionCount, positions }: SessionToken): string {
   const processes: string[] = [];
   let before = 0;
-  const written = [...marks]
+  const written = [...positions]
     .sort(([a], [b]) => a - b)
     .map(([partition, { term, position }]) => {
       let place = processes.indexOf(term.process);
@@ -40,22 +41,25 @@ export function writeToken({ partitionCount, marks }: SessionToken): string {
 
 /** @throws LatticeError `invalid_argument` for anything but a token of this version. */
 export function readToken(text: string): SessionToken {
-  const marks = new Map<PartitionId, LogPosition>();
+  const positions = new Map<PartitionId, LogPosition>();
   try {
     const [first, count = "", names = "", written = "", ...rest] = text.split(".");
     demand(first === version && rest.length === 0 && text.length <= limits.tokenLengthMax);
     const partitionCount = toNumber(count);
     const processes = partsOf(names).map(fromText);
     let partition = 0;
-    for (const mark of partsOf(written)) {
-      const [distance, place, number, position, ...more] = mark.split("-").map(toNumber);
+    for (const entry of partsOf(written)) {
+      const [distance, place, number, position, ...more] = entry.split("-").map(toNumber);
       const process = processes[place ?? -1];
       demand(process !== undefined && position !== undefined && more.length === 0);
       partition += distance!;
       demand(partition < partitionCount);
-      marks.set(partition, { term: { number: number!, process: process! }, position: position! });
+      positions.set(partition, {
+        term: { number: number!, process: process! },
+        position: position!,
+      });
     }
-    return { partitionCount, marks };
+    return { partitionCount, positions };
   } catch (cause) {
     const message = "this is not a session token: use what client.token() returned";
     throw new LatticeError("invalid_argument", message, { cause });

@@ -78,12 +78,17 @@ test("every mutant of a rule is named there, and every name is one", () => {
   }
 });
 
-test("its table of files names every file of the folder, and no other", () => {
-  const [, table = ""] = page.split(/^## Files$/m);
-  const cells = table.split("\n").filter((line) => line.startsWith("| `"));
-  const named = cells.flatMap((line) => [...line.split("|")[1]!.matchAll(/`([^`]+)`/g)]);
-  const files = readdirSync(path.join(repositoryRoot, folder)).filter((file) =>
-    file.endsWith(".ts"),
-  );
-  assert.deepEqual(named.map(([, name]) => name).sort(), files.sort());
+test("its table of files names every file in its folder, and no other", () => {
+  const [, table = ""] = page.split(/^\| in +\| file .*$/m);
+  let subfolder = "";
+  const named = table.split("\n").flatMap((line) => {
+    const [, first = "", files = ""] = line.split("|");
+    subfolder = /`([^`]+)`/.exec(first)?.[1] ?? subfolder;
+    return [...files.matchAll(/`([^`]+)`/g)].map(([, name = ""]) => path.join(subfolder, name));
+  });
+  const files = readdirSync(path.join(repositoryRoot, folder), {
+    recursive: true,
+    encoding: "utf8",
+  }).filter((file) => file.endsWith(".ts"));
+  assert.deepEqual(named.sort(), files.sort());
 });

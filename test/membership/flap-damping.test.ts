@@ -244,7 +244,7 @@ function placedBy(cluster: VirtualCluster): readonly string[] {
   return [...new Set(views)];
 }
 
-test("the third comeback of a node in a crash loop moves nothing, and in the end it is placed", () => {
+test("the third restart of a node in a crash loop moves nothing, and in the end it is placed", () => {
   for (const seed of [1, 2, 3, 4, 5, 6]) {
     const cluster = new VirtualCluster({ seed });
     let victim = cluster.startMany(5)[3]!;

@@ -65,14 +65,14 @@ test("an entity name splits at its first slash", () => {
 });
 
 test("terms are totally ordered, nothing first", () => {
-  const metadata = [
+  const terms = [
     undefined,
     { number: 1, process: "a#1" },
     { number: 1, process: "b#1" },
     { number: 2, process: "a#1" },
   ];
-  for (const [i, a] of metadata.entries()) {
-    for (const [j, b] of metadata.entries()) {
+  for (const [i, a] of terms.entries()) {
+    for (const [j, b] of terms.entries()) {
       assert.equal(Math.sign(compareTerms(a, b)), Math.sign(i - j));
       assert.equal(sameTerm(a, b), i === j);
     }
@@ -107,11 +107,11 @@ test("random numbers stay in their ranges at both ends", () => {
 
 test("a writer id says whether it is of a term or of a fork, and is never 0", () => {
   const draws = [0, 0.25, 0.5, 1 - Number.EPSILON / 2];
-  const metadata = draws.map((draw) => termWriter(() => draw));
+  const terms = draws.map((draw) => termWriter(() => draw));
   const forks = draws.map((draw) => forkWriter(() => draw));
-  assert.deepEqual([metadata[0], metadata[3]], [2, Number.MAX_SAFE_INTEGER - 1]);
+  assert.deepEqual([terms[0], terms[3]], [2, Number.MAX_SAFE_INTEGER - 1]);
   assert.deepEqual([forks[0], forks[3]], [1, Number.MAX_SAFE_INTEGER]);
-  assert.ok([...metadata, ...forks].every((writer) => Number.isSafeInteger(writer)));
-  assert.ok(metadata.every(isTermWriter));
+  assert.ok([...terms, ...forks].every((writer) => Number.isSafeInteger(writer)));
+  assert.ok(terms.every(isTermWriter));
   assert.ok(!forks.some(isTermWriter));
 });

@@ -17,12 +17,12 @@ test("a follower that lacks what somebody has seen asks for it at once", () => {
   assert.ok(mesh.at(c).reads.hasSeen(seen));
 });
 
-test("marks that nobody can have seen make it ask once in a while, and only who is there", () => {
+test("positions that nobody can have seen make it ask once in a while, and only who is there", () => {
   const { mesh, a, c } = trio();
   const { term } = mesh.at(a).reads.shown!;
   const ask = (process: string, number: number): void => {
-    const mark = { term: { number, process }, position: 1e9 };
-    mesh.perform(c, mesh.at(c).catchUp(mark, mesh.now));
+    const seen = { term: { number, process }, position: 1e9 };
+    mesh.perform(c, mesh.at(c).catchUp(seen, mesh.now));
   };
   ask(a, term.number);
   ask(a, term.number);

@@ -7,13 +7,13 @@ import type { ReplicatedEntity } from "../../src/replication/replicated-entity.t
 /** An entity whose digest is as large as real ones are. */
 class Named implements ReplicatedEntity<Named> {
   readonly digest: number;
-  readonly mark = 0;
+  readonly incarnation = 0;
 
   constructor(name: string) {
     this.digest = hash53(name);
   }
   readonly retryBytes = 0;
-  readonly mayRest = true;
+  readonly mayBePacked = true;
   readonly stateBytes = 0;
   expireCalls(): void {
     return;

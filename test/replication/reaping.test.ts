@@ -72,7 +72,7 @@ test("a key that begins anew has another life, and other numbers", () => {
   mesh.deliver();
   for (const process of [a, b]) {
     const held = mesh.at(process).committedEntity(entity);
-    assert.equal(held?.mark, 2);
+    assert.equal(held?.incarnation, 2);
     assert.equal(held.sequenceOf(mesh.at(a).writer), before + 1);
     assert.deepEqual([...held.commits.values()], ["y"]);
   }
@@ -124,7 +124,11 @@ test("who becomes primary with a forgetting in its log goes on with it", () => {
   for (const process of [b, c]) assert.deepEqual([...mesh.at(process).entityNames()], []);
   mesh.commit(b, "y");
   mesh.deliver();
-  assert.equal(mesh.at(c).committedEntity(entity)?.mark, 2, "the marks go on where they were");
+  assert.equal(
+    mesh.at(c).committedEntity(entity)?.incarnation,
+    2,
+    "the incarnations go on where they were",
+  );
 });
 
 test("an owner that missed a forgetting is sent everything, and holds nothing more", () => {
@@ -160,7 +164,7 @@ test("a fork's changes of what is forgotten are refused, told and dropped; what 
     mesh.deliver();
     assert.deepEqual([...mesh.at(b).entityNames()], []);
     // A query, say, has looked at it meanwhile.
-    assert.equal(mesh.at(a).tip(entity, true)?.mark, 2);
+    assert.equal(mesh.at(a).tip(entity, true)?.incarnation, 2);
     mesh.heal(a, c);
     mesh.heal(b, c);
     mesh.pass(3_000);

@@ -39,19 +39,21 @@ test("a token goes on where the session was", () => {
 });
 
 test("tokens are read as they were written, and are small", () => {
-  const mark = fc
+  const logPosition = fc
     .tuple(
       fc.integer({ min: 1, max: 2 ** 40 }),
       fc.constantFrom("a#1", "b#2", "node-ä#17"),
       fc.nat(),
     )
     .map(([number, process, position]) => at(number, process, position));
-  const marks = fc.array(fc.tuple(fc.integer({ min: 0, max: 255 }), mark), { maxLength: 300 });
+  const positions = fc.array(fc.tuple(fc.integer({ min: 0, max: 255 }), logPosition), {
+    maxLength: 300,
+  });
   fc.assert(
-    fc.property(marks, (entries) => {
-      const token = { partitionCount: 256, marks: new Map(entries) };
+    fc.property(positions, (entries) => {
+      const token = { partitionCount: 256, positions: new Map(entries) };
       const read = readToken(writeToken(token));
-      assert.deepEqual([...read.marks].sort(), [...token.marks].sort());
+      assert.deepEqual([...read.positions].sort(), [...token.positions].sort());
       assert.equal(read.partitionCount, 256);
     }),
   );
@@ -59,7 +61,7 @@ test("tokens are read as they were written, and are small", () => {
     { length: 256 },
     (_, p) => [p, at(9, "node-1#1764394234000123", 4_000)] as const,
   );
-  const text = writeToken({ partitionCount: 256, marks: new Map(all) });
+  const text = writeToken({ partitionCount: 256, positions: new Map(all) });
   assert.ok(text.length < 2_600, `${String(text.length)} characters for 256 partitions`);
   assert.match(text, /^[\w.~-]+$/, "it can stand in a URL and in a header");
 });

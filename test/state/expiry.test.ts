@@ -204,9 +204,9 @@ test("only what may expire is kept awake for it", () => {
     draft.live.count.add(1);
     draft.expireAt(5);
   });
-  assert.equal(entity.mayRest, false);
+  assert.equal(entity.mayBePacked, false);
   turn(entity, 1, (draft) => {
     draft.expireAt(Infinity);
   });
-  assert.equal(entity.mayRest, true);
+  assert.equal(entity.mayBePacked, true);
 });

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { crdt } from "../../src/definition/kinds.ts";
 import { Draft } from "../../src/state/draft.ts";
 import { Entity } from "../../src/state/entity.ts";
-import { restingDigestOf } from "../../src/state/encoding/first-commit.ts";
+import { packedDigestOf } from "../../src/state/encoding/first-commit.ts";
 import type { Outcome } from "../../src/state/envelope/outcome.ts";
 
 const shape = {
@@ -61,22 +61,22 @@ function commitOf(entity: Entity, steps: readonly Step[], usedUp = 0) {
   return draft.finish();
 }
 
-test("a first commit tells the digest of its entity, if that may rest", () => {
+test("a first commit tells the digest of its entity, if that may be packed", () => {
   for (const steps of changes.flatMap((one) =>
     [...changes, ...others].map((other) => [one, other]),
   )) {
     // The second is of a partition that has reaped entities.
-    for (const [mark, usedUp] of [
+    for (const [incarnation, usedUp] of [
       [0, 0],
       [4, 9],
     ]) {
-      const commit = commitOf(Entity.create(name, mark), steps, usedUp);
+      const commit = commitOf(Entity.create(name, incarnation), steps, usedUp);
       if (commit === undefined) continue;
       const entity = Entity.create(name);
       entity.apply(commit);
       assert.equal(
-        restingDigestOf(commit),
-        entity.mayRest ? entity.digest : undefined,
+        packedDigestOf(commit),
+        entity.mayBePacked ? entity.digest : undefined,
         steps.join(),
       );
     }
@@ -86,5 +86,5 @@ test("a first commit tells the digest of its entity, if that may rest", () => {
 test("a commit that follows another one tells nothing", () => {
   const entity = Entity.create(name);
   entity.apply(commitOf(entity, changes.slice(0, 1))!);
-  assert.equal(restingDigestOf(commitOf(entity, changes.slice(1))!), undefined);
+  assert.equal(packedDigestOf(commitOf(entity, changes.slice(1))!), undefined);
 });

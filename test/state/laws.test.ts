@@ -17,7 +17,7 @@ function imageOf(entity: Entity): object {
     hash: entity.contentHash(),
     digest: entity.digest,
     vector: [...entity.vector].sort(([a], [b]) => a - b),
-    mark: [entity.generation, entity.dead],
+    incarnation: [entity.generation, entity.dead],
     expiry: [entity.expireAt, entity.lapsedAt],
     timers: entity.timers,
     outbox: entity.outbox.entries,

@@ -42,10 +42,10 @@ test("what was deleted before a time may be forgotten, once nothing of it waits"
   assert.equal(entity.mayBeReaped(10), true);
 });
 
-test("one that is begun where others were reaped has a mark of its own and goes on numbering", () => {
+test("one that is begun where others were reaped has an incarnation of its own and goes on numbering", () => {
   const entity = Entity.create("f/k", 4);
   const first = turn(entity, 1, add, 12);
-  assert.deepEqual([first.mark, first.sequence, first.begins], [4, 13, true]);
+  assert.deepEqual([first.incarnation, first.sequence, first.begins], [4, 13, true]);
   entity.apply(first);
   const second = turn(entity, 2, add, 12);
   assert.deepEqual([second.sequence, second.begins], [14, false]);

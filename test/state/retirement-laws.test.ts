@@ -50,7 +50,7 @@ const deeds = fc
 function visible(entity: Entity): object {
   return {
     plain: plainOf(entity, shape),
-    mark: entity.mark,
+    incarnation: entity.incarnation,
     expiry: [entity.expireAt, entity.lapsedAt],
     outbox: entity.outbox.entries,
     failed: entity.outbox.failed,

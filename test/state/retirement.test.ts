@@ -353,7 +353,7 @@ test("a retirement that is none is refused whole", () => {
   const entity = Entity.create(name);
   const deltaOf = (writers: readonly number[]): Uint8Array => {
     const operations: Operation[] = [{ type: "retire", writers }];
-    const body = { mark: 0, hybridTime: 1, operations, begins: false };
+    const body = { incarnation: 0, hybridTime: 1, operations, begins: false };
     return new StateCommit({ entity: name, writer: 8, sequence: 1 }, body).delta.slice();
   };
   for (const writers of [[], [3], [4, 4], [6, 4], [4, 5], [4, 8]]) {

@@ -159,7 +159,7 @@ const copy: fc.Arbitrary<CopyImage> = record<CopyImage>(
     position: count,
     committed: count,
     owners,
-    newMark: count,
+    newIncarnation: count,
     watermark: plain({ time: count, deliveryDeadline: count, position: count }),
     ...copyParts,
     from: maybe(plain({ synced: term, position: count, committed: count })),
@@ -230,7 +230,7 @@ const partitionMessage = fc.oneof(
 
 type Fields = { readonly [T in MessageType]: fc.Arbitrary<Omit<MessageOf<T>, "type">> };
 
-const mark = plain({ term: plain({ number: count, process: name }), position: count });
+const logPosition = plain({ term: plain({ number: count, process: name }), position: count });
 
 const listing = {
   name: text,
@@ -242,7 +242,7 @@ const listing = {
   stateless: flag,
 };
 
-/** One of them says whether there are marks. */
+/** One of them says whether there are positions. */
 function flagsOf({ flags, seen }: Omit<MessageOf<"reply">, "type">): number {
   return seen === undefined ? flags & ~replyFlags.seen : flags | replyFlags.seen;
 }
@@ -298,7 +298,7 @@ const fields: Fields = {
     degradedAllowed: flag,
     piped: flag,
     keySlot: fc.constant(noSlot),
-    seen: maybe(mark),
+    seen: maybe(logPosition),
     input: bytes,
   }),
   reply: plain({
@@ -307,7 +307,7 @@ const fields: Fields = {
     copies: byte,
     hops: byte,
     node: name,
-    seen: maybe(listOf(plain({ partition: count, mark }))),
+    seen: maybe(listOf(plain({ partition: count, mark: logPosition }))),
     value: bytes,
   }).map((reply) => ({ ...reply, flags: flagsOf(reply) })),
   failure: plain({

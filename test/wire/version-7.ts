@@ -17,7 +17,7 @@ const identity = {
   settings: { partitionCount: 1024, replicas: 3, placementVersion: 1 },
 };
 const term = { number: 9, process: "a#1" };
-const mark = { term, position: 400 };
+const logPosition = { term, position: 400 };
 /** By the frame, in hexadecimal digits; each is the first of its connection. */
 export const version7: Readonly<Record<string, Message>> = {
   "01012d07070101660203646576010161ac020b77733a2f2f613a37343030056e6f727468000000000000f83f80080301":
@@ -58,7 +58,7 @@ export const version7: Readonly<Record<string, Message>> = {
       ageTime: 77,
       ageId: "age",
       chain: ["cart/a", "~cart/b"],
-      seen: mark,
+      seen: logPosition,
       input: bytes,
       trace: "00-0102030405060708090a0b0c0d0e0f10-f0e0d0c0b0a09080-01",
     }),
@@ -79,7 +79,7 @@ export const version7: Readonly<Record<string, Message>> = {
     copies: 2,
     hops: 1,
     node: "a",
-    seen: [{ partition: 3, mark }],
+    seen: [{ partition: 3, mark: logPosition }],
     value: nothing,
   },
   "011211011101140301610501620163016d010203": {

@@ -213,7 +213,7 @@ export class DocumentServer {
   #show({ partition, name }: EntityAddress): Shown {
     const { partitions } = this.#options;
     const blank = (): Entity =>
-      Entity.create(name, partitions.replica(partition)?.tip(name, true)?.mark);
+      Entity.create(name, partitions.replica(partition)?.tip(name, true)?.incarnation);
     const { entity = blank(), degraded } = partitions.visible(partition, name);
     return {
       entity,

@@ -1,5 +1,5 @@
 /**
- * How many statements fit into one message, by upper estimates of their size on the wire: this room
+ * How many statements fit into one message, by upper estimates of their size on the wire: this layer
  * does not encode, but must keep its messages within one control frame.
  */
 import { utf8Length } from "../../codec/utf8.ts";

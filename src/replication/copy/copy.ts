@@ -27,7 +27,7 @@ import { settledOwners, settledUpTo } from "../owner-sets.ts";
 import { CallMemory } from "../primary/call-memory.ts";
 import type { AnyEntity, EntityFactory, ReplicatedEntity } from "../replicated-entity.ts";
 import { Slot, touchedAfter, type Touched } from "./slot.ts";
-import { Slots, type RestingDigest } from "./slots.ts";
+import { Slots, type PackedDigest } from "./slots.ts";
 import { limits } from "../timing.ts";
 
 /** An entry of the log with the place of its entity, so that it is looked up once. */
@@ -40,12 +40,12 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   readonly #lineage: Lineage;
   readonly calls = new CallMemory<E>();
   #journal: Journal | undefined;
-  /** What has not been touched since may rest. */
-  #restAfter: StreamPosition | undefined = undefined;
+  /** What has not been touched since may be packed. */
+  #idleSince: StreamPosition | undefined = undefined;
   #genesis: string;
   #slots: Slots<E>;
   /** Only if it comes from a disk. */
-  #restingDigest: RestingDigest | undefined = undefined;
+  #packedDigest: PackedDigest | undefined = undefined;
   #isReplaying = false;
   /** The one that was touched last. */
   #latest: Touched | undefined = undefined;
@@ -55,7 +55,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   #position = 0;
   #committed = 0;
   #owners: Owners;
-  #newMark = 0;
+  #newIncarnation = 0;
   /** Holds until more is committed: a pass over a million entities takes seconds. */
   #digested: { readonly committed: number; readonly sum: number } | undefined = undefined;
 
@@ -69,15 +69,15 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     this.#lineage = new Lineage(term, 0);
   }
 
-  /** @param restingDigest with it, a replay goes on until `endReplay`, and leaves the shelf unread */
+  /** @param packedDigest with it, a replay lasts until `endReplay` and leaves what it packs unread */
   static fromImage<E extends ReplicatedEntity<E>>(
     factory: EntityFactory<E>,
     image: CopyImage,
-    restingDigest?: RestingDigest,
+    packedDigest?: PackedDigest,
   ): Copy<E> {
     const copy = new Copy(factory, image.genesis, image.synced, image.synced.process);
-    copy.#restingDigest = restingDigest;
-    copy.#isReplaying = restingDigest !== undefined;
+    copy.#packedDigest = packedDigest;
+    copy.#isReplaying = packedDigest !== undefined;
     copy.install(image);
     return copy;
   }
@@ -107,9 +107,9 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   get owners(): Owners {
     return this.#owners;
   }
-  /** See `CopyImage.newMark`. */
-  get newMark(): number {
-    return this.#newMark;
+  /** See `CopyImage.newIncarnation`. */
+  get newIncarnation(): number {
+    return this.#newIncarnation;
   }
   /** Where this copy stands. */
   get at(): StreamPosition {
@@ -162,12 +162,12 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     }
     return slot;
   }
-  /** To be read without taking anything off the shelf. */
-  slots(): Pick<Slots<E>, "peek" | "shelfBytes" | typeof Symbol.iterator> {
-    this.readShelf();
+  /** To be read without unpacking anything. */
+  slots(): Pick<Slots<E>, "peek" | "packedBytes" | typeof Symbol.iterator> {
+    this.readPacked();
     return this.#slots;
   }
-  /** The known-committed form of every entity that is not at rest. */
+  /** The known-committed form of every entity that is not packed. */
   *awake(): IterableIterator<E> {
     for (const [, { committed }] of this.slots()) if (committed !== undefined) yield committed;
   }
@@ -179,8 +179,8 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   /** Order-free sum over the known-committed entities; equal for equal sets of commits. */
   digest(): number {
     if (this.#digested?.committed === this.#committed) return this.#digested.sum;
-    this.readShelf();
-    let sum = this.#slots.shelfDigest;
+    this.readPacked();
+    let sum = this.#slots.packedSum;
     for (const [name, { committed }] of this.#slots) {
       if (committed !== undefined) sum = addModulo(sum, digestPart(name, committed.digest));
     }
@@ -201,32 +201,33 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   }
 
   /**
-   * Lays entities to rest that were not touched since this was called last, `limits.rested` at most.
+   * Packs the entities that were not touched since the last call, `limits.passivated` at most.
    * Costs one pass.
    * @param isBusy whether somebody works on this entity
    * @param unite see `Tips`
    */
-  rest(isBusy: (name: EntityName) => boolean, unite: (name: EntityName) => void): void {
-    this.readShelf();
-    const since = this.#restAfter;
-    this.#restAfter = this.at;
+  passivate(isBusy: (name: EntityName) => boolean, unite: (name: EntityName) => void): void {
+    this.readPacked();
+    const since = this.#idleSince;
+    this.#idleSince = this.at;
     let count = 0;
     for (const [name, slot] of this.#slots) {
-      if (since === undefined || count === limits.rested) break;
+      if (since === undefined || count === limits.passivated) break;
       if (slot.pending > 0 || touchedAfter(slot, since)) continue;
-      if (slot.committed?.mayRest !== true || isBusy(name)) continue;
+      if (slot.committed?.mayBePacked !== true || isBusy(name)) continue;
       unite(name);
-      this.#slots.layToRest(name, slot);
+      this.#slots.passivate(name, slot);
       count += 1;
     }
     this.#slots.tidy();
   }
 
-  /** Lays to rest what the replay has had to build. */
+  /** Packs what the replay has had to build. */
   endReplay(): void {
     this.#isReplaying = false;
     for (const [name, slot] of this.#slots) {
-      if (slot.pending === 0 && slot.committed?.mayRest === true) this.#slots.layToRest(name, slot);
+      if (slot.pending === 0 && slot.committed?.mayBePacked === true)
+        this.#slots.passivate(name, slot);
     }
     this.#slots.tidy();
   }
@@ -235,11 +236,11 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
    * Looks into what a replay has left unread, as whoever asks about all entities does first. Costs one
    * pass, once.
    */
-  readShelf(): void {
-    if (this.#restingDigest !== undefined) this.#slots.read(this.#restingDigest);
+  readPacked(): void {
+    if (this.#packedDigest !== undefined) this.#slots.read(this.#packedDigest);
   }
 
-  /** Whether a replay has put this commit onto the shelf, so that it need not be applied. */
+  /** Whether a replay has put this commit into the packed store, so that it need not be applied. */
   #stacks(commit: Commit, touched: Touched): boolean {
     if (!this.#isReplaying || commit.kind !== undefined) return false;
     return this.#slots.stack(commit.entity, commit, touched);
@@ -296,10 +297,10 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   }
 
   /** Takes the next position for a later watermark. */
-  appendWatermark({ time, reach }: Watermark): void {
+  appendWatermark({ time, deliveryDeadline }: Watermark): void {
     this.#position++;
-    this.calls.set({ time, reach, position: this.#position });
-    this.#note(undefined, undefined, { time, reach });
+    this.calls.set({ time, deliveryDeadline, position: this.#position });
+    this.#note(undefined, undefined, { time, deliveryDeadline });
   }
 
   /** Takes the next position for a change of the owner set. */
@@ -384,7 +385,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     this.#position = 0;
     this.#committed = 0;
     this.#owners = owners;
-    this.calls.set({ ...this.calls.mark, position: 0 });
+    this.calls.set({ ...this.calls.watermark, position: 0 });
     this.#journal?.write({ type: "begin", committed, term, owners });
   }
 
@@ -401,8 +402,8 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
       position: this.#position,
       committed: this.#committed,
       owners: this.#owners,
-      newMark: this.#newMark,
-      watermark: this.calls.mark,
+      newIncarnation: this.#newIncarnation,
+      watermark: this.calls.watermark,
       entities,
       log: this.log().map(({ position, commit }) => ({ position, commit })),
       from,
@@ -445,7 +446,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     const known = goesOn ? Math.max(this.#committed, image.committed) : image.committed;
     if (from === undefined) {
       this.#slots = slots;
-      this.#restAfter = undefined;
+      this.#idleSince = undefined;
       this.calls.clear();
       this.#lineage.restart(image.synced, image.position);
     } else {
@@ -458,7 +459,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     this.#position = image.position;
     this.#committed = image.committed;
     this.#owners = image.owners;
-    this.#newMark = image.newMark;
+    this.#newIncarnation = image.newIncarnation;
     this.calls.set(image.watermark);
     for (const { slot } of this.log()) slot.pending--;
     for (const { name, entity } of decoded) {
@@ -482,7 +483,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     return from === undefined;
   }
 
-  /** The entities of an image, but for those of a whole one that may rest: they go onto this shelf. */
+  /** The entities of an image. Those of a whole image that may be packed go into `slots` instead. */
   #decode(
     { entities, from, synced, position }: CopyImage,
     slots: Slots<E>,
@@ -493,8 +494,8 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
       const bytes = { writer: 0, sequence: 0, delta: image };
       if (from === undefined && this.#isReplaying && slots.stack(name, bytes, touched)) continue;
       const entity = this.#factory.decode(name, image);
-      if (from !== undefined || !entity.mayRest) decoded.push({ name, entity });
-      else slots.shelve(name, entity, image, touched);
+      if (from !== undefined || !entity.mayBePacked) decoded.push({ name, entity });
+      else slots.pack(name, entity, image, touched);
     }
     if (from === undefined) slots.tidy();
     return decoded;
@@ -548,7 +549,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
    * applied to a copy that may still hold this entity.
    */
   #reap(name: EntityName, slot: Slot<E>, position: number): void {
-    this.#newMark = Math.max(this.#newMark, (slot.committed?.mark ?? 0) + 1);
+    this.#newIncarnation = Math.max(this.#newIncarnation, (slot.committed?.incarnation ?? 0) + 1);
     slot.committed = undefined;
     this.calls.note(name, slot);
     slot.endService();

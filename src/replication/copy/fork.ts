@@ -45,7 +45,7 @@ export class Fork<E extends ReplicatedEntity<E>> {
     const committed = copy.entity(name);
     const own = this.#byEntity.get(name);
     if (own === undefined) {
-      return committed ?? (create ? this.#factory.create(name, copy.newMark) : undefined);
+      return committed ?? (create ? this.#factory.create(name, copy.newIncarnation) : undefined);
     }
     return this.#build(committed, name, own);
   }

@@ -1,5 +1,5 @@
 /**
- * Entities at rest: those that nobody has changed for a while, and those that came in bulk, from a disk or
+ * Packed entities: those that nobody has changed for a while, and those that came in bulk, from a disk or
  * in a whole image. They are bytes, an image or a commit, side by side in one buffer: objects for each take
  * three times the memory, work for the garbage collector, and most of the time of a start. A commit may lie
  * on top of earlier bytes of the same entity. An entity is known by the offset of its topmost part; in the
@@ -15,7 +15,7 @@ import type { EntityFactory, ReplicatedEntity } from "../replicated-entity.ts";
 import type { Touched } from "./slot.ts";
 
 /** A commit, or an image in place of the delta of writer 0. */
-export interface Shelved extends Pick<Commit, "writer" | "sequence" | "delta"> {
+export interface PackedPart extends Pick<Commit, "writer" | "sequence" | "delta"> {
   /** Those of the whole entity, if it was looked into. @default `notKnown` */
   readonly stateBytes?: number;
 }
@@ -31,7 +31,7 @@ const notKnown = -1;
 /** Large, because buffers are slow to make, and `trim` follows at once. */
 const growth = 4;
 
-export class Shelf<E extends ReplicatedEntity<E>> {
+export class PackedStore<E extends ReplicatedEntity<E>> {
   readonly #factory: EntityFactory<E>;
   readonly #terms: Term[] = [];
   #bytes = new Uint8Array(0);
@@ -57,7 +57,7 @@ export class Shelf<E extends ReplicatedEntity<E>> {
    * @returns its offset
    */
   put(
-    { writer, sequence, delta, stateBytes = notKnown }: Shelved,
+    { writer, sequence, delta, stateBytes = notKnown }: PackedPart,
     { touchedIn, touchedAt }: Touched,
     below?: number,
   ): number {
@@ -95,7 +95,7 @@ export class Shelf<E extends ReplicatedEntity<E>> {
     return below === undefined ? 1 : 1 + this.height(below);
   }
 
-  get(offset: number): Shelved {
+  get(offset: number): PackedPart {
     const view = this.#view;
     const start = offset + headBytes;
     return {

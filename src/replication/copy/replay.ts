@@ -4,7 +4,7 @@ import type { Term } from "../../model/term.ts";
 import { Copy } from "./copy.ts";
 import type { JournalEntry } from "./journal.ts";
 import type { EntityFactory, ReplicatedEntity } from "../replicated-entity.ts";
-import type { RestingDigest } from "./slots.ts";
+import type { PackedDigest } from "./slots.ts";
 
 /** What a disk says of one partition. */
 export interface Restored<E extends ReplicatedEntity<E>> {
@@ -15,14 +15,14 @@ export interface Restored<E extends ReplicatedEntity<E>> {
 /** Makes a copy of what was written. */
 export class Replay<E extends ReplicatedEntity<E>> implements Restored<E> {
   readonly #factory: EntityFactory<E>;
-  readonly #restingDigest: RestingDigest | undefined;
+  readonly #packedDigest: PackedDigest | undefined;
   copy: Copy<E> | undefined;
   promised: Term | undefined;
 
-  /** @param restingDigest with it, call `Copy.endReplay` after the last entry */
-  constructor(factory: EntityFactory<E>, restingDigest?: RestingDigest) {
+  /** @param packedDigest with it, call `Copy.endReplay` after the last entry */
+  constructor(factory: EntityFactory<E>, packedDigest?: PackedDigest) {
     this.#factory = factory;
-    this.#restingDigest = restingDigest;
+    this.#packedDigest = packedDigest;
   }
 
   take(entry: JournalEntry): void {
@@ -35,7 +35,7 @@ export class Replay<E extends ReplicatedEntity<E>> implements Restored<E> {
           return;
         }
         if (this.copy !== undefined) this.copy.install(entry.image);
-        else this.copy = Copy.fromImage(this.#factory, entry.image, this.#restingDigest);
+        else this.copy = Copy.fromImage(this.#factory, entry.image, this.#packedDigest);
         return;
       case "position":
         this.copy?.replay(entry);

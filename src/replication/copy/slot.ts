@@ -1,8 +1,8 @@
 /**
- * Where a copy keeps an entity that is in use. The object stays the same until the entity is laid to
- * rest or the copy replaced, and knows who serves it, so that calls can look it up once and keep it. With
- * ten thousand keys in a thousand partitions, most of the cost of a call is memory access, so the
- * path from a key to its state is kept short.
+ * Where a copy keeps an entity that is in use. The object stays the same until the entity is packed
+ * or the copy replaced, and knows who serves it, so that calls can look it up once and keep it.
+ * With ten thousand keys in a thousand partitions, most of the cost of a call is memory access, so
+ * the path from a key to its state is kept short.
  */
 import type { WriterId } from "../../model/ids.ts";
 import { compareTerms, type Term } from "../../model/term.ts";
@@ -11,7 +11,7 @@ import type { Commit, StreamPosition } from "../../wire/replication-messages.ts"
 /** What a slot needs of the leadership that serves its entity. */
 export interface Service<E> {
   readonly isServing: boolean;
-  readonly isCalm: boolean;
+  readonly canCommitLocally: boolean;
   readonly isFull: boolean;
   readonly writer: WriterId;
   readonly usedUp: number;
@@ -40,7 +40,7 @@ export class Slot<E> {
   tip: E | undefined = undefined;
   /** Its commits in the log. */
   pending = 0;
-  /** What the committed form remembers for retries, as last counted (`call-memory.ts`). */
+  /** What the committed form remembers for retries, as last counted (`../primary/call-memory.ts`). */
   retryBytes = 0;
   /** The newest of them reaps the entity: the committed form is out of date. */
   isGone = false;
@@ -98,12 +98,12 @@ export class Slot<E> {
   }
   /** Takes no more commits for now. */
   get isFull(): boolean {
-    return !this.leadership.isCalm && this.leadership.isFull;
+    return !this.leadership.canCommitLocally && this.leadership.isFull;
   }
 
   /** Rule 5 holds for its state as it is: one copy, in memory, with everything committed. */
   get isAlone(): boolean {
-    return this.isServed && this.leadership.isCalm && this.leadership.durable === 0;
+    return this.isServed && this.leadership.canCommitLocally && this.leadership.durable === 0;
   }
 
   /** Brings what a commit needs into the cache; the number has no meaning. */
@@ -112,12 +112,12 @@ export class Slot<E> {
   }
 
   /**
-   * Commits at once if there is nothing else to do (`Leadership.isCalm`); otherwise does nothing
+   * Commits at once if there is nothing else to do (`Leadership.canCommitLocally`); otherwise does nothing
    * and returns false.
    */
   commitAlone(commit: Commit): boolean {
     const { leadership } = this;
-    if (!leadership.isCalm) return false;
+    if (!leadership.canCommitLocally) return false;
     leadership.commitAlone(this, commit);
     return true;
   }

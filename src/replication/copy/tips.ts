@@ -23,8 +23,8 @@ export class Tips<E extends ReplicatedEntity<E>> {
   /** Those of them whose entity is being reaped. */
   readonly #buried = new Map<EntityName, Slot<E>>();
   readonly #nascent = new Map<EntityName, E>();
-  /** See `CopyImage.newMark`; of reapings that are in the log. */
-  #newMark = 0;
+  /** See `CopyImage.newIncarnation`; of reapings that are in the log. */
+  #newIncarnation = 0;
 
   /** Applies the log of `copy`. */
   constructor(factory: EntityFactory<E>, copy: Copy<E>) {
@@ -42,7 +42,10 @@ export class Tips<E extends ReplicatedEntity<E>> {
   get(name: EntityName, create: boolean): E | undefined {
     const known = this.#held(name) ?? this.#nascent.get(name);
     if (known !== undefined || !create) return known;
-    const entity = this.#factory.create(name, Math.max(this.#newMark, this.#copy.newMark));
+    const entity = this.#factory.create(
+      name,
+      Math.max(this.#newIncarnation, this.#copy.newIncarnation),
+    );
     this.#nascent.set(name, entity);
     if (this.#nascent.size > limits.nascent) {
       for (const oldest of this.#nascent.keys()) {
@@ -110,7 +113,7 @@ export class Tips<E extends ReplicatedEntity<E>> {
   }
 
   #bury(name: EntityName, slot: Slot<E>): void {
-    this.#newMark = Math.max(this.#newMark, (slot.newest?.mark ?? 0) + 1);
+    this.#newIncarnation = Math.max(this.#newIncarnation, (slot.newest?.incarnation ?? 0) + 1);
     slot.tip = undefined;
     slot.isGone = true;
     slot.endService();
@@ -120,7 +123,7 @@ export class Tips<E extends ReplicatedEntity<E>> {
 
   #moveAhead({ entity: name, kind }: Commit, slot: Slot<E>): E {
     const committed = slot.newest;
-    // An entity that a fork created keeps the mark that the fork gave it.
+    // An entity that a fork created keeps the incarnation that the fork gave it.
     const nascent = kind === "begin" ? undefined : this.#nascent.get(name);
     const tip = committed ?? nascent ?? this.#factory.create(name);
     if (committed !== undefined) slot.committed = committed.clone();

@@ -5,9 +5,9 @@
  * depend on any clock.
  *
  * Whoever leads an entity retries the calls in its outbox for as long as it takes. So that targets
- * can forget them one day, each attempt has an end, and none ends after the partition's *reach*, as
- * far as that is known to be committed: a later primary can tell from its copy when all attempts of
- * its predecessors are over.
+ * can forget them one day, each attempt has an end, and none ends after the partition's *delivery
+ * deadline*, as far as that is known to be committed: a later primary can tell from its copy when
+ * all attempts of its predecessors are over.
  *
  * This file also tracks what a copy remembers for retries: which entities remember more than their
  * last call, and how many bytes that takes.
@@ -18,7 +18,7 @@ import type { ReplicatedEntity } from "../replicated-entity.ts";
 import type { Slot } from "../copy/slot.ts";
 
 export class CallMemory<E extends ReplicatedEntity<E>> {
-  #mark: WatermarkEntry = { time: 0, deliveryDeadline: 0, position: 0 };
+  #watermark: WatermarkEntry = { time: 0, deliveryDeadline: 0, position: 0 };
   #committed = 0;
   #committedDeliveryDeadline = 0;
   #retryBytes = 0;
@@ -28,13 +28,13 @@ export class CallMemory<E extends ReplicatedEntity<E>> {
   readonly #remembering = new Map<EntityName, Slot<E>>();
 
   /** The newest one with its place in the stream, committed or not. */
-  get mark(): WatermarkEntry {
-    return this.#mark;
+  get watermark(): WatermarkEntry {
+    return this.#watermark;
   }
 
   /** Before it no call runs: in milliseconds of the cluster's time. */
   get time(): number {
-    return this.#mark.time;
+    return this.#watermark.time;
   }
 
   /** The newest one that is known to be committed: calls that ended before it are forgotten. */
@@ -52,8 +52,8 @@ export class CallMemory<E extends ReplicatedEntity<E>> {
     return this.#retryBytes;
   }
 
-  set(mark: WatermarkEntry): void {
-    this.#mark = mark;
+  set(watermark: WatermarkEntry): void {
+    this.#watermark = watermark;
     this.isDue = false;
   }
 
@@ -69,7 +69,7 @@ export class CallMemory<E extends ReplicatedEntity<E>> {
     } else this.#remembering.delete(name);
   }
 
-  /** An entity was bytes while the watermark moved: it forgets what it would have. */
+  /** An entity was packed while the watermark moved: it forgets what it would have. */
   catchUp(name: EntityName, slot: Slot<E>): void {
     if (slot.committed!.retryBytes === 0) return;
     slot.committed!.expireCalls(this.#committed);
@@ -78,7 +78,7 @@ export class CallMemory<E extends ReplicatedEntity<E>> {
 
   /** Positions below `count` are committed: forgets calls that can no longer run. */
   advance(count: number): void {
-    const { time, deliveryDeadline, position } = this.#mark;
+    const { time, deliveryDeadline, position } = this.#watermark;
     if (position >= count) return;
     this.#committedDeliveryDeadline = deliveryDeadline;
     if (time <= this.#committed) return;

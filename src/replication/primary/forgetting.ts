@@ -56,8 +56,8 @@ function deletedIn(slot: Slot<AnyEntity>, before: HybridTime): AnyEntity | undef
 /** Moves the watermark if something waits for it. @param time to which */
 export function forgetCalls({ leadership, copy }: PartitionState, time: number, now: number): void {
   if (leadership === undefined || copy === undefined) return;
-  const { isDue, mark } = copy.calls;
-  if (isDue && time > mark.time) leadership.moveWatermark({ ...mark, time }, now);
+  const { isDue, watermark } = copy.calls;
+  if (isDue && time > watermark.time) leadership.moveWatermark({ ...watermark, time }, now);
 }
 
 /** See `Replica.extendDeliveryDeadline`. */
@@ -69,8 +69,8 @@ export function extendDeliveryDeadline(
   if (
     leadership?.isServing !== true ||
     copy === undefined ||
-    deliveryDeadline <= copy.calls.mark.deliveryDeadline
+    deliveryDeadline <= copy.calls.watermark.deliveryDeadline
   )
     return;
-  leadership.moveWatermark({ ...copy.calls.mark, deliveryDeadline }, now);
+  leadership.moveWatermark({ ...copy.calls.watermark, deliveryDeadline }, now);
 }

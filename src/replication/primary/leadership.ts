@@ -68,7 +68,7 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
    * There is one owner, and nothing waits or moves: then a commit is committed at once and has no
    * other effect. Kept by the replica after every event; such commits preserve it.
    */
-  isCalm = false;
+  canCommitLocally = false;
   /** Before it no call runs; kept likewise. */
   watermark: number;
   /** Disks decide, so that no degraded service is due; kept likewise. */
@@ -281,7 +281,7 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
     this.#stream({ commit, sync }, commit.delta.byteLength, now);
   }
 
-  /** Rule 4 while `isCalm`, for an entity that has commits. */
+  /** Rule 4 while `canCommitLocally`, for an entity that has commits. */
   commitAlone(slot: Slot<E>, commit: Commit): void {
     this.#copy.appendCommittedTo(slot, commit);
   }
@@ -493,7 +493,7 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
       committed,
       commit,
       owners,
-      watermark: calls.mark.position === position ? calls.mark : undefined,
+      watermark: calls.watermark.position === position ? calls.watermark : undefined,
       sync,
     } as const;
     if (sync) this.#disk.ask(this.#copy.at);

@@ -65,7 +65,7 @@ export function endLeadership(s: PartitionState, now: number): void {
   s.leadership.waiters.abandon(s.outlet);
   s.leadership.tips.close();
   s.leadership.isServing = false;
-  s.leadership.isCalm = false;
+  s.leadership.canCommitLocally = false;
   s.leadership = undefined;
   s.handover = undefined;
   s.isMoving = false;
@@ -81,11 +81,11 @@ export function noteService(s: PartitionState): void {
   if (leadership === undefined || copy === undefined) return;
   leadership.isServing = s.serving === "primary";
   leadership.awaitsDisks = isAwaitingDisks(s);
-  leadership.watermark = copy.calls.mark.time;
+  leadership.watermark = copy.calls.watermark.time;
   const isOwing = s.isMoving || s.departed.size > 0 || s.fork !== undefined || s.forkAt < Infinity;
   const isSteady = leadership.isServing && !isOwing && !leadership.hasMerges;
   s.isSteady = isSteady && leadership.isShared;
-  leadership.isCalm =
+  leadership.canCommitLocally =
     isSteady && leadership.isAlone && leadership.isQuiet && leadership.tips.aheadCount === 0;
 }
 

@@ -45,7 +45,7 @@ export class Prefetch {
       if (opened?.isServed === true) served.push(opened);
     }
     let sum = 0;
-    for (const { entity } of served) sum += entity.mark;
+    for (const { entity } of served) sum += entity.incarnation;
     for (const opened of served) sum += opened.fetch();
     for (const { entity } of served) sum += entity.fetch();
     return sum;

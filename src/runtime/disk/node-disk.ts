@@ -175,7 +175,7 @@ export class NodeDisk {
   get watermark(): number {
     let latest = 0;
     for (const { copy } of this.#replays.values()) {
-      latest = Math.max(latest, copy?.calls.mark.time ?? 0);
+      latest = Math.max(latest, copy?.calls.watermark.time ?? 0);
     }
     return latest;
   }
@@ -296,7 +296,8 @@ export class NodeDisk {
       const replay = records.replay();
       // What it led it is likely to lead again, and then a pass would hold up calls and heartbeats.
       const { copy } = replay;
-      if (copy !== undefined && nodeOf(copy.synced.process) === this.#owner?.node) copy.readShelf();
+      if (copy !== undefined && nodeOf(copy.synced.process) === this.#owner?.node)
+        copy.readPacked();
       this.#replays.set(partition, replay);
     } catch (cause) {
       const { path } = this.#options.folder;

@@ -6,7 +6,7 @@
 import { ByteWriter } from "../../codec/byte-writer.ts";
 import { Replay } from "../../replication/copy/replay.ts";
 import { Entity } from "../../state/entity.ts";
-import { restingDigestOf } from "../../state/encoding/first-commit.ts";
+import { packedDigestOf } from "../../state/encoding/first-commit.ts";
 import type { RecordKind } from "../../storage/records.ts";
 import { decodeEntries } from "./entry-codec.ts";
 
@@ -29,7 +29,7 @@ export class PartitionRecords {
 
   /** @throws if a record cannot be read */
   replay(): Replay<Entity> {
-    const replay = new Replay(Entity, restingDigestOf);
+    const replay = new Replay(Entity, packedDigestOf);
     const take = replay.take.bind(replay);
     for (const piece of [...this.#pieces, this.#writer.take()]) decodeEntries(piece, take);
     replay.copy?.endReplay();

@@ -378,7 +378,7 @@ export class Partitions implements Serving {
     this.#noteRetries(partition, replica?.retryBytes ?? 0);
   }
 
-  /** An entity changed by a commit without other effects (`Leadership.isCalm`). */
+  /** An entity changed by a commit without other effects (`Leadership.canCommitLocally`). */
   committedAlone(partition: PartitionId, entity: Entity): void {
     // Most remember one short answer, which counts for nothing.
     if (entity.retryBytes > 0) {
@@ -452,7 +452,7 @@ export class Partitions implements Serving {
     const lagMs = buggify?.watermarkLagMs ?? limits.watermarkLagMs;
     const what = { deletedBefore, endedBefore: Math.floor(time - lagMs), isBusy };
     this.#act(partition, (replica, now) => replica.forget(what, now));
-    this.#act(partition, (replica) => replica.rest(isBusy));
+    this.#act(partition, (replica) => replica.passivate(isBusy));
   }
 
   #tick(partition: PartitionId): void {

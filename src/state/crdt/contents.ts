@@ -20,8 +20,8 @@ import {
 import type { StateNode } from "./dict-node.ts";
 import { leafOf } from "./field-tag.ts";
 import type { AddOperation, Path } from "../operation.ts";
-import { newOwner, nobody } from "./copy-on-write.ts";
-import type { Owner } from "./copy-on-write.ts";
+import { newToken, noToken } from "./copy-on-write.ts";
+import type { CopyOnWriteToken } from "./copy-on-write.ts";
 import { foldNode } from "./retirement.ts";
 import type { Removal } from "./seen.ts";
 
@@ -33,8 +33,8 @@ export class Contents {
   #field: string | undefined = undefined;
   #node: StateNode | undefined = undefined;
   #more: (string | StateNode)[] | undefined = undefined;
-  /** Marks the nodes that this copy may change; assigned with its first change. */
-  #owner: Owner = nobody;
+  /** Nodes with this token may be changed in place; assigned with its first change. */
+  #token: CopyOnWriteToken = noToken;
   #bytes = 0;
 
   /** Estimated encoded bytes. */
@@ -44,7 +44,7 @@ export class Contents {
 
   /** See `Entity.fetch`. */
   fetch(): number {
-    return this.#bytes + (this.#node?.type === "counter" ? this.#node.last + this.#node.owner : 0);
+    return this.#bytes + (this.#node?.type === "counter" ? this.#node.last + this.#node.token : 0);
   }
 
   get fieldCount(): number {
@@ -97,7 +97,7 @@ export class Contents {
     copy.#node = this.#node;
     copy.#more = this.#more?.slice();
     copy.#bytes = this.#bytes;
-    this.#owner = nobody;
+    this.#token = noToken;
     return copy;
   }
 
@@ -106,10 +106,10 @@ export class Contents {
     const parent = this.#open(path);
     const last = path[path.length - 1]!;
     const old = asCounter(parent === undefined ? this.get(last) : parent.children.get(last));
-    const owner = this.#ownOwner();
-    if (old?.owner === owner && addToOwnCounter(old, writer, sequence, change)) return;
+    const token = this.#ownToken();
+    if (old?.token === token && addToOwnCounter(old, writer, sequence, change)) return;
     const next = addToCounter(old, writer, sequence, change);
-    next.owner = owner;
+    next.token = token;
     if (old === undefined) this.#bytes += keyBytes(last);
     this.#bytes += counterBytes(next) - counterBytes(old);
     if (parent === undefined) this.#set(last, next);
@@ -154,27 +154,27 @@ export class Contents {
   fold(folding: Folding): void {
     for (const [field, node] of this.entries(false)) {
       if (leafOf(field) !== "counter") continue;
-      const kept = foldNode(node, folding, this.#ownOwner());
+      const kept = foldNode(node, folding, this.#ownToken());
       if (kept !== node) this.#replace(field, node, kept);
     }
   }
 
   /** Joins another copy of the same generation. */
   merge(vector: CausalVector, other: Contents, otherVector: CausalVector): void {
-    const owner = this.#ownOwner();
+    const token = this.#ownToken();
     const fields = new Set([...this.entries(false), ...other.entries(false)].map(([key]) => key));
     const merged = new Contents();
     for (const field of fields) {
       const mine = { node: this.get(field), vector };
-      const node = mergeNodes(mine, { node: other.get(field), vector: otherVector }, owner);
+      const node = mergeNodes(mine, { node: other.get(field), vector: otherVector }, token);
       if (node !== undefined) merged.put(field, node);
     }
     this.#field = merged.#field;
     this.#node = merged.#node;
     this.#more = merged.#more;
     this.#bytes = merged.#bytes;
-    // Nodes taken from `other` keep its owner mark, so `other` must give up ownership.
-    other.#owner = nobody;
+    // Nodes taken from `other` keep its token, so `other` must give that token up.
+    other.#token = noToken;
   }
 
   #replace(field: string, node: StateNode, kept: StateNode | undefined): void {
@@ -211,15 +211,15 @@ export class Contents {
   /** The dict that holds the last step of `path`, made changeable; `undefined` for a plain field. */
   #open(path: Path): DictNode | undefined {
     if (path.length === 1) return undefined;
-    const owner = this.#ownOwner();
+    const token = this.#ownToken();
     const root = asDict(this.get(path[0]!));
-    let dict = root === undefined ? new DictNode(owner) : root.ownedBy(owner);
+    let dict = root === undefined ? new DictNode(token) : root.ownedBy(token);
     if (root === undefined) this.#bytes += keyBytes(path[0]!);
     if (dict !== root) this.#set(path[0]!, dict);
     for (let index = 1; index < path.length - 1; index += 1) {
       const key = path[index]!;
       const child = asDict(dict.children.get(key));
-      const owned = child === undefined ? new DictNode(owner) : child.ownedBy(owner);
+      const owned = child === undefined ? new DictNode(token) : child.ownedBy(token);
       if (child === undefined) this.#bytes += keyBytes(key);
       if (owned !== child) dict.children.set(key, owned);
       dict = owned;
@@ -228,13 +228,13 @@ export class Contents {
   }
 
   #strip(node: StateNode, removal: Removal, path: Path): StateNode | undefined {
-    const kept = removeFromNode(node, removal, path, this.#ownOwner());
+    const kept = removeFromNode(node, removal, path, this.#ownToken());
     this.#bytes += nodeBytes(kept) - nodeBytes(node);
     return kept;
   }
 
   #removeBelow(node: StateNode, removal: Removal, path: Path, depth = 1): StateNode | undefined {
-    const dict = asDict(node)!.ownedBy(this.#ownOwner());
+    const dict = asDict(node)!.ownedBy(this.#ownToken());
     const key = path[depth]!;
     const child = dict.children.get(key)!;
     const kept =
@@ -250,8 +250,8 @@ export class Contents {
     return dict.children.size === 0 ? undefined : dict;
   }
 
-  #ownOwner(): Owner {
-    if (this.#owner === nobody) this.#owner = newOwner();
-    return this.#owner;
+  #ownToken(): CopyOnWriteToken {
+    if (this.#token === noToken) this.#token = newToken();
+    return this.#token;
   }
 }

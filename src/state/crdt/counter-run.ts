@@ -15,8 +15,8 @@
 import type { WriterId } from "../../model/ids.ts";
 import type { CausalVector } from "./causal-vector.ts";
 import { highHalf, joinHalves, lowHalf } from "../encoding/halves.ts";
-import { nobody } from "./copy-on-write.ts";
-import type { Owner } from "./copy-on-write.ts";
+import { noToken } from "./copy-on-write.ts";
+import type { CopyOnWriteToken } from "./copy-on-write.ts";
 import { floorKey, isSeen, seenUpTo } from "./seen.ts";
 import type { Removal } from "./seen.ts";
 
@@ -30,8 +30,8 @@ export class CounterRun implements RunFields {
   readonly floor: number;
   readonly floorTotal: number;
   readonly next: CounterRun | undefined;
-  /** Who may add to it in place; nobody while others may hold it. */
-  owner: Owner = nobody;
+  /** Its holder may add to the run in place; `noToken` while others may hold it. */
+  token: CopyOnWriteToken = noToken;
 
   constructor(run: RunFields, next: CounterRun | undefined) {
     this.#writerHigh = highHalf(run.writer);

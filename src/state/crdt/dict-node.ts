@@ -13,24 +13,24 @@ import type { CausalVector } from "./causal-vector.ts";
 import { counterBytes, isCounterPresent, mergeCounters, removeFromCounter } from "./counter-run.ts";
 import type { CounterRun } from "./counter-run.ts";
 import { LayeredMap } from "./layered-map.ts";
-import type { Owner } from "./copy-on-write.ts";
+import type { CopyOnWriteToken } from "./copy-on-write.ts";
 import type { Removal } from "./seen.ts";
 
 export type StateNode = CounterRun | CellEntry | DictNode;
 
 export class DictNode {
   readonly type = "dict";
-  readonly owner: Owner;
+  readonly token: CopyOnWriteToken;
   readonly children: LayeredMap<StateNode>;
 
-  constructor(owner: Owner, children = new LayeredMap<StateNode>()) {
-    this.owner = owner;
+  constructor(token: CopyOnWriteToken, children = new LayeredMap<StateNode>()) {
+    this.token = token;
     this.children = children;
   }
 
-  /** This dict if `owner` may change it, otherwise a copy that it may. */
-  ownedBy(owner: Owner): DictNode {
-    return this.owner === owner ? this : new DictNode(owner, this.children.fork());
+  /** This dict if it has `token`, otherwise a copy that has it. */
+  ownedBy(token: CopyOnWriteToken): DictNode {
+    return this.token === token ? this : new DictNode(token, this.children.fork());
   }
 }
 
@@ -86,7 +86,7 @@ export function removeFromNode(
   node: StateNode,
   removal: Removal,
   path: readonly string[],
-  owner: Owner,
+  token: CopyOnWriteToken,
 ): StateNode | undefined {
   switch (node.type) {
     case "counter":
@@ -96,10 +96,10 @@ export function removeFromNode(
     case "dict": {
       const children = new Map<string, StateNode>();
       for (const [key, child] of node.children) {
-        const kept = removeFromNode(child, removal, [...path, key], owner);
+        const kept = removeFromNode(child, removal, [...path, key], token);
         if (kept !== undefined) children.set(key, kept);
       }
-      return children.size === 0 ? undefined : new DictNode(owner, new LayeredMap(children));
+      return children.size === 0 ? undefined : new DictNode(token, new LayeredMap(children));
     }
   }
 }
@@ -111,7 +111,11 @@ export interface NodeCopy {
 }
 
 /** Joins two copies of one place. The result owns its dicts. */
-export function mergeNodes(a: NodeCopy, b: NodeCopy, owner: Owner): StateNode | undefined {
+export function mergeNodes(
+  a: NodeCopy,
+  b: NodeCopy,
+  token: CopyOnWriteToken,
+): StateNode | undefined {
   const type = a.node?.type ?? b.node?.type;
   switch (type) {
     case undefined:
@@ -127,11 +131,11 @@ export function mergeNodes(a: NodeCopy, b: NodeCopy, owner: Owner): StateNode | 
         { cell: asCell(b.node), vector: b.vector },
       );
     case "dict":
-      return mergeDicts(a, b, owner);
+      return mergeDicts(a, b, token);
   }
 }
 
-function mergeDicts(a: NodeCopy, b: NodeCopy, owner: Owner): DictNode | undefined {
+function mergeDicts(a: NodeCopy, b: NodeCopy, token: CopyOnWriteToken): DictNode | undefined {
   const left = asDict(a.node)?.children;
   const right = asDict(b.node)?.children;
   const keys = new Set([...(left?.keys() ?? []), ...(right?.keys() ?? [])]);
@@ -140,11 +144,11 @@ function mergeDicts(a: NodeCopy, b: NodeCopy, owner: Owner): DictNode | undefine
     const node = mergeNodes(
       { node: left?.get(key), vector: a.vector },
       { node: right?.get(key), vector: b.vector },
-      owner,
+      token,
     );
     if (node !== undefined) children.set(key, node);
   }
-  return children.size === 0 ? undefined : new DictNode(owner, new LayeredMap(children));
+  return children.size === 0 ? undefined : new DictNode(token, new LayeredMap(children));
 }
 
 function mixed(expected: string, node: StateNode): LatticeError {

@@ -22,7 +22,7 @@ export const timersField = "v/";
 export const versionField = "n/";
 /** Internal field for the entities that it follows: a token by name. */
 export const followedField = "mr/";
-/** The one field of the feed, which is kept apart from the contents (`feed.ts`). */
+/** The one field of the feed, which is kept apart from the contents (`../envelope/feed.ts`). */
 export const feedField = "mv/";
 /** A write to this internal field starts a fresh document, which is named after the commit. */
 export const documentField = "f/";

@@ -1,5 +1,5 @@
 /**
- * What a vector remembers of retired writers (`README.md`, "Retirement"). Immutable, and absent
+ * What a vector remembers of retired writers (`../README.md`, "Retirement"). Immutable, and absent
  * from most vectors.
  *
  * The recently retired ones are listed. A copy from before their retirement may still arrive, and

@@ -12,7 +12,7 @@ import { DictNode } from "./dict-node.ts";
 import type { StateNode } from "./dict-node.ts";
 import { LayeredMap } from "./layered-map.ts";
 import type { RetireOperation } from "../operation.ts";
-import type { Owner } from "./copy-on-write.ts";
+import type { CopyOnWriteToken } from "./copy-on-write.ts";
 
 /** Ended terms that an entity names before they are retired. */
 export const retireAtDefault = 32;
@@ -39,19 +39,23 @@ export function retirementBy(
 /**
  * Folds the counters at and below a node.
  *
- * @param owner of the dicts that change
+ * @param token of the dicts that change
  * @returns the node itself if there is nothing to fold, `undefined` if nothing is left
  */
-export function foldNode(node: StateNode, folding: Folding, owner: Owner): StateNode | undefined {
+export function foldNode(
+  node: StateNode,
+  folding: Folding,
+  token: CopyOnWriteToken,
+): StateNode | undefined {
   if (node.type === "cell") return node;
   if (node.type === "counter") return foldRuns(node, folding);
   const children = new Map<string, StateNode>();
   let isSame = true;
   for (const [key, child] of node.children) {
-    const kept = foldNode(child, folding, owner);
+    const kept = foldNode(child, folding, token);
     if (kept !== child) isSame = false;
     if (kept !== undefined) children.set(key, kept);
   }
   if (isSame) return node;
-  return children.size === 0 ? undefined : new DictNode(owner, new LayeredMap(children));
+  return children.size === 0 ? undefined : new DictNode(token, new LayeredMap(children));
 }

@@ -1,7 +1,7 @@
 /**
  * Protects values inside state from outside changes. Values are copied on the way in, except
  * scalars. Watchers share them frozen, except bytes, which cannot be frozen and are copied. Handlers
- * and queries get copies (`copies.ts`).
+ * and queries get copies (`../drafts/copies.ts`).
  */
 import { checkValue } from "../../model/value-check.ts";
 import { setProperty, type Value } from "../../model/value.ts";

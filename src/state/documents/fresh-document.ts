@@ -2,7 +2,7 @@
  * A fresh document holds the present content without its history. Yjs keeps the position of every
  * deleted piece, because somebody may still insert text next to it; in a text that is edited for
  * long, these positions outgrow the text. Then the primary starts a fresh document as part of its
- * next commit (`README.md`, "Documents").
+ * next commit (`../README.md`, "Documents").
  *
  * For every client of the old document, its update contains one deleted piece as long as everything
  * that client had written. So it is also an edit of the old document, which deletes the whole text

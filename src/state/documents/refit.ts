@@ -39,8 +39,8 @@ export function documentOf(field: StateNode | undefined): Seen {
 }
 
 /** The same as a number for editors, which also differs between generations. */
-export function documentIdOf({ name, mark, contents }: EntityParts): number {
-  const named = [name, Math.ceil(mark / 2), ...documentOf(contents.get(documentField))];
+export function documentIdOf({ name, incarnation, contents }: EntityParts): number {
+  const named = [name, Math.ceil(incarnation / 2), ...documentOf(contents.get(documentField))];
   return editorIdsEnd + hashText(named.join(" "));
 }
 
@@ -48,7 +48,12 @@ export function documentIdOf({ name, mark, contents }: EntityParts): number {
 export function refitted(entity: EntityParts, commit: CommitLike): Uint8Array | undefined {
   const decoded = StateCommit.decode(commit);
   const edits = decoded.operations.find((operation) => operation.type === "edits");
-  if (edits === undefined || decoded.mark !== entity.mark || loadedYjs() === undefined) return;
+  if (
+    edits === undefined ||
+    decoded.incarnation !== entity.incarnation ||
+    loadedYjs() === undefined
+  )
+    return;
   if (isSame(edits.document, documentOf(entity.contents.get(documentField)))) return;
   const update = hasArrived(entity, decoded)
     ? undefined
@@ -58,8 +63,8 @@ export function refitted(entity: EntityParts, commit: CommitLike): Uint8Array | 
     if (operation.type !== "text") return [operation];
     return update === undefined ? [] : [{ type: "text", update }];
   });
-  const { mark, hybridTime, begins } = decoded;
-  return writeDelta({ mark, hybridTime, begins, operations, sequence: commit.sequence });
+  const { incarnation, hybridTime, begins } = decoded;
+  return writeDelta({ incarnation, hybridTime, begins, operations, sequence: commit.sequence });
 }
 
 /** The same for a whole entity that is joined: what is missing of its document becomes an edit. */
@@ -69,7 +74,7 @@ export function refittedCopy(
 ): Uint8Array | undefined {
   const theirs = readImage(parts.name, delta);
   const own = parts.contents.get(documentField);
-  if (theirs.mark !== parts.mark || loadedYjs() === undefined) return;
+  if (theirs.incarnation !== parts.incarnation || loadedYjs() === undefined) return;
   if (isSame(documentOf(own), documentOf(theirs.contents.get(documentField)))) return;
   const update = updateOf(parts, writer, (document) => {
     for (const [name, plain] of theirs.documentsIfAny?.fields() ?? [])

@@ -1,7 +1,7 @@
 /**
  * A commit's body as bytes:
  *
- *     version u8 · mark · hybrid time · count · operations
+ *     version u8 · incarnation · hybrid time · count · operations
  *
  * Version 1 is for a commit that follows its writer's previous one, version 2 for one that
  * `begins`. Writer, sequence and entity are sent separately. Reading checks everything that
@@ -49,7 +49,7 @@ export function writeDelta(commit: CommitBody & { readonly sequence: number }): 
   const writer = shared;
   writer.truncate(0);
   writer.u8(commit.begins ? beginningVersion : followingVersion);
-  writer.varint(commit.mark);
+  writer.varint(commit.incarnation);
   writer.varint(commit.hybridTime);
   writer.varint(commit.operations.length);
   for (const operation of commit.operations) {
@@ -67,7 +67,7 @@ export function readDelta(commit: CommitLike): CommitBody {
     const version = reader.u8();
     const begins = version === beginningVersion;
     if (!begins && version !== followingVersion) malformed("has an unknown version");
-    const mark = reader.varint();
+    const incarnation = reader.varint();
     const hybridTime = reader.varint();
     const count = reader.count(scalars.lengthMax, 2);
     const operations: Operation[] = [];
@@ -78,7 +78,7 @@ export function readDelta(commit: CommitLike): CommitBody {
       operations.push(operation);
     }
     reader.finish();
-    return { mark, hybridTime, operations, begins };
+    return { incarnation, hybridTime, operations, begins };
   });
 }
 

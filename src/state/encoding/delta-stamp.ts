@@ -8,7 +8,7 @@ const varintBytesMax = 8;
 
 /** @param delta a commit's body; returns 0 if it is malformed */
 export function stampOf(delta: Uint8Array): HybridTime {
-  // After the version and the mark: see `delta-bytes.ts`.
+  // After the version and the incarnation: see `delta-bytes.ts`.
   let at = 1;
   while (at < delta.length && delta[at]! >= 0x80) at += 1;
   at += 1;

@@ -13,15 +13,15 @@ const low32 = 2 ** 32;
  */
 export function entityDigest(
   name: string,
-  mark: number,
+  incarnation: number,
   pairs: readonly number[],
   past = 0,
 ): number {
   const seed = hash53(name);
   let high = Math.floor(seed / low32);
   let low = seed >>> 0;
-  high = mix(high, mark);
-  low = mix(low ^ 0x5bd1e995, mark);
+  high = mix(high, incarnation);
+  low = mix(low ^ 0x5bd1e995, incarnation);
   for (let index = 0; index < pairs.length; index += 1) {
     high = mix(high, pairs[index]!);
     low = mix(low ^ high, pairs[index]!);

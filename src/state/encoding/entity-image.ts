@@ -1,7 +1,7 @@
 /**
  * A whole entity as bytes:
  *
- *     version u8 · mark · hybrid time · vector · past · fields ·
+ *     version u8 · incarnation · hybrid time · vector · past · fields ·
  *       dedupe · outbox · failed · dropped · updates · postponed
  *
  * Nodes carry no type: the field's tag determines what is at each depth. Writers are indexes into
@@ -25,7 +25,7 @@ import type { StoredParts } from "../entity-parts.ts";
 import { feedField, leafOf, pathLengthOf } from "../crdt/field-tag.ts";
 import type { LeafType } from "../crdt/field-tag.ts";
 import { LayeredMap } from "../crdt/layered-map.ts";
-import { nobody } from "../crdt/copy-on-write.ts";
+import { noToken } from "../crdt/copy-on-write.ts";
 import { noPast } from "../crdt/past-writers.ts";
 import type { PastWriters } from "../crdt/past-writers.ts";
 import * as scalars from "./scalar-bytes.ts";
@@ -44,7 +44,7 @@ export function writeImage(parts: StoredParts, hashAt?: number): Uint8Array {
   writer.truncate(0);
   const writing: Writing = { writer, pairs: parts.context.pairs, canonical };
   writer.u8(imageVersion);
-  writer.varint(parts.mark);
+  writer.varint(parts.incarnation);
   writer.varint(parts.hybridTime);
   scalars.writePairs(writer, parts.context.pairs);
   writePast(writer, parts.context.past ?? noPast);
@@ -64,14 +64,14 @@ export function readImage(name: string, image: Uint8Array): StoredParts {
   return decoding(`a copy of ${name}`, () => {
     const reader = new ByteReader(image);
     if (reader.u8() !== imageVersion) malformed("has an unknown version");
-    const mark = reader.varint();
+    const incarnation = reader.varint();
     const hybridTime = reader.varint();
     const context = readVector(reader);
     const reading: Reading = { reader, pairs: context.pairs };
     const { contents, feedIfAny } = readFields(reading);
     const envelope = readEnvelope(reader, name);
     reader.finish();
-    return { mark, hybridTime, context, contents, feedIfAny, ...envelope };
+    return { incarnation, hybridTime, context, contents, feedIfAny, ...envelope };
   });
 }
 
@@ -183,7 +183,7 @@ function readDict(reading: Reading, count: number, depth: number, leaf: LeafType
     children.set(key, readNode(reading, depth - 1, leaf));
   }
   if (children.size !== count) malformed("has a key twice");
-  return new DictNode(nobody, new LayeredMap(children));
+  return new DictNode(noToken, new LayeredMap(children));
 }
 
 function writeRun(writing: Writing, run: RunFields): void {

@@ -1,6 +1,6 @@
 /**
- * Tells from the bytes of an entity's first commit (`delta-bytes.ts`) whether the entity may rest. A
- * node that starts has a million of them, and need not build an entity for each.
+ * Tells from the bytes of an entity's first commit (`delta-bytes.ts`) whether the entity may be
+ * packed. A node that starts has a million of them, and need not build an entity for each.
  */
 import { ByteReader } from "../../codec/byte-reader.ts";
 import type { CommitLike } from "../commit-like.ts";
@@ -17,7 +17,7 @@ const deltaBytesMax = 512;
  * `undefined` in any doubt: then the commit has to be applied.
  * @throws MalformedBytes
  */
-export function restingDigestOf({
+export function packedDigestOf({
   entity,
   writer,
   sequence,
@@ -28,9 +28,9 @@ export function restingDigestOf({
   const version = reader.u8();
   const isFirst = version === beginningVersion || (version === followingVersion && sequence === 1);
   if (!isFirst) return undefined;
-  const mark = reader.varint();
+  const incarnation = reader.varint();
   reader.varint(); // its time
-  if (mark % 2 === 1) return undefined;
+  if (incarnation % 2 === 1) return undefined;
   for (let left = reader.varint(); left > 0; left--) {
     const code = reader.u8();
     const isPlain =
@@ -38,7 +38,7 @@ export function restingDigestOf({
     if (!isPlain) return undefined;
   }
   reader.finish();
-  return entityDigest(entity, mark, [writer, sequence]);
+  return entityDigest(entity, incarnation, [writer, sequence]);
 }
 
 /** False unless it adds or writes where nothing was, in a field that nobody has to look after. */

@@ -100,7 +100,7 @@ export function writeOutcome(writer: ByteWriter, outcome: Outcome): void {
   if (outcome.type === "ok") {
     writer.u8(outcome.seen === undefined ? 0 : 2);
     writer.bytes(outcome.value);
-    if (outcome.seen !== undefined) writeMarks(writer, outcome.seen);
+    if (outcome.seen !== undefined) writePositions(writer, outcome.seen);
     return;
   }
   writer.u8(1);
@@ -112,14 +112,14 @@ export function writeOutcome(writer: ByteWriter, outcome: Outcome): void {
 export function readOutcome(reader: ByteReader): Outcome {
   const type = reader.u8();
   if (type === 0) return { type: "ok", value: readBytes(reader) };
-  if (type === 2) return { type: "ok", value: readBytes(reader), seen: readMarks(reader) };
+  if (type === 2) return { type: "ok", value: readBytes(reader), seen: readPositions(reader) };
   if (type !== 1) malformed("has an unknown outcome");
   const code = readString(reader);
   if (!isErrorCode(code)) malformed(`has an unknown error code '${code.slice(0, 32)}'`);
   return { type: "failed", code, message: readString(reader), data: readBytes(reader) };
 }
 
-function writeMarks(writer: ByteWriter, seen: readonly SeenPosition[]): void {
+function writePositions(writer: ByteWriter, seen: readonly SeenPosition[]): void {
   writer.varint(seen.length);
   for (const { partition, mark } of seen) {
     writer.varint(partition);
@@ -129,9 +129,9 @@ function writeMarks(writer: ByteWriter, seen: readonly SeenPosition[]): void {
   }
 }
 
-function readMarks(reader: ByteReader): SeenPosition[] {
+function readPositions(reader: ByteReader): SeenPosition[] {
   const count = reader.varint();
-  if (count === 0 || count > limits.seenPositionsMax) malformed("has a wrong number of marks");
+  if (count === 0 || count > limits.seenPositionsMax) malformed("has a wrong number of positions");
   return Array.from({ length: count }, () => ({
     partition: reader.varint(),
     mark: {

@@ -4,13 +4,13 @@
  */
 import { bytesOfCall, compareCalls, firstOf, isSettled } from "./call-record.ts";
 import type { CallName, CallRecord, Settled } from "./call-record.ts";
-import type { Owner } from "../crdt/copy-on-write.ts";
+import type { CopyOnWriteToken } from "../crdt/copy-on-write.ts";
 
 /** Up to so many records are checked every time. */
 const fewMax = 8;
 
 export class CallerRecords implements Settled {
-  readonly owner: Owner;
+  readonly token: CopyOnWriteToken;
   received = 0;
   settled = 0;
   /** The latest `until` of all its records. */
@@ -20,15 +20,15 @@ export class CallerRecords implements Settled {
   /** Bytes left after the last cleanup. */
   #keptBytes = 0;
 
-  /** @param owner the copy of an entity that may change it in place */
-  constructor(owner: Owner) {
-    this.owner = owner;
+  /** @param token of the copy of an entity that may change it in place */
+  constructor(token: CopyOnWriteToken) {
+    this.token = token;
   }
 
-  /** This object if `owner` may change it, otherwise a copy that it may. */
-  ownedBy(owner: Owner): CallerRecords {
-    if (this.owner === owner) return this;
-    const copy = new CallerRecords(owner);
+  /** This object if it has `token`, otherwise a copy that has it. */
+  ownedBy(token: CopyOnWriteToken): CallerRecords {
+    if (this.token === token) return this;
+    const copy = new CallerRecords(token);
     copy.received = this.received;
     copy.settled = this.settled;
     copy.until = this.until;

@@ -44,13 +44,13 @@ export function versionIn(
 }
 
 /** What the field says once `writer` has brought the state to this version. */
-export function versionMark(version: number, context: CausalVector, writer: WriterId): Value {
+export function versionStamp(version: number, context: CausalVector, writer: WriterId): Value {
   const forkCommits = forkCommitsIn(context, writer);
   return forkCommits === 0 ? version : [version, forkCommits];
 }
 
-function versionOf(mark: Value, forkCommits: number): number {
-  const [version, seen] = Array.isArray(mark) ? (mark as readonly Value[]) : [mark, 0];
+function versionOf(stamp: Value, forkCommits: number): number {
+  const [version, seen] = Array.isArray(stamp) ? (stamp as readonly Value[]) : [stamp, 0];
   return typeof version === "number" && seen === forkCommits ? version : oldestVersion;
 }
 

@@ -18,8 +18,8 @@ import { highHalf, joinHalves, lowHalf } from "../encoding/halves.ts";
 import { LayeredMap } from "../crdt/layered-map.ts";
 import { ownOutcome } from "./outcome.ts";
 import type { Outcome } from "./outcome.ts";
-import { newOwner, nobody } from "../crdt/copy-on-write.ts";
-import type { Owner } from "../crdt/copy-on-write.ts";
+import { newToken, noToken } from "../crdt/copy-on-write.ts";
+import type { CopyOnWriteToken } from "../crdt/copy-on-write.ts";
 import { bytesOfShort, shortBytesMax, shortHead, shortTail } from "../encoding/short-bytes.ts";
 
 export type DedupeLookup =
@@ -40,8 +40,8 @@ const sampleSize = 64;
 export class DedupeTable {
   /** All records, once there are several. */
   #callers: LayeredMap<CallerRecords> | undefined = undefined;
-  /** Owner mark for changes in place; `nobody` while a clone shares the records. */
-  #owner: Owner = nobody;
+  /** Records with this token may be changed in place; `noToken` while a clone shares the records. */
+  #token: CopyOnWriteToken = noToken;
   #bytes = 0;
   /** Below this watermark hardly anything would expire, so nothing is checked. */
   #expireAt = 0;
@@ -164,7 +164,7 @@ export class DedupeTable {
   clone(): DedupeTable {
     const copy = new DedupeTable();
     copy.#callers = this.#callers;
-    this.#owner = nobody;
+    this.#token = noToken;
     copy.#bytes = this.#bytes;
     copy.#expireAt = this.#expireAt;
     copy.#caller = this.#caller;
@@ -289,7 +289,7 @@ export class DedupeTable {
   #spread(): LayeredMap<CallerRecords> {
     if (this.#callers !== undefined) return this.#callers;
     this.#callers = new LayeredMap<CallerRecords>();
-    this.#owner = newOwner();
+    this.#token = newToken();
     this.#bytes = 0;
     this.#expireAt = 0;
     const record = this.#lone();
@@ -302,8 +302,8 @@ export class DedupeTable {
 
   /** The callers, for changes. */
   #ownCallers(): LayeredMap<CallerRecords> {
-    if (this.#owner === nobody) {
-      this.#owner = newOwner();
+    if (this.#token === noToken) {
+      this.#token = newToken();
       this.#callers = this.#callers!.fork();
     }
     return this.#callers!;
@@ -312,7 +312,7 @@ export class DedupeTable {
   /** The records of a caller, for changes. */
   #own(caller: string, known: CallerRecords | undefined): CallerRecords {
     const callers = this.#ownCallers();
-    const own = known?.ownedBy(this.#owner) ?? new CallerRecords(this.#owner);
+    const own = known?.ownedBy(this.#token) ?? new CallerRecords(this.#token);
     if (own !== known) callers.set(caller, own);
     return own;
   }

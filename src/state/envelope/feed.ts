@@ -6,7 +6,7 @@
  *     head        ""       [id, first, next, bytes, stamp before the first, missed, cursors]
  *     <id>        number   [type, data, stamp, principal, trace]
  *     unplaced    dot      the same, of a fork
- *     …                    tables of `functions/events`
+ *     …                    tables of `features/events`
  *
  * Only primaries number events and remove anything, and their commits are applied in the order of the
  * stream. A fork adds to `unplaced` alone; whoever leads after the merge gives these their places.

@@ -26,11 +26,11 @@ export function okOutcome(value: Uint8Array, seen?: readonly SeenPosition[]): Ou
 }
 
 /** Estimated bytes in memory. */
-const markBytes = 150;
+const seenPositionBytes = 150;
 
 export function outcomeBytes(outcome: Outcome): number {
   return outcome.type === "ok"
-    ? outcome.value.length + markBytes * (outcome.seen?.length ?? 0)
+    ? outcome.value.length + seenPositionBytes * (outcome.seen?.length ?? 0)
     : outcome.message.length + outcome.data.length + outcome.code.length;
 }
 

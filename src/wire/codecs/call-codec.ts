@@ -38,7 +38,7 @@ const chain: Field<readonly string[]> = list(text(entityBytesMax), limits.callDe
 const noKeys: CallKeys = /* @__PURE__ */ new KeyTable();
 
 /** A term and a position; their process is one of the link's names. */
-const mark: Field<LogPosition> = {
+const logPosition: Field<LogPosition> = {
   bytesMin: 3,
   write(to, { term, position }) {
     to.bytes.varint(term.number);
@@ -51,7 +51,7 @@ const mark: Field<LogPosition> = {
   },
 };
 const seenPartitions: Field<readonly SeenPosition[]> = list(
-  struct<SeenPosition>({ partition: varint, mark }),
+  struct<SeenPosition>({ partition: varint, mark: logPosition }),
   limits.seenPositionsMax,
 );
 
@@ -100,7 +100,7 @@ export function writeCall(to: Outgoing, call: CallMessage): void {
     ageId.write(to, metadata.ageId);
   }
   if ((present & parts.chain) !== 0) chain.write(to, metadata.chain);
-  if (call.seen !== undefined) mark.write(to, call.seen);
+  if (call.seen !== undefined) logPosition.write(to, call.seen);
   if (metadata.trace !== "") writeTraceparent(bytes, metadata.trace);
   if (metadata.principal !== "") names.write(bytes, metadata.principal);
   bytes.raw(call.input);
@@ -201,7 +201,7 @@ const nothingRare: Rare = Object.freeze({
 function readRare(from: Incoming, present: number): Rare {
   return {
     chain: (present & parts.chain) === 0 ? plainMetadata.chain : chain.read(from),
-    seen: (present & parts.seen) === 0 ? undefined : mark.read(from),
+    seen: (present & parts.seen) === 0 ? undefined : logPosition.read(from),
     trace: (present & parts.trace) === 0 ? "" : readTraceparent(from.bytes),
     principal: (present & parts.principal) === 0 ? "" : from.names.read(from.bytes),
   };

@@ -1,6 +1,6 @@
 /**
  * Messages ⇄ frames, one encoder and one decoder per connection. A frame is a version byte and
- * messages, each a type, a length and a payload; `README.md` has the bytes.
+ * messages, each a type, a length and a payload; `../README.md` has the bytes.
  *
  * The decoder protects everything else from the network: for any bytes, it returns messages or
  * advises to close the connection. It never throws by itself, never reads past a frame and never
@@ -88,12 +88,12 @@ export class LinkEncoder {
    */
   write(message: Message): void {
     const { bytes, names } = this.#to;
-    const mark = bytes.length;
+    const lengthBefore = bytes.length;
     try {
-      if (mark === 0) bytes.u8(frameVersion);
+      if (lengthBefore === 0) bytes.u8(frameVersion);
       this.#writeBlock(message);
     } catch (error) {
-      bytes.truncate(mark);
+      bytes.truncate(lengthBefore);
       names.forget();
       throw error;
     }
@@ -112,15 +112,15 @@ export class LinkEncoder {
    */
   writeTable(table: EncodedTable): void {
     const { agreed, bytes } = this.#to;
-    const mark = bytes.length;
+    const lengthBefore = bytes.length;
     try {
-      if (mark === 0) bytes.u8(frameVersion);
+      if (lengthBefore === 0) bytes.u8(frameVersion);
       bytes.u8(messageCodes.table);
       const block = bytes.openBlock();
       bytes.raw(table.payload(agreed.protocol));
       this.#close("table", block);
     } catch (error) {
-      bytes.truncate(mark);
+      bytes.truncate(lengthBefore);
       throw error;
     }
     if (bytes.length >= this.#rules.sealBytes) this.#seal();

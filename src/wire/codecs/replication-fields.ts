@@ -106,7 +106,7 @@ export const copy: Field<CopyImage> = struct<CopyImage>({
   position: varint,
   committed: varint,
   owners,
-  newMark: varint,
+  newIncarnation: varint,
   watermark: struct<WatermarkEntry>({ time: varint, deliveryDeadline: varint, position: varint }),
   entities,
   log,

@@ -1,6 +1,6 @@
 /**
  * Membership cores over a virtual network and clock: delays, loss, black holes, splits, crashes,
- * stalls. Every run is a function of its seed. Only this room is in it; whole nodes are simulated
+ * stalls. Every run is a function of its seed. Only this layer is in it; whole nodes are simulated
  * elsewhere.
  */
 import type { Member } from "../../../src/membership/member.ts";

@@ -7,11 +7,11 @@ import type { Budget, Search } from "../exploration/search.ts";
 import type { Rules } from "./rules.ts";
 
 /** Numbers the sends of a partition: era, then number. The target keeps the highest, and takes only higher ones. */
-type LogPosition = readonly [era: number, number: number];
+type SendId = readonly [era: number, number: number];
 
 interface Commit {
   readonly call: number;
-  readonly mark: LogPosition;
+  readonly sendId: SendId;
 }
 
 interface Stream {
@@ -55,12 +55,12 @@ export function searchOfSends(rules: Rules): Search<Sends> {
   };
 }
 
-function isBelow(one: LogPosition, other: LogPosition): boolean {
+function isBelow(one: SendId, other: SendId): boolean {
   return one[0] < other[0] || (one[0] === other[0] && one[1] < other[1]);
 }
 
-function highestOf(commits: readonly Commit[]): LogPosition {
-  return commits.at(-1)?.mark ?? [-1, 0];
+function highestOf(commits: readonly Commit[]): SendId {
+  return commits.at(-1)?.sendId ?? [-1, 0];
 }
 
 /** Returns whether the event was possible. */
@@ -85,10 +85,10 @@ function apply(sends: Sends, [type, a, b]: Event): boolean {
 /** For the first time, or again because the first run was lost. */
 function run({ sender, era, rules }: Sends, call: number): boolean {
   if (sender.commits.some((commit) => commit.call === call)) return false;
-  const [lastEra, last] = sender.commits.at(-1)?.mark ?? [0, 0];
+  const [lastEra, last] = sender.commits.at(-1)?.sendId ?? [0, 0];
   const isSameEra = rules.plainNumbers === true || lastEra === era;
-  const mark: LogPosition = [rules.plainNumbers === true ? 0 : era, isSameEra ? last + 1 : 1];
-  sender.commits.push({ call, mark });
+  const sendId: SendId = [rules.plainNumbers === true ? 0 : era, isSameEra ? last + 1 : 1];
+  sender.commits.push({ call, sendId });
   return true;
 }
 
@@ -102,7 +102,7 @@ function sync(stream: Stream): boolean {
 function deliver({ sender, target, forgotten, rules }: Sends): boolean {
   const highest = highestOf(target.commits);
   const next = sender.commits.findIndex(
-    ({ mark }, index) => index >= forgotten && isBelow(highest, mark),
+    ({ sendId }, index) => index >= forgotten && isBelow(highest, sendId),
   );
   if (next < 0 || (next >= sender.synced && rules.sendEarly !== true)) return false;
   target.commits.push(sender.commits[next]!);
@@ -115,7 +115,7 @@ function forget(sends: Sends): boolean {
   const next = sender.commits[forgotten];
   const known =
     rules.forgetEarly === true ? target.commits : target.commits.slice(0, target.synced);
-  if (next === undefined || isBelow(highestOf(known), next.mark)) return false;
+  if (next === undefined || isBelow(highestOf(known), next.sendId)) return false;
   sends.forgotten += 1;
   return true;
 }
@@ -160,8 +160,8 @@ function judge({ sender, target, forgotten, era }: Sends): string | null {
   if (era > 0 && isHalf) return "D2 the effect of a send stays, and its sender is lost";
   const highest = highestOf(target.commits);
   const isLost = sender.commits.some(
-    ({ call, mark }, index) =>
-      !arrived.includes(call) && (index < forgotten || !isBelow(highest, mark)),
+    ({ call, sendId }, index) =>
+      !arrived.includes(call) && (index < forgotten || !isBelow(highest, sendId)),
   );
   return isLost ? "D1 a send is lost" : null;
 }

@@ -19,7 +19,7 @@ import type { Place } from "./messages.ts";
 import { copyAt, selfOf } from "./owner-sets.ts";
 import { advance, answer, commit, cutOff, hasPrimary, timeAt } from "./stream.ts";
 import type { Answer, Copy, Maker, Request } from "./world.ts";
-import { callTicks, watermarkTicks, nodeOf, reachTicks, termAfter } from "./world.ts";
+import { callTicks, watermarkTicks, nodeOf, deliveryTicks, termAfter } from "./world.ts";
 
 /** How much longer a record is kept where ends come from clocks: the longest pause that is believed in. */
 const inheritedTicks = 8;
@@ -225,7 +225,7 @@ export function tellOver(place: Place, entry: RunEntry, to: number): void {
   });
 }
 
-/** Any deposed primary delivers by a reach that it knew as committed: no higher than what stands here. */
+/** Any deposed primary delivers by a deadline that it knew as committed: no higher than what stands here. */
 function latestEnd(place: Place, entry: RunEntry): number {
   const copy = copyAt(place);
   if (place.world.rules.clockEnds !== true) return deliveryDeadlineOf(copy);
@@ -234,7 +234,7 @@ function latestEnd(place: Place, entry: RunEntry): number {
   return place.world.nodes[place.node]!.clock + inheritedTicks;
 }
 
-/** H2: the stream carries a watermark, and a reach where there is something to deliver. */
+/** H2: the stream carries a watermark, and a delivery deadline where there is something to deliver. */
 export function nextTime(
   place: Place,
 ): { watermark: number; deliveryDeadline: number } | undefined {
@@ -242,7 +242,7 @@ export function nextTime(
   const { clock } = place.world.nodes[place.node]!;
   const watermark = Math.max(watermarkOf(copy), clock - watermarkTicks);
   const hasOutbox = outboxOf(copy).length > 0;
-  const wanted = hasOutbox ? Math.max(clock, copy.toldTime) + reachTicks : -1;
+  const wanted = hasOutbox ? Math.max(clock, copy.toldTime) + deliveryTicks : -1;
   const deliveryDeadline = Math.max(deliveryDeadlineOf(copy), wanted);
   if (watermark === watermarkOf(copy) && deliveryDeadline === deliveryDeadlineOf(copy))
     return undefined;

@@ -15,8 +15,8 @@ export type Term = number;
 export const callTicks = 3;
 /** How far the watermark stays behind the clock of the primary that moves it. */
 export const watermarkTicks = 1;
-/** How far ahead of its clock a primary lets its deliveries reach. */
-export const reachTicks = 4;
+/** How far ahead of its clock a primary sets its delivery deadline. */
+export const deliveryTicks = 4;
 
 /** One position of the stream of a partition. */
 export type Entry = { readonly id: string } & (

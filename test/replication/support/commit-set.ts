@@ -1,7 +1,7 @@
 /**
  * The smallest entity that shows every loss, every doubling and every resurrection: a set of commits.
  * Each commit is one attempt of one call, so "did it take effect, and how often" is a look at the set.
- * A commit of a higher mark than the entity's empties it first; one of a lower mark changes nothing.
+ * A commit of a higher incarnation than the entity's empties it first; one of a lower changes nothing.
  */
 import type {
   EntityFactory,
@@ -13,31 +13,31 @@ const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
 interface Told {
-  readonly mark: number;
+  readonly incarnation: number;
   readonly says: string;
 }
 
 interface Image {
-  readonly mark: number;
+  readonly incarnation: number;
   readonly commits: readonly (readonly [string, string])[];
   readonly known: readonly (readonly [number, number])[];
 }
 
 export class CommitSet implements ReplicatedEntity<CommitSet> {
-  /** Commit id → what it says; of the present mark. */
+  /** Commit id → what it says; of the present incarnation. */
   readonly commits: Map<string, string>;
-  mark: number;
-  /** Writer → its highest sequence, of all marks. */
+  incarnation: number;
+  /** Writer → its highest sequence, of all incarnations. */
   readonly #known: Map<number, number>;
 
-  constructor(image: Image = { mark: 0, commits: [], known: [] }) {
-    this.mark = image.mark;
+  constructor(image: Image = { incarnation: 0, commits: [], known: [] }) {
+    this.incarnation = image.incarnation;
     this.commits = new Map(image.commits);
     this.#known = new Map(image.known);
   }
 
   get digest(): number {
-    let sum = this.mark;
+    let sum = this.incarnation;
     const known = [...this.#known].map(
       ([writer, sequence]) => `${String(writer)}:${String(sequence)}`,
     );
@@ -53,7 +53,7 @@ export class CommitSet implements ReplicatedEntity<CommitSet> {
     return this.digest + [...this.commits.values()].join().length;
   }
 
-  readonly mayRest = true;
+  readonly mayBePacked = true;
   readonly stateBytes = 0;
 
   /** It remembers no calls. */
@@ -71,17 +71,19 @@ export class CommitSet implements ReplicatedEntity<CommitSet> {
     const { writer, sequence } = commit;
     if (this.includes(writer, sequence)) return false;
     this.#known.set(writer, sequence);
-    const { mark, says } = told(commit);
-    this.#rise(mark);
-    if (mark === this.mark && mark % 2 === 0) this.commits.set(idOf(commit), says);
+    const { incarnation, says } = told(commit);
+    this.#rise(incarnation);
+    if (incarnation === this.incarnation && incarnation % 2 === 0)
+      this.commits.set(idOf(commit), says);
     return true;
   }
 
   join(bytes: Uint8Array): boolean {
-    const { mark, commits, known } = decode(bytes);
+    const { incarnation, commits, known } = decode(bytes);
     const before = this.digest;
-    this.#rise(mark);
-    if (mark === this.mark) for (const [id, says] of commits) this.commits.set(id, says);
+    this.#rise(incarnation);
+    if (incarnation === this.incarnation)
+      for (const [id, says] of commits) this.commits.set(id, says);
     for (const [writer, sequence] of known) {
       this.#known.set(writer, Math.max(sequence, this.sequenceOf(writer)));
     }
@@ -101,7 +103,7 @@ export class CommitSet implements ReplicatedEntity<CommitSet> {
   }
 
   mayBeReaped(): boolean {
-    return this.mark % 2 === 1;
+    return this.incarnation % 2 === 1;
   }
 
   clone(): CommitSet {
@@ -118,19 +120,19 @@ export class CommitSet implements ReplicatedEntity<CommitSet> {
     return undefined;
   }
 
-  #rise(mark: number): void {
-    if (mark <= this.mark) return;
-    this.mark = mark;
+  #rise(incarnation: number): void {
+    if (incarnation <= this.incarnation) return;
+    this.incarnation = incarnation;
     this.commits.clear();
   }
 
   #image(): Image {
-    return { mark: this.mark, commits: [...this.commits], known: [...this.#known] };
+    return { incarnation: this.incarnation, commits: [...this.commits], known: [...this.#known] };
   }
 }
 
 export const commitSets: EntityFactory<CommitSet> = {
-  create: (_name, mark = 0) => new CommitSet({ mark, commits: [], known: [] }),
+  create: (_name, incarnation = 0) => new CommitSet({ incarnation, commits: [], known: [] }),
   decode: (_name, image) => new CommitSet(decode(image)),
 };
 
@@ -138,10 +140,10 @@ export function commitThat(
   says: string,
   entity: string,
   id: { readonly writer: number; readonly sequence: number },
-  mark = 0,
+  incarnation = 0,
 ): Commit {
   const { writer, sequence } = id;
-  const delta = encoder.encode(JSON.stringify({ mark, says } satisfies Told));
+  const delta = encoder.encode(JSON.stringify({ incarnation, says } satisfies Told));
   return { entity, writer, sequence, delta };
 }
 

@@ -110,6 +110,6 @@ export class ComparedReads {
   }
 }
 
-function isSame(mark: LogPosition, other: LogPosition | undefined): boolean {
-  return other !== undefined && !isNewerPosition(mark, other) && !isNewerPosition(other, mark);
+function isSame(seen: LogPosition, other: LogPosition | undefined): boolean {
+  return other !== undefined && !isNewerPosition(seen, other) && !isNewerPosition(other, seen);
 }

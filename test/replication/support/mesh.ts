@@ -154,13 +154,13 @@ export class Mesh {
 
   /** Commits at `process` without delivering anything; what is deleted begins anew. */
   commit(process: ProcessId, says: string, options: Partial<Waiter> = {}): void {
-    const { mark } = this.at(process).tip(entity, true)!;
-    this.#commit(process, says, mark + (mark % 2), options);
+    const { incarnation } = this.at(process).tip(entity, true)!;
+    this.#commit(process, says, incarnation + (incarnation % 2), options);
   }
 
   /** Deletes the entity at `process`, without delivering anything. */
   wipe(process: ProcessId): void {
-    this.#commit(process, "wipe", this.at(process).tip(entity, true)!.mark + 1, {});
+    this.#commit(process, "wipe", this.at(process).tip(entity, true)!.incarnation + 1, {});
   }
 
   /** Everything that is deleted may be forgotten by `process`, if it leads. */
@@ -168,10 +168,10 @@ export class Mesh {
     this.perform(process, this.at(process).forget(longAgo, this.now));
   }
 
-  #commit(process: ProcessId, says: string, mark: number, options: Partial<Waiter>): void {
+  #commit(process: ProcessId, says: string, incarnation: number, options: Partial<Waiter>): void {
     const replica = this.at(process);
     const tip = replica.tip(entity, true)!;
-    const commit = commitThat(says, entity, nextId(replica, tip), mark);
+    const commit = commitThat(says, entity, nextId(replica, tip), incarnation);
     const waiter = { acks: 2, token: says, deadlineAt: Infinity, ...options };
     this.perform(process, replica.commit(commit, waiter, this.now));
   }

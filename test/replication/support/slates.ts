@@ -38,7 +38,7 @@ export interface Stroke {
   readonly entity: string;
   readonly says: string;
   /** Of its commit: odd for a wipe, which ended the life before it. */
-  readonly mark: number;
+  readonly incarnation: number;
   /** A majority holds it. */
   isAcknowledged: boolean;
 }
@@ -60,18 +60,18 @@ export class Slates {
     const entity = names[Math.floor(world.random() * names.length)]!;
     const tip = replica.tip(entity, true)!;
     const wipes = world.random() < 0.4;
-    const isDead = tip.mark % 2 === 1;
+    const isDead = tip.incarnation % 2 === 1;
     if (wipes && (isDead || tip.commits.size === 0)) return false;
-    const mark = tip.mark + (wipes || isDead ? 1 : 0);
+    const incarnation = tip.incarnation + (wipes || isDead ? 1 : 0);
     const says = `${wipes ? "wipe" : "mark"} ${String(this.strokes.length)}`;
     if (replica.serving === "degraded" && !replica.committedEntity(entity)) this.#apart.add(entity);
-    const stroke: Stroke = { entity, says, mark, isAcknowledged: false };
+    const stroke: Stroke = { entity, says, incarnation, isAcknowledged: false };
     this.strokes.push(stroke);
-    const commit = commitThat(says, entity, nextId(replica, tip), mark);
+    const commit = commitThat(says, entity, nextId(replica, tip), incarnation);
     const id = `${entity} ${idOf(commit)}`;
     if (this.#ids.has(id)) this.#usedTwice ??= id;
     this.#ids.add(id);
-    world.log?.(`${world.process(i).id}: ${says} of ${entity}, ${String(mark)}`);
+    world.log?.(`${world.process(i).id}: ${says} of ${entity}, ${String(incarnation)}`);
     world.commitAt(i, tip, commit, {
       acks: 2,
       token: { type: "stroke", stroke },
@@ -100,17 +100,17 @@ export class Slates {
       const strokes = this.strokes.filter(({ entity }) => entity === name);
       const ended = Math.max(
         0,
-        ...strokes.map(({ mark, isAcknowledged }) => {
-          return isAcknowledged && mark % 2 === 1 ? mark : 0;
+        ...strokes.map(({ incarnation, isAcknowledged }) => {
+          return isAcknowledged && incarnation % 2 === 1 ? incarnation : 0;
         }),
       );
       const shown = new Set(entityOf(name)?.commits.values());
-      for (const { says, mark } of this.#apart.has(name) ? [] : strokes) {
-        if (mark < ended && shown.has(says)) return `P9 ${name} is back with ${says}`;
+      for (const { says, incarnation } of this.#apart.has(name) ? [] : strokes) {
+        if (incarnation < ended && shown.has(says)) return `P9 ${name} is back with ${says}`;
       }
-      const highest = Math.max(0, ...strokes.map(({ mark }) => mark));
-      for (const { says, mark, isAcknowledged } of strokes) {
-        const isEnded = mark % 2 === 1 || mark < highest;
+      const highest = Math.max(0, ...strokes.map(({ incarnation }) => incarnation));
+      for (const { says, incarnation, isAcknowledged } of strokes) {
+        const isEnded = incarnation % 2 === 1 || incarnation < highest;
         if (isAcknowledged && !isEnded && !shown.has(says)) return `P1 ${name} lost ${says}`;
       }
     }

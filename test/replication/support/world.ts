@@ -428,7 +428,7 @@ export class World {
       return;
     }
     const says = `${String(call)}#${String(attempt)}`;
-    const commit = commitThat(says, entity, nextId(replica, tip), tip.mark);
+    const commit = commitThat(says, entity, nextId(replica, tip), tip.incarnation);
     const token: Token = { type: "call", request, id: `${entity} ${idOf(commit)}` };
     this.commitAt(at, tip, commit, { acks, token, deadlineAt });
     this.log?.(`     ${this.show(at)}`);
@@ -619,7 +619,7 @@ export class World {
     this.perform(i, replica.compareCopies());
     this.perform(
       i,
-      replica.rest(() => false),
+      replica.passivate(() => false),
     );
     return true;
   }

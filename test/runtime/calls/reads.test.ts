@@ -41,8 +41,8 @@ async function stage(seed: number) {
 
 /** What a token says of the partition of a page. */
 function logPositionOf(key: string, token: string) {
-  const { marks, partitionCount } = readToken(token);
-  return marks.get(partitionOf("page", key, partitionCount));
+  const { positions, partitionCount } = readToken(token);
+  return positions.get(partitionOf("page", key, partitionCount));
 }
 
 const any = { readFrom: "any", reply: "full" } as const;

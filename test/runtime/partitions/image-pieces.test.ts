@@ -25,7 +25,7 @@ function snapshot(entities: readonly number[], log: readonly number[]): ImageMes
     position: 7,
     committed: 5,
     owners: { processes: [from], position: 0, previous: [] },
-    newMark: 0,
+    newIncarnation: 0,
     watermark: { time: 0, deliveryDeadline: 0, position: 0 },
     entities: entities.map((size, index) => ({
       name: `ledger/${String(index)}`,

@@ -1,4 +1,4 @@
-/** Entities at rest: nobody can tell a copy that holds some from one that holds none. */
+/** Packed entities: nobody can tell a copy that holds some from one that holds none. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
@@ -10,7 +10,7 @@ import { limits } from "../../src/replication/timing.ts";
 import type { StateCommit } from "../../src/state/commit.ts";
 import { Draft } from "../../src/state/draft.ts";
 import { Entity } from "../../src/state/entity.ts";
-import { restingDigestOf } from "../../src/state/encoding/first-commit.ts";
+import { packedDigestOf } from "../../src/state/encoding/first-commit.ts";
 
 const shape = { count: crdt.counter(), name: crdt.register("?"), text: crdt.text() };
 const names = ["a", "b", "c"].map((key) => `counter/${key}`);
@@ -36,18 +36,18 @@ function copyOf(entities: readonly string[]): Copy<Entity> {
   return copy;
 }
 
-function rest(copy: Copy<Entity>): void {
-  copy.rest(isIdle, hasNoTips);
-  copy.rest(isIdle, hasNoTips);
+function passivate(copy: Copy<Entity>): void {
+  copy.passivate(isIdle, hasNoTips);
+  copy.passivate(isIdle, hasNoTips);
 }
 
 function awakeCount(copy: Copy<Entity>): number {
   return [...copy.awake()].length;
 }
 
-test("a copy at rest has the same digests and the same image, and goes on", () => {
+test("a packed copy has the same digests and the same image, and goes on", () => {
   const [copy, other] = [copyOf(names), copyOf(names)];
-  rest(copy);
+  passivate(copy);
   assert.deepEqual([awakeCount(copy), awakeCount(other)], [0, 3]);
   const check = (): void => {
     assert.equal(copy.digest(), other.digest());
@@ -63,7 +63,7 @@ test("a copy at rest has the same digests and the same image, and goes on", () =
   }
   assert.equal(awakeCount(copy), 1);
   check();
-  rest(copy);
+  passivate(copy);
   check();
   for (const each of [copy, other])
     each.install(copyOf(["counter/b", "counter/d"]).image(undefined));
@@ -72,75 +72,75 @@ test("a copy at rest has the same digests and the same image, and goes on", () =
 
 test("what was touched since, is busy or is large stays awake", () => {
   const copy = copyOf(names);
-  copy.rest(isIdle, hasNoTips);
+  copy.passivate(isIdle, hasNoTips);
   copy.appendCommitted(turn(copy, "counter/a", ({ count }) => count.add(1)));
   copy.appendCommitted(turn(copy, "counter/long", ({ name }) => name.set("x".repeat(2_000))));
-  copy.rest((name) => name === "counter/b", hasNoTips);
+  copy.passivate((name) => name === "counter/b", hasNoTips);
   assert.deepEqual(
     [...copy.awake()].map(({ name }) => name),
     ["counter/a", "counter/b", "counter/long"],
   );
-  rest(copy);
+  passivate(copy);
   assert.deepEqual(
     [...copy.awake()].map(({ name }) => name),
     ["counter/long"],
   );
 });
 
-test("the size of what rests is told without building it", (t) => {
+test("the size of a packed entity is told without building it", (t) => {
   const copy = copyOf(names);
   const size = copy.stateBytes("counter/a");
   const received = Copy.fromImage(Entity, copy.image(undefined));
-  rest(copy);
+  passivate(copy);
   const decode = t.mock.method(Entity, "decode");
   assert.deepEqual([copy.stateBytes("counter/a"), received.stateBytes("counter/a")], [size, size]);
   assert.equal(decode.mock.callCount(), 0);
 });
 
-test("an entity that wakes and rests again and again takes no more room", () => {
+test("an entity that is unpacked and packed again and again takes no more room", () => {
   const copy = copyOf(names);
-  rest(copy);
-  const { shelfBytes } = copy.slots();
+  passivate(copy);
+  const { packedBytes } = copy.slots();
   for (let round = 0; round < 20; round++) {
     copy.entity("counter/a");
-    rest(copy);
+    passivate(copy);
   }
   assert.equal(awakeCount(copy), 0);
-  assert.ok(copy.slots().shelfBytes < 2 * shelfBytes);
+  assert.ok(copy.slots().packedBytes < 2 * packedBytes);
 });
 
-test("a partition lays down a few at a time", () => {
+test("a partition packs a few at a time", () => {
   const copy = copyOf(
-    Array.from({ length: limits.rested + 5 }, (_, at) => `counter/${String(at)}`),
+    Array.from({ length: limits.passivated + 5 }, (_, at) => `counter/${String(at)}`),
   );
-  rest(copy);
+  passivate(copy);
   assert.equal(awakeCount(copy), 5);
 });
 
-test("a whole image goes onto the shelf, which shrinks as its entities are used", () => {
+test("a whole image goes into the packed store, which shrinks as its entities are used", () => {
   const other = copyOf(names);
   const copy = Copy.fromImage(Entity, other.image(undefined));
   assert.equal(copy.stateBytes("counter/a"), other.stateBytes("counter/a"));
   assert.deepEqual([...copy.entityNames()], names);
   assert.deepEqual([...copy.slots()], []);
   for (const name of names) {
-    const { shelfBytes } = copy.slots();
+    const { packedBytes } = copy.slots();
     for (const each of [copy, other]) {
       each.appendCommitted(turn(each, name, ({ count }) => count.add(1)));
     }
-    copy.rest(() => true, hasNoTips);
-    assert.ok(copy.slots().shelfBytes < shelfBytes);
+    copy.passivate(() => true, hasNoTips);
+    assert.ok(copy.slots().packedBytes < packedBytes);
     assert.deepEqual(
       [copy.digest(), copy.image(undefined)],
       [other.digest(), other.image(undefined)],
     );
   }
-  assert.equal(copy.slots().shelfBytes, 0);
+  assert.equal(copy.slots().packedBytes, 0);
 });
 
 /** An empty copy, and a replay of all that it is told. */
 function replayed(factory: EntityFactory<Entity> = Entity) {
-  const [copy, replay] = [copyOf([]), new Replay(factory, restingDigestOf)];
+  const [copy, replay] = [copyOf([]), new Replay(factory, packedDigestOf)];
   replay.take({ type: "image", image: copy.image(undefined), promised: undefined });
   copy.keepIn({ write: (entry) => replay.take(entry), mark: () => 0 });
   return { copy, again: replay.copy! };
@@ -209,9 +209,9 @@ test("what a replay has left unread forgets calls as the copy did meanwhile", ()
   assert.equal(again.calls.retryBytes, copy.calls.retryBytes);
 });
 
-test("a replay with a shelf sends the same images as the copy, from wherever it once stood", () => {
+test("a replay with a packed store sends the same images as the copy, from wherever it once stood", () => {
   const changes = ["commit", "commit", "append", "append", "reap"] as const;
-  const kinds = fc.constantFrom(...changes, "know", "term", "rest");
+  const kinds = fc.constantFrom(...changes, "know", "term", "passivate");
   const steps = fc.array(fc.tuple(kinds, fc.nat(7)), { maxLength: 40, size: "max" });
   fc.assert(
     fc.property(steps, (all) => {
@@ -221,7 +221,7 @@ test("a replay with a shelf sends the same images as the copy, from wherever it 
       for (const [kind, key] of all) {
         const entity = `counter/${String(key)}`;
         if (kind === "term") copy.inherit({ number: stands.length, process: "a#1" }, copy.owners);
-        else if (kind === "rest") copy.rest(isIdle, hasNoTips);
+        else if (kind === "passivate") copy.passivate(isIdle, hasNoTips);
         else if (kind === "know") copy.advance(copy.position + 1 - (key % 3), []);
         else {
           const commit =
@@ -237,7 +237,7 @@ test("a replay with a shelf sends the same images as the copy, from wherever it 
       // It tells the replay what was known to be committed last.
       copy.appendBarrier();
       again.endReplay();
-      // Before its shelf is read, and after.
+      // Before its packed store is read, and after.
       for (let pass = 0; pass < 2; pass++) {
         for (const at of stands) assert.deepEqual(sortedImage(again, at), sortedImage(copy, at));
         assert.equal(again.digest(), copy.digest());
