@@ -5,14 +5,15 @@
  */
 import { writeFile } from "node:fs/promises";
 import { parseArgs } from "node:util";
-import { resultOf, type Proof, type Verdict } from "../test/proof/proof.ts";
+import { loadProof } from "../test/proof/load-proof.ts";
+import { resultOf, type Verdict } from "../test/proof/proof.ts";
 import { promises, type ProofName } from "../test/proof/targets.ts";
 
 const usage = `Usage: npm run prove                    list the proofs
        npm run prove -- NAME [options]
 
   --control     plant the fault that the proof names; it must then exit 1
-  --smoke       short, as npm test runs it
+  --smoke       a short run, as in npm run verify
   --runs N      so many times in a row, for proofs that repeat (default 1)
   --json FILE   write verdict and counts as JSON
   --help        this text
@@ -99,7 +100,7 @@ async function prove(
     readonly json?: string | undefined;
   },
 ): Promise<number> {
-  const { proof } = (await import(`../test/proof/${name}.ts`)) as { readonly proof: Proof };
+  const proof = await loadProof(name);
   const { control, smoke, runs, json } = options;
   console.log(`${name}\n  ${promises[name]}`);
   if (control) console.log(`  control: ${proof.control}`);

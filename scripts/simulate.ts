@@ -4,7 +4,7 @@
  */
 import { availableParallelism } from "node:os";
 import { parseArgs } from "node:util";
-import { invariants } from "./simulation/invariants.ts";
+import { invariants } from "./simulation/judges/invariants.ts";
 import { Progress } from "./cluster/progress.ts";
 import { runSeeds } from "./simulation/run-seeds.ts";
 import type { SeedOutcome } from "./simulation/seed-outcome.ts";

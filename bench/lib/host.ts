@@ -3,7 +3,7 @@
  * makes the calls. Told by its argument which; then it does what its parent asks, and ends with it.
  */
 import { setTimeout as pause } from "node:timers/promises";
-import { liveBytes } from "../../scripts/cluster/live-bytes.ts";
+import { liveBytes } from "../../scripts/cluster/reports/live-bytes.ts";
 import { closedLoop } from "./closed-loop.ts";
 import type { HostArguments, HostReport, HostRequest } from "./host-messages.ts";
 import { keyCount, keyOf, type Load, type LoadResult } from "./load.ts";

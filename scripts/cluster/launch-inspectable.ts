@@ -19,8 +19,8 @@ import type { Folder } from "../../src/platform/folder.ts";
 import { nodeFolder } from "../../src/platform/node/node-folder.ts";
 import { nodePlatform } from "../../src/platform/node/node-platform.ts";
 import { maxPartitionCount } from "../../src/routing/routing-table.ts";
-import { RecordedFolder, type RecordedFolderOptions } from "./recorded-folder.ts";
-import { ReroutedTransport } from "./rerouted-transport.ts";
+import { RecordedFolder, type RecordedFolderOptions } from "./faults/recorded-folder.ts";
+import { ReroutedTransport } from "./faults/rerouted-transport.ts";
 
 export interface Inspected {
   /** Addresses that this node reaches by another way; see `ReroutedTransport`. */

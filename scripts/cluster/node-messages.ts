@@ -1,8 +1,8 @@
 /** What a node process and the process that started it say to each other by IPC. */
 import type { NodeEvent, NodeStatus } from "latticework/node";
-import type { CopyReport, CopyWanted, PartitionReport } from "./copy-report.ts";
-import type { LoadReport } from "./load-report.ts";
-import type { MemberReport } from "./member-report.ts";
+import type { CopyReport, CopyWanted, PartitionReport } from "./reports/copy-report.ts";
+import type { LoadReport } from "./reports/load-report.ts";
+import type { MemberReport } from "./reports/member-report.ts";
 
 export type NodeQuestion =
   | { readonly type: "status" }

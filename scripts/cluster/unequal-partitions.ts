@@ -1,5 +1,5 @@
 /** Compares the copies of all partitions between the processes that hold them. */
-import type { PartitionReport } from "./copy-report.ts";
+import type { PartitionReport } from "./reports/copy-report.ts";
 import type { NodeProcess } from "./node-process.ts";
 
 /** What each running node tells of its partitions, by node id and partition. */

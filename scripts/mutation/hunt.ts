@@ -3,7 +3,7 @@
  * not count: a mistake in production would not be so kind as to announce itself. Neither does a
  * seed on which the unchanged source fails alike.
  */
-import type { InvariantName } from "../simulation/invariants.ts";
+import type { InvariantName } from "../simulation/judges/invariants.ts";
 import { runSeeds, SeedProcessError } from "../simulation/run-seeds.ts";
 import type { SeedOutcome } from "../simulation/seed-outcome.ts";
 

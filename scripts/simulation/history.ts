@@ -5,8 +5,8 @@
 import type { ReadFrom } from "../../src/model/acks.ts";
 import type { ErrorCode } from "../../src/model/error.ts";
 import type { OperationName, SlateOperationName } from "./scenario.ts";
-import type { Look, Seen, SimulatedFunctionName } from "./simulated-functions.ts";
-import type { TimerOperationName, TimerWish } from "./timer-calls.ts";
+import type { Look, Seen, SimulatedFunctionName } from "./workload/simulated-functions.ts";
+import type { TimerOperationName, TimerWish } from "./workload/timer-calls.ts";
 
 export interface CallRecord {
   /** Names the call's effect; unique in the run. */

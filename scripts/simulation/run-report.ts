@@ -1,10 +1,10 @@
 /** What a run did, in numbers that can be added up over runs and sent between processes. */
 import type { SimulatedCluster } from "../../src/testing/simulated-cluster.ts";
-import type { Faults } from "./faults.ts";
-import type { InvariantName, Violations } from "./invariants.ts";
-import type { Observer } from "./observer.ts";
+import type { Faults } from "./faults/faults.ts";
+import type { InvariantName, Violations } from "./judges/invariants.ts";
+import type { Observer } from "./judges/observer.ts";
 import type { Scenario } from "./scenario.ts";
-import type { Workload } from "./workload.ts";
+import type { Workload } from "./workload/workload.ts";
 
 export interface RunReport {
   readonly seed: number;

@@ -1,4 +1,4 @@
-import type { Violation } from "./invariants.ts";
+import type { Violation } from "./judges/invariants.ts";
 import type { RunReport } from "./run-report.ts";
 
 /** What a worker is asked. */

@@ -2,7 +2,7 @@
  * Adds runs up, and says what they have not exercised: a fault that hardly any run met proves
  * nothing about itself.
  */
-import { invariants, type InvariantName } from "./invariants.ts";
+import { invariants, type InvariantName } from "./judges/invariants.ts";
 import { faultKinds } from "./scenario.ts";
 import type { SeedOutcome } from "./seed-outcome.ts";
 

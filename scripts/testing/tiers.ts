@@ -12,7 +12,7 @@ const rows: readonly (readonly [readonly Tier[], readonly string[]])[] = [
     ["quick", "verify"],
     [
       // The one failover of real processes.
-      "proof/flights.",
+      "proof/failover/flights.",
       ...["simulation/seeds.", "storage/power-cuts.", "features/migration/versions."],
     ],
   ],
@@ -20,10 +20,7 @@ const rows: readonly (readonly [readonly Tier[], readonly string[]])[] = [
   [
     ["system", "verify"],
     // What only these proofs drive from outside: pages, commands, the package, foreign clients.
-    [
-      ...["proof/application.", "proof/console.", "proof/export-import.", "proof/http."],
-      ...["proof/locked.", "proof/newcomer-cli.", "proof/package.", "proof/write-together."],
-    ],
+    ["proof/interfaces/"],
   ],
   [
     ["system"],

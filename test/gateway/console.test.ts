@@ -7,7 +7,7 @@ import { after, test } from "node:test";
 import { getRequestListener } from "@hono/node-server";
 import { startNode } from "latticework/node";
 import { patienceMs } from "../../scripts/cluster/patience.ts";
-import { auth, functions } from "../proof/functions/shop.ts";
+import { auth, functions } from "../proof/interfaces/console/functions.ts";
 import { visitPage } from "../support/open-page.ts";
 import { requires } from "../support/requires.ts";
 

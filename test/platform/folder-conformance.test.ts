@@ -1,7 +1,7 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import path from "node:path";
-import { RecordedFolder } from "../../scripts/cluster/recorded-folder.ts";
+import { RecordedFolder } from "../../scripts/cluster/faults/recorded-folder.ts";
 import { nodeFolder } from "../../src/platform/node/node-folder.ts";
 import { VirtualDisk } from "../../src/platform/virtual/virtual-disk.ts";
 import { VirtualFolder } from "../../src/platform/virtual/virtual-folder.ts";

@@ -1,4 +1,4 @@
-import type { CopyReport, CopyWanted } from "../../scripts/cluster/copy-report.ts";
+import type { CopyReport, CopyWanted } from "../../scripts/cluster/reports/copy-report.ts";
 import type { NodeProcess } from "../../scripts/cluster/node-process.ts";
 
 /** By node id. */

@@ -4,7 +4,8 @@ import { test } from "node:test";
 import { inspect } from "node:util";
 import { repositoryRoot } from "../../scripts/checks/source-files.ts";
 import { bundle } from "../../scripts/programs/bundle.ts";
-import { resultOf, type Proof } from "../proof/proof.ts";
+import { loadProof } from "../proof/load-proof.ts";
+import { resultOf } from "../proof/proof.ts";
 import type { ProofName } from "../proof/targets.ts";
 import { isThorough } from "./is-thorough.ts";
 import { requires, type Need } from "./requires.ts";
@@ -37,7 +38,7 @@ export function testControl(name: ProofName, ...needs: readonly Need[]): void {
 
 /** What `npm run prove -- NAME --smoke` does, in this process. */
 async function smoke(name: ProofName, control: boolean) {
-  const { proof } = (await import(`../proof/${name}.ts`)) as { readonly proof: Proof };
+  const proof = await loadProof(name);
   const said: string[] = [];
   const say = (text: string): void => void said.push(text);
   const verdict = await proof.run({ control, smoke: true, runs: 1, say });

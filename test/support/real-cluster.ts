@@ -4,7 +4,7 @@
  * nothing. Between every two nodes there may be a proxy, so that the network can be broken.
  */
 import type { NodeStatus } from "latticework/node";
-import type { CopyReport, CopyWanted } from "../../scripts/cluster/copy-report.ts";
+import type { CopyReport, CopyWanted } from "../../scripts/cluster/reports/copy-report.ts";
 import { leadTheirShares } from "../../scripts/cluster/lead-their-shares.ts";
 import { NodeProcess } from "../../scripts/cluster/node-process.ts";
 import { patienceMs } from "../../scripts/cluster/patience.ts";

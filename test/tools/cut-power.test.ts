@@ -4,8 +4,8 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { after, test } from "node:test";
-import { cutPower } from "../../scripts/cluster/cut-power.ts";
-import { RecordedFolder } from "../../scripts/cluster/recorded-folder.ts";
+import { cutPower } from "../../scripts/cluster/faults/cut-power.ts";
+import { RecordedFolder } from "../../scripts/cluster/faults/recorded-folder.ts";
 import { nodeFolder } from "../../src/platform/node/node-folder.ts";
 import { seededRandom } from "../../src/platform/seeded-random.ts";
 

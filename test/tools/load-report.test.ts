@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { LoadMeter } from "../../scripts/cluster/load-report.ts";
+import { LoadMeter } from "../../scripts/cluster/reports/load-report.ts";
 
 const mebibyte = 2 ** 20;
 

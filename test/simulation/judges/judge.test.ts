@@ -2,9 +2,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { CallRecord, History } from "../../../scripts/simulation/history.ts";
-import { Violations } from "../../../scripts/simulation/invariants.ts";
-import { judge } from "../../../scripts/simulation/judge.ts";
-import type { Look } from "../../../scripts/simulation/simulated-functions.ts";
+import { Violations } from "../../../scripts/simulation/judges/invariants.ts";
+import { judge } from "../../../scripts/simulation/judges/judge.ts";
+import type { Look } from "../../../scripts/simulation/workload/simulated-functions.ts";
 
 const call: CallRecord = {
   id: "1",

@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { CallRecord, History } from "../../../scripts/simulation/history.ts";
-import { Violations } from "../../../scripts/simulation/invariants.ts";
-import { judgeSessions } from "../../../scripts/simulation/session-judge.ts";
+import { Violations } from "../../../scripts/simulation/judges/invariants.ts";
+import { judgeSessions } from "../../../scripts/simulation/judges/session-judge.ts";
 
 let lastId = 0;
 

@@ -1,0 +1,34 @@
+/** What the loggers of simulated nodes keep, for the judges: defects, and who was declared dead. */
+import type { NodeId } from "../../../src/model/ids.ts";
+import type { Logger } from "../../../src/platform/platform.ts";
+import { silentLogger } from "../../../src/platform/silent-logger.ts";
+import type { Verdict } from "./verdict-watch.ts";
+
+export interface LoggedRecords {
+  /** What a node reports as an error is a defect of it. */
+  readonly defects: string[];
+  readonly verdicts: Verdict[];
+}
+
+/** @param now virtual time */
+export function recordingLogger(
+  node: NodeId,
+  { defects, verdicts }: LoggedRecords,
+  now: () => number,
+): Logger {
+  const logger: Logger = {
+    ...silentLogger,
+    info: (message, fields) => {
+      if (message !== "members: dead") return;
+      verdicts.push({ by: node, about: (fields?.["nodes"] ?? []) as NodeId[], at: now() });
+    },
+    error: (message, fields) => {
+      if (message.startsWith("refused a second node")) return;
+      // A fault of the run, which the node is right to report.
+      if (message.includes("input/output error")) return;
+      defects.push(`${node}: ${message} ${JSON.stringify(fields ?? {})}`.slice(0, 300));
+    },
+    child: () => logger,
+  };
+  return logger;
+}

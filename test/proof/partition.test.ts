@@ -1,3 +1,0 @@
-import { testProof } from "../support/prove.ts";
-
-testProof("partition");
