@@ -21,6 +21,8 @@ const folders = [
   "docs",
   "src",
   "examples",
+  "scripts",
+  "test",
   ...foldersWithPages("src"),
   ...foldersWithPages("examples"),
 ];
