@@ -11,5 +11,5 @@ export function targetOf(word = ""): Target {
   const slash = word.indexOf("/");
   const key = word.slice(slash + 1);
   if (slash > 0 && key !== "") return { functionName: word.slice(0, slash), key };
-  throw new UsageError(`'${word}' names no key: write function/key, such as cart/alice`);
+  throw new UsageError(`'${word}' is not a key: write function/key, such as cart/alice`);
 }

@@ -29,7 +29,7 @@ test("mistyped commands and options are refused with what was probably meant", a
     [["cal", "cart/alice", "add"], /Did you mean call\?/],
     [["call", "cart/alice", "add", "--tmeout", "3"], /Did you mean --timeout\?/],
     [["call", "cart/alice"], /missing required argument 'operation'/],
-    [["call", "cart", "items"], /'cart' names no key: write function\/key/],
+    [["call", "cart", "items"], /'cart' is not a key: write function\/key/],
     [["dev", "nowhere.ts"], /there is no file nowhere\.ts/],
   ] as const) {
     const { how, stdout, stderr } = await runCli(words);

@@ -68,9 +68,9 @@ test("functions are called, watched and reloaded, and outlive each node in turn"
 
   // While the file is refused the node stays down, so the commands have to find the others.
   change("crdt.map(crdt.counter())", "crdt.map()");
-  await dev.said(/cart\.state\.items has become .*\n.*go on with the functions from before/);
+  await dev.said(/cart\.state\.items has become .*\n.*keep running the previous version/);
   process.kill((await listed(dev, 0)).pid, "SIGKILL");
-  await dev.said(/has ended \(SIGKILL\); it restarts when you save a working file/);
+  await dev.said(/exited \(SIGKILL\); it restarts when you save a working file/);
   assert.equal(await call("add"), 22);
   for (const words of ["state get cart/alice", "state export", "status", "keys cart"]) {
     const { stdout, stderr } = await runCli([...words.split(" "), "--node", address]);
@@ -185,7 +185,7 @@ test("a node that cannot start again is restarted when its file has changed", as
   writeFileSync(file, functionsFile + once);
   const dev = startDev(t, "--nodes", "1");
   process.kill((await listed(dev, 0)).pid, "SIGKILL");
-  await dev.said(/EEXIST[^]*has ended \(2\); it restarts when you save a working file/);
+  await dev.said(/EEXIST[^]*exited \(2\); it restarts when you save a working file/);
   change(once, "");
   const { address } = await listed(dev, 1);
   assert.equal(await callAt(address, "add"), 1);

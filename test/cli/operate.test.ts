@@ -81,7 +81,7 @@ test("the doctor says that two nodes are too few, by exit code too", async () =>
   const { how, stdout } = await runCli(["doctor"], { env });
   assert.equal(how, 5, stdout);
   assert.match(stdout, /✔ all nodes run the same functions/);
-  assert.match(stdout, /✖ nodes: 2; with 3, one may crash/);
+  assert.match(stdout, /✖ only 2 nodes: it takes 3 to tolerate a crash/);
 });
 
 test("a drained node is gone, and the events have told of it", async () => {

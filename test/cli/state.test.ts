@@ -162,7 +162,7 @@ test("wrong lines are told with their causes, and stop no others unless that is 
   );
   const pretty = await run(target, "import", "pretty.json");
   assert.deepEqual(
-    [pretty.how, pretty.stderr.includes("line 2: a key begins that goes on")],
+    [pretty.how, pretty.stderr.includes("line 2: this record spans several lines")],
     [2, true],
   );
   assert.equal((await run(target, "import", "none.ndjson")).how, 2);
@@ -173,9 +173,9 @@ test("a backup founds a new cluster; one that is damaged changes nothing", async
   const manifest = (await resultOf(first, "backup", "backup")) as { readonly keys: number };
   assert.equal(manifest.keys, keyCount);
   const taken = await run(first, "backup", "backup");
-  assert.match(taken.stderr, /holds a backup already/);
+  assert.match(taken.stderr, /already contains a backup/);
   const used = await run(first, "restore", "backup");
-  assert.match(used.stderr, /this one has keys already: start a new one/);
+  assert.match(used.stderr, /this one already has keys: start an empty cluster/);
 
   const target = await start();
   t.after(() => target.stop());
@@ -216,7 +216,7 @@ test("a backup to standard output can be restored; sends that wait are counted a
   const { how, stdout, stderr } = await run(from, "backup", "-");
   assert.equal(how, 0, stderr);
   assert.match(stdout, /"pendingSends":3,.*"sha256":"\w+"\}\n$/);
-  assert.match(stderr, /3 calls that were still to be sent will not be restored/);
+  assert.match(stderr, /3 pending sends will not be restored/);
   await writeFile(path.join(folder, "piped"), stdout);
   await resultOf(to, "restore", "piped");
   assert.equal(await to.get<typeof sender>("sender", "a").sent(), 2);

@@ -95,7 +95,7 @@ test("a backup is taken and restored, but not over keys that only another node h
   assert.match(await fresh.run("state", "restore", "backup"), /^40 keys restored/);
   assert.equal(await noteOf(fresh.nodes[0], far).read(), long);
   await noteOf(used.nodes[0], far).write("in use");
-  assert.match(await used.run("state", "restore", "backup"), /has keys already/);
+  assert.match(await used.run("state", "restore", "backup"), /already has keys/);
   assertLaptopUntouched();
 });
 

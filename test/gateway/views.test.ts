@@ -108,7 +108,7 @@ test("copies are compared as each node reads its own", async () => {
   await b.reload({ cart: other as unknown as typeof cart, safe });
   assert.deepEqual(await differing(), [[], [["items"]]]);
   const { findings } = await view("doctor");
-  assert.ok(findings.some(({ what }) => what === "b runs other functions than a"));
+  assert.ok(findings.some(({ what }) => what === "b runs different functions from a"));
 });
 
 test("the timeline tells once what happened before anybody looked", async () => {

@@ -145,7 +145,7 @@ test("writing after the turn changes nothing and does not end the node", async (
   const fragile = client.get("fragile", "late");
   await fragile.writeTooLate();
   await fragile.rejectAside();
-  const isLogged = (): boolean => node.output.includes("a handler went on after its turn");
+  const isLogged = (): boolean => node.output.includes("a handler used its context after");
   await until("it has been written", patienceMs, isLogged);
   assert.equal(await fragile.count(), 0);
 });

@@ -55,7 +55,7 @@ async function runNode({ words: [name = ""], options }: Invocation): Promise<Exi
       await node.reload(next.functions);
       const warnings = [...stateChanges(program.functions, next.functions)];
       if ((auth === undefined) !== (next.auth === undefined)) {
-        warnings.push("adding or removing auth takes effect when you start dev again");
+        warnings.push("adding or removing auth takes effect when you restart dev");
       }
       program = next;
       return { warnings };

@@ -32,7 +32,7 @@ export async function planOf({ words: [file = ""], options }: Invocation): Promi
   if (storedCount > count) {
     const stored = String(storedCount);
     throw new UsageError(
-      `${dataDir ?? ""} holds the data of ${stored} nodes: add --nodes ${stored}, or name another folder`,
+      `${dataDir ?? ""} holds the data of ${stored} nodes: add --nodes ${stored}, or use another folder`,
     );
   }
   // Nodes that resume start together, so they must know each other's ports beforehand.

@@ -39,7 +39,7 @@ class Dev implements SupervisorEvents {
         this.#reloadSoon();
       },
       ({ message }) => {
-        this.#say("yellow", `changes go unnoticed: ${message}`);
+        this.#say("yellow", `cannot watch for changes: ${message}`);
       },
     );
   }
@@ -56,7 +56,7 @@ class Dev implements SupervisorEvents {
     this.#watch.close();
     if (failure === undefined) return this.#signalCount > 1 ? exitCodes.failed : exitCodes.ok;
     if (typeof failure === "number" && failure !== 0) return failure as ExitCode;
-    this.#say("red", `a node has ended (${String(failure)}) while it was starting`);
+    this.#say("red", `a node exited (${String(failure)}) during startup`);
     return exitCodes.failed;
   }
 
@@ -75,7 +75,7 @@ class Dev implements SupervisorEvents {
     this.#say(
       "green",
       `${terminal.paint("bold", functions.join(", "))} on ${where}; ` +
-        `save ${path.basename(file)} to reload, Ctrl-C ends them`,
+        `save ${path.basename(file)} to reload, Ctrl-C to stop`,
     );
     for (const each of serving) this.#list(each.address, each.node);
     const first = serving[0]?.address ?? address;
@@ -118,7 +118,7 @@ class Dev implements SupervisorEvents {
     }
     const cause = how === 0 ? "" : ` (${String(how)})`;
     const next = fate === "restarts" ? "restarting it" : "it restarts when you save a working file";
-    this.#say("yellow", `${address} has ended${cause}; ${next}`);
+    this.#say("yellow", `${address} exited${cause}; ${next}`);
     if (isLast && !this.#plan.hasDisks && this.#plan.join.length === 0) {
       this.#terminal.comment(
         "  No node is left, so the state is lost. --data-dir keeps it on disk.",
@@ -134,7 +134,10 @@ class Dev implements SupervisorEvents {
       const isResting = status.members.some(({ id, resting }) => id === status.node && resting);
       if (!isResting) this.#say("green", `${address} is back`);
       else
-        this.#say("yellow", `${address} is back, but holds no copies for now: it died too often`);
+        this.#say(
+          "yellow",
+          `${address} is back, but holds no copies for now: it crashed too often`,
+        );
       this.#list(address, node);
     });
   }
@@ -146,7 +149,10 @@ class Dev implements SupervisorEvents {
       const { problem, warnings } = answer;
       const reloaded = `${path.basename(this.#plan.file)} reloaded`;
       if (problem !== undefined) {
-        this.#say("red", `${problem}\n  The nodes go on with the functions from before.`);
+        this.#say(
+          "red",
+          `${problem}\n  The nodes keep running the previous version of your functions.`,
+        );
       } else if (warnings.length === 0) this.#say("green", `${reloaded}; the state is kept`);
       else this.#say("yellow", [`${reloaded}, but`, ...warnings].join("\n  "));
     });
@@ -160,7 +166,7 @@ class Dev implements SupervisorEvents {
       return;
     }
     this.#nodes.leave();
-    this.#terminal.comment("Ending the nodes; once more to end them at once");
+    this.#terminal.comment("Stopping the nodes; press Ctrl-C again to stop them immediately");
   }
 
   #say(colour: "green" | "yellow" | "red", text: string): void {

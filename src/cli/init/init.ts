@@ -24,7 +24,7 @@ export const run: RunVerb = async ({ words: [name = ""], options }, terminal) =>
   const folder = path.resolve(name);
   mkdirSync(folder, { recursive: true });
   if (readdirSync(folder).some((file) => !file.startsWith("."))) {
-    throw new UsageError(`${name} has files in it: name a new folder`);
+    throw new UsageError(`${name} is not empty: choose a new folder`);
   }
   const { version, dependencies, devDependencies } = ownPackage();
   const own = { ...devDependencies, ...dependencies };

@@ -21,7 +21,7 @@ export const run: RunVerb = async (invocation, terminal) => {
     terminal.progress(`${id} is handing over${text}`);
     await pause(pollMs);
   }
-  terminal.result({ drained: id }, () => `${id} has handed over and stopped`);
+  terminal.result({ drained: id }, () => `${id} has handed over its keys and stopped`);
   terminal.next(["status", ...(status.node === id ? [] : givenNode(invocation))]);
 };
 

@@ -8,11 +8,11 @@ import { Operator } from "./operator.ts";
 export const run: RunVerb = async (invocation, terminal) => {
   const operator = await Operator.reach(invocation);
   const { id } = await memberOf(operator, invocation.words[0]);
-  const question = `Data that only ${id} held is given up, and it may not come back as it was.`;
+  const question = `Data that only ${id} held will be lost, and the node can only rejoin after a restart.`;
   if (invocation.options["yes"] !== true && !(await terminal.confirm(question))) {
-    throw new UsageError(`${question} To do it all the same, add --yes`);
+    throw new UsageError(`${question} To confirm, add --yes`);
   }
   await operator.post(`forget/${encodeURIComponent(id)}`);
-  terminal.result({ forgotten: id }, () => `the cluster goes on without ${id}`);
+  terminal.result({ forgotten: id }, () => `the cluster continues without ${id}`);
   terminal.next(["status", ...givenNode(invocation)]);
 };

@@ -79,5 +79,5 @@ async function confirmLoss(task: Task, count: number, sender: string): Promise<v
   if (task.order !== "discard" || task.invocation.options["yes"] === true) return;
   const question = `${counted(count, "send")} of ${printable(sender)} will never be delivered.`;
   if (await task.terminal.confirm(question)) return;
-  throw new UsageError(`${question} To go on, add --yes`);
+  throw new UsageError(`${question} To confirm, add --yes`);
 }

@@ -42,6 +42,8 @@ function showKeys(terminal: Terminal, functions: readonly FunctionLoad[], wanted
     throw new LatticeError("not_found", `no function '${wanted}'${didYouMean(wanted, names)}`);
   }
   terminal.refresh(keys, () =>
-    keys.length === 0 ? "  no calls yet of keys that you may list" : tableOf(keys.map(keyRow)),
+    keys.length === 0
+      ? "  no calls yet to keys that you are allowed to list"
+      : tableOf(keys.map(keyRow)),
   );
 }

@@ -17,7 +17,7 @@ export function outliveHandlers(): void {
   });
   process.on("uncaughtException", (error) => {
     if (error instanceof LatticeError && error.code === "cancelled") {
-      say("a handler went on after its turn:", error);
+      say("a handler used its context after it had finished:", error);
       return;
     }
     say(error);

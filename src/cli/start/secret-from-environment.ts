@@ -34,6 +34,6 @@ function secretsIn(text: string, where: string): Secret {
   }
   throw new LatticeError(
     "invalid_argument",
-    `${where} must hold one secret, or two while it is being changed: the new one, white space, the old one`,
+    `${where} must hold one secret, or two during a rotation: the new one, then the old one, separated by whitespace`,
   );
 }

@@ -112,8 +112,8 @@ function manifestOf(folder: string): string {
   try {
     return readTextFile(path.join(folder, manifestName));
   } catch {
-    const why = `${manifestName} is missing, which is written last: the backup was interrupted`;
-    throw new UsageError(`${folder} holds no whole backup: ${why}`);
+    const why = `${manifestName} is missing, so the backup was interrupted (it is written last)`;
+    throw new UsageError(`${folder} is not a complete backup: ${why}`);
   }
 }
 
@@ -135,10 +135,12 @@ function manifestIn(text: string, from: string): Manifest {
   }
   const { format, sha256, bytes } = manifest;
   if (typeof format !== "number" || sha256 === undefined || bytes === undefined)
-    throw new UsageError(`${from} does not end with a manifest: it is no backup, or was cut short`);
+    throw new UsageError(
+      `${from} does not end with a manifest: it is not a backup, or it was truncated`,
+    );
   if (format > backupFormat)
     throw new UsageError(
-      `${from} was written by a later version of latticework: restore it with that`,
+      `${from} was written by a later version of latticework: restore it with that version`,
     );
   return manifest as Manifest;
 }
@@ -164,10 +166,10 @@ async function check(
   }
   if (tally.bytes < bytes)
     throw damaged(file, `it has ${String(tally.bytes)} of ${String(bytes)} bytes`);
-  if (tally.sha256() !== sha256) throw damaged(file, "its SHA-256 is not that of the manifest");
+  if (tally.sha256() !== sha256) throw damaged(file, "its SHA-256 does not match the manifest");
 }
 
 function damaged(file: string, why: string): UsageError {
-  const way = `take another backup, or write what can be read of it: latticework state import ${file}`;
+  const way = `use another backup, or import the readable part: latticework state import ${file}`;
   return new UsageError(`${file} is damaged: ${why}. Nothing was changed; ${way}`);
 }

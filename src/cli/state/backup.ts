@@ -35,7 +35,7 @@ export const run: RunVerb = async (invocation, terminal) => {
     terminal.result(manifest, () => `${keysOf(keys)} in ${folder}`);
   }
   if (pendingSends === 0) return;
-  const sends = `${pendingSends.toLocaleString("en-US")} calls that were still to be sent`;
+  const sends = `${pendingSends.toLocaleString("en-US")} pending sends`;
   terminal.comment(`${terminal.paint("yellow", "●")} ${sends} will not be restored`);
 };
 
@@ -45,11 +45,11 @@ async function begin(folder: string): Promise<PartFile> {
     () => true,
     () => false,
   );
-  if (isTaken) throw new UsageError(`${folder} holds a backup already: name another folder`);
+  if (isTaken) throw new UsageError(`${folder} already contains a backup: choose another folder`);
   try {
     await mkdir(folder, { recursive: true });
   } catch (error) {
-    throw new UsageError(`${folder} cannot be made: ${(error as Error).message}`);
+    throw new UsageError(`${folder} cannot be created: ${(error as Error).message}`);
   }
   return PartFile.create(path.join(folder, linesName));
 }

@@ -35,7 +35,7 @@ export async function copyIn(copying: CopyingIn): Promise<Pick<LineWriter, "writ
   return writer;
 }
 
-const noText = { code: "invalid_argument", message: "it is not in UTF-8: save the file in it" };
+const noText = { code: "invalid_argument", message: "not valid UTF-8: save the file as UTF-8" };
 
 /** Of a list that has each item on a line of its own, only the items count. */
 function cleaned(text: string): string {
@@ -44,10 +44,8 @@ function cleaned(text: string): string {
 }
 
 function spreadOut(path: string, line: number): UsageError {
-  const way = "write each on a line of its own, as jq -c does";
-  return new UsageError(
-    `${path}, line ${String(line)}: a key begins that goes on in the next lines; ${way}`,
-  );
+  const way = "put each record on one line, as jq -c does";
+  return new UsageError(`${path}, line ${String(line)}: this record spans several lines; ${way}`);
 }
 
 async function sizeOf(path: string): Promise<number | undefined> {

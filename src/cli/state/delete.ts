@@ -15,7 +15,7 @@ export const run: RunVerb = async (invocation, terminal) => {
   const keyCount = await keyCountOf(name, cluster);
   const question = `This deletes ${keysOf(keyCount)} of ${name} for good.`;
   if (invocation.options["yes"] !== true && !(await terminal.confirm(question))) {
-    throw new UsageError(`${question} To go ahead, add --yes`);
+    throw new UsageError(`${question} To confirm, add --yes`);
   }
   const writer = new LineWriter({
     cluster,
@@ -24,7 +24,7 @@ export const run: RunVerb = async (invocation, terminal) => {
       const why =
         problem?.code === "invalid_argument"
           ? "a node runs a version that cannot delete keys; upgrade it, and run this again"
-          : (problem?.message ?? "it was changed meanwhile");
+          : (problem?.message ?? "it changed in the meantime");
       throw new LatticeError("failed_precondition", `${text} was not deleted: ${why}`);
     },
   });

@@ -24,7 +24,7 @@ export const run: RunVerb = async (invocation, terminal) => {
   const wanted: Wanted = { form: "values", functions, partition: 0, after: "" };
   if (path !== "-") return exportToFile(path, cluster, { invocation, terminal, wanted });
   if (options["resume"] === true)
-    throw new UsageError("--resume goes on with a file: name it, instead of using standard output");
+    throw new UsageError("--resume needs a file name: it cannot resume on standard output");
   const keys = await copyOut({ cluster, terminal, wanted, write: writeToStandardOutput });
   terminal.comment(`${terminal.paint("green", "●")} ${keysOf(keys)}`);
   return exitCodes.ok;
@@ -71,7 +71,7 @@ async function exportToFile(
       path,
       ...wanted.functions.flatMap((name) => ["--functions", name]),
     ];
-    terminal.comment(`What came so far is in ${path}.part.`);
+    terminal.comment(`The partial export is in ${path}.part.`);
     terminal.next([...words, "--resume", ...givenNode(invocation)]);
     return code;
   }

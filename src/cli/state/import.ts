@@ -38,7 +38,7 @@ export const run: RunVerb = async (invocation, terminal) => {
   terminal.result(
     { written, same, later: laterCount, failed: failedCount, problems: causes, dryRun: isDryRun },
     () =>
-      `${keysOf(written)} ${isDryRun ? "would be " : ""}written, ${same.toLocaleString("en-US")} were the same already`,
+      `${keysOf(written)} ${isDryRun ? "would be " : ""}written, ${same.toLocaleString("en-US")} already up to date`,
   );
   refusals.tell(terminal, "--replace");
   const nodes = givenNode(invocation);
@@ -56,7 +56,7 @@ async function replaceBefore(
   if (typeof options["replace"] === "string") return options["replace"];
   const { time } = await cluster.next().send<Answer>("import?dry-run", "");
   terminal.comment(
-    `If this is interrupted, go on with --replace ${time}: what is changed from now on then stays.`,
+    `If this is interrupted, resume with --replace ${time} to keep changes made from now on.`,
   );
   return time;
 }

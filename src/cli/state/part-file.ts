@@ -35,7 +35,7 @@ export class PartFile {
     return this.#bytes;
   }
 
-  /** @throws UsageError if another process writes to the same file */
+  /** @throws UsageError if another process is writing to the same file */
   async append(lines: Buffer): Promise<void> {
     const { size } = await this.#file.stat();
     if (size !== this.#bytes) throw this.#taken();
@@ -70,7 +70,7 @@ async function openFile(path: string, flags: "w" | "r+"): Promise<FileHandle> {
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
     if (code === "ENOENT" && flags === "r+")
-      throw new UsageError(`there is no ${path} to go on with: leave out --resume`);
+      throw new UsageError(`there is no ${path} to resume: omit --resume`);
     throw new UsageError(`${path} cannot be written: ${message}`);
   }
 }

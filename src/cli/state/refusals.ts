@@ -53,8 +53,8 @@ export class Refusals {
     const lines = `line${this.laterCount === 1 ? "" : "s"} ${this.laterLines.join(", ")}`;
     const more = this.laterCount > this.laterLines.length ? " …" : "";
     terminal.comment(
-      `${terminal.paint("yellow", "●")} ${keysOf(this.laterCount)} changed here later, and left alone: ` +
-        `${lines}${more}; ${replacing} writes over them`,
+      `${terminal.paint("yellow", "●")} ${keysOf(this.laterCount)} skipped, because the cluster has newer changes: ` +
+        `${lines}${more}; ${replacing} overwrites them`,
     );
   }
 }

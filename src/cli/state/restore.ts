@@ -17,8 +17,10 @@ export const run: RunVerb = async (invocation, terminal) => {
   const [from = "-"] = invocation.words;
   const cluster = await Cluster.reach(invocation);
   if (invocation.options["resume"] !== true && !(await cluster.isEmpty())) {
-    const way = "start a new one, or add --resume if an interrupted restore has left them";
-    throw new UsageError(`a backup founds a new cluster, and this one has keys already: ${way}`);
+    const way = "start an empty cluster, or add --resume to continue an interrupted restore";
+    throw new UsageError(
+      `a backup can only be restored into a new cluster, and this one already has keys: ${way}`,
+    );
   }
   const backup = await openBackup(from, (share) => {
     terminal.progress(`checking ${String(Math.floor(share * 100))} %`);
@@ -37,7 +39,7 @@ export const run: RunVerb = async (invocation, terminal) => {
     terminal.result(
       { written, same, later: laterCount, failed: failedCount, problems: causes },
       () => {
-        const rest = same === 0 ? "" : `; ${keysOf(same)} were there already`;
+        const rest = same === 0 ? "" : `; ${keysOf(same)} already present`;
         return `${keysOf(written)} restored as of ${manifest.endedAt}${rest}`;
       },
     );

@@ -52,7 +52,7 @@ export async function* linesOf(path: string, bytesMax = Infinity): AsyncGenerato
       rest = end > 0 ? [bytes.subarray(end)] : [...rest, bytes];
       restBytes = (end > 0 ? 0 : restBytes) + bytes.length - end;
       if (restBytes > lineBytesMax)
-        throw new UsageError(`line ${String(first)} is longer than any key`);
+        throw new UsageError(`line ${String(first)} is too long to be a key's record`);
     }
     const texts = textsIn(Buffer.concat(rest));
     // Nothing follows the last line's end.

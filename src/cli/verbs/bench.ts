@@ -37,7 +37,7 @@ export const run: RunVerb = async (invocation, terminal) => {
     if (isForwarded) {
       terminal.comment(
         `${terminal.paint("yellow", "●")} One node forwards these calls. To call all nodes ` +
-          "directly, run this where they can be reached, with the grant observe.",
+          "directly, run this where they can be reached, with the observe grant.",
       );
     }
     const startedAt = performance.now();

@@ -23,7 +23,7 @@ export const run: RunVerb = async (invocation, terminal) => {
     const warning = degraded ? ", without a majority: it may be lost" : "";
     terminal.comment(
       `${terminal.paint("green", "●")} ${String(ms)} ms on ${node}, ` +
-        `copies that have it: ${String(copies)}${warning}`,
+        `copies: ${String(copies)}${warning}`,
     );
   });
   terminal.next(["watch", `${functionName}/${key}`, ...givenNode(invocation)]);

@@ -13,7 +13,7 @@ export const run: RunVerb = async (invocation, terminal) => {
       first ??= key;
       terminal.result(key, () => key);
     }
-    if (first === undefined) terminal.comment("no such key has state");
+    if (first === undefined) terminal.comment("no matching keys have state");
     else terminal.next(["state", "get", `${functionName}/${first}`, ...givenNode(invocation)]);
   });
 };

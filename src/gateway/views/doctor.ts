@@ -56,10 +56,10 @@ function refusedSends(view: RefusedView): Finding {
 
 function numberOfNodes({ size }: Survey<"setup">): Finding {
   if (size >= nodesForSafety)
-    return { isGood: true, what: `${size} nodes: one may crash at any time` };
+    return { isGood: true, what: `${size} nodes: the cluster tolerates a crash` };
   return {
     isGood: false,
-    what: `nodes: ${size}; with ${nodesForSafety}, one may crash at any time`,
+    what: `only ${counted(size, "node")}: it takes ${nodesForSafety} to tolerate a crash`,
     advice: "start another node",
     command: ["start", "--help"],
   };
@@ -74,7 +74,7 @@ function sameFunctions(setup: Survey<"setup">): Finding {
   if (other === undefined) return { isGood: true, what: "all nodes run the same functions" };
   return {
     isGood: false,
-    what: `${other.id} runs other functions than ${first!.id}`,
+    what: `${other.id} runs different functions from ${first!.id}`,
     advice: "finish the deploy, or restart one of the two so that both run the same functions",
   };
 }
@@ -82,7 +82,7 @@ function sameFunctions(setup: Survey<"setup">): Finding {
 function exposure(setup: Survey<"setup">): Finding {
   const ids = [...setup].filter(([, { isExposed }]) => isExposed).map(([id]) => id);
   if (ids.length === 0)
-    return { isGood: true, what: "no node listens to other machines without protection" };
+    return { isGood: true, what: "no node is exposed to other machines without protection" };
   return {
     isGood: false,
     what: `other machines may reach ${ids.join(", ")} without protection`,

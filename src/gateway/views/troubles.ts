@@ -29,14 +29,14 @@ function troublesOfNode(
   { status, lackingCount }: Report<"health">,
 ): readonly Remark[] {
   const awaited = status.awaited.map(({ node, partitions }) => ({
-    what: `${id} holds ${String(partitions)} partitions that wait for the disk of ${node}`,
+    what: `${id} holds ${String(partitions)} partitions that are waiting for the disk of ${node}`,
     advice: `restart ${node} or, if its disk is permanently lost, run`,
     command: ["forget", node],
   }));
   const troubles: readonly (readonly [boolean, string, string])[] = [
     [
       status.disk?.problem !== undefined,
-      `cannot write down what it holds: ${status.disk?.problem ?? ""}`,
+      `cannot write to its data directory: ${status.disk?.problem ?? ""}`,
       "the node retries every few seconds; durable calls are refused while a majority cannot write to disk",
     ],
     [
@@ -56,7 +56,7 @@ function troublesOfNode(
     ],
     [
       status.full,
-      "is short of memory and takes no new keys",
+      "is low on memory and refuses new keys",
       "give it more memory, or start another node",
     ],
     [
@@ -66,8 +66,8 @@ function troublesOfNode(
     ],
     [
       damped,
-      "rests, because it crashed too often",
-      "check its log for the cause; the rest period ends automatically",
+      "holds no copies for now, because it crashed too often",
+      "check its log for the cause; the node returns to service automatically",
     ],
   ];
   const others = troubles
