@@ -59,9 +59,11 @@ const server = await startCluster(laptop.addresses);
 const keys = Array.from({ length: 40 }, (_, at) => `key-${String(at)}`);
 const noteOf = (node: LatticeNode, key: string) => node.get<typeof note>("note", key);
 /** Led by the node that the tunnel does not lead to. */
-const far = keys.find(
-  (key) => server.nodes[0].where("note", key).primary !== server.nodes[0].identity.id,
-)!;
+const isFar = (key: string): boolean =>
+  server.nodes[0].where("note", key).primary === server.nodes[1].identity.id;
+// The first partitions that it takes over may hold none of the keys.
+await until("the far node leads one of the keys", patienceMs, () => keys.some(isFar));
+const far = keys.find(isFar)!;
 // Several pages of a forwarded export, which end inside of characters.
 const long = "€".repeat(200_000);
 for (const key of keys) await noteOf(server.nodes[0], key).write(key === far ? long : key);
