@@ -49,14 +49,6 @@ export class MapStore implements Store {
     return undefined;
   }
 
-  fullOwner(): undefined {
-    return undefined;
-  }
-
-  used(): void {
-    return;
-  }
-
   confirmTerm(_address: EntityAddress, _acks: unknown, turn: Confirmed): void {
     turn.released(confirmed);
   }

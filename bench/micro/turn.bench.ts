@@ -7,8 +7,8 @@ import { plainMetadata } from "../../src/model/call-metadata.ts";
 import { Registry } from "../../src/runtime/registry/registry.ts";
 import type { TurnRequest } from "../../src/runtime/turns/turn-request.ts";
 import { turnSettingsDefault } from "../../src/runtime/turns/turn-services.ts";
-import { Turns } from "../../src/runtime/turns/turns.ts";
 import { nodePlatform } from "../../src/platform/node/node-platform.ts";
+import { bareRuntime } from "../../test/support/bare-runtime.ts";
 import { drawFrom } from "../lib/key-draw.ts";
 import { MapStore } from "../lib/map-store.ts";
 import type { MicroBench } from "../lib/micro.ts";
@@ -30,11 +30,10 @@ export const turn: MicroBench = {
   add(bench) {
     const platform = nodePlatform({ logLevel: "silent" });
     platform.close();
-    const turns = new Turns({
+    const { turns } = bareRuntime({
       registry: new Registry({ counter }),
       store: new MapStore(),
       calls: { ask: () => assert.fail("nobody asks here") },
-      compute: { run: () => Promise.reject(new Error("nobody computes here")) },
       values: { encode: encodeValue, decode: decodeValue },
       platform,
       settings: turnSettingsDefault,
@@ -85,7 +84,7 @@ function request(key: string, operation: string, number: number, now: number): T
     retry: false,
     degradedAllowed: false,
     seen: undefined,
-    timer: undefined,
+    trigger: undefined,
     arrivedAt: now,
     deadlineAt: now + timeoutMs,
     settle(outcome) {

@@ -6,7 +6,7 @@
  * same rules at a small tree with a violation in it.
  */
 const path = require("node:path");
-const { rooms, guardedBuiltins } = require("./rooms.cjs");
+const { rooms, featureUses, guardedBuiltins } = require("./rooms.cjs");
 
 const names = Object.keys(rooms);
 const folders = names.filter((name) => name.includes("/"));
@@ -72,6 +72,21 @@ function layerRules(name) {
     });
   }
   return rules;
+}
+
+function featureRules() {
+  const rule = (name, from, uses) => ({
+    name: `features that ${name} uses`,
+    comment: "Declare it in `featureUses` of scripts/config/rooms.cjs.",
+    severity: "error",
+    from: { path: `^src/features/(${from})/` },
+    to: { path: "^src/features/", pathNot: `^src/features/(${["$1", ...uses].join("|")})/` },
+  });
+  const declared = Object.keys(featureUses).join("|");
+  return [
+    ...Object.entries(featureUses).map(([name, uses]) => rule(name, name, uses)),
+    rule("a feature", `(?!(?:${declared})/)[^/]+`, []),
+  ];
 }
 
 /** Every library has its rooms; one without a room is refused everywhere. */
@@ -161,6 +176,7 @@ module.exports = {
       to: { path: "^(test|bench|scripts|examples|docs|dist)/" },
     },
     ...names.flatMap(layerRules),
+    ...featureRules(),
     ...libraryRules(),
     ...builtinRules(),
   ],

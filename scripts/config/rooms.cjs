@@ -17,7 +17,7 @@
  */
 const pure = { pure: true };
 
-const allBelowNode = [
+const belowRuntime = [
   "model",
   "platform",
   "platform/node",
@@ -31,11 +31,11 @@ const allBelowNode = [
   "membership",
   "replication",
   "routing",
-  "runtime",
-  "features",
   "storage",
-  "views",
 ];
+
+const allFeatures = ["features", "features/compute"];
+const allBelowNode = [...belowRuntime, "runtime", ...allFeatures, "views"];
 
 const timeAndChance = [
   "Date",
@@ -81,13 +81,28 @@ exports.rooms = {
   membership: { imports: ["model", "wire", "codec/utf8"], ...pure },
   replication: { imports: ["model", "wire", "ring", "state"], ...pure },
   routing: { imports: ["model", "wire", "ring/partition"], ...pure },
-  runtime: { imports: allBelowNode, libraries: ["@noble/hashes"] },
-  features: { imports: allBelowNode, globals: ["Buffer"], builtins: ["*"], libraries: ["piscina"] },
   storage: {
     imports: ["model", "platform", "codec"],
     globals: ["Buffer"],
     builtins: ["*"],
   },
+  runtime: { imports: belowRuntime },
+  "runtime/context/call-id": { imports: [], libraries: ["@noble/hashes"] },
+  /** Of the runtime only what `Runtime` and `Hooks` lead to; of each other, what `featureUses` says. */
+  features: {
+    imports: [
+      ...["model", "platform", "codec", "definition", "wire", "state"],
+      ...["membership/member", "replication/replica"],
+      ...["runtime/feature", "runtime/hooks", "runtime/operations", "runtime/scheduler"],
+      ...["runtime/turns", "runtime/context", "runtime/registry", "runtime/calls"],
+      ...["runtime/outbox/outbox-caller", "runtime/outbox/redelivery"],
+      ...["runtime/clients/access", "runtime/clients/connected-client"],
+    ],
+    globals: ["Buffer"],
+  },
+  "features/compute": { imports: ["platform/node"], builtins: ["*"], libraries: ["piscina"] },
+  "features/search/query": { imports: [], ...pure },
+  "features/watch/subscriptions": { imports: [], ...pure },
   views: { imports: [], ...pure },
   node: {
     imports: allBelowNode,
@@ -180,6 +195,16 @@ exports.rooms = {
     builtins: ["*"],
   },
   "entry/cli": { imports: ["cli"], globals: ["process"] },
+};
+
+/** The features that a feature may import; those without a row import none. Keep it free of cycles. */
+exports.featureUses = {
+  backup: ["timers", "events"],
+  documents: ["migration"],
+  events: ["migration"],
+  expiry: ["timers"],
+  search: ["watch", "migration"],
+  watch: ["migration"],
 };
 
 /** Names that stand for time, chance, the process or the network, and what to use instead. */

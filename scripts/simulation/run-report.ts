@@ -1,4 +1,5 @@
 /** What a run did, in numbers that can be added up over runs and sent between processes. */
+import { timersFeature } from "../../src/features/timers/feature.ts";
 import type { SimulatedCluster } from "../../src/testing/simulated-cluster.ts";
 import type { Faults } from "./faults/faults.ts";
 import type { InvariantName, Violations } from "./judges/invariants.ts";
@@ -93,7 +94,8 @@ function mechanismTotals(
   };
   for (const { node } of cluster.allLives) {
     if (node === undefined) continue;
-    const { turns, calls, outbox, entityTimers, counts, partitions, clockWatch } = node.parts;
+    const { turns, calls, outbox, counts, partitions, clockWatch } = node.parts;
+    const timers = node.parts.feature(timersFeature)!.driver.delivery;
     add("dedupe hits", turns.dedupeHitCount);
     add("asks that let go", turns.abortedCount);
     add("degraded replies", turns.degradedReplyCount);
@@ -104,7 +106,7 @@ function mechanismTotals(
     add("owners told to catch up", calls.newestReads.toldCount);
     add("outbox deliveries", outbox.deliveredCount);
     add("outbox redeliveries", outbox.redeliveredCount);
-    add("timers fired", entityTimers.firedCount);
+    add("timers fired", timers.firedCount);
     add("fork commits merged", counts.forksMerged);
     add("tombstones reaped", counts.reaped);
     add("late commits refused", counts.lateCommits);

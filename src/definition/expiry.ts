@@ -1,7 +1,10 @@
-/** The argument of `ctx.expireIn`. */
+/** The argument of `ctx.expireIn`, and the name of `onExpire`. */
 import { DataError } from "../model/data-error.ts";
 import { shown } from "../model/shown.ts";
 import { timerDelayMsMax } from "./timers.ts";
+
+/** The name of `onExpire` among the operations; no handler's name can start like it. */
+export const expireOperation = "(onExpire)";
 
 /** @throws LatticeError `invalid_argument` */
 export function checkLifetime(ms: unknown): asserts ms is number {

@@ -32,19 +32,15 @@ export type { CertificateSource } from "../transport/node/certificate.ts";
 export type { Grant, Permission, Principal } from "../model/principal.ts";
 export type { Session, SessionOptions } from "../definition/calling/session.ts";
 export type { AttachOptions } from "../gateway/attach-options.ts";
-export type {
-  EventStats,
-  FunctionStats,
-  IndexStats,
-  KeyStats,
-  Usage,
-} from "../runtime/metering/function-stats.ts";
+export type { EventStats } from "../features/events/event-stats.ts";
+export type { IndexStats } from "../features/search/index-stats.ts";
+export type { FunctionUsage, KeyStats, Usage } from "../runtime/metering/function-stats.ts";
 export type { FunctionSummary } from "../runtime/registry/registry.ts";
 export type { KeyPlace } from "../node/where-is.ts";
 export type { NodeEvent } from "../runtime/diagnostics/node-event.ts";
 export type { FailedSend, FailedSendFilter } from "../features/failed-sends/failed-send.ts";
 export type { NodeOptions } from "../node/options.ts";
-export type { NodeStats, StatsOptions } from "../node/stats.ts";
+export type { FunctionStats, NodeStats, StatsOptions } from "../node/stats.ts";
 export type {
   DiskStatus,
   MemberState,

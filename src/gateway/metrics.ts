@@ -3,7 +3,7 @@
  * which is loaded with the first request, writes it down and adds what it knows of the process.
  */
 import type * as Prometheus from "prom-client";
-import type { FunctionStats } from "../runtime/metering/function-stats.ts";
+import type { FunctionStats } from "../node/stats.ts";
 import { latencyBoundsMs, type Latency } from "../runtime/metering/latencies.ts";
 import type { LatticeNode } from "../node/lattice-node.ts";
 import type { NodeFigures } from "../node/status.ts";

@@ -20,7 +20,7 @@ import type { NodeIdentity } from "../wire/messages.ts";
 import type { Access } from "../runtime/clients/access.ts";
 import { aliveNodes, hasStayingPeer } from "../runtime/cluster/living.ts";
 import type { NodeFoundation } from "./node-foundation.ts";
-import { NodeParts } from "./node-parts.ts";
+import type { NodeParts } from "./node-parts.ts";
 import { EventFeed } from "../runtime/diagnostics/event-feed.ts";
 import type { EventReader } from "../runtime/diagnostics/event-reader.ts";
 import type { FailedSend, FailedSendFilter } from "../features/failed-sends/failed-send.ts";
@@ -44,6 +44,7 @@ import { writeState, type WriteOptions, type Writing } from "../features/backup/
 import { whereIs, type KeyPlace } from "./where-is.ts";
 import type { FunctionSummary } from "../runtime/registry/registry.ts";
 import { SessionPositions } from "../routing/session-positions.ts";
+import { assembleNode } from "./wiring/assemble-node.ts";
 
 const readyPollMs = 20;
 const leavePollMs = 50;
@@ -122,7 +123,7 @@ export class LatticeNode {
 
   /** Its parts under one boot id. */
   #build(ground: NodeGround): NodeParts {
-    const parts: NodeParts = new NodeParts(this.#settings, {
+    const parts: NodeParts = assembleNode(this.#settings, {
       ...ground,
       feed: this.#feed,
       bootTooLow: (remembered) => {

@@ -2,11 +2,12 @@
  * Starts a node in a given world: binds its port, determines its identity, and waits until it
  * serves. Used by both the real entry point and the simulator.
  */
-import type { Compute } from "../runtime/turns/ports.ts";
 import { LatticeError } from "../model/error.ts";
 import type { BootId } from "../model/ids.ts";
 import { limits } from "../model/limits.ts";
 import { randomBelow } from "../model/random.ts";
+import type { Compute } from "../platform/compute.ts";
+import type { Feature } from "../runtime/feature.ts";
 import { loadYjs } from "../state/yjs.ts";
 import type { Folder } from "../platform/folder.ts";
 import type { NodePlatform } from "../platform/platform.ts";
@@ -33,6 +34,8 @@ export interface NodeWorld {
   readonly transport: Transport;
   /** Closed by its creator after the node has stopped. */
   readonly compute: Compute;
+  /** @default all */
+  readonly features?: readonly Feature[] | undefined;
   /** Where the node keeps its log, if anywhere. */
   readonly folder?: Folder | undefined;
   /** Connects a client to the node at this address, for the watches of its own handles. */
@@ -95,6 +98,7 @@ export async function beginNode(
       platform,
       transport,
       compute: world.compute,
+      features: world.features,
       defects,
       listener,
       watches: new OwnWatches(() => world.connectToWatch(listener.address, access.ownToken)),

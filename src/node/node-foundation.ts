@@ -1,8 +1,9 @@
 /** What the parts of a node are built upon. */
-import type { Compute } from "../runtime/turns/ports.ts";
 import type { LatticeError } from "../model/error.ts";
 import type { BootId } from "../model/ids.ts";
+import type { Compute } from "../platform/compute.ts";
 import type { NodePlatform } from "../platform/platform.ts";
+import type { Feature } from "../runtime/feature.ts";
 import type { Listener, Transport } from "../transport/transport.ts";
 import type { NodeIdentity } from "../wire/messages.ts";
 import type { Access } from "../runtime/clients/access.ts";
@@ -16,6 +17,8 @@ export interface NodeFoundation {
   readonly platform: NodePlatform;
   readonly transport: Transport;
   readonly compute: Compute;
+  /** @default all */
+  readonly features?: readonly Feature[] | undefined;
   /** Already bound. */
   readonly listener: Listener;
   readonly identity: NodeIdentity;

@@ -3,7 +3,9 @@
  * per process: add up those of all nodes for the cluster.
  */
 import { checkOptions, hidden, integer } from "../definition/checks/options.ts";
-import type { FunctionStats } from "../runtime/metering/function-stats.ts";
+import type { EventStats } from "../features/events/event-stats.ts";
+import type { IndexStats } from "../features/search/index-stats.ts";
+import type { FunctionUsage } from "../runtime/metering/function-stats.ts";
 import { topKeysMax } from "../runtime/metering/metering.ts";
 
 export interface NodeStats {
@@ -11,6 +13,14 @@ export interface NodeStats {
   readonly since: number;
   /** In the order of the node's `functions` option. */
   readonly functions: readonly FunctionStats[];
+}
+
+/** The usage of one function, and what it keeps on this node. */
+export interface FunctionStats extends FunctionUsage {
+  /** If it has an index: of the keys that this node leads now. */
+  readonly index?: IndexStats;
+  /** If it has events or follows some: the same. */
+  readonly events?: EventStats;
 }
 
 export interface StatsOptions {

@@ -1,4 +1,7 @@
 /** Reads a node's status off its parts. */
+import { memoryFeature } from "../features/memory/feature.ts";
+import { timersFeature } from "../features/timers/feature.ts";
+import { watchFeature } from "../features/watch/feature.ts";
 import type { NodeId, PartitionId } from "../model/ids.ts";
 import { lostLinesOf } from "../platform/steady-logger.ts";
 import type { NodeParts } from "./node-parts.ts";
@@ -10,6 +13,7 @@ export function statusOf(
   life: { readonly ready: boolean; readonly leaving: boolean },
 ): NodeFigures {
   const { identity } = parts.foundation;
+  const timers = parts.feature(timersFeature)?.driver.delivery;
   return {
     node: identity.id,
     boot: identity.boot,
@@ -30,11 +34,11 @@ export function statusOf(
     ...partitionStatus(parts),
     ...diskStatus(parts),
     outboxDepth: parts.outbox.depth,
-    timers: parts.entityTimers.count,
+    timers: timers?.count ?? 0,
     memory: parts.memory.share,
     full: parts.memory.level === "full",
     clients: parts.clients.count,
-    watches: parts.watches.count,
+    watches: parts.feature(watchFeature)?.server.count ?? 0,
     callsInFlight: parts.turns.inFlightCount,
     counters: {
       served: parts.calls.servedCount,
@@ -44,9 +48,9 @@ export function statusOf(
       dedupeHits: parts.turns.dedupeHitCount,
       outboxDelivered: parts.outbox.deliveredCount,
       outboxRedelivered: parts.outbox.redeliveredCount,
-      timersFired: parts.entityTimers.firedCount,
-      timersFailed: parts.entityTimers.failedCount,
-      evicted: parts.caches.evictedCount,
+      timersFired: timers?.firedCount ?? 0,
+      timersFailed: timers?.failedCount ?? 0,
+      evicted: parts.feature(memoryFeature)?.caches.evictedCount ?? 0,
       aborted: parts.turns.abortedCount,
       degradedReplies: parts.turns.degradedReplyCount,
       forksMerged: parts.counts.forksMerged,

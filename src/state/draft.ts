@@ -93,6 +93,8 @@ const versionPath = [versionField];
 const gathered = new OperationList();
 
 export class Draft<S extends Shape = Shape> {
+  /** See `HistoryRule`. */
+  hasEditors = false;
   readonly #scope: Scope;
   #hybridTime: HybridTime;
   readonly #incarnation: number;
@@ -407,7 +409,7 @@ export class Draft<S extends Shape = Shape> {
     const last = entity.sequenceOf(writer);
     const begins = last === 0 && this.#usedUp > 0;
     const sequence = (begins ? this.#usedUp : last) + 1;
-    this.#collect(sequence, upkeep);
+    this.#collect(sequence, this.hasEditors ? { ...upkeep, hasEditors: true } : upkeep);
     const incarnation = this.#incarnationAfter(gathered.count);
     this.#scope.revoke();
     this.#envelope?.collect(gathered);

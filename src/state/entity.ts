@@ -45,6 +45,9 @@ const envelopeBytes = 64;
 /** Larger entities gain little from being kept as bytes, and take longer to read again. */
 const packedBytesMax = 512;
 
+/** The part of an entity that is kept as bytes, and parsed while it is in use. */
+export type Parsed = Pick<DocumentSection, "keep" | "passivate">;
+
 export class Entity implements EntityParts {
   readonly name: EntityName;
   // The parts: see `entity-parts.ts`.
@@ -308,6 +311,15 @@ export class Entity implements EntityParts {
   get expireAt(): number | undefined {
     const cell = asCell(this.contents.get(expiryField));
     return cell && expireAtIn(cell);
+  }
+
+  /** From then on nobody sees anything of it. @param now the cluster's time in milliseconds */
+  hasExpired(now: number): boolean {
+    return (this.expireAt ?? Infinity) <= now;
+  }
+
+  get parsedIfAny(): Parsed | undefined {
+    return this.documentsIfAny;
   }
 
   /** When its expiry was noted by a commit; 0: it was not. */

@@ -3,8 +3,8 @@
  * one after the other, while virtual time stands still. So a run takes no virtual time and is
  * repeatable, but a function that never ends is not aborted.
  */
-import type { Compute, ComputeRun } from "../runtime/turns/ports.ts";
 import { resultOf, runModule } from "../features/compute/run-module.ts";
+import type { Compute, ComputeRun } from "../platform/compute.ts";
 import type { VirtualTime } from "../platform/virtual/virtual-time.ts";
 
 export class InProcessCompute implements Compute {

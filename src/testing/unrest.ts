@@ -3,6 +3,8 @@
  * partition has one primary, the owners of the placement, and all of them up to date; and nothing
  * is pending. Reads the nodes' internals, so it sends no messages and changes nothing.
  */
+import { eventsFeature } from "../features/events/feature.ts";
+import { timersFeature } from "../features/timers/feature.ts";
 import { nodeOf } from "../model/ids.ts";
 import type { PartitionId, ProcessId } from "../model/ids.ts";
 import { sameTerm } from "../model/term.ts";
@@ -27,8 +29,11 @@ export function unrest(nodes: readonly LatticeNode[]): string | undefined {
 
 /** Pending timers. They do not keep a cluster from being idle, but will cause more changes. */
 export function timersWaiting(nodes: readonly LatticeNode[]): string | undefined {
-  const node = nodes.find(({ parts }) => parts.entityTimers.count > 0);
-  return node && `${node.identity.id} has ${String(node.parts.entityTimers.count)} timers`;
+  for (const { parts, identity } of nodes) {
+    const count = parts.feature(timersFeature)?.driver.delivery.count ?? 0;
+    if (count > 0) return `${identity.id} has ${String(count)} timers`;
+  }
+  return undefined;
 }
 
 function nodeAlone(parts: readonly NodeParts[]): string | undefined {
@@ -122,11 +127,12 @@ function ownersAtWork(
 }
 
 function callsUnderWay(parts: readonly NodeParts[]): string | undefined {
-  for (const { turns, outbox, feeds, entityTimers, clusterClock, foundation, self } of parts) {
+  for (const node of parts) {
+    const { turns, outbox, self } = node;
     if (turns.inFlightCount > 0) return `${self} has ${String(turns.inFlightCount)} turns`;
     if (outbox.depth > 0) return `${self} has ${String(outbox.depth)} calls in outboxes`;
-    if (feeds.busyCount > 0) return `${self} passes events on`;
-    const dueCount = entityTimers.dueCount(clusterClock.read(foundation.platform.clock.now()));
+    if ((node.feature(eventsFeature)?.driver.busyCount ?? 0) > 0) return `${self} passes events on`;
+    const dueCount = node.feature(timersFeature)?.driver.delivery.dueCount(node.clusterNow()) ?? 0;
     if (dueCount > 0) return `${self} has ${String(dueCount)} timers that are due`;
   }
   return undefined;

@@ -4,9 +4,9 @@ import { idempotencyKeyLengthMax } from "../../src/definition/calling/call-optio
 import { operationsMax } from "../../src/definition/define-function.ts";
 import { acksMax } from "../../src/definition/function-options.ts";
 import { fieldsMax, kindDepthMax } from "../../src/definition/checks/shape.ts";
+import { functionsMax } from "../../src/definition/function-set.ts";
 import { timerDelayMsMax, timerIdLengthMax } from "../../src/definition/timers.ts";
 import { meteredKeysMax, topKeysMax } from "../../src/runtime/metering/metering.ts";
-import { functionsMax } from "../../src/runtime/registry/registry.ts";
 import { idempotencyKeyMs } from "../../src/runtime/turns/retention.ts";
 import { firingsMax } from "../../src/features/timers/timer-delivery.ts";
 import { afterCommitMax } from "../../src/runtime/turns/turn.ts";

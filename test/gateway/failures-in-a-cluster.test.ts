@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crdt } from "../../src/definition/kinds.ts";
 import { defineFunction } from "../../src/definition/define-function.ts";
+import { failedSendsFeature } from "../../src/features/failed-sends/feature.ts";
 import { doctorOf } from "../../src/gateway/views/doctor.ts";
 import { failuresOf } from "../../src/gateway/views/failures.ts";
 import { refusedOf } from "../../src/gateway/views/refused.ts";
@@ -90,9 +91,11 @@ test("a node without a majority says that its list is incomplete", async () => {
 
 test("a node of the first release is not reported, and is asked nothing that it takes for a defect", async () => {
   const cluster = await refusing();
-  const { requests, failedSends } = cluster.node("c").parts;
-  const has = requests.has.bind(requests);
-  requests.has = (operation) => operation !== "(inquire)" && has(operation);
+  const { parts } = cluster.node("c");
+  const { operations } = parts.hooks;
+  const failedSends = parts.feature(failedSendsFeature)!.index;
+  const get = operations.get.bind(operations);
+  operations.get = (name) => (name === "(inquire)" ? undefined : get(name));
   const { count, notReported } = await page(cluster);
   assert.deepEqual([count, notReported], [total - failedSends.count, ["c"]]);
   const failures = await cluster.settled(failuresOf(cluster.node("a"), anybody, ""));

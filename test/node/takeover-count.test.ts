@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crdt, defineFunction } from "../../src/entry/main.ts";
-import { partitionEvents } from "../../src/node/node-parts.ts";
+import { partitionEvents } from "../../src/node/wiring/partition-events.ts";
 import { SimulatedCluster } from "../../src/testing/simulated-cluster.ts";
 
 const functions = { idle: defineFunction({ state: { n: crdt.counter() }, handlers: {} }) };

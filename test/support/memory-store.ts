@@ -17,10 +17,6 @@ export class MemoryStore implements Store {
   degraded = false;
   watermark = 0;
   remembersMore = true;
-  /** An owner without memory for new keys. */
-  full: string | undefined;
-  /** Calls that used cached entities. */
-  readonly uses: EntityName[] = [];
   copiesMax = 3;
   isServing = true;
   /** Owners that hold a copy for queries that may run anywhere; 0: there is none here. */
@@ -98,14 +94,6 @@ export class MemoryStore implements Store {
     this.commitAcks.push(acks);
     this.entity(name).apply(commit);
     this.#hold(turn);
-  }
-
-  fullOwner(): string | undefined {
-    return this.full;
-  }
-
-  used({ name }: EntityAddress): void {
-    this.uses.push(name);
   }
 
   confirm(_address: EntityAddress, acks: Acks, turn: Confirmed): void {

@@ -2,17 +2,19 @@
 import { inspect } from "node:util";
 import { decodeValue, encodeValue } from "../../src/codec/value-bytes.ts";
 import type { Functions } from "../../src/definition/function-definition.ts";
+import type { Compute } from "../../src/platform/compute.ts";
+import type { Runtime } from "../../src/runtime/feature.ts";
 import { EntityAddress } from "../../src/runtime/turns/entity-address.ts";
-import type { AskRequest, Compute, TurnOutcome } from "../../src/runtime/turns/ports.ts";
+import type { AskRequest, TurnOutcome } from "../../src/runtime/turns/ports.ts";
 import { Registry } from "../../src/runtime/registry/registry.ts";
 import {
   ownTurn,
   type SubmittedTurn,
   type TurnRequest,
 } from "../../src/runtime/turns/turn-request.ts";
-import type { TurnSettings } from "../../src/runtime/turns/turn-services.ts";
+import type { TurnServices, TurnSettings } from "../../src/runtime/turns/turn-services.ts";
 import { turnSettingsDefault } from "../../src/runtime/turns/turn-services.ts";
-import { Turns } from "../../src/runtime/turns/turns.ts";
+import type { Turns } from "../../src/runtime/turns/turns.ts";
 import { plainMetadata, type CallMetadata } from "../../src/model/call-metadata.ts";
 import type { LatticeError } from "../../src/model/error.ts";
 import type { Value } from "../../src/model/value.ts";
@@ -20,6 +22,7 @@ import type { Logger } from "../../src/platform/platform.ts";
 import type { VirtualNode } from "../../src/platform/virtual/virtual-node.ts";
 import { VirtualTime } from "../../src/platform/virtual/virtual-time.ts";
 import { InProcessCompute } from "../../src/testing/in-process-compute.ts";
+import { bareRuntime } from "./bare-runtime.ts";
 import { MemoryStore } from "./memory-store.ts";
 
 /** One call and how it ended, so far. */
@@ -36,6 +39,7 @@ export class TurnStage {
   readonly warnings: string[] = [];
   readonly node: VirtualNode = this.time.node("a", warningsTo(this.warnings));
   readonly store = new MemoryStore(this.node.clock);
+  readonly runtime: Runtime;
   readonly turns: Turns;
   /** Asks that no test function answered. */
   readonly asks: AskRequest[] = [];
@@ -46,9 +50,13 @@ export class TurnStage {
   /** In the order in which calls ended. */
   readonly ended: string[] = [];
 
-  constructor(functions: Functions, settings: Partial<TurnSettings> = {}) {
+  constructor(
+    functions: Functions,
+    settings: Partial<TurnSettings> = {},
+    more: Partial<Runtime> = {},
+  ) {
     this.onAsk = (request) => this.askHere(request);
-    this.turns = new Turns({
+    const services: TurnServices = {
       registry: new Registry(functions),
       store: this.store,
       calls: {
@@ -66,11 +74,15 @@ export class TurnStage {
           return { cancel: (error) => this.cancelledAsks.push(error) };
         },
       },
-      compute: { run: (run) => this.compute.run(run) },
       values: { encode: encodeValue, decode: decodeValue },
       platform: this.node,
       settings: { ...turnSettingsDefault, ...settings },
+    };
+    this.runtime = bareRuntime(services, {
+      compute: { run: (run) => this.compute.run(run) },
+      ...more,
     });
+    this.turns = this.runtime.turns;
   }
 
   /** `address` as in `cart/alice add`; `details` beside the terms of a plain call. */

@@ -32,6 +32,9 @@ const plain = [
   "src/transport/link.ts",
   "src/transport/node/server.ts",
   "src/replication/stream.ts",
+  "src/runtime/hooks.ts",
+  "src/runtime/links/link.ts",
+  "src/features/timers/driver.ts",
   "src/node/driver.ts",
   "src/entry/main.ts",
   "test/support/tool.ts",
@@ -48,6 +51,8 @@ const allowed: Readonly<Record<string, string>> = {
   "src/transport/node/link.ts": 'import "../link.ts"; import "node:http"; import "ws";',
   "src/platform/node/clock.ts": 'import "node:perf_hooks"; import "pino";',
   "src/platform/ids.ts": 'import "nanoid";',
+  "src/features/timers/feature.ts": 'import "./driver.ts"; import "../../runtime/hooks.ts";',
+  "src/features/expiry/feature.ts": 'import "../timers/driver.ts";',
   "src/state/text.ts": 'import "yjs";',
   "src/node/links.ts":
     'import "../transport/node/server.ts"; import "../platform/node/process-clock.ts";',
@@ -57,8 +62,8 @@ const allowed: Readonly<Record<string, string>> = {
 
 /** The rest of a cycle, which is reported once, at the first of its files; of types only. */
 const cycle: Readonly<Record<string, string>> = {
-  "src/live/b.ts": 'import type { c } from "./c.ts"; export const b = 1;',
-  "src/live/c.ts": 'import type { a } from "./a.ts"; export const c = 1;',
+  "src/views/b.ts": 'import type { c } from "./c.ts"; export const b = 1;',
+  "src/views/c.ts": 'import type { a } from "./a.ts"; export const c = 1;',
 };
 
 /** File, text, and the rule that must refuse it. */
@@ -73,7 +78,11 @@ const refused: readonly (readonly [file: string, text: string, rule: string])[] 
   ["src/client/e.ts", 'import "../ring/table.ts";', "walls of client"],
   ["src/client/early.ts", 'import "./documents/open.ts";', "only by import() in client"],
   ["src/routing/a.ts", 'import "../ring/table.ts";', "walls of routing"],
-  ["src/functions/a.ts", 'import "../wire/message.ts";', "walls of functions"],
+  ["src/runtime/a.ts", 'import "../features/timers/driver.ts";', "walls of runtime"],
+  ["src/runtime/c.ts", 'export type * from "../node/driver.ts";', "walls of runtime"],
+  ["src/features/timers/a.ts", 'import "../../runtime/links/link.ts";', "walls of features"],
+  ["src/features/search/a.ts", 'import "../timers/driver.ts";', "features that search uses"],
+  ["src/features/new/a.ts", 'import "../timers/driver.ts";', "features that a feature uses"],
   ["src/replication/a.ts", 'import "../transport/link.ts";', "walls of replication"],
   ["src/replication/b.ts", 'import "../ring/candidates.ts";', "walls of replication"],
   ["src/model/a.ts", 'import "../codec/bytes.ts";', "walls of model"],
@@ -84,7 +93,7 @@ const refused: readonly (readonly [file: string, text: string, rule: string])[] 
   ["src/node/b.ts", 'import "ws";', "ws only in transport/node"],
   ["src/transport/b.ts", 'import "ws";', "ws only in transport/node"],
   ["src/node/c.ts", 'import "pino";', "pino only in platform/node"],
-  ["src/functions/b.ts", 'import "yjs";', "yjs only in state"],
+  ["src/runtime/b.ts", 'import "yjs";', "yjs only in state"],
   ["src/node/d.ts", 'import "nanoid";', "nanoid only in platform"],
   ["src/node/e.ts", 'import "fast-check";', "no library without a room"],
   ["src/node/f.ts", 'import "node:http";', "http only in its room"],
@@ -95,7 +104,7 @@ const refused: readonly (readonly [file: string, text: string, rule: string])[] 
   ["src/node/j.ts", 'import "../../bench/load.ts";', "src stands alone"],
   ["src/node/k.ts", 'import "./index.ts";', "no index files"],
   ["src/node/l.ts", 'import "./missing.ts";', "nothing unresolvable"],
-  ["src/live/a.ts", 'import "./b.ts"; export const a = 1;', "no cycles"],
+  ["src/views/a.ts", 'import "./b.ts"; export const a = 1;', "no cycles"],
   ["src/node/m.ts", 'import "../attic/old.ts";', "every file in a room"],
 ];
 

@@ -3,6 +3,7 @@
  * sends updates in order, through lost connections and nodes. It passes bytes on and holds no document, so
  * `client.open` and the nodes' `y-websocket` endpoint both use it.
  */
+import { fullJitterMs, type BackOff } from "../../model/back-off.ts";
 import { editorLimits, rejection, rejectionOf } from "../../model/documents.ts";
 import type {
   AwarenessEntry,
@@ -43,7 +44,7 @@ interface Outgoing {
 /** Of a first attempt. It doubles, for large documents on slow networks. */
 const timeoutMs = 10_000;
 const doublingsMax = 4;
-const pauseMsMax = 2_000;
+const backOff: BackOff = { baseMs: 100, maxMs: 2_000 };
 const callBytesMax = 512 * 1024;
 /** For how long updates wait for what they build on, which a fork may still bring. */
 export const mergePatienceMs = 60_000;
@@ -192,7 +193,7 @@ export class DocumentLink {
     const waitedMs = now - (this.#stuckAt ??= now);
     if (why !== "early" && !(why === "foreign" && isRepair)) throw error;
     if (waitedMs > mergePatienceMs) throw rejection("stale");
-    await pause(this.#platform.timers, Math.min(pauseMsMax, 50 + waitedMs), this.#end.signal);
+    await pause(this.#platform.timers, Math.min(backOff.maxMs, 50 + waitedMs), this.#end.signal);
     // The repair and the updates take turns: either may get through without the other.
     const at = this.#queue.findLastIndex((outgoing) => outgoing.isRepair);
     if (at < 0) this.#mustJoin = true;
@@ -228,7 +229,7 @@ export class DocumentLink {
           finalCodes.includes((error as LatticeError).code) || rejectionOf(error as LatticeError);
         if (signal.aborted || Boolean(isFinal)) throw error;
       }
-      await pause(timers, random() * Math.min(pauseMsMax, 100 * 2 ** attempt), signal);
+      await pause(timers, fullJitterMs(backOff, attempt, random), signal);
     }
   }
 

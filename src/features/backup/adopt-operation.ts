@@ -3,19 +3,17 @@
  * backup consist of. Nothing is written over a later change, so repeating it needs no protection.
  */
 import { LatticeError } from "../../model/error.ts";
+import type { EntityName } from "../../model/ids.ts";
 import type { HybridTime } from "../../model/time.ts";
 import type { Value } from "../../model/value.ts";
+import { draftOperation, type TurnOperation } from "../../runtime/operations.ts";
 import type { Draft } from "../../state/draft.ts";
 import type { Entity } from "../../state/entity.ts";
 import { expiryField, followedField, timersField } from "../../state/crdt/field-tag.ts";
 import type { Adoption, WholeState } from "../../state/whole-state.ts";
 import { followAgain } from "../events/pump.ts";
-import { clusterMs } from "../expiry/expiry.ts";
-import { internalOperation } from "../../runtime/registry/internal-operation.ts";
-import type { RegisteredOperation } from "../../runtime/registry/registry.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
-import type { TurnRequest } from "../../runtime/turns/turn-request.ts";
-import type { TurnServices } from "../../runtime/turns/turn-services.ts";
+import { clusterMs, type TurnServices } from "../../runtime/turns/turn-services.ts";
 
 export const adoptOperation = "(adopt)";
 
@@ -30,13 +28,12 @@ export interface AdoptInput {
   readonly isOneOfMany: boolean;
 }
 
-/** The operation of a request that names it. */
+/** @param holdTimers told of an entity that is about to be written, with timers that may be overdue */
 export function adoptionOperation(
   services: TurnServices,
-  { address, operation }: TurnRequest,
-): RegisteredOperation | undefined {
-  if (operation !== adoptOperation) return undefined;
-  const { registry, values, holdTimers } = services;
+  holdTimers: (name: EntityName) => void,
+): TurnOperation {
+  const { registry, values } = services;
   const adopt = (draft: Draft, turn: Turn): Adoption => {
     // Its refusals depend on the state it sees, as with a handler.
     turn.hasRun = true;
@@ -46,7 +43,7 @@ export function adoptionOperation(
       const adoption = draft.adopt(replacingExpired(input.state, draft.entity, services), input);
       const { state, isOneOfMany } = input;
       const hasTimers = timersField in state.fields || expiryField in state.fields;
-      if (isOneOfMany && hasTimers && adoption === "written") holdTimers?.(address.name);
+      if (isOneOfMany && hasTimers && adoption === "written") holdTimers(turn.name);
       if (adoption === "written" && !input.isDryRun) {
         const followed = (state.fields[followedField] ?? {}) as Readonly<Record<string, string>>;
         followAgain(turn, services, followed);
@@ -56,13 +53,12 @@ export function adoptionOperation(
       throw error instanceof LatticeError ? turn.refuse(error) : error;
     }
   };
-  return internalOperation(registry, address.functionName, adopt, operation);
+  return draftOperation(registry, adopt, { mayCreate: true });
 }
 
 /** Fields that a state does not speak of stay, but not those of an expired entity. */
 function replacingExpired(state: WholeState, entity: Entity, services: TurnServices): WholeState {
-  const { expireAt = Infinity, contents } = entity;
-  if (state.about === undefined || expireAt > clusterMs(services)) return state;
-  const held = Array.from(contents.entries(false), ([field]) => field);
+  if (state.about === undefined || !entity.hasExpired(clusterMs(services))) return state;
+  const held = Array.from(entity.contents.entries(false), ([field]) => field);
   return { ...state, about: [...state.about, ...held] };
 }

@@ -112,7 +112,7 @@ function entryOf(entity: Entity, { registry, now }: Reading): StateEntry | undef
   const { timers, expireAt } = entity;
   if (Object.keys(state).length + timers.length === 0 && expireAt === undefined) return undefined;
   // Nobody sees any more what has expired.
-  if (expireAt !== undefined && expireAt <= now()) return undefined;
+  if (entity.hasExpired(now())) return undefined;
   return {
     function: functionName,
     key,

@@ -7,11 +7,13 @@ import { limits } from "../../model/limits.ts";
 import { parseUrl } from "../../model/parse-url.ts";
 import { checkOptionalValue } from "../../model/value-check.ts";
 import type { Value } from "../../model/value.ts";
+import type { Runtime } from "../../runtime/feature.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import { TurnPromise } from "../../runtime/context/turn-promise.ts";
-import type { TurnServices } from "../../runtime/turns/turn-services.ts";
 
-export interface TurnComputation {
+export type ComputeServices = Pick<Runtime, "compute" | "platform" | "values">;
+
+interface TurnComputation {
   /** Unchecked, like the others. */
   readonly module: unknown;
   readonly input: unknown;
@@ -21,7 +23,7 @@ export interface TurnComputation {
 /** Rejects with what the function threw, why it could not run, or why the turn was aborted. */
 export function compute(
   turn: Turn,
-  services: TurnServices,
+  services: ComputeServices,
   computation: TurnComputation,
 ): Promise<Value | undefined> {
   const origin = { turn, platform: services.platform, what: "ctx.compute" };
@@ -32,7 +34,7 @@ export function compute(
 
 async function perform(
   turn: Turn,
-  services: TurnServices,
+  services: ComputeServices,
   { module, input, options }: TurnComputation,
 ): Promise<Value | undefined> {
   turn.checkActive();
@@ -72,7 +74,7 @@ function urlOf(module: unknown): string {
   );
 }
 
-function encoded({ values }: TurnServices, input: unknown): Uint8Array {
+function encoded({ values }: ComputeServices, input: unknown): Uint8Array {
   const value = checkOptionalValue(input, "input");
   if (value === undefined) return noBytes;
   const bytes = values.encode(value);

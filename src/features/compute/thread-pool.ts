@@ -8,8 +8,8 @@
  */
 import { existsSync } from "node:fs";
 import type { Piscina } from "piscina";
-import type { Compute, ComputeRun } from "../../runtime/turns/ports.ts";
 import { LatticeError } from "../../model/error.ts";
+import type { Compute, ComputeRun } from "../../platform/compute.ts";
 import type { Logger } from "../../platform/platform.ts";
 import { processorCount } from "./processors.ts";
 import { resultOf, type ModuleEnd, type ModuleRun, runModule } from "./run-module.ts";

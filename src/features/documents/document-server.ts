@@ -3,25 +3,18 @@
  * rooms, and has a document compacted when it has been left alone.
  */
 import { encodeValue } from "../../codec/value-bytes.ts";
+import type { Runtime } from "../../runtime/feature.ts";
 import { documentsOf, editOperation } from "./editing.ts";
 import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
-import type { Registry } from "../../runtime/registry/registry.ts";
-import type { Turns } from "../../runtime/turns/turns.ts";
 import { plainMetadata } from "../../model/call-metadata.ts";
 import type { EditRequest, Joined } from "../../model/documents.ts";
+import { isFinal, isLive } from "../../membership/member.ts";
 import { LatticeError } from "../../model/error.ts";
-import {
-  splitEntityName,
-  type EntityName,
-  type NodeId,
-  type PartitionId,
-} from "../../model/ids.ts";
+import { splitEntityName, type EntityName, type PartitionId } from "../../model/ids.ts";
 import { editorLimits } from "../../model/documents.ts";
 import type { Value } from "../../model/value.ts";
-import type { Platform } from "../../platform/platform.ts";
 import { Entity } from "../../state/entity.ts";
 import type { CallMessage } from "../../wire/messages.ts";
-import type { Addresses } from "../../runtime/calls/addresses.ts";
 import { emptyReply } from "../../runtime/calls/newest-read.ts";
 import {
   failureOf,
@@ -29,8 +22,6 @@ import {
   type CallUnderWay,
   type Origin,
 } from "../../runtime/calls/served-call.ts";
-import type { Partitions } from "../../runtime/partitions/partitions.ts";
-import type { Scheduler } from "../../runtime/scheduler/scheduler.ts";
 import {
   DocumentRoom,
   type Editor,
@@ -39,21 +30,6 @@ import {
   type Shown,
 } from "./document-room.ts";
 import { readRequest } from "./requests.ts";
-
-export interface DocumentServerOptions {
-  readonly self: NodeId;
-  readonly platform: Platform;
-  readonly timers: Scheduler;
-  readonly registry: Registry;
-  readonly addresses: Addresses;
-  readonly turns: Turns;
-  readonly partitions: Partitions;
-  /** Smaller documents are not worth compacting. */
-  readonly historyBytes: number;
-  clusterNow(): number;
-  /** Whether there may be editors on the other side of a split. */
-  missesNodes(): boolean;
-}
 
 const roundMs = 1_000;
 /** A poll is answered after so long, so that its editor knows that the way is open. */
@@ -68,15 +44,15 @@ const splitPatience = 12;
 const overheadBytes = 1_024;
 
 export class DocumentServer {
-  readonly #options: DocumentServerOptions;
+  readonly #runtime: Runtime;
   readonly #rooms = new Map<EntityName, DocumentRoom>();
   readonly #changed = new Set<DocumentRoom>();
   /** Counted in each round, and raised in between. */
   #heldBytes = 0;
   #hasRounds = false;
 
-  constructor(options: DocumentServerOptions) {
-    this.#options = options;
+  constructor(runtime: Runtime) {
+    this.#runtime = runtime;
   }
 
   serve(call: CallMessage, address: EntityAddress, origin: Origin): CallUnderWay | undefined {
@@ -92,16 +68,20 @@ export class DocumentServer {
   changed(name: EntityName): void {
     const room = this.#rooms.size === 0 ? undefined : this.#rooms.get(name);
     if (room === undefined || room.editors.size === 0) return;
-    if (this.#changed.size === 0) this.#options.timers.defer(this.#flush);
+    if (this.#changed.size === 0) this.#runtime.scheduler.defer(this.#flush);
     this.#changed.add(room);
   }
 
   /** Handlers alone can give a document a long history, too. */
   noteHistory({ name, documents }: Entity): void {
-    const { registry, addresses, partitions, historyBytes } = this.#options;
-    if (documents.bytes <= historyBytes || this.#rooms.has(name)) return;
+    const { registry, addresses, partitions, settings } = this.#runtime;
+    if (documents.bytes <= settings.historyBytes || this.#rooms.has(name)) return;
     const { functionName, key } = splitEntityName(name);
-    if (!registry.has(functionName) || registry.find(functionName).documents === undefined) return;
+    if (
+      !registry.has(functionName) ||
+      registry.find(functionName).definition.documents === undefined
+    )
+      return;
     const address = addresses.of(functionName, key);
     if (partitions.isServing(address.partition)) this.#roomOf(address);
   }
@@ -137,14 +117,14 @@ export class DocumentServer {
 
   #join(room: DocumentRoom, editor: Editor, request: RequestOf<"join">): Joined {
     this.#hold(0);
-    editor.seenAt = this.#options.platform.clock.now();
+    editor.seenAt = this.#runtime.platform.clock.now();
     return room.join(editor, request);
   }
 
   #poll(room: DocumentRoom, editor: Editor, poll: Poll): CallUnderWay | undefined {
     editor.poll?.answer(null);
     editor.poll = poll;
-    editor.seenAt = this.#options.platform.clock.now();
+    editor.seenAt = this.#runtime.platform.clock.now();
     room.answer([editor]);
     const cancel = (): void => {
       if (editor.poll !== poll) return;
@@ -159,7 +139,7 @@ export class DocumentServer {
       throw new LatticeError("permission_denied", "you may not edit this document");
     this.#hold(request.bytes.length);
     addPart(editor, request);
-    editor.partAt = this.#options.platform.clock.now();
+    editor.partAt = this.#runtime.platform.clock.now();
   }
 
   /** Unprotected, since Yjs applies an update once; and as safe as the function asks for. */
@@ -169,7 +149,7 @@ export class DocumentServer {
     origin: Origin,
     request: EditRequest,
   ): CallUnderWay | undefined {
-    const { self, platform, turns } = this.#options;
+    const { self, platform, turns } = this.#runtime;
     const { principal, inSession } = call.metadata;
     const metadata = { ...plainMetadata, principal, inSession };
     const input = request.partCount === 0 ? call.input : encodeValue({ ...request });
@@ -180,7 +160,7 @@ export class DocumentServer {
   }
 
   #answer({ id }: CallMessage, origin: Origin, value: unknown): void {
-    const { self } = this.#options;
+    const { self } = this.#runtime;
     origin.done(id);
     if (value instanceof LatticeError) origin.answer(failureOf(id, value, self));
     else origin.answer({ ...emptyReply(id, self), value: encodeValue(value as Value) });
@@ -188,14 +168,14 @@ export class DocumentServer {
 
   #hold(bytes: number): void {
     if (this.#heldBytes > editorLimits.heldBytesMax) {
-      const message = `${this.#options.self} holds too much for its editors: try again later`;
+      const message = `${this.#runtime.self} holds too much for its editors: try again later`;
       throw new LatticeError("overloaded", message, { retryAfterMs: roundMs });
     }
     this.#heldBytes += overheadBytes + bytes;
   }
 
   #roomOf(address: EntityAddress): DocumentRoom {
-    const { registry, platform, partitions, timers } = this.#options;
+    const { registry, platform, partitions, scheduler } = this.#runtime;
     const registered = registry.find(address.functionName);
     documentsOf(registered);
     if (!partitions.isServing(address.partition))
@@ -204,21 +184,21 @@ export class DocumentServer {
     if (room === undefined) {
       room = new DocumentRoom(address, registered, platform, () => this.#show(address));
       this.#rooms.set(address.name, room);
-      if (!this.#hasRounds) timers.after(roundMs, this.#makeRound);
+      if (!this.#hasRounds) scheduler.after(roundMs, this.#makeRound);
       this.#hasRounds = true;
     }
     return room;
   }
 
   #show({ partition, name }: EntityAddress): Shown {
-    const { partitions } = this.#options;
+    const { partitions } = this.#runtime;
     const blank = (): Entity =>
       Entity.create(name, partitions.replica(partition)?.tip(name, true)?.incarnation);
     const { entity = blank(), degraded } = partitions.visible(partition, name);
     return {
       entity,
       degraded,
-      hasExpired: (entity.expireAt ?? Infinity) <= this.#options.clusterNow(),
+      hasExpired: entity.hasExpired(this.#runtime.clusterNow()),
     };
   }
 
@@ -235,7 +215,7 @@ export class DocumentServer {
   };
 
   readonly #makeRound = (): void => {
-    const { platform, timers } = this.#options;
+    const { platform, scheduler } = this.#runtime;
     const now = platform.clock.now();
     this.#heldBytes = 0;
     for (const room of this.#rooms.values()) {
@@ -247,20 +227,26 @@ export class DocumentServer {
             overheadBytes + (editor.awareness?.[2].length ?? 0) + bytesOf(editor.parts);
       }
       if (room.editors.size > 0) room.answer(room.editors.values(), now - pollMs);
-      else this.#rest(room, now - room.usedAt);
+      else this.#compactIfIdle(room, now - room.usedAt);
     }
     this.#hasRounds = this.#rooms.size > 0;
-    if (this.#hasRounds) timers.after(roundMs, this.#makeRound);
+    if (this.#hasRounds) scheduler.after(roundMs, this.#makeRound);
   };
 
-  #rest(room: DocumentRoom, idleMs: number): void {
-    const { partitions, turns, historyBytes } = this.#options;
+  /** Whether there may be editors on the other side of a split. */
+  #missesNodes(): boolean {
+    const members = [...this.#runtime.cluster.members.values()];
+    return members.some((member) => !isLive(member) && !isFinal(member.status));
+  }
+
+  #compactIfIdle(room: DocumentRoom, idleMs: number): void {
+    const { partitions, turns, settings } = this.#runtime;
     const { address } = room;
     // Not by `visible`, which keeps a document parsed.
     const entity = partitions.replica(address.partition)?.committedEntity(address.name);
-    const isLarge = (entity?.documents.bytes ?? 0) > historyBytes;
+    const isLarge = (entity?.documents.bytes ?? 0) > settings.historyBytes;
     const { compactAfterMs } = documentsOf(room.registered);
-    const patience = idleMs >= compactAfterMs && this.#options.missesNodes() ? splitPatience : 1;
+    const patience = idleMs >= compactAfterMs && this.#missesNodes() ? splitPatience : 1;
     if (isLarge && idleMs < patience * compactAfterMs) return;
     this.#close(room);
     if (!isLarge) return;

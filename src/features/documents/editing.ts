@@ -12,6 +12,7 @@ import {
   type Joined,
 } from "../../model/documents.ts";
 import { LatticeError } from "../../model/error.ts";
+import type { TurnOperation } from "../../runtime/operations.ts";
 import { fitsRoot } from "../../state/documents/editor-update.ts";
 import type { Step } from "../../state/documents/step.ts";
 import type { Past } from "../../state/documents/tree.ts";
@@ -20,14 +21,9 @@ import { Draft } from "../../state/draft.ts";
 import type { Entity } from "../../state/entity.ts";
 import { documentIdOf } from "../../state/documents/refit.ts";
 import { migrate } from "../migration/migration.ts";
-import type {
-  RegisteredFunction,
-  RegisteredOperation,
-  Registry,
-} from "../../runtime/registry/registry.ts";
+import type { RegisteredFunction, Registry } from "../../runtime/registry/registry.ts";
 import { TurnContext } from "../../runtime/context/turn-context.ts";
 import { logThrown } from "../../runtime/turns/turn-failures.ts";
-import type { TurnRequest } from "../../runtime/turns/turn-request.ts";
 
 /** Its input is an `EditRequest`; its result says why updates were refused. */
 export const editOperation = "(edit)";
@@ -35,7 +31,8 @@ const reasonLengthMax = 1_024;
 const notAllowed = "you may not edit this document";
 
 /** @throws LatticeError `permission_denied` */
-export function documentsOf({ name, documents }: RegisteredFunction): DocumentSettings {
+export function documentsOf({ name, definition }: RegisteredFunction): DocumentSettings {
+  const { documents } = definition;
   if (documents !== undefined) return documents;
   const advice = "define it with documents: { read: true, write: true }";
   throw new LatticeError("permission_denied", `${name} has no editors: ${advice}`, {
@@ -77,20 +74,20 @@ export function allows(rule: DocumentRule<Shape>, principal: string, subject: Su
 }
 
 /**
- * The operation of a request that names it. It counts as a handler, and not as internal, so that expiry,
- * migration, metering and the limits of memory apply.
+ * It counts as a handler, and not as internal, so that expiry, migration, metering and the limits of
+ * memory apply.
  */
-export function editingOperation(
-  registry: Registry,
-  request: TurnRequest,
-): RegisteredOperation | undefined {
-  if (request.operation !== editOperation) return undefined;
+export function editingOperation(registry: Registry): TurnOperation {
   return {
-    function: registry.find(request.address.functionName),
-    ...{ name: "<edit>", isQuery: false, isInternal: false, isForClients: false },
-    run: (context, input) => edit(context as TurnContext, input as EditRequest),
-    schema: undefined,
-    quickRuns: 0,
+    runsOn: "turn",
+    resolve: ({ address }) => ({
+      function: registry.find(address.functionName),
+      ...{ name: "<edit>", isQuery: false, isInternal: false, isForClients: false },
+      mayCreate: true,
+      run: (context, input) => edit(context as TurnContext, input as EditRequest),
+      schema: undefined,
+      quickRuns: 0,
+    }),
   };
 }
 
@@ -137,7 +134,8 @@ export function undecided(error: LatticeError): LatticeError {
 
 function judge(context: TurnContext, step: Step): string | undefined {
   const { draft, operation } = TurnContext.turnOf(context);
-  const { shape, documents } = operation.function;
+  const { shape, definition } = operation.function;
+  const { documents } = definition;
   const misfit = misfitOf(step, sharedFieldsOf(shape));
   if (misfit !== undefined || documents?.onEdit === undefined) return misfit;
   const stateAt = (past?: Past): Plain<Shape> =>

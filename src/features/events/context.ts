@@ -1,24 +1,53 @@
 /** `ctx.emit`, `ctx.follow` and `ctx.unfollow`. */
+import type { AnyFunction } from "../../definition/function-definition.ts";
 import { applySchema } from "../../definition/handler.ts";
 import { didYouMean, quote } from "../../definition/checks/known-names.ts";
 import type { StandardSchema } from "../../definition/checks/standard-schema.ts";
 import { isThenable } from "../../model/any-realm.ts";
 import { DataError } from "../../model/data-error.ts";
 import { LatticeError } from "../../model/error.ts";
-import { splitEntityName, type EntityName } from "../../model/ids.ts";
+import { entityName, splitEntityName, type EntityName } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
+import { checkKey } from "../../model/names.ts";
 import { checkOptionalValue } from "../../model/value-check.ts";
 import { ask } from "../../runtime/context/ask.ts";
+import { checkEnd, writing } from "../../runtime/context/member-checks.ts";
+import type { ContextMember } from "../../runtime/context/turn-context.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import type { TurnServices } from "../../runtime/turns/turn-services.ts";
+import { eventNamesOf, followersOf, schemaOfEvent } from "./declared.ts";
 import { followCall, followOf, followOperation, type Follow } from "./messages.ts";
 
+export function eventMembers(services: TurnServices): Record<string, ContextMember> {
+  const nameOf = (definition: AnyFunction, key: string): EntityName => {
+    checkKey(key);
+    return entityName(services.registry.nameOf(definition), key);
+  };
+  return {
+    emit:
+      (turn) =>
+      (name: string, data: unknown, ...extra: unknown[]) => {
+        checkEnd("emit", data, extra, "an event has one value as its data: use an object");
+        emit(writing(turn, "emit"), services, name, data);
+      },
+    follow:
+      (turn) =>
+      (source: AnyFunction, key: string, ...extra: unknown[]) => {
+        checkEnd("follow", key, extra, "name the event and its handler in `follows`");
+        return follow(writing(turn, "follow"), services, nameOf(source, key));
+      },
+    unfollow: (turn) => (source: AnyFunction, key: string) =>
+      unfollow(writing(turn, "unfollow"), services, nameOf(source, key)),
+  };
+}
+
 /** @throws DataError `invalid_argument`, `too_large` */
-export function emit(turn: Turn, { values }: TurnServices, type: string, given: unknown): void {
-  const { events, name } = turn.operation.function;
-  const schema = events.get(type);
+function emit(turn: Turn, { values }: TurnServices, type: string, given: unknown): void {
+  const registered = turn.operation.function;
+  const schema = schemaOfEvent(registered, type);
   if (schema === undefined) {
-    const advice = `${didYouMean(type, [...events.keys()])}; declare it in \`events\``;
+    const { name } = registered;
+    const advice = `${didYouMean(type, eventNamesOf(registered))}; declare it in \`events\``;
     throw new DataError("invalid_argument", "ctx.emit", `${name} has no ${quote(type)}${advice}`);
   }
   const value = checkOptionalValue(checked(schema, type, given), type);
@@ -50,11 +79,11 @@ function checked(schema: StandardSchema, type: string, data: unknown): unknown {
  * Tells the source twice: by an ask, so that the turn can wait for it, and by a send, which outlasts
  * any crash that the turn does.
  */
-export function follow(turn: Turn, services: TurnServices, source: EntityName): Promise<void> {
+function follow(turn: Turn, services: TurnServices, source: EntityName): Promise<void> {
   const { registry, platform } = services;
   const { address } = turn.request;
   const { functionName, key } = splitEntityName(source);
-  const subscriptions = registry.followersOf(functionName).get(address.functionName) ?? [];
+  const subscriptions = followersOf(registry, functionName).get(address.functionName) ?? [];
   if (subscriptions.every(({ recipients }) => recipients !== undefined)) {
     const advice = `add on(${functionName}.events.…, "handler") to \`follows\``;
     throw new DataError("invalid_argument", "ctx.follow", `no handler would hear it: ${advice}`);
@@ -74,7 +103,7 @@ export function follow(turn: Turn, services: TurnServices, source: EntityName): 
 }
 
 /** @returns whether it followed */
-export function unfollow(turn: Turn, services: TurnServices, source: EntityName): boolean {
+function unfollow(turn: Turn, services: TurnServices, source: EntityName): boolean {
   const { followed } = turn.draft!;
   const token = followed.get(source) as string | undefined;
   if (token === undefined) return false;

@@ -2,57 +2,53 @@
  * Passes on the events that the turns which emitted them could not: when the outbox has room again,
  * after a merge, and after a takeover.
  */
-import type { Turns } from "../../runtime/turns/turns.ts";
-import type { EntityName, PartitionId } from "../../model/ids.ts";
-import type { Timers } from "../../platform/platform.ts";
-import type { Entity } from "../../state/entity.ts";
-import type { Partitions } from "../../runtime/partitions/partitions.ts";
-import type { Addresses } from "../../runtime/calls/addresses.ts";
+import type { EntityName } from "../../model/ids.ts";
+import type { Runtime } from "../../runtime/feature.ts";
+import type { Draft } from "../../state/draft.ts";
+import { needsPump, type EventServices } from "./pump.ts";
 
 /** After a commit that failed. */
 const retryMs = 100;
 
-export interface FeedDriverOptions {
-  /** Closed when the node stops. */
-  readonly timers: Pick<Timers, "after" | "defer">;
-  readonly turns: Pick<Turns, "needsPump" | "pump">;
-  readonly addresses: Pick<Addresses, "ofName">;
-  readonly partitions: Pick<Partitions, "replica" | "isPrimary">;
-}
-
 export class FeedDriver {
-  readonly #options: FeedDriverOptions;
+  readonly #runtime: Runtime;
+  readonly #services: EventServices;
   /** Entities that are being looked at, and whether they have changed meanwhile. */
   readonly #busy = new Map<EntityName, boolean>();
 
-  constructor(options: FeedDriverOptions) {
-    this.#options = options;
+  constructor(runtime: Runtime, services: EventServices) {
+    this.#runtime = runtime;
+    this.#services = services;
   }
 
   get busyCount(): number {
     return this.#busy.size;
   }
 
-  /** The committed state of an entity that this node leads moved on. */
-  entityChanged(_partition: PartitionId, { name, feedIfAny }: Entity): void {
-    if (feedIfAny === undefined) return;
-    if (!this.#busy.has(name)) this.#options.timers.defer(() => this.#look(name));
+  /** The committed state of an entity with a feed, which this node leads, moved on. */
+  changed(name: EntityName): void {
+    if (!this.#busy.has(name)) this.#runtime.scheduler.defer(() => this.#look(name));
     this.#busy.set(name, true);
   }
 
   #look(name: EntityName): void {
-    const { timers, turns, addresses, partitions } = this.#options;
+    const { scheduler, turns, addresses, partitions } = this.#runtime;
     const address = addresses.ofName(name);
     const { partition } = address;
     const isNews = this.#busy.get(name) === true && partitions.isPrimary(partition);
     const entity = isNews ? partitions.replica(partition)?.tip(name, false) : undefined;
     this.#busy.delete(name);
-    if (entity === undefined || !turns.needsPump(address, entity)) return;
+    if (entity === undefined || !needsPump(entity, address, this.#services)) return;
     this.#busy.set(name, false);
-    turns.pump(address, ({ type }) => {
+    turns.runInternal(address, useFeed, ({ type }) => {
       if (type !== "ok") this.#busy.set(name, true);
       // By a timer: on a single node all is committed at once, and a long feed would stop other work.
-      timers.after(type === "ok" ? 0 : retryMs, () => this.#look(name));
+      scheduler.after(type === "ok" ? 0 : retryMs, () => this.#look(name));
     });
   }
+}
+
+/** Every turn that uses the feed ends by passing events on. */
+function useFeed(draft: Draft): unknown {
+  return draft.feed;
 }

@@ -2,13 +2,19 @@
 import { LatticeError } from "../../model/error.ts";
 import { splitEntityName } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
+import { denial, isGranted, type Principal } from "../../model/principal.ts";
 import { eventsOperation } from "../../model/readings.ts";
 import type { Value } from "../../model/value.ts";
+import { ofNodes } from "../../runtime/clients/access.ts";
+import {
+  draftOperation,
+  type InternalOperation,
+  type NamedCall,
+  type TurnOperation,
+} from "../../runtime/operations.ts";
+import type { Registry } from "../../runtime/registry/registry.ts";
 import type { Draft } from "../../state/draft.ts";
-import { internalOperation } from "../../runtime/registry/internal-operation.ts";
-import type { RegisteredOperation } from "../../runtime/registry/registry.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
-import type { TurnRequest } from "../../runtime/turns/turn-request.ts";
 import type { TurnServices } from "../../runtime/turns/turn-services.ts";
 import { leave } from "./context.ts";
 import * as messages from "./messages.ts";
@@ -20,45 +26,51 @@ const relayBytesMax = limits.feedBytesMax / 32;
 
 type Step = (draft: Draft, turn: Turn, services: TurnServices) => unknown;
 
-const steps = new Map<string, Step>([
-  [messages.followOperation, follow],
-  [messages.enrolOperation, enrol],
-  [messages.vacantOperation, vacant],
-  [messages.relayOperation, relay],
-  [
-    eventsOperation,
-    (_, turn, services) => readEvents(turn, inputOf(turn, services), services.values),
-  ],
-]);
-
-/**
- * The operation of a request that names one of these.
- * @throws LatticeError as `Registry.operation` does
- */
-export function eventOperation(
-  services: TurnServices,
-  { address: { functionName }, operation }: TurnRequest,
-): RegisteredOperation | undefined {
-  const { registry } = services;
-  const mark = [messages.onPrefix, messages.heardPrefix].find((own) => operation.startsWith(own));
-  if (mark !== undefined) return registry.operation(functionName, operation.slice(mark.length));
-  const step = steps.get(operation);
-  if (step === undefined) return undefined;
-  const run = (draft: Draft, turn: Turn): unknown => step(draft, turn, services);
-  const internal = internalOperation(registry, functionName, run, operation);
-  return operation === eventsOperation ? { ...internal, isQuery: true } : internal;
+export function eventOperations(services: TurnServices): Record<string, InternalOperation> {
+  const { registry, values } = services;
+  const step = (run: Step): TurnOperation =>
+    draftOperation(registry, (draft, turn) => run(draft, turn, services));
+  const toHandler = (prefix: string): TurnOperation => ({
+    runsOn: "turn",
+    isPrefix: true,
+    resolve: ({ address, operation }) =>
+      registry.operation(address.functionName, operation.slice(prefix.length)),
+  });
+  const read = (_: Draft, turn: Turn): unknown => readEvents(turn, inputOf(turn, services), values);
+  return {
+    [messages.onPrefix]: toHandler(messages.onPrefix),
+    [messages.heardPrefix]: toHandler(messages.heardPrefix),
+    [messages.followOperation]: step(follow),
+    [messages.enrolOperation]: step(enrol),
+    [messages.vacantOperation]: step(vacant),
+    [messages.relayOperation]: step(relay),
+    [eventsOperation]: {
+      ...draftOperation(registry, read, { isQuery: true }),
+      authorize: (call, principal) => checkReader(registry, call, principal),
+    },
+  };
 }
 
 /**
- * The input of the handler that an event is for; `undefined` if the key follows its source no longer,
- * which the source is then told.
+ * Shows the handler of a relayed event its source and its data. It does not run if the key follows that
+ * source no longer, which the source is then told.
  */
-export function eventInput(turn: Turn, services: TurnServices): Uint8Array | undefined {
-  if (!turn.request.operation.startsWith(messages.heardPrefix)) return turn.request.input;
+export function unwrapEvent(turn: Turn, services: TurnServices): void {
+  if (!turn.request.operation.startsWith(messages.heardPrefix)) return;
   const [source, token, data] = inputOf(turn, services) as Heard;
-  if (turn.draft!.followed.get(source) === token) return data;
-  leave(turn, services, source, token);
-  return undefined;
+  const follows = turn.draft!.followed.get(source) === token;
+  turn.relayed = { from: source, input: follows ? data : undefined };
+  if (!follows) leave(turn, services, source, token);
+}
+
+function checkReader(registry: Registry, call: NamedCall, principal: Principal): void {
+  const { functionName, key } = call;
+  if (!isGranted(principal, "watch", functionName, key)) {
+    throw denial(principal, "watch", functionName, key);
+  }
+  if (registry.showsState(functionName) || principal === ofNodes) return;
+  const message = `clients cannot read the events of ${functionName}: it needs watchState: true`;
+  throw new LatticeError("permission_denied", message, { function: functionName });
 }
 
 function follow(draft: Draft, turn: Turn, services: TurnServices): void {

@@ -30,8 +30,12 @@ import { routesOf, windowOf, type Route } from "./routes.ts";
 /** Events wait so long for a follower that this code does not know: a deploy may be under way. */
 const unknownFollowerMs = 24 * 3_600_000;
 
+export interface EventServices extends TurnServices {
+  readonly eventWindow: number;
+}
+
 /** Ends the work of a turn that has emitted events or used the feed. */
-export function pump(turn: Turn, services: TurnServices): void {
+export function pump(turn: Turn, services: EventServices): void {
   const draft = turn.draft!;
   const { feed, emitted } = draft;
   const routes = draft.isFork ? [] : routesOf(turn.request.address, services);
@@ -52,7 +56,11 @@ export function pump(turn: Turn, services: TurnServices): void {
 }
 
 /** Whether a commit of its own would bring the feed of this entity further. */
-export function needsPump(entity: Entity, address: EntityAddress, services: TurnServices): boolean {
+export function needsPump(
+  entity: Entity,
+  address: EntityAddress,
+  services: EventServices,
+): boolean {
   const feed = new Feed(entity.feedIfAny);
   if (feed.hasUnplaced) return true;
   if (!feed.isNeeded) return false;
@@ -88,7 +96,7 @@ export function followAgain(
   }
 }
 
-function tellSources(turn: Turn, services: TurnServices): void {
+function tellSources(turn: Turn, services: EventServices): void {
   const draft = turn.draft!;
   const { feed } = draft;
   if (feed.isEmpty(tables.untold)) return;
@@ -102,7 +110,7 @@ function tellSources(turn: Turn, services: TurnServices): void {
 }
 
 /** As large as that of one of two followers, so that events and handlers have room beside it. */
-function windowToSources({ outbox }: Pick<Entity, "outbox">, services: TurnServices): Window {
+function windowToSources({ outbox }: Pick<Entity, "outbox">, services: EventServices): Window {
   return new Window(outbox.entries, followOperation, 2, services);
 }
 
@@ -117,9 +125,9 @@ class Window {
     outbox: readonly SendRequest[],
     follower: string,
     followerCount: number,
-    { settings }: TurnServices,
+    { eventWindow }: EventServices,
   ) {
-    this.#countMax = Math.min(settings.eventWindow, Math.ceil(sendsMax / 2 / followerCount));
+    this.#countMax = Math.min(eventWindow, Math.ceil(sendsMax / 2 / followerCount));
     this.#bytesMax = outboxBytesMax / 2 / followerCount;
     for (const call of outbox) if (windowOf(call) === follower) this.add(call);
   }
@@ -142,12 +150,12 @@ class Window {
 /** What one commit passes on to one follower. */
 class Delivery {
   readonly #turn: Turn;
-  readonly #services: TurnServices;
+  readonly #services: EventServices;
   readonly #route: Route;
   readonly #draft: Draft;
   readonly #window: Window;
 
-  constructor(turn: Turn, services: TurnServices, route: Route, followerCount: number) {
+  constructor(turn: Turn, services: EventServices, route: Route, followerCount: number) {
     this.#turn = turn;
     this.#services = services;
     this.#route = route;

@@ -15,6 +15,7 @@ import { plainBroughtUp } from "../migration/migration.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import type { ValueCodec } from "../../runtime/turns/turn-services.ts";
+import { eventNamesOf } from "./declared.ts";
 
 /** A page ends with the event that brings it above this. */
 const pageBytes = 256 * 1024;
@@ -27,8 +28,9 @@ const cursorPattern = /^([0-9a-z]{1,11})\.([0-9a-z]{1,11})$/;
  */
 export function readEvents(turn: Turn, after: unknown, values: ValueCodec): EventPage {
   const { feed, hybridTime } = turn.draft!;
-  const { name, events, settings } = turn.operation.function;
-  if (events.size === 0) throw new LatticeError("invalid_argument", `${name} declares no events`);
+  const { name, settings } = turn.operation.function;
+  if (eventNamesOf(turn.operation.function).length === 0)
+    throw new LatticeError("invalid_argument", `${name} declares no events`);
   const first = firstSince(
     feed,
     hybridTime - (settings.eventsKeptMs ?? Infinity) * hybridTicksPerMs,
@@ -55,7 +57,7 @@ export function gapOf(
   values: ValueCodec,
 ): Value {
   const { entity, hybridTime } = draft!;
-  const hasExpired = (entity.expireAt ?? Infinity) <= hybridTimeToMs(hybridTime);
+  const hasExpired = entity.hasExpired(hybridTimeToMs(hybridTime));
   const visible = hasExpired ? Entity.create(entity.name) : entity;
   const state = stateOf(visible, operation.function);
   return values.encode(state).length > gapStateBytesMax ? { missed } : { missed, state };

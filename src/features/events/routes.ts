@@ -7,6 +7,7 @@ import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
 import { logThrown } from "../../runtime/turns/turn-failures.ts";
 import type { TurnServices } from "../../runtime/turns/turn-services.ts";
 import * as messages from "./messages.ts";
+import { followersOf } from "./declared.ts";
 import { relayFunction, tables, type Heard, type Relayed } from "./messages.ts";
 
 export type RouteServices = Pick<TurnServices, "registry" | "values" | "platform">;
@@ -21,7 +22,7 @@ export interface Route {
 
 export function routesOf(address: EntityAddress, services: RouteServices): readonly Route[] {
   if (address.functionName === relayFunction) return [relayRoute(address, services)];
-  const followers = services.registry.followersOf(address.functionName);
+  const followers = followersOf(services.registry, address.functionName);
   return [...followers].map((follower) => sourceRoute(address, follower, services));
 }
 

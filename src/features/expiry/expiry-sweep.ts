@@ -10,41 +10,24 @@
  * due, and the work is spread: so many entities of a partition at a time, and more when these are
  * committed.
  */
+import { expireOperation } from "../../definition/expiry.ts";
+import type { Runtime } from "../../runtime/feature.ts";
+import { PacedScan, type Pace } from "../../runtime/scheduler/paced-scan.ts";
+import { newJob, type Job } from "../../runtime/scheduler/scheduler.ts";
 import type { TurnOutcome } from "../../runtime/turns/ports.ts";
-import type { Registry } from "../../runtime/registry/registry.ts";
-import type { Turns } from "../../runtime/turns/turns.ts";
 import { splitEntityName, type PartitionId } from "../../model/ids.ts";
 import { hybridTimeToMs } from "../../model/time.ts";
-import type { Timers } from "../../platform/platform.ts";
 import type { Draft } from "../../state/draft.ts";
 import type { Entity } from "../../state/entity.ts";
-import type { Partitions } from "../../runtime/partitions/partitions.ts";
-import type { Addresses } from "../../runtime/calls/addresses.ts";
 
 /** How long expired entities are kept. */
 const lapsedKeptMs = 24 * 60 * 60 * 1_000;
-/** How often partitions are looked at. */
+/** How often a partition is looked at, at most. */
 const sweepMs = 60_000;
 /** Entities of a partition that are changed together. */
 const atOnce = 256;
-/** Between two partitions. */
-const pauseMs = 2;
-
-export interface ExpirySweepOptions {
-  /** Closed when the node stops. */
-  readonly timers: Pick<Timers, "after">;
-  readonly turns: Pick<Turns, "runInternal">;
-  readonly registry: Pick<Registry, "has" | "hasOnExpire">;
-  readonly addresses: Pick<Addresses, "ofName">;
-  readonly partitions: Pick<Partitions, "replica" | "isPrimary">;
-  readonly partitionCount: number;
-  /** The cluster's time in milliseconds. */
-  readonly clusterNow: () => number;
-  /** Whether an owner of the partition wants room: then expired entities go at once. */
-  readonly isTight: (partition: PartitionId) => boolean;
-  /** @default `lapsedKeptMs` */
-  readonly keptMs?: number | undefined;
-}
+/** One partition at a time. */
+const pace: Pace = { sliceSize: 1, pauseMs: 2 };
 
 /** A pass over the entities of a partition. */
 interface Pass {
@@ -54,81 +37,66 @@ interface Pass {
 }
 
 export class ExpirySweep {
-  readonly #options: ExpirySweepOptions;
+  readonly #runtime: Runtime;
   readonly #keptMs: number;
-  /** When there is something to do in each partition, by the cluster's clock. */
-  readonly #dueAt: Float64Array;
-  readonly #waiting = new Set<PartitionId>();
+  /** Due when there is something to do in the partition. */
+  readonly #jobs = new Map<PartitionId, Job>();
   readonly #passes = new Map<PartitionId, Pass>();
-  #isArmed = false;
-  #isPaused = false;
+  readonly #scan: PacedScan<PartitionId>;
 
-  constructor(options: ExpirySweepOptions) {
-    this.#options = options;
-    this.#keptMs = options.keptMs ?? lapsedKeptMs;
-    this.#dueAt = new Float64Array(options.partitionCount).fill(Infinity);
+  constructor(runtime: Runtime) {
+    this.#runtime = runtime;
+    this.#keptMs = runtime.buggify.lapsedKeptMs ?? lapsedKeptMs;
+    this.#scan = new PacedScan(runtime.scheduler, pace, (partition) => {
+      this.#visit(partition);
+      return 1;
+    });
   }
 
   /** This node leads an entity that may expire. */
   note(partition: PartitionId, entity: Entity): void {
     // No step comes before its expiry.
-    if ((entity.expireAt ?? Infinity) >= this.#dueAt[partition]!) return;
+    if (entity.expireAt! >= (this.#jobs.get(partition)?.dueAt ?? Infinity)) return;
     this.#lookAt(partition, this.#nextStepAt(partition, entity));
   }
 
   /** Memory is short: looks at once where something may have expired. */
   makeRoom(): void {
-    for (const [partition, at] of this.#dueAt.entries()) {
-      if (at === Infinity || this.#passes.has(partition)) continue;
-      if (this.#options.isTight(partition)) this.#waiting.add(partition);
+    for (const [partition, { dueAt }] of this.#jobs) {
+      if (dueAt === Infinity || this.#passes.has(partition)) continue;
+      if (this.#runtime.memory.isTight(partition)) this.#scan.add(partition);
     }
-    this.#goOn();
   }
 
   /** This node no longer leads the partition. */
   partitionEnded(partition: PartitionId): void {
-    this.#dueAt[partition] = Infinity;
+    this.#cancelLook(partition);
     this.#passes.delete(partition);
   }
 
-  /** Something is to be done in a partition then. */
+  /** Something is to be done in a partition then. Rounded up, so that one pass finds many. */
   #lookAt(partition: PartitionId, at: number): void {
-    if (at >= this.#dueAt[partition]!) return;
-    this.#dueAt[partition] = at;
-    this.#arm();
+    const { scheduler, clusterNow } = this.#runtime;
+    const periodMs = Math.min(sweepMs, this.#keptMs);
+    const dueAt = (Math.floor(Math.max(at, clusterNow()) / periodMs) + 1) * periodMs;
+    const job = this.#jobs.get(partition) ?? newJob(() => this.#due(partition));
+    this.#jobs.set(partition, job);
+    if (dueAt < job.dueAt) scheduler.at(dueAt, job);
   }
 
-  #arm(): void {
-    if (this.#isArmed) return;
-    this.#isArmed = true;
-    this.#options.timers.after(Math.min(sweepMs, this.#keptMs), () => {
-      this.#isArmed = false;
-      const now = this.#options.clusterNow();
-      for (const [partition, at] of this.#dueAt.entries()) {
-        if (at < Infinity) this.#arm();
-        if (at <= now && !this.#passes.has(partition)) this.#waiting.add(partition);
-      }
-      this.#goOn();
-    });
+  #cancelLook(partition: PartitionId): void {
+    const job = this.#jobs.get(partition);
+    if (job !== undefined) this.#runtime.scheduler.cancel(job);
   }
 
-  #goOn(): void {
-    if (this.#isPaused || this.#waiting.size === 0) return;
-    this.#isPaused = true;
-    this.#options.timers.after(pauseMs, () => {
-      this.#isPaused = false;
-      for (const partition of this.#waiting) {
-        this.#waiting.delete(partition);
-        this.#visit(partition);
-        break;
-      }
-      this.#goOn();
-    });
+  #due(partition: PartitionId): void {
+    if (this.#passes.has(partition)) this.#lookAt(partition, 0);
+    else this.#scan.add(partition);
   }
 
   /** Begins a pass, or goes on with it. */
   #visit(partition: PartitionId): void {
-    const { partitions, clusterNow } = this.#options;
+    const { partitions, clusterNow } = this.#runtime;
     const replica = partitions.replica(partition);
     if (replica === undefined || !partitions.isPrimary(partition)) return;
     let pass = this.#passes.get(partition);
@@ -136,7 +104,7 @@ export class ExpirySweep {
       pass = { entities: replica.awakeEntities()[Symbol.iterator](), openCount: 0 };
       this.#passes.set(partition, pass);
       // Whatever comes later is noted anew.
-      this.#dueAt[partition] = Infinity;
+      this.#cancelLook(partition);
     }
     const now = clusterNow();
     const due = this.#takeDue(partition, pass, now);
@@ -161,18 +129,19 @@ export class ExpirySweep {
   #nextStepAt(partition: PartitionId, entity: Entity): number {
     const { expireAt = Infinity, lapsedAt } = entity;
     if (expireAt === Infinity) return Infinity;
-    const { registry, isTight } = this.#options;
+    const { registry, memory } = this.#runtime;
     if (lapsedAt > 0) {
-      const keptMs = isTight(partition) ? 0 : this.#keptMs;
+      const keptMs = memory.isTight(partition) ? 0 : this.#keptMs;
       return Math.max(expireAt, hybridTimeToMs(lapsedAt) + keptMs);
     }
     const { functionName } = splitEntityName(entity.name);
-    const isOurs = registry.has(functionName) && !registry.hasOnExpire(functionName);
+    const isOurs =
+      registry.has(functionName) && !registry.hasOperation(functionName, expireOperation);
     return isOurs ? expireAt : Infinity;
   }
 
   #step(partition: PartitionId, entity: Entity, now: number): void {
-    const { turns, addresses } = this.#options;
+    const { turns, addresses } = this.#runtime;
     const { lapsedAt } = entity;
     const end = entity.expiryTimer("");
     // A call may have begun it anew by then.
@@ -191,8 +160,6 @@ export class ExpirySweep {
     // What fails is tried again in the next pass.
     if (outcome.type !== "ok") this.#lookAt(partition, 0);
     pass.openCount -= 1;
-    if (pass.openCount > 0) return;
-    this.#waiting.add(partition);
-    this.#goOn();
+    if (pass.openCount === 0) this.#scan.add(partition);
   }
 }

@@ -5,48 +5,33 @@
  */
 import { quote } from "../../definition/checks/known-names.ts";
 import { LatticeError } from "../../model/error.ts";
+import { draftOperation, type TurnOperation } from "../../runtime/operations.ts";
+import { sendIdText } from "../../runtime/outbox/outbox-caller.ts";
+import type { TurnServices } from "../../runtime/turns/turn-services.ts";
 import type { Draft } from "../../state/draft.ts";
 import type { SendId } from "../../state/envelope/send.ts";
-import { internalOperation } from "../../runtime/registry/internal-operation.ts";
-import type { RegisteredOperation, Registry } from "../../runtime/registry/registry.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import { turnError } from "../../runtime/turns/turn-failures.ts";
-import type { TurnRequest } from "../../runtime/turns/turn-request.ts";
-import type { ValueCodec } from "../../runtime/turns/turn-services.ts";
 
 /** Removes it from the failed calls and sends it again, in one commit. */
 export const redeliverOperation = "(redeliver)";
 /** Removes it from the failed calls. */
 export const discardOperation = "(discard)";
 
-/** How users name a sent call; its input to these operations. */
-export function sendIdText({ writer, number }: SendId): string {
-  return `${writer.toString(36)}-${number.toString(36)}`;
-}
-
-/** The operation of a request that names one of these; others are the functions' own. */
+/** Changes the failed send that its input names. */
 export function failedSendOperation(
-  registry: Registry,
-  values: ValueCodec,
-  { address, operation }: TurnRequest,
-): RegisteredOperation | undefined {
-  const isRedelivery = operation === redeliverOperation;
-  if (!isRedelivery && operation !== discardOperation) return undefined;
-  const change = (draft: Draft, turn: Turn): void => {
-    const id = failedSend(draft, turn, values.decode(turn.request.input));
-    if (isRedelivery) draft.resendFailed(id);
-    else draft.discardFailed(id);
-  };
-  const run = (draft: Draft, turn: Turn): void => {
+  { registry, values }: TurnServices,
+  change: (draft: Draft, id: SendId) => void,
+): TurnOperation {
+  return draftOperation(registry, (draft, turn) => {
     // Its refusals depend on the state it sees, as with a handler.
     turn.hasRun = true;
     try {
-      change(draft, turn);
+      change(draft, failedSend(draft, turn, values.decode(turn.request.input)));
     } catch (error) {
       throw error instanceof LatticeError ? turn.refuse(error) : error;
     }
-  };
-  return internalOperation(registry, address.functionName, run, operation);
+  });
 }
 
 function failedSend({ outbox }: Draft, turn: Turn, id: unknown): SendId {

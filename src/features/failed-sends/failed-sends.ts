@@ -2,10 +2,10 @@
 import { decodeValue } from "../../codec/value-bytes.ts";
 import { quote } from "../../definition/checks/known-names.ts";
 import { checkOptions, hidden, integer } from "../../definition/checks/options.ts";
-import { sendIdText } from "./failed-send-operations.ts";
 import { errorCodes, LatticeError } from "../../model/error.ts";
 import { entityName, splitEntityName, type EntityName } from "../../model/ids.ts";
 import { hybridTimeToMs } from "../../model/time.ts";
+import { sendIdText } from "../../runtime/outbox/outbox-caller.ts";
 import type { Entity } from "../../state/entity.ts";
 import type { FailedSend as KeptSend } from "../../state/envelope/failed-sends.ts";
 import type { FailedSend, FailedSendFilter } from "./failed-send.ts";

@@ -6,9 +6,9 @@
  * fewer than it has, and once all owners have room again slowly more. Each new one then takes the
  * place of the oldest, so that a full cache does not wait for the next shortage.
  */
+import type { Runtime } from "../../runtime/feature.ts";
 import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
 import type { Registry } from "../../runtime/registry/registry.ts";
-import type { Turns } from "../../runtime/turns/turns.ts";
 import {
   nodeOf,
   splitEntityName,
@@ -17,9 +17,6 @@ import {
   type PartitionId,
 } from "../../model/ids.ts";
 import type { Draft } from "../../state/draft.ts";
-import type { Addresses } from "../../runtime/calls/addresses.ts";
-import type { Partitions } from "../../runtime/partitions/partitions.ts";
-import type { RoomMaker } from "../../runtime/partitions/memory-watch.ts";
 
 /** How much of its memory a node should use once caches have made room. */
 const targetShare = 0.6;
@@ -27,15 +24,6 @@ const targetShare = 0.6;
 const growth = 1.05;
 /** Fewer names are not worth looking through. */
 const tidyMin = 64;
-
-export interface CachesOptions {
-  readonly registry: Pick<Registry, "isCache" | "hasCaches">;
-  readonly turns: () => Pick<Turns, "runInternal">;
-  readonly addresses: Pick<Addresses, "ofName">;
-  readonly partitions: Pick<Partitions, "replica" | "isPrimary" | "held">;
-  /** Whether an owner of the partition wants room. */
-  readonly isTight: (partition: PartitionId) => boolean;
-}
 
 /** The cached entities of a partition that this node leads. */
 interface Cache {
@@ -47,13 +35,13 @@ interface Cache {
   tidyAt: number;
 }
 
-export class Caches implements RoomMaker {
-  readonly #options: CachesOptions;
+export class Caches {
+  readonly #runtime: Runtime;
   readonly #caches = new Map<PartitionId, Cache>();
   #evictedCount = 0;
 
-  constructor(options: CachesOptions) {
-    this.#options = options;
+  constructor(runtime: Runtime) {
+    this.#runtime = runtime;
   }
 
   /** Entities that had to go. */
@@ -63,7 +51,7 @@ export class Caches implements RoomMaker {
 
   /** A call of a cached entity that this node leads has run. */
   used({ partition, name }: EntityAddress): void {
-    const entity = this.#options.partitions.replica(partition)?.tip(name, false);
+    const entity = this.#runtime.partitions.replica(partition)?.tip(name, false);
     if (entity === undefined || entity.stateBytes === 0) return;
     let cache = this.#caches.get(partition);
     if (cache === undefined) {
@@ -81,8 +69,8 @@ export class Caches implements RoomMaker {
   }
 
   makeRoom(node: NodeId, share: number): void {
-    const { registry, partitions } = this.#options;
-    if (!registry.hasCaches) return;
+    const { registry, partitions } = this.#runtime;
+    if (!registry.names.some((name) => isCache(registry, name))) return;
     for (const [partition, { owners }] of partitions.held()) {
       const isOwner = owners?.processes.some((process) => nodeOf(process) === node) === true;
       if (!isOwner || !partitions.isPrimary(partition)) continue;
@@ -94,17 +82,17 @@ export class Caches implements RoomMaker {
 
   hasRoom(): void {
     for (const [partition, cache] of this.#caches) {
-      if (!this.#options.isTight(partition)) cache.most = Math.ceil(cache.most * growth) + 1;
+      if (!this.#runtime.memory.isTight(partition)) cache.most = Math.ceil(cache.most * growth) + 1;
     }
   }
 
   /** With what was last called before this node led the partition: that goes first. */
   #whole(partition: PartitionId): Cache {
-    const { registry, partitions } = this.#options;
+    const { registry, partitions } = this.#runtime;
     const known = this.#caches.get(partition)?.names ?? new Set();
     const all = [...(partitions.replica(partition)?.entityNames() ?? [])];
     const older = all.filter(
-      (name) => !known.has(name) && registry.isCache(splitEntityName(name).functionName),
+      (name) => !known.has(name) && isCache(registry, splitEntityName(name).functionName),
     );
     const cache = { names: new Set([...older, ...known]), most: Infinity, tidyAt: 0 };
     this.#caches.set(partition, cache);
@@ -114,7 +102,7 @@ export class Caches implements RoomMaker {
 
   /** Forgets those that have expired or were deleted. */
   #tidy(partition: PartitionId, cache: Cache): void {
-    const replica = this.#options.partitions.replica(partition);
+    const replica = this.#runtime.partitions.replica(partition);
     for (const name of cache.names) {
       if (replica?.stateBytes(name) === 0) cache.names.delete(name);
     }
@@ -123,14 +111,18 @@ export class Caches implements RoomMaker {
 
   #trim({ names, most }: Cache): void {
     if (names.size <= most) return;
-    const { turns, addresses } = this.#options;
+    const { turns, addresses } = this.#runtime;
     for (const name of names) {
       if (names.size <= most) return;
       names.delete(name);
       this.#evictedCount += 1;
-      turns().runInternal(addresses.ofName(name), evict, ignore);
+      turns.runInternal(addresses.ofName(name), evict, ignore);
     }
   }
+}
+
+function isCache(registry: Registry, functionName: string): boolean {
+  return registry.has(functionName) && registry.find(functionName).settings.cache;
 }
 
 function evict(draft: Draft): void {

@@ -19,7 +19,7 @@ import type { Entity } from "../../state/entity.ts";
 import { describedTag, fieldKey, tagOf } from "../../state/crdt/field-tag.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 
-type Migrated = Pick<RegisteredFunction, "shape" | "code" | "migrate">;
+type Migrated = Pick<RegisteredFunction, "shape" | "code" | "definition">;
 
 /** Relative difference of two sums that are the same but for rounding. */
 const roundingMax = 1e-9;
@@ -29,7 +29,8 @@ const roundingMax = 1e-9;
  * @param entity that the draft was made of
  * @throws whatever `migrate` throws; DataError for a change that would lose something
  */
-export function migrate(draft: Draft, entity: Entity, { shape, migrate: run }: Migrated): void {
+export function migrate(draft: Draft, entity: Entity, { shape, definition }: Migrated): void {
+  const { migrate: run } = definition;
   const from = draft.outdatedSince;
   if (from === undefined || run === undefined) return;
   checkKinds(entity, shape);

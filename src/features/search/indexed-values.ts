@@ -11,12 +11,17 @@ import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 /** Sums of any number of these stay finite. */
 const numberMax = 1e290;
 
+export function indexNamesOf({ definition: { index = {} } }: RegisteredFunction): string[] {
+  return Object.keys(index);
+}
+
 /** @throws what one of its functions or `migrate` throws; DataError for what no index can hold */
 export function indexedValues(
   entity: Entity,
   registered: RegisteredFunction,
 ): Readonly<Record<string, IndexValue>> {
-  const { shape, code, index } = registered;
+  const { shape, code, definition } = registered;
+  const { index = {} } = definition;
   const draft = new Draft({ entity, shape, writer: 0, hybridTime: entity.hybridTime, code });
   migrate(draft, entity, registered);
   const values: Record<string, IndexValue> = {};

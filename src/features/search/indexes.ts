@@ -3,13 +3,15 @@
  * declares one, and for a while the keys of those that were listed. Indexes are built and brought up to
  * date in slices, between which calls run.
  */
-import type { IndexStats } from "../../runtime/metering/function-stats.ts";
-import type { RegisteredFunction, Registry } from "../../runtime/registry/registry.ts";
+import type { Runtime } from "../../runtime/feature.ts";
+import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
+import { PacedScan, type Pace } from "../../runtime/scheduler/paced-scan.ts";
 import { logThrown } from "../../runtime/turns/turn-failures.ts";
 import type { EntityName, PartitionId } from "../../model/ids.ts";
 import { randomBelow } from "../../model/random.ts";
-import type { Platform, Timers } from "../../platform/platform.ts";
 import type { Replica } from "../../replication/replica.ts";
+import type { IndexStats } from "./index-stats.ts";
+import { indexNamesOf } from "./indexed-values.ts";
 import { pageLimit, type Part } from "./query/answer.ts";
 import { ChangeLog } from "./query/change-log.ts";
 import type { ValueType } from "./query/expected-types.ts";
@@ -17,27 +19,14 @@ import { KeyList } from "./query/key-list.ts";
 import { shareOf } from "./query/page.ts";
 import type { Query } from "./query/query.ts";
 import type { Entity } from "../../state/entity.ts";
-import type { Partitions } from "../../runtime/partitions/partitions.ts";
 import { PartitionIndex, type IndexEvents } from "./partition-index.ts";
 
-/** Changes are gathered so long, unless a search comes. */
-const gatherMs = 50;
-/** Keys in one slice. */
-const sliceCount = 512;
+/** In keys. Changes are gathered before the first slice, unless a search comes. */
+const pace: Pace = { sliceSize: 512, pauseMs: 0, firstPauseMs: 50 };
 /** Each change of a listed function costs a lookup; after this a list is made anew if it is wanted. */
 const listKeptMs = 60_000;
 /** An index that fails for one key mostly does for many. */
 const failureLogMs = 10_000;
-
-export interface IndexesOptions {
-  readonly platform: Pick<Platform, "clock" | "logger" | "random">;
-  /** Closed when the node stops. */
-  readonly timers: Pick<Timers, "after">;
-  readonly registry: Registry;
-  readonly partitions: Pick<Partitions, "replica" | "isPrimary">;
-  readonly partitionCount: number;
-  readonly clusterNow: () => number;
-}
 
 /** Of one function, by partition. */
 interface Indexed {
@@ -49,24 +38,24 @@ interface Indexed {
 }
 
 export class Indexes {
-  readonly #options: IndexesOptions;
+  readonly #runtime: Runtime;
   readonly #indexed = new Map<string, Indexed>();
   readonly #lists = new Map<string, Map<PartitionId, KeyList>>();
-  readonly #due = new Set<PartitionIndex>();
-  #isArmed = false;
+  readonly #due: PacedScan<PartitionIndex>;
 
-  constructor(options: IndexesOptions) {
-    this.#options = options;
+  constructor(runtime: Runtime) {
+    this.#runtime = runtime;
+    this.#due = new PacedScan(runtime.scheduler, pace, this.#update);
     this.rebuild();
   }
 
   /** The definitions have changed, or the time by which keys expire. */
   rebuild(): void {
-    const { registry, partitionCount } = this.#options;
+    const { registry, routes } = this.#runtime;
     this.#indexed.clear();
     this.#due.clear();
     for (const registered of registry.names.map((name) => registry.find(name))) {
-      if (Object.keys(registered.index).length === 0) continue;
+      if (indexNamesOf(registered).length === 0) continue;
       const indexed = {
         registered,
         partitions: new Map(),
@@ -75,12 +64,12 @@ export class Indexes {
       };
       this.#indexed.set(registered.name, indexed);
     }
-    for (let partition = 0; partition < partitionCount; partition++) this.reset(partition);
+    for (let partition = 0; partition < routes.partitionCount; partition++) this.reset(partition);
   }
 
   /** This node has begun or stopped to lead the partition, or its copy was replaced. */
   reset(partition: PartitionId): void {
-    const { partitions } = this.#options;
+    const { partitions } = this.#runtime;
     for (const lists of this.#lists.values()) lists.delete(partition);
     for (const indexed of this.#indexed.values()) {
       const before = indexed.partitions.get(partition);
@@ -91,7 +80,7 @@ export class Indexes {
       const replica = partitions.replica(partition)!;
       const index = new PartitionIndex(indexed.registered, replica, this.#eventsOf(indexed));
       indexed.partitions.set(partition, index);
-      this.#updateSoon(index);
+      this.#due.add(index);
     }
   }
 
@@ -103,7 +92,7 @@ export class Indexes {
     const index = this.#indexed.get(functionName)?.partitions.get(partition);
     if (index === undefined) return;
     index.changed(name);
-    this.#updateSoon(index);
+    this.#due.add(index);
   }
 
   /**
@@ -117,10 +106,10 @@ export class Indexes {
     query: Query,
     now: number,
   ): Part | "building" | undefined {
-    const { partitions, partitionCount } = this.#options;
+    const { partitions, routes } = this.#runtime;
     const replica = partitions.replica(partition);
     if (replica?.showsAll !== true) return undefined;
-    const most = query.type === "total" ? 0 : shareOf(pageLimit(query), partitionCount);
+    const most = query.type === "total" ? 0 : shareOf(pageLimit(query), routes.partitionCount);
     if (query.type === "keys") {
       const list = this.#listOf(registered.name, partition, replica);
       return list.page(query, most, now);
@@ -144,9 +133,9 @@ export class Indexes {
   changesOf(functionName: string): ChangeLog | undefined {
     const indexed = this.#indexed.get(functionName);
     if (indexed === undefined) return undefined;
-    const now = this.#options.clusterNow();
+    const now = this.#runtime.clusterNow();
     for (const index of indexed.partitions.values()) if (index.isBuilt) index.update(now);
-    return (indexed.log ??= new ChangeLog(randomBelow(this.#options.platform.random, 2 ** 52)));
+    return (indexed.log ??= new ChangeLog(randomBelow(this.#runtime.platform.random, 2 ** 52)));
   }
 
   statsOf(functionName: string): IndexStats | undefined {
@@ -174,7 +163,7 @@ export class Indexes {
     let lists = this.#lists.get(functionName);
     if (lists === undefined) {
       this.#lists.set(functionName, (lists = new Map<PartitionId, KeyList>()));
-      this.#options.timers.after(listKeptMs, () => this.#lists.delete(functionName));
+      this.#runtime.scheduler.after(listKeptMs, () => this.#lists.delete(functionName));
     }
     const list =
       lists.get(partition) ??
@@ -184,7 +173,7 @@ export class Indexes {
   }
 
   #eventsOf(indexed: Indexed): IndexEvents {
-    const { clock, logger } = this.#options.platform;
+    const { clock, logger } = this.#runtime.platform;
     return {
       changed: (rows) => indexed.log?.add(rows),
       failed: (name, error) => {
@@ -195,28 +184,15 @@ export class Indexes {
     };
   }
 
-  #updateSoon(index: PartitionIndex): void {
-    this.#due.add(index);
-    if (this.#isArmed) return;
-    this.#isArmed = true;
-    this.#options.timers.after(gatherMs, this.#updateSome);
-  }
-
-  readonly #updateSome = (): void => {
-    let left = sliceCount;
-    for (const index of this.#due) {
-      left -= index.update(this.#options.clusterNow(), left);
-      this.#due.delete(index);
-      // Behind the others: a busy partition must not keep them from being built.
-      if (!index.isCurrent) this.#due.add(index);
-      if (left === 0) break;
-    }
-    this.#isArmed = this.#due.size > 0;
-    if (this.#isArmed) this.#options.timers.after(0, this.#updateSome);
+  readonly #update = (index: PartitionIndex, most: number): number => {
+    const count = index.update(this.#runtime.clusterNow(), most);
+    // Behind the others: a busy partition must not keep them from being built.
+    if (!index.isCurrent) this.#due.add(index);
+    return count;
   };
 }
 
 function visibleUntil(replica: Replica<Entity>, name: EntityName): number {
-  // What rests does not expire.
+  // What is packed does not expire.
   return replica.stateBytes(name) === 0 ? 0 : (replica.awakeEntity(name)?.expireAt ?? Infinity);
 }

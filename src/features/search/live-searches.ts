@@ -1,10 +1,11 @@
 /**
- * Watched searches. They are watched queries to the `live` room; this runs them, and asks all nodes a
+ * Watched searches. They are watched queries to the feature `watch`; this runs them, and asks all nodes a
  * few times a second which of them their changes concern.
  */
 import { decodeValue } from "../../codec/value-bytes.ts";
 import type { SearchInput } from "../../definition/search.ts";
-import type { Registry } from "../../runtime/registry/registry.ts";
+import type { Runtime } from "../../runtime/feature.ts";
+import type { NodeRequest } from "../../runtime/operations.ts";
 import type { Selection } from "../watch/subscriptions/selection.ts";
 import type { QueryOutcome } from "../watch/subscriptions/watchers.ts";
 import { LatticeError } from "../../model/error.ts";
@@ -12,27 +13,14 @@ import { splitEntityName, type EntityName, type NodeId } from "../../model/ids.t
 import { limits } from "../../model/limits.ts";
 import { searchOperation } from "../../model/readings.ts";
 import type { Value } from "../../model/value.ts";
-import type { Timers } from "../../platform/platform.ts";
 import type { Page } from "./query/page.ts";
 import type { Row } from "./query/query.ts";
-import type { NodeRequest, NodeRequests } from "../../runtime/calls/node-requests.ts";
 import type { Indexes } from "./indexes.ts";
 import { queryOf } from "./query-of.ts";
 
-const changesOperation = "(changes)";
+export const changesOperation = "(changes)";
 const pollMs = 200;
 const pollTimeoutMs = 1_000;
-
-export interface LiveSearchesOptions {
-  readonly self: NodeId;
-  /** Closed when the node stops. */
-  readonly timers: Pick<Timers, "after">;
-  readonly registry: Registry;
-  readonly requests: NodeRequests;
-  readonly indexes: Indexes;
-  /** What is watched under this name has to run again. */
-  readonly changed: (name: EntityName) => void;
-}
 
 /** Of one function. */
 interface Watched {
@@ -53,12 +41,16 @@ interface Changes {
 }
 
 export class LiveSearches {
-  readonly #options: LiveSearchesOptions;
+  readonly #runtime: Runtime;
+  readonly #indexes: Indexes;
+  readonly #changed: (name: EntityName) => void;
   readonly #watched = new Map<string, Watched>();
 
-  constructor(options: LiveSearchesOptions) {
-    this.#options = options;
-    options.requests.respondTo(changesOperation, (request) => this.#changes(request));
+  /** @param changed told that what is watched under a name has to run again */
+  constructor(runtime: Runtime, indexes: Indexes, changed: (name: EntityName) => void) {
+    this.#runtime = runtime;
+    this.#indexes = indexes;
+    this.#changed = changed;
   }
 
   /** @param selection of a search that has been checked */
@@ -67,7 +59,7 @@ export class LiveSearches {
     const search = decodeValue(selection.target.input) as unknown as SearchInput;
     this.#watchedOf(functionName).searches.set(selection, search);
     const ask = (input: SearchInput): Promise<unknown> =>
-      this.#options.requests.ask(this.#options.self, {
+      this.#runtime.requests.ask(this.#runtime.self, {
         ...{ operation: searchOperation, functionName, input, timeoutMs: limits.deadlineMsDefault },
         isWanted: () => selection.watchers.size > 0,
       });
@@ -90,7 +82,7 @@ export class LiveSearches {
   }
 
   #pollLater(functionName: string, watched: Watched): void {
-    this.#options.timers.after(pollMs, () => void this.#poll(functionName, watched));
+    this.#runtime.scheduler.after(pollMs, () => void this.#poll(functionName, watched));
   }
 
   async #poll(functionName: string, watched: Watched): Promise<void> {
@@ -100,7 +92,7 @@ export class LiveSearches {
       const isOver = selection.watchers.size === 0;
       if (isOver) searches.delete(selection);
       // One that is over lingers, and must not be shown to the next watcher as it is.
-      if (isOver || !untouched.has(selection)) this.#options.changed(selection.target.entity);
+      if (isOver || !untouched.has(selection)) this.#changed(selection.target.entity);
     }
     if (searches.size === 0) this.#watched.delete(functionName);
     else this.#pollLater(functionName, watched);
@@ -108,7 +100,7 @@ export class LiveSearches {
 
   /** Those of which every node says that nothing has changed for them. */
   async #untouched(functionName: string, watched: Watched): Promise<ReadonlySet<Selection>> {
-    const { requests, self } = this.#options;
+    const { requests, self } = this.#runtime;
     const [selections, searches] = [[...watched.searches.keys()], [...watched.searches.values()]];
     const before = watched.positions;
     const positions = new Map<NodeId, number>();
@@ -129,11 +121,12 @@ export class LiveSearches {
     return new Set(selections.filter((_, at) => answers.every((touched) => touched[at] === false)));
   }
 
-  #changes({ functionName, input }: NodeRequest): Changes {
-    const { registry, indexes } = this.#options;
+  /** Answers another node which of its searches the changes here concern. */
+  changes({ functionName, input }: NodeRequest): Changes {
+    const { registry } = this.#runtime;
     const { since, searches } = input as ChangesInput;
     const queries = searches.map((search) => queryOf(registry.find(functionName), search));
-    const log = indexes.changesOf(functionName);
+    const log = this.#indexes.changesOf(functionName);
     return { position: log?.position ?? -1, touched: log?.touches(since, queries) ?? [] };
   }
 }

@@ -1,5 +1,5 @@
 /** Keeps the index of one function in one partition in step with the committed state there. */
-import { indexedValues } from "./indexed-values.ts";
+import { indexedValues, indexNamesOf } from "./indexed-values.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import type { EntityName } from "../../model/ids.ts";
 import type { Replica } from "../../replication/replica.ts";
@@ -28,7 +28,7 @@ export class PartitionIndex {
   #nextExpiryAt = Infinity;
 
   constructor(registered: RegisteredFunction, replica: Replica<Entity>, events: IndexEvents) {
-    this.table = new IndexTable(Object.keys(registered.index));
+    this.table = new IndexTable(indexNamesOf(registered));
     this.#function = registered;
     this.#replica = replica;
     this.#events = events;
@@ -90,8 +90,8 @@ export class PartitionIndex {
 
   #valuesOf(name: EntityName, now: number): Row["values"] | undefined {
     const entity = this.#replica.glance(name);
-    const expireAt = entity?.expireAt ?? Infinity;
-    if (entity === undefined || entity.stateBytes === 0 || expireAt <= now) return undefined;
+    if (entity === undefined || entity.stateBytes === 0 || entity.hasExpired(now)) return undefined;
+    const { expireAt = Infinity } = entity;
     if (expireAt < Infinity) this.#expiring.set(name, expireAt);
     this.#nextExpiryAt = Math.min(this.#nextExpiryAt, expireAt);
     return indexedValues(entity, this.#function);

@@ -3,20 +3,17 @@
  * or is not ready, and merges. Each partition counts once, whoever answers for it.
  */
 import type { IndexValue, Total } from "../../definition/search.ts";
-import type { Registry } from "../../runtime/registry/registry.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { NodeId, PartitionId } from "../../model/ids.ts";
-import { searchOperation } from "../../model/readings.ts";
-import type { Clock, Timers } from "../../platform/platform.ts";
+import type { Runtime } from "../../runtime/feature.ts";
+import type { NodeRequest } from "../../runtime/operations.ts";
 import { answerTo, TotalMerger, type Answer, type Part } from "./query/answer.ts";
 import { checkTypes, heldType, type ValueType } from "./query/expected-types.ts";
 import { expectedTypesOf, type Query } from "./query/query.ts";
-import type { NodeRequest, NodeRequests } from "../../runtime/calls/node-requests.ts";
-import type { Routes } from "../../runtime/cluster/routes.ts";
 import type { Indexes } from "./indexes.ts";
 import { queryOf } from "./query-of.ts";
 
-const scanOperation = "(scan)";
+export const scanOperation = "(scan)";
 /** Calls have their turn after so long. */
 const sliceMs = 8;
 const againMs = 100;
@@ -26,18 +23,6 @@ const patienceMs = 2_000;
 const timeShare = 0.5;
 const retryAfterMs = 500;
 const partitionsNamedMax = 8;
-
-export interface SearchesOptions {
-  readonly clock: Clock;
-  readonly afterPoll: Timers["afterPoll"];
-  /** Closed when the node stops. */
-  readonly timers: Pick<Timers, "after">;
-  readonly registry: Registry;
-  readonly routes: Pick<Routes, "primaryOf" | "partitionCount">;
-  readonly requests: NodeRequests;
-  readonly indexes: Indexes;
-  readonly clusterNow: () => number;
-}
 
 interface Scan {
   readonly search: unknown;
@@ -65,16 +50,16 @@ interface Gathering {
 }
 
 export class Searches {
-  readonly #options: SearchesOptions;
+  readonly #runtime: Runtime;
+  readonly #indexes: Indexes;
 
-  constructor(options: SearchesOptions) {
-    this.#options = options;
-    options.requests.respondTo(searchOperation, (request) => this.#search(request));
-    options.requests.respondTo(scanOperation, (request) => this.#scan(request));
+  constructor(runtime: Runtime, indexes: Indexes) {
+    this.#runtime = runtime;
+    this.#indexes = indexes;
   }
 
-  async #search(request: NodeRequest): Promise<Part | Total<IndexValue>> {
-    const { registry, clusterNow } = this.#options;
+  async search(request: NodeRequest): Promise<Part | Total<IndexValue>> {
+    const { registry, clusterNow } = this.#runtime;
     const query = queryOf(registry.find(request.functionName), request.input);
     if (query.type !== "total") {
       const gathering = await this.#gather(request, answerTo(query), false);
@@ -91,7 +76,8 @@ export class Searches {
   }
 
   async #gather(request: NodeRequest, answer: Answer, isPartial: boolean): Promise<Gathering> {
-    const { clock, routes } = this.#options;
+    const { platform, routes } = this.#runtime;
+    const { clock } = platform;
     const waitMs = Math.min(patienceMs, request.timeoutMs * timeShare);
     const until = clock.now() + waitMs;
     const missing = Array.from({ length: routes.partitionCount }, (_, partition) => partition);
@@ -110,7 +96,7 @@ export class Searches {
   async #round(gathering: Gathering, timeoutMs: number): Promise<void> {
     const byNode = new Map<NodeId, PartitionId[]>();
     for (const partition of gathering.missing) {
-      const node = this.#options.routes.primaryOf(partition);
+      const node = this.#runtime.routes.primaryOf(partition);
       const partitions = byNode.get(node);
       if (partitions === undefined) byNode.set(node, [partition]);
       else partitions.push(partition);
@@ -127,7 +113,7 @@ export class Searches {
     partitions: readonly PartitionId[],
     timeoutMs: number,
   ): Promise<readonly PartitionId[]> {
-    const { requests, routes } = this.#options;
+    const { requests, routes } = this.#runtime;
     const { request, answer, versions } = gathering;
     if (node === "") return partitions;
     const input: Scan = { search: request.input, partitions };
@@ -149,8 +135,10 @@ export class Searches {
     }
   }
 
-  async #scan({ functionName, input, isWanted }: NodeRequest): Promise<Scanned> {
-    const { registry, indexes, clock, clusterNow, afterPoll } = this.#options;
+  /** This node's part of a search. */
+  async scan({ functionName, input, isWanted }: NodeRequest): Promise<Scanned> {
+    const { registry, platform, clusterNow } = this.#runtime;
+    const { clock, timers } = platform;
     const { search, partitions } = input as Scan;
     const registered = registry.find(functionName);
     const query = queryOf(registered, search);
@@ -162,23 +150,23 @@ export class Searches {
     let sliceEndsAt = -Infinity;
     for (const partition of partitions) {
       if (clock.now() >= sliceEndsAt) {
-        await new Promise<void>((resolve) => afterPoll(resolve));
+        await new Promise<void>((resolve) => timers.afterPoll(resolve));
         if (!isWanted()) throw new LatticeError("cancelled", "nobody waits for this search");
         sliceEndsAt = clock.now() + sliceMs;
       }
-      const part = indexes.read(registered, partition, query, now);
+      const part = this.#indexes.read(registered, partition, query, now);
       if (typeof part === "object") answer.add(part);
       else left.push(partition);
       isBuilding ||= part === "building";
     }
     const types = expectedTypesOf(query).map((expected) =>
-      heldType(expected, (name, type) => indexes.holds(registered, name, type)),
+      heldType(expected, (name, type) => this.#indexes.holds(registered, name, type)),
     );
     return { part: answer.result(), left, isBuilding, version: registered.settings.version, types };
   }
 
   #pause(delayMs: number): Promise<void> {
-    return new Promise((resolve) => void this.#options.timers.after(delayMs, resolve));
+    return new Promise((resolve) => void this.#runtime.scheduler.after(delayMs, resolve));
   }
 }
 

@@ -4,7 +4,7 @@
  * keys have come for a while.
  */
 import type { EntityName } from "../../model/ids.ts";
-import type { Platform, Timer } from "../../platform/platform.ts";
+import type { Platform } from "../../platform/platform.ts";
 
 /** An import that says nothing for so long is over, or was interrupted. */
 const importSilenceMs = 10_000;
@@ -14,7 +14,6 @@ export class HeldTimers {
   readonly #release: (name: EntityName) => void;
   #names = new Set<EntityName>();
   #lastAt = 0;
-  #timer: Timer | undefined;
 
   /** @param release called for each of them when it need wait no longer */
   constructor(platform: Pick<Platform, "clock" | "timers">, release: (name: EntityName) => void) {
@@ -32,12 +31,8 @@ export class HeldTimers {
     if (this.#names.size === 1) this.#lookAfter(importSilenceMs);
   }
 
-  stop(): void {
-    this.#timer?.cancel();
-  }
-
   #lookAfter(delayMs: number): void {
-    this.#timer = this.#platform.timers.after(delayMs, () => {
+    this.#platform.timers.after(delayMs, () => {
       const leftMs = this.#lastAt + importSilenceMs - this.#platform.clock.now();
       if (leftMs > 0) {
         this.#lookAfter(leftMs);

@@ -6,25 +6,15 @@
  * It counts rounds and not time, so a pause of this node makes no client leave.
  */
 import type { EntityName } from "../../model/ids.ts";
-import type { Timers } from "../../platform/platform.ts";
+import type { Runtime } from "../../runtime/feature.ts";
+import type { NodeRequest } from "../../runtime/operations.ts";
 import { isSameTimer, type EntityTimer } from "../../state/envelope/timers.ts";
-import type { NodeRequests } from "../../runtime/calls/node-requests.ts";
 
-export const leaseRoundMs = 1_000;
-const presentOperation = "(present)";
+const leaseRoundMs = 1_000;
+export const presentOperation = "(present)";
 
 /** The id of a client, and that of its principal. */
 type Holder = readonly [client: string, principal: string];
-
-export interface LeasesOptions {
-  /** Closed when the node stops. */
-  readonly timers: Pick<Timers, "after">;
-  readonly requests: NodeRequests;
-  /** Whether the client is connected to this node. */
-  readonly isHere: (...holder: Holder) => boolean;
-  /** A lease of this entity has run out. */
-  readonly lapsed: (name: EntityName) => void;
-}
 
 interface Lease {
   readonly timer: EntityTimer;
@@ -41,15 +31,15 @@ interface Leaseholds {
 }
 
 export class Leases {
-  readonly #options: LeasesOptions;
+  readonly #runtime: Runtime;
+  readonly #lapsed: (name: EntityName) => void;
   readonly #entities = new Map<EntityName, Leaseholds>();
   #isRunning = false;
 
-  constructor(options: LeasesOptions) {
-    this.#options = options;
-    options.requests.respondTo(presentOperation, ({ input }) =>
-      (input as readonly Holder[]).map((holder) => options.isHere(...holder)),
-    );
+  /** @param lapsed told when a lease of an entity has run out */
+  constructor(runtime: Runtime, lapsed: (name: EntityName) => void) {
+    this.#runtime = runtime;
+    this.#lapsed = lapsed;
   }
 
   /** Takes the committed timers of an entity, and returns those that no client holds back. */
@@ -78,7 +68,7 @@ export class Leases {
   #goOn(): void {
     if (this.#isRunning || this.#entities.size === 0) return;
     this.#isRunning = true;
-    this.#options.timers.after(leaseRoundMs, () => {
+    this.#runtime.scheduler.after(leaseRoundMs, () => {
       this.#isRunning = false;
       this.#goOn();
       void this.#round();
@@ -86,12 +76,11 @@ export class Leases {
   }
 
   async #round(): Promise<void> {
-    const { isHere, lapsed } = this.#options;
     const away: (readonly [EntityName, Lease])[] = [];
     for (const [name, { leases }] of this.#entities) {
       for (const lease of leases.values()) {
         if (hasLapsed(lease)) continue;
-        if (isHere(...holderOf(lease))) lease.missedCount = 0;
+        if (isHere(this.#runtime, holderOf(lease))) lease.missedCount = 0;
         else away.push([name, lease]);
       }
     }
@@ -106,12 +95,12 @@ export class Leases {
       const known = this.#entities.get(name);
       if (known === undefined) continue;
       known.free = undefined;
-      lapsed(name);
+      this.#lapsed(name);
     }
   }
 
   #askPeers(input: readonly Holder[]): Promise<(readonly boolean[])[]> {
-    const { requests } = this.#options;
+    const { requests } = this.#runtime;
     const request = {
       operation: presentOperation,
       functionName: "",
@@ -122,6 +111,15 @@ export class Leases {
       requests.ask<readonly boolean[]>(node, { ...request, isWanted: () => true }).catch(() => []);
     return Promise.all(requests.peers.map(ask));
   }
+}
+
+/** Answers another node which of these clients are connected to this one. */
+export function presentClients(runtime: Runtime): (request: NodeRequest) => readonly boolean[] {
+  return ({ input }) => (input as readonly Holder[]).map((holder) => isHere(runtime, holder));
+}
+
+function isHere({ caller, clients }: Runtime, [client, principal]: Holder): boolean {
+  return client === caller.id || clients.isConnected(client, principal, leaseRoundMs / 2);
 }
 
 function holderOf({ timer: { lease, principal = "" } }: Lease): Holder {

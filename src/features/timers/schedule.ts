@@ -1,4 +1,4 @@
-/** `ctx.schedule`, `ctx.whileConnected` and `ctx.timers`: the timers of the entity that a turn runs on. */
+/** The members of `ctx` for the timers of the entity that a turn runs on. */
 import { operationNotFound } from "../../definition/calling/handle.ts";
 import { checkTimerId, dueOf, graceOf } from "../../definition/timers.ts";
 import type { PresenceOptions, ScheduleOptions, TimerView } from "../../definition/timers.ts";
@@ -6,20 +6,47 @@ import { DataError } from "../../model/data-error.ts";
 import { LatticeError } from "../../model/error.ts";
 import { hybridTimeToMs } from "../../model/time.ts";
 import { checkOptionalValue } from "../../model/value-check.ts";
+import { unconnectedSuffix } from "../../runtime/calls/node-call-request.ts";
+import { active, checkEnd, writing } from "../../runtime/context/member-checks.ts";
+import type { ContextMember } from "../../runtime/context/turn-context.ts";
 import { callDigest } from "../../state/envelope/outcome.ts";
 import type { TimerSetting } from "../../state/envelope/timers.ts";
 import { timerInputBytesMax } from "../../state/envelope/timers.ts";
-import { clusterMs } from "../expiry/expiry.ts";
 import { isInternalName } from "../../runtime/registry/internal-name.ts";
 import { outboxSender } from "../../runtime/outbox/outbox-caller.ts";
 import { turnError } from "../../runtime/turns/turn-failures.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
-import type { TurnServices, ValueCodec } from "../../runtime/turns/turn-services.ts";
+import {
+  clusterMs,
+  type TurnServices,
+  type ValueCodec,
+} from "../../runtime/turns/turn-services.ts";
 
-/** Ends the caller id under which a node calls for those who name no client, as by HTTP. */
-export const unconnectedSuffix = ".http";
+export function timerMembers(services: TurnServices): Record<string, ContextMember> {
+  return {
+    schedule:
+      (turn) =>
+      (handler: unknown, when: ScheduleOptions, input: unknown, ...extra: unknown[]) => {
+        checkEnd("schedule", input, extra);
+        return schedule(writing(turn, "schedule"), services, { handler, when, input });
+      },
+    whileConnected:
+      (turn) =>
+      (handler: unknown, input: unknown, options?: PresenceOptions, ...extra: unknown[]) => {
+        checkEnd("whileConnected", options, extra);
+        const request = { handler, input, options };
+        return whileConnected(writing(turn, "whileConnected"), services, request);
+      },
+    cancelTimer: (turn) => (id: string) => {
+      const { draft } = writing(turn, "cancelTimer");
+      checkTimerId(id);
+      return draft!.timers.cancel(id);
+    },
+    timers: (turn) => () => timersOf(active(turn), services.values),
+  };
+}
 
-export interface ScheduleRequest {
+interface ScheduleRequest {
   /** Unchecked, like what follows. */
   readonly handler: unknown;
   readonly when: ScheduleOptions;
@@ -30,7 +57,7 @@ export interface ScheduleRequest {
  * Sets a timer as part of the turn, and returns its id.
  * @throws LatticeError `not_found`, `invalid_argument`, `too_large` or `overloaded`
  */
-export function schedule(turn: Turn, services: TurnServices, request: ScheduleRequest): string {
+function schedule(turn: Turn, services: TurnServices, request: ScheduleRequest): string {
   const { handler, when } = request;
   checkHandler(turn, handler);
   const { store, platform, values } = services;
@@ -44,7 +71,7 @@ export function schedule(turn: Turn, services: TurnServices, request: ScheduleRe
  * Sets a timer that is due at once, but has the lease of the calling client.
  * @throws LatticeError as `schedule` does, and `failed_precondition`
  */
-export function whileConnected(
+function whileConnected(
   turn: Turn,
   services: TurnServices,
   request: Omit<ScheduleRequest, "when"> & { readonly options: PresenceOptions | undefined },
@@ -93,7 +120,7 @@ function set(turn: Turn, setting: TimerSetting): string {
 }
 
 /** The timers as users see them, the next one first. */
-export function timersOf(turn: Turn, values: ValueCodec): readonly TimerView[] {
+function timersOf(turn: Turn, values: ValueCodec): readonly TimerView[] {
   return turn.draft!.timers.list().map((timer) => viewOf(timer, values));
 }
 

@@ -1,29 +1,29 @@
 /**
  * Serves watches: keeps their table, reads what they watch from the store, runs watched queries as
- * ordinary query turns, and once per tick sends each watcher what it lacks.
+ * ordinary query turns, and once per tick sends each watcher what it lacks. A client that reads too
+ * slowly skips intermediate values.
  */
 import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
 import { isSharedKind } from "../../model/documents.ts";
 import { limits } from "../../model/limits.ts";
-import type { HandleCallee } from "../../definition/calling/handle.ts";
 import type { Shape } from "../../definition/kinds.ts";
+import type { ConnectedClient } from "../../runtime/clients/connected-client.ts";
+import type { Runtime } from "../../runtime/feature.ts";
 import { plainBroughtUp } from "../migration/migration.ts";
-import type { RegisteredFunction, Registry } from "../../runtime/registry/registry.ts";
+import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import type { TurnOutcome } from "../../runtime/turns/ports.ts";
 import { logThrown } from "../../runtime/turns/turn-failures.ts";
 import { ownTurn, type SubmittedTurn } from "../../runtime/turns/turn-request.ts";
-import type { Turns } from "../../runtime/turns/turns.ts";
 import { textIntervalMs } from "./subscriptions/limits.ts";
 import type { Selection } from "./subscriptions/selection.ts";
 import { Watchers, type LiveEffect, type QueryOutcome } from "./subscriptions/watchers.ts";
 import type { LinkId } from "./subscriptions/watcher.ts";
 import { LatticeError } from "../../model/error.ts";
-import { entityName, type EntityName, type NodeId, type PartitionId } from "../../model/ids.ts";
+import { entityName, type EntityName, type PartitionId } from "../../model/ids.ts";
 import { checkKey } from "../../model/names.ts";
-import type { Principal } from "../../model/principal.ts";
-import { isReading, searchOperation } from "../../model/readings.ts";
+import { denial, isGranted, type Principal } from "../../model/principal.ts";
 import type { Value } from "../../model/value.ts";
-import type { Platform, Timer } from "../../platform/platform.ts";
+import type { Timer } from "../../platform/platform.ts";
 import { plainOf } from "../../state/plain.ts";
 import { Entity } from "../../state/entity.ts";
 import type {
@@ -33,11 +33,7 @@ import type {
   WatchMessage,
 } from "../../wire/messages.ts";
 import { ofNodes } from "../../runtime/clients/access.ts";
-import { checkReading } from "../../runtime/clients/reading-check.ts";
-import type { Addresses } from "../../runtime/calls/addresses.ts";
-import type { Defects } from "../../runtime/diagnostics/defects.ts";
 import { noBytes } from "../../runtime/calls/served-call.ts";
-import type { LiveSearches } from "../search/live-searches.ts";
 import { ForwardedWatches } from "./forwarded-watches.ts";
 import { WatchedExpiry } from "./watched-expiry.ts";
 import { watcherMetadata } from "./watcher-metadata.ts";
@@ -50,39 +46,17 @@ const messagesAtOnce = 128;
 /** For the same reason, so many watches are taken up in one go. */
 const arrivalsAtOnce = 64;
 
-/** What a watch may read. */
-export interface WatchSource {
-  isServing(partition: PartitionId): boolean;
-  /** The state that may be shown; `undefined` entity for one that does not exist yet. */
-  visible(
-    partition: PartitionId,
-    name: EntityName,
-  ): { readonly entity: Entity | undefined; readonly degraded: boolean };
-  primaryOf(partition: PartitionId): NodeId;
-}
+/** Answers a watched query in place of a turn. */
+export type QueryRunner = (selection: Selection) => Promise<QueryOutcome>;
 
-export interface WatchServerOptions {
-  readonly tag: string;
-  readonly platform: Platform;
-  readonly defects: Defects;
-  readonly addresses: Addresses;
-  readonly registry: Registry;
-  readonly turns: Turns;
-  readonly searches: Pick<LiveSearches, "run">;
-  readonly source: WatchSource;
-  /** The cluster's time in milliseconds. */
-  readonly clusterNow: () => number;
-  /** Follows what other nodes serve. */
-  readonly follow: HandleCallee["watch"];
-  /** Sends to the connection; false when it takes no more for now. */
-  send(link: LinkId, message: SnapshotMessage | ChangeMessage | WatchEndMessage): boolean;
-}
+type WatchNews = SnapshotMessage | ChangeMessage | WatchEndMessage;
 
 export class WatchServer {
-  readonly #options: WatchServerOptions;
+  readonly #runtime: Runtime;
   readonly #watchers: Watchers;
   readonly #forwarded: ForwardedWatches;
   readonly #expiry: WatchedExpiry;
+  readonly #runners = new Map<string, QueryRunner>();
   readonly #queries = new Map<Selection, SubmittedTurn>();
   /** Watches, and their ends, for which there was no time yet. */
   readonly #arrivals: (() => void)[] = [];
@@ -90,34 +64,31 @@ export class WatchServer {
   #timer: Timer | undefined;
   #timerAt = Infinity;
   #flushDue = false;
-  #stopped = false;
 
-  constructor(options: WatchServerOptions) {
-    this.#options = options;
-    this.#forwarded = new ForwardedWatches(options);
-    this.#expiry = new WatchedExpiry({
-      timers: options.platform.timers,
-      clusterNow: options.clusterNow,
-      changed: (name) => {
-        this.changed(name);
-      },
-    });
+  constructor(runtime: Runtime) {
+    this.#runtime = runtime;
+    const { boot, platform, follow, defects } = runtime;
+    const tag = `${boot.toString(36)}${platform.ids.unique().slice(0, 6)}`;
+    this.#forwarded = new ForwardedWatches({ tag, follow, send: this.#send });
+    this.#expiry = new WatchedExpiry(runtime, (name) => this.changed(name));
     this.#watchers = new Watchers({
-      tag: options.tag,
+      tag,
       encode: encodeValue,
       read: (name, field) => this.#read(name, field),
-      failed: (error) => {
-        options.defects.note(error);
-      },
+      failed: (error) => defects.note(error),
     });
+  }
+
+  /** Watches of this internal operation are answered by `run`, and again after `changed`. */
+  addRunner(operation: string, run: QueryRunner): void {
+    this.#runners.set(operation, run);
   }
 
   get count(): number {
     return this.#watchers.count + this.#forwarded.count;
   }
 
-  /** @param isStaying the client cannot go to other nodes */
-  watch(link: LinkId, message: WatchMessage, principal: Principal, isStaying = false): void {
+  watch({ link, principal, isStaying }: ConnectedClient, message: WatchMessage): void {
     this.#inTurn(() => {
       this.#begin(link, message, principal, isStaying);
     });
@@ -145,18 +116,17 @@ export class WatchServer {
       return;
     }
     this.#arrivals.push(take);
-    if (this.#arrivals.length === 1) this.#options.platform.timers.afterPoll(this.#takeUp);
+    if (this.#arrivals.length === 1) this.#runtime.scheduler.afterPoll(this.#takeUp);
   }
 
   readonly #takeUp = (): void => {
-    if (this.#stopped) return;
-    for (const take of this.#arrivals.splice(0, arrivalsAtOnce)) this.#options.defects.run(take);
+    for (const take of this.#arrivals.splice(0, arrivalsAtOnce)) this.#runtime.defects.run(take);
     this.#flushSoon();
-    if (this.#arrivals.length > 0) this.#options.platform.timers.afterPoll(this.#takeUp);
+    if (this.#arrivals.length > 0) this.#runtime.scheduler.afterPoll(this.#takeUp);
   };
 
   #begin(link: LinkId, message: WatchMessage, principal: Principal, isStaying: boolean): void {
-    const { addresses, source } = this.#options;
+    const { addresses, partitions, routes } = this.#runtime;
     const { id, functionName, key } = message;
     try {
       checkKey(key);
@@ -165,23 +135,23 @@ export class WatchServer {
     } catch (error) {
       if (!(error instanceof LatticeError)) throw error;
       const { code, message: why } = error;
-      this.#options.send(link, { type: "watch-end", id, code, message: why, primary: "" });
+      this.#send(link, { type: "watch-end", id, code, message: why, primary: "" });
       return;
     }
     this.#end(link, id);
     const who = (principal === ofNodes ? message.principal : principal.id) ?? "";
     const { partition } = addresses.of(functionName, key);
-    if (!source.isServing(partition) && isStaying && (message.query || message.field === "")) {
+    if (!partitions.isServing(partition) && isStaying && (message.query || message.field === "")) {
       this.#forwarded.watch(link, message, who);
       return;
     }
-    if (!source.isServing(partition)) {
-      this.#options.send(link, {
+    if (!partitions.isServing(partition)) {
+      this.#send(link, {
         type: "watch-end",
         id,
         code: "not_owner",
         message: `${functionName}/${key} is served elsewhere`,
-        primary: source.primaryOf(partition),
+        primary: routes.primaryOf(partition),
       });
       return;
     }
@@ -227,40 +197,44 @@ export class WatchServer {
       this.#watchers.end(partition, {
         code: "not_owner",
         message: "the partition is served elsewhere",
-        primary: this.#options.source.primaryOf(partition),
+        primary: this.#runtime.routes.primaryOf(partition),
       }),
     );
   }
 
-  /** The cluster's clock was set. */
-  clockSet(): void {
-    this.#expiry.clockSet();
-  }
-
-  stop(): void {
-    this.#stopped = true;
-    this.#expiry.stop();
-    this.#timer?.cancel();
-  }
+  /** False if the connection takes no more for now, or is gone. A value that is too large ends its watch. */
+  readonly #send = (link: LinkId, message: WatchNews): boolean => {
+    const { clients } = this.#runtime;
+    const error = clients.push(link, message);
+    if (error !== undefined) {
+      const { id } = message;
+      this.unwatch(link, id);
+      const end = { id, code: error.code, message: error.message, primary: "" };
+      clients.push(link, { type: "watch-end", ...end });
+    }
+    return clients.hasRoom(link);
+  };
 
   #checkAccess(message: WatchMessage, principal: Principal): void {
-    const { registry } = this.#options;
-    const { functionName, field, query } = message;
-    if (query && isReading(field))
-      checkReading(registry, principal, { ...message, operation: field });
-    else if (principal === ofNodes) return;
+    const { registry, operations } = this.#runtime;
+    const { functionName, key, field, query } = message;
+    if (query && operations.isForClients(field)) {
+      operations.authorize({ ...message, operation: field }, principal);
+    } else if (!isGranted(principal, "watch", functionName, key)) {
+      throw denial(principal, "watch", functionName, key);
+    } else if (principal === ofNodes) return;
     else if (query) registry.checkForClients(functionName, field);
     else registry.checkStateForClients(functionName);
   }
 
   #checkTarget({ functionName, field, query, input }: WatchMessage): void {
-    const { registry } = this.#options;
+    const { registry, operations } = this.#runtime;
     const { shape, isStateless } = registry.find(functionName);
     if (isStateless) {
       throw new LatticeError("invalid_argument", `${functionName} has no state to watch`);
     }
     if (query) {
-      if (!isReading(field) && !registry.operation(functionName, field).isQuery) {
+      if (!operations.isForClients(field) && !registry.operation(functionName, field).isQuery) {
         throw new LatticeError("invalid_argument", `${functionName}.${field} is not a query`);
       }
       if (input.length <= limits.watchInputBytesMax) return;
@@ -274,17 +248,17 @@ export class WatchServer {
 
   #minIntervalMs(functionName: string, { field, query }: WatchMessage): number {
     if (query) return 0;
-    const { shape } = this.#options.registry.find(functionName);
+    const { shape } = this.#runtime.registry.find(functionName);
     const kinds = field === "" ? Object.values(shape) : [shape[field]];
     return kinds.some((kind) => isSharedKind(kind?.kind ?? "")) ? textIntervalMs : 0;
   }
 
   #read(name: EntityName, field: string): { value: Value; degraded: boolean } {
-    const { registry, source, addresses } = this.#options;
+    const { registry, partitions, addresses } = this.#runtime;
     const { functionName, partition } = addresses.ofName(name);
     const registered = registry.find(functionName);
     const { shape } = registered;
-    const { entity, degraded } = source.visible(partition, name);
+    const { entity, degraded } = partitions.visible(partition, name);
     const shown = this.#expiry.show(entity) ?? Entity.create(name);
     const wanted: Shape = field === "" ? shape : { [field]: shape[field]! };
     const plain =
@@ -300,18 +274,18 @@ export class WatchServer {
     try {
       return plainBroughtUp(entity, registered);
     } catch (error) {
-      const { logger } = this.#options.platform;
+      const { logger } = this.#runtime.platform;
       logThrown(logger, `${entity.name} watch: migrate failed, so it shows older state`, error);
       return undefined;
     }
   }
 
   #flushSoon(): void {
-    if (this.#flushDue || this.#stopped) return;
+    if (this.#flushDue) return;
     this.#flushDue = true;
-    this.#options.platform.timers.defer(() => {
+    this.#runtime.scheduler.defer(() => {
       this.#flushDue = false;
-      if (!this.#stopped) this.#flush();
+      this.#flush();
     });
   }
 
@@ -323,7 +297,7 @@ export class WatchServer {
     this.#timer?.cancel();
     this.#timerAt = at;
     if (at === Infinity) return;
-    this.#timer = this.#options.platform.timers.after(Math.max(0, at - this.#now()), () => {
+    this.#timer = this.#runtime.scheduler.after(Math.max(0, at - this.#now()), () => {
       this.#timerAt = Infinity;
       this.#flush();
     });
@@ -331,7 +305,7 @@ export class WatchServer {
 
   #perform(effects: readonly LiveEffect[]): void {
     for (const effect of effects) {
-      this.#options.defects.run(() => {
+      this.#runtime.defects.run(() => {
         this.#performOne(effect);
       });
     }
@@ -340,23 +314,24 @@ export class WatchServer {
   #performOne(effect: LiveEffect): void {
     if (effect.type === "query") this.#runQuery(effect.selection);
     else if (effect.type === "cancel") this.#queries.get(effect.selection)?.cancel();
-    else if (!this.#options.send(effect.link, effect.message)) {
+    else if (!this.#send(effect.link, effect.message)) {
       this.#watchers.needsResync(effect.link);
     }
   }
 
   #runQuery(selection: Selection): void {
     const { entity, field, input, principal } = selection.target;
-    if (field === searchOperation) {
-      void this.#options.searches.run(selection).then((outcome) => {
-        this.#options.defects.run(() => this.#answered(selection, outcome));
+    const run = this.#runners.get(field);
+    if (run !== undefined) {
+      void run(selection).then((outcome) => {
+        this.#runtime.defects.run(() => this.#answered(selection, outcome));
       });
       return;
     }
     const now = this.#now();
     const metadata = watcherMetadata(principal ?? "");
-    const address = this.#options.addresses.ofName(entity);
-    this.#expiry.show(this.#options.source.visible(address.partition, entity).entity);
+    const address = this.#runtime.addresses.ofName(entity);
+    this.#expiry.show(this.#runtime.partitions.visible(address.partition, entity).entity);
     const query = ownTurn({
       metadata,
       address,
@@ -372,7 +347,7 @@ export class WatchServer {
         this.#answered(selection, result);
       },
     });
-    const turn = this.#options.turns.submit(query);
+    const turn = this.#runtime.turns.submit(query);
     if (selection.isRunning) this.#queries.set(selection, turn);
   }
 
@@ -382,7 +357,7 @@ export class WatchServer {
   }
 
   #now(): number {
-    return this.#options.platform.clock.now();
+    return this.#runtime.platform.clock.now();
   }
 }
 

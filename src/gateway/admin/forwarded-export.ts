@@ -9,6 +9,7 @@ import type { NodeId, PartitionId } from "../../model/ids.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
 import type { ReadOptions } from "../../features/backup/read-partition.ts";
 import type { Timer } from "../../platform/platform.ts";
+import type { NodeRequest } from "../../runtime/operations.ts";
 import { partitionLines } from "./partition-lines.ts";
 
 interface PageRequest {
@@ -74,7 +75,7 @@ function explained(error: LatticeError, leader: NodeId): LatticeError {
 
 /** Lets other nodes read the partitions that this one leads. */
 export function answerExports(node: LatticeNode): void {
-  const { requests, timers } = node.parts;
+  const { hooks, scheduler } = node.parts;
   const open = new Map<
     string,
     { readonly pages: AsyncGenerator<Page, Page>; readonly idle: Timer }
@@ -90,16 +91,17 @@ export function answerExports(node: LatticeNode): void {
     if (open.size >= openMax) throw new LatticeError("overloaded", "too many exports are open");
     return pagesOf(partitionLines(node, begin.partition, begin));
   };
-  requests.respondTo(operation, async ({ input }) => {
+  const respond = async ({ input }: NodeRequest): Promise<Page> => {
     const request = JSON.parse(input as string) as PageRequest;
     const pages = pagesFor(request);
     const { value: page } = await pages.next();
     if (!page.isLast) {
-      const idle = timers.after(idleMsMax, () => open.delete(request.id));
+      const idle = scheduler.after(idleMsMax, () => open.delete(request.id));
       open.set(request.id, { pages, idle });
     }
     return page;
-  });
+  };
+  hooks.operations.add(operation, { runsOn: "node", respond });
 }
 
 async function* pagesOf(texts: AsyncIterable<string>): AsyncGenerator<Page, Page> {

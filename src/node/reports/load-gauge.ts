@@ -2,11 +2,12 @@
  * How busy a node is now: the difference between two readings of its counters. They are read only
  * while somebody asks, and at most once a second, however many do.
  */
-import type { FunctionStats, Usage } from "../../runtime/metering/function-stats.ts";
+import type { Usage } from "../../runtime/metering/function-stats.ts";
 import type { Latency } from "../../runtime/metering/latencies.ts";
 import type { Load } from "../../views/views.ts";
 import type { NodeParts } from "../node-parts.ts";
 import { usageOf } from "../stats-of.ts";
+import type { FunctionStats } from "../stats.ts";
 
 export interface LoadReport {
   readonly functions: readonly FunctionReport[];
@@ -59,7 +60,7 @@ export class LoadGauge {
     const before = recent ?? this.#read();
     if (recent === undefined) {
       this.#isWaiting = true;
-      await new Promise<void>((resolve) => this.#parts.timers.after(spanMsMin, resolve));
+      await new Promise<void>((resolve) => this.#parts.scheduler.after(spanMsMin, resolve));
       this.#isWaiting = false;
     }
     this.#last = this.#read();

@@ -11,7 +11,7 @@ const listedMax = 100;
 
 /** @throws LatticeError `unavailable` if this node does not lead the key */
 export function pendingWorkOf(parts: NodeParts, name: EntityName): PendingWork {
-  const { partitions, registry, clusterClock, foundation } = parts;
+  const { partitions, registry, foundation } = parts;
   const replica = partitions.replica(partitions.partitionOf(name));
   if (replica?.serving !== "primary") {
     throw new LatticeError("unavailable", `${foundation.identity.id} does not lead ${name}`);
@@ -19,7 +19,7 @@ export function pendingWorkOf(parts: NodeParts, name: EntityName): PendingWork {
   const entity = replica.glance(name) ?? Entity.create(name);
   const { expireAt = Infinity, outbox } = entity;
   // Timers end with the state; what was sent is still delivered.
-  const hasExpired = expireAt <= clusterClock.read(foundation.platform.clock.now());
+  const hasExpired = entity.hasExpired(parts.clusterNow());
   const timers = hasExpired ? [] : entity.timers;
   const withInput = showsState(registry, name);
   return {

@@ -1,4 +1,5 @@
 /** One page of the refused sends that a node keeps, oldest first. */
+import { failedSendsFeature } from "../../features/failed-sends/feature.ts";
 import type { EntityName } from "../../model/ids.ts";
 import type { Principal } from "../../model/principal.ts";
 import type { FailedSend } from "../../state/envelope/failed-sends.ts";
@@ -43,15 +44,16 @@ export function comparePlaces(a: SendPlace, b: SendPlace): number {
 
 /** Takes one pass over the senders that keep any, and memory for two pages. */
 export function refusedSendsOf(
-  { failedSends, registry, partitions }: NodeParts,
+  parts: NodeParts,
   { principal, sender: wanted, after, limit }: RefusedQuery,
 ): RefusedReport {
+  const { registry, partitions } = parts;
   const sight = new Sight(principal, registry);
   const oldest = new Oldest(limit);
   let count = 0;
   let hiddenCount = 0;
   const isWanted = filterOf(wanted);
-  for (const { name: sender, sends } of failedSends.senders()) {
+  for (const { name: sender, sends } of parts.feature(failedSendsFeature)?.index.senders() ?? []) {
     if (!isWanted(sender)) continue;
     count += sends.length;
     if (!sight.seesName(sender)) {

@@ -3,13 +3,14 @@
  * The node that asks has checked the grants.
  */
 import { valueToJson } from "../../codec/value-json.ts";
+import { failedSendsFeature } from "../../features/failed-sends/feature.ts";
 import type { FailingHandler } from "../../runtime/metering/handler-failures.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { NodeId } from "../../model/ids.ts";
 import { hybridTimeToMs } from "../../model/time.ts";
+import type { NodeRequest } from "../../runtime/operations.ts";
 import { writtenOf } from "../../state/plain.ts";
 import { isLoopbackHost } from "../../transport/loopback.ts";
-import type { Responder } from "../../runtime/calls/node-requests.ts";
 import type { NodeParts } from "../node-parts.ts";
 import type { NodeStatus } from "../status.ts";
 import { underReplicated } from "../under-replicated.ts";
@@ -46,14 +47,16 @@ const lackingLookMs = 100;
 
 export function answerReports(parts: NodeParts, life: Life): void {
   const reporters = reportersOf(parts, life);
-  const respond: Responder = async ({ input }) => {
+  const respond = async ({ input }: NodeRequest): Promise<string> => {
     const [topic, ...words] = input as [Topic, ...string[]];
     // A later version may ask for more.
     if (!Object.hasOwn(reporters, topic)) throw new LatticeError("not_found", "no such report");
     // Values have a limit of depth, which a state inside a report could exceed.
     return JSON.stringify(await reporters[topic](words));
   };
-  for (const name of [firstOperation, laterOperation]) parts.requests.respondTo(name, respond);
+  for (const name of [firstOperation, laterOperation]) {
+    parts.hooks.operations.add(name, { runsOn: "node", respond });
+  }
 }
 
 /** Asks a node, which may be this one; `undefined` if it does not answer, or not know the topic. */
@@ -107,7 +110,7 @@ function reportersOf(parts: NodeParts, life: Life) {
     copy: ([functionName = "", key = ""]: readonly string[]) => copyOf(parts, functionName, key),
     failures: ([functionName = "", latestCount]: readonly string[]) =>
       failingHandlersOf(parts, functionName, Number(latestCount)),
-    refusedCount: () => parts.failedSends.count,
+    refusedCount: () => parts.feature(failedSendsFeature)?.index.count ?? 0,
     refusedSends: ([query = ""]: readonly string[]) =>
       refusedSendsOf(parts, JSON.parse(query) as RefusedQuery),
     pendingWork: ([name = ""]: readonly string[]) => pendingWorkOf(parts, name),
@@ -125,7 +128,7 @@ function reportersOf(parts: NodeParts, life: Life) {
 async function lackingCountOf(parts: NodeParts): Promise<number> {
   let lacking = [...underReplicated(parts)];
   for (let looks = 1; looks < lackingLooks && lacking.length > 0; looks += 1) {
-    await new Promise<void>((resolve) => parts.timers.after(lackingLookMs, resolve));
+    await new Promise<void>((resolve) => parts.scheduler.after(lackingLookMs, resolve));
     const still = new Set(underReplicated(parts));
     lacking = lacking.filter((partition) => still.has(partition));
   }
@@ -161,7 +164,7 @@ function copyOf(parts: NodeParts, functionName: string, key: string) {
   const name = `${functionName}/${key}`;
   const entity = partitions.replica(partitions.partitionOf(name))?.glance(name);
   const now = clusterClock.read(foundation.platform.clock.now());
-  if (entity === undefined || (entity.expireAt ?? Infinity) <= now) {
+  if (entity === undefined || entity.hasExpired(now)) {
     return { state: {}, stateBytes: 0, otherBytes: 0, changedAt: 0 };
   }
   return {

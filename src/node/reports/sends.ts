@@ -1,7 +1,7 @@
 /** Sent calls as one node reports them to another. Nothing is hidden yet but inputs. */
 import { decodeValue } from "../../codec/value-bytes.ts";
 import { valueToJson } from "../../codec/value-json.ts";
-import { sendIdText } from "../../features/failed-sends/failed-send-operations.ts";
+import { sendIdText } from "../../runtime/outbox/outbox-caller.ts";
 import { isInternalName } from "../../runtime/registry/internal-name.ts";
 import type { Registry } from "../../runtime/registry/registry.ts";
 import { entityName, splitEntityName, type EntityName } from "../../model/ids.ts";

@@ -2,6 +2,7 @@
  * What this node does with a call that arrives: run it, pass it on to the primary, or say who owns
  * the key. A forwarded call is not decoded: its input is sent on as the same bytes.
  */
+import type { InternalOperation, Operations } from "../operations.ts";
 import { isInternalName } from "../registry/internal-name.ts";
 import { denial, isGranted, type Principal } from "../../model/principal.ts";
 import type { NodeId, PartitionId } from "../../model/ids.ts";
@@ -10,12 +11,10 @@ import { limits } from "../../model/limits.ts";
 import type { EntityAddress } from "../turns/entity-address.ts";
 import type { Turns } from "../turns/turns.ts";
 import type { Registry } from "../registry/registry.ts";
-import { documentOperation } from "../../model/readings.ts";
 import type { Clock, Span, Timers, Tracer } from "../../platform/platform.ts";
 import { spanOf } from "../../platform/traced-call.ts";
 import { decideForward } from "../../routing/forward-decision.ts";
 import type { CallMessage, FailureMessage, ReplyMessage } from "../../wire/messages.ts";
-import { checkReading } from "../clients/reading-check.ts";
 import type { Routes } from "../cluster/routes.ts";
 import type { Links } from "../links/links.ts";
 import type { Addresses } from "./addresses.ts";
@@ -54,10 +53,8 @@ export interface CallServerOptions {
   readonly routes: Routes;
   readonly links: Links;
   readonly attempts: Attempts;
-  readonly requests: Pick<NodeRequests, "has" | "serve">;
-  readonly documents: {
-    serve(call: CallMessage, address: EntityAddress, origin: Origin): CallUnderWay | undefined;
-  };
+  readonly operations: Operations;
+  readonly requests: Pick<NodeRequests, "serve">;
   /** Owners of a partition when there are enough nodes. */
   readonly replicas: number;
   readonly caller: StageCaller & {
@@ -166,9 +163,7 @@ export class CallServer {
     known: EntityAddress | undefined,
     arrivedAt: number,
   ): CallUnderWay | undefined {
-    const { requests } = this.#options;
-    if (isInternalName(call.operation) && requests.has(call.operation))
-      return requests.serve(call, origin);
+    if (this.#internal(call)?.runsOn === "node") return this.#options.requests.serve(call, origin);
     const address = this.#addressOf(call, origin, known);
     if (address === undefined) return undefined;
     const { opened, partition } = address;
@@ -191,9 +186,18 @@ export class CallServer {
     for (const stage of stagesOf(call).stages) this.#checkGrant(stage, principal);
   }
 
-  /** The same for a search, or a query of events. */
-  checkReading(call: CallMessage, principal: Principal): void {
-    checkReading(this.#options.registry, principal, call);
+  /** The same for an internal operation, which has a rule of its own. */
+  checkInternal(call: CallMessage, principal: Principal): void {
+    this.#options.operations.authorize(call, principal);
+  }
+
+  /** Whether a call of a key that is served here can go to the turns without passing `serve`. */
+  isTurn(call: Named): boolean {
+    return this.#internal(call)?.runsOn !== "key";
+  }
+
+  #internal({ operation }: Named): InternalOperation | undefined {
+    return isInternalName(operation) ? this.#options.operations.get(operation) : undefined;
   }
 
   #checkGrant(
@@ -343,8 +347,8 @@ export class CallServer {
     arrivedAt: number,
   ): CallUnderWay | undefined {
     if (call.piped) return this.pipes.begin(call, address, origin);
-    if (call.operation === documentOperation)
-      return this.#options.documents.serve(call, address, origin);
+    const internal = this.#internal(call);
+    if (internal?.runsOn === "key") return internal.serve(call, address, origin);
     this.servedCount += 1;
     const { self } = this.#options;
     const served = new ServedCall(call, { address, origin, self, now: arrivedAt });

@@ -61,3 +61,6 @@ export type NodeCallEnd =
        */
       readonly lateAt?: number | undefined;
     };
+
+/** Ends the caller id under which a node calls for those who name no client, as by HTTP. */
+export const unconnectedSuffix = ".http";

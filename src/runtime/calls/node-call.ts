@@ -11,7 +11,6 @@ import type { LogPosition } from "../../model/log-position.ts";
 import type { EntityAddress } from "../turns/entity-address.ts";
 import type { TurnOutcome } from "../turns/ports.ts";
 import type { SubmittedTurn, TurnRequest } from "../turns/turn-request.ts";
-import { documentOperation } from "../../model/readings.ts";
 import { notInWheel, type WheelEntry } from "../../platform/deadline-wheel.ts";
 import type { Timer, Timers } from "../../platform/platform.ts";
 import type { AttemptFailure, Call, CallEngine } from "../../routing/call-engine.ts";
@@ -54,6 +53,8 @@ export interface NodeCallOwner {
   /** Why there is no such node. */
   unavailable(call: NodeCall): LatticeError;
   /** Into the turns of this node. */
+  /** See `CallServer`. */
+  isTurn(call: NodeCall): boolean;
   submit(call: TurnRequest): SubmittedTurn;
   /**
    * Serves a call that takes more than one turn, as if it had come from another node; reports its
@@ -95,7 +96,7 @@ export class NodeCall implements Call<NodeCall, NodeId>, Attempt, WheelEntry, Tu
   received = 0;
   settled = 0;
   retry: boolean;
-  readonly timer = undefined;
+  readonly trigger = undefined;
   arrivedAt = 0;
   seen: LogPosition | undefined = undefined;
   startedAt: number;
@@ -224,7 +225,7 @@ export class NodeCall implements Call<NodeCall, NodeId>, Attempt, WheelEntry, Tu
     this.arrivedAt = this.#owner.now();
     const isOfSeveral = this.isQuery && typeof this.metadata.readFrom === "number";
     const turn =
-      isOfSeveral || this.#request.isPiped === true || this.operation === documentOperation
+      isOfSeveral || this.#request.isPiped === true || !this.#owner.isTurn(this)
         ? this.#owner.serve({ ...this.#message(), hop: 0 }, this)
         : this.#owner.submit(this);
     if (this.#isWithTurns()) this.#localTurn = turn;

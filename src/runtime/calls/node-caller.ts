@@ -13,7 +13,6 @@ import { isInternalName } from "../registry/internal-name.ts";
 import type { Ask, AskEnd, AskRequest, Calls } from "../turns/ports.ts";
 import { internalOperation } from "../registry/internal-operation.ts";
 import type { Registry, RegisteredOperation } from "../registry/registry.ts";
-import { unconnectedSuffix } from "../../features/timers/schedule.ts";
 import type { SubmittedTurn, TurnRequest } from "../turns/turn-request.ts";
 import type { Turns } from "../turns/turns.ts";
 import type { ClusterClock } from "../../membership/clock/cluster-clock.ts";
@@ -37,13 +36,14 @@ import type { Addresses } from "./addresses.ts";
 import type { Attempt, Attempts } from "./attempts.ts";
 import type { CallServer, Serving } from "./call-server.ts";
 import { NodeCall, type NodeCallOwner } from "./node-call.ts";
-import type {
-  CallSession,
-  NodeCallEnd,
-  NodeCallRequest,
-  NodeCallSuccess,
-  Numbers,
-  StageName,
+import {
+  unconnectedSuffix,
+  type CallSession,
+  type NodeCallEnd,
+  type NodeCallRequest,
+  type NodeCallSuccess,
+  type Numbers,
+  type StageName,
 } from "./node-call-request.ts";
 import { noBytes, type CallUnderWay } from "./served-call.ts";
 
@@ -57,7 +57,7 @@ export interface NodeCallerOptions {
   readonly addresses: Addresses;
   readonly registry: Registry;
   readonly turns: () => Turns;
-  readonly server: () => Pick<CallServer, "serve" | "unavailable">;
+  readonly server: () => Pick<CallServer, "serve" | "unavailable" | "isTurn">;
   readonly serving: Serving;
   readonly routes: Routes;
   readonly links: Links;
@@ -238,6 +238,10 @@ export class NodeCaller implements Calls, NodeCallOwner {
     const { functionName, key } = call;
     const error = this.#options.server().unavailable(call, call.address);
     return withDetails(error, { function: functionName, key });
+  }
+
+  isTurn(call: NodeCall): boolean {
+    return this.#options.server().isTurn(call);
   }
 
   submit(call: TurnRequest): SubmittedTurn {

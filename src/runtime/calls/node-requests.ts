@@ -3,6 +3,7 @@
  * can be repeated: whoever gets no answer asks again.
  */
 import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
+import { assert } from "../../model/assert.ts";
 import { plainMetadata } from "../../model/call-metadata.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { NodeId } from "../../model/ids.ts";
@@ -12,22 +13,9 @@ import { errorCodeOf } from "../../routing/retry-policy.ts";
 import type { CallMessage } from "../../wire/messages.ts";
 import type { Defects } from "../diagnostics/defects.ts";
 import type { Links } from "../links/links.ts";
+import type { NodeRequest, Operations } from "../operations.ts";
 import type { Attempts } from "./attempts.ts";
 import { failureOf, type CallUnderWay, type Origin } from "./served-call.ts";
-
-export interface NodeRequest {
-  readonly operation: string;
-  /** "" if it concerns none. */
-  readonly functionName: string;
-  /** A value. */
-  readonly input: unknown;
-  readonly timeoutMs: number;
-  /** Whether anybody still waits for the answer. */
-  readonly isWanted: () => boolean;
-}
-
-/** Returns a value, or a promise of one. */
-export type Responder = (request: NodeRequest) => unknown;
 
 export interface NodeRequestsOptions {
   readonly self: NodeId;
@@ -36,6 +24,7 @@ export interface NodeRequestsOptions {
   readonly defects: Defects;
   readonly links: Pick<Links, "upLinks">;
   readonly attempts: Attempts;
+  readonly operations: Operations;
 }
 
 /** How often a request without an answer is looked at. */
@@ -43,7 +32,6 @@ const lookMs = 250;
 
 export class NodeRequests {
   readonly #options: NodeRequestsOptions;
-  readonly #responders = new Map<string, Responder>();
 
   constructor(options: NodeRequestsOptions) {
     this.#options = options;
@@ -52,14 +40,6 @@ export class NodeRequests {
   /** The other nodes that can be asked now. */
   get peers(): NodeId[] {
     return [...this.#options.links.upLinks()].map(({ identity }) => identity.id);
-  }
-
-  respondTo(operation: string, responder: Responder): void {
-    this.#responders.set(operation, responder);
-  }
-
-  has(operation: string): boolean {
-    return this.#responders.has(operation);
   }
 
   /** Asks a node once, which may be this one. Rejects with a `LatticeError` only. */
@@ -102,7 +82,9 @@ export class NodeRequests {
   async #respond(read: () => NodeRequest): Promise<unknown> {
     try {
       const request = read();
-      return await this.#responders.get(request.operation)!(request);
+      const operation = this.#options.operations.get(request.operation);
+      assert(operation?.runsOn === "node", `${request.operation} is no request to a node`);
+      return await operation.respond(request);
     } catch (error) {
       if (error instanceof LatticeError) throw error;
       this.#options.defects.note(error);

@@ -1,5 +1,5 @@
 /**
- * A call that arrived over a connection, as `functions` sees it. One class for all senders, so that
+ * A call that arrived over a connection, as turns see it. One class for all senders, so that
  * the hot path stays monomorphic.
  */
 import type { CallMetadata } from "../../model/call-metadata.ts";
@@ -83,7 +83,7 @@ export class ServedCall implements TurnRequest {
   get seen(): LogPosition | undefined {
     return this.#call.seen;
   }
-  get timer(): undefined {
+  get trigger(): undefined {
     return undefined;
   }
   get deadlineAt(): number {

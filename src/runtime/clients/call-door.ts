@@ -8,8 +8,8 @@ import { LatticeError } from "../../model/error.ts";
 import type { NodeId } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
 import { noSlot } from "../../codec/key-table.ts";
+import { isInternalName } from "../registry/internal-name.ts";
 import type { EntityAddress } from "../turns/entity-address.ts";
-import { isReading } from "../../model/readings.ts";
 import type { CallMessage, FailureMessage, ReplyMessage } from "../../wire/messages.ts";
 import { TransientMap } from "../../platform/transient-map.ts";
 import type { Principal } from "../../model/principal.ts";
@@ -151,7 +151,7 @@ export class CallDoor implements Origin {
 
   #check(call: CallMessage): void {
     checkClientCall(call, this.#trustedCaller);
-    if (isReading(call.operation)) this.#server.checkReading(call, this.principal);
+    if (isInternalName(call.operation)) this.#server.checkInternal(call, this.principal);
     else if (!mayCallAll(this.principal)) this.#server.checkGrants(call, this.principal);
   }
 

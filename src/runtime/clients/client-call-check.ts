@@ -2,9 +2,8 @@
  * What a client's call must not contain. Clients are not trusted: flags and names that only nodes
  * use would let a client pose as another entity's outbox or as another call.
  */
+import { reserved } from "../operations.ts";
 import { isInternalName } from "../registry/internal-name.ts";
-import { LatticeError } from "../../model/error.ts";
-import { isReading } from "../../model/readings.ts";
 import { oversizedInput } from "../../wire/codecs/call-codec.ts";
 import type { CallMessage } from "../../wire/messages.ts";
 
@@ -27,7 +26,7 @@ export function checkClientCall(call: CallMessage, trusted: string): void {
   const { caller, number, outbox, chain } = call.metadata;
   if (outbox) throw reserved("the flag `outbox`");
   if (chain.length > 0) throw reserved("a chain of calls");
-  if (isInternalName(call.operation) && (call.piped || !isReading(call.operation)))
+  if (call.piped && isInternalName(call.operation))
     throw reserved(`the operation ${call.operation.slice(0, 64)}`);
   // With the number 0 it is an idempotency key, which may be any string.
   if (number > 0 && caller !== trusted && isNodeMade(caller)) {
@@ -37,8 +36,4 @@ export function checkClientCall(call: CallMessage, trusted: string): void {
 
 function isNodeMade(caller: string): boolean {
   return nodeMadeFirst.has(caller.slice(0, 1)) || nodeMadeInside.test(caller);
-}
-
-function reserved(what: string): LatticeError {
-  return new LatticeError("invalid_argument", `${what} is reserved for nodes: leave it out`);
 }

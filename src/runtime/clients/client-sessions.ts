@@ -1,36 +1,25 @@
 /**
  * The clients of this node: each has one connection, receives the routing table and its changes,
- * and can call and watch. A client that reads too slowly skips intermediate values of its watches;
- * one that has stopped reading loses its connection.
+ * and can call. Its other messages go to the features. A client that has stopped reading loses its
+ * connection.
  */
 import { LatticeError } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
 import type { NodeId } from "../../model/ids.ts";
-import { denial, isGranted, type Principal } from "../../model/principal.ts";
-import type { LinkId } from "../../features/watch/subscriptions/watcher.ts";
-import { isReading } from "../../model/readings.ts";
+import type { Principal } from "../../model/principal.ts";
 import type { Platform, Timer } from "../../platform/platform.ts";
 import type { MessageChannel, MessageHandlers } from "../../transport/message-channel.ts";
 import { closeCodes } from "../../wire/close-codes.ts";
 import { encodeTable, type EncodedTable } from "../../wire/codecs/encoded-table.ts";
-import type {
-  ChangeMessage,
-  HelloMessage,
-  Message,
-  SnapshotMessage,
-  TableMessage,
-  WatchEndMessage,
-  WatchMessage,
-  WelcomeMessage,
-} from "../../wire/messages.ts";
+import type { HelloMessage, Message, TableMessage, WelcomeMessage } from "../../wire/messages.ts";
 import { callerFeature, credentialsFeature, stayingFeature } from "../../wire/messages.ts";
+import type { HookLists } from "../hooks.ts";
 import { anybody, type Access } from "./access.ts";
 import { Admission } from "./admission.ts";
 import type { CallServer } from "../calls/call-server.ts";
-import { leaseRoundMs } from "../../features/timers/leases.ts";
 import type { Routes } from "../cluster/routes.ts";
 import { CallDoor } from "./call-door.ts";
-import type { WatchServer } from "../../features/watch/watch-server.ts";
+import type { ConnectedClient } from "./connected-client.ts";
 
 /** Changes of the table within this time are sent to each client as one message. */
 const tableDebounceMs = 20;
@@ -41,19 +30,15 @@ export interface ClientSessionsOptions {
   readonly routes: Routes;
   readonly calls: CallServer;
   readonly access: Access;
-  watches(): WatchServer;
+  readonly hooks: Pick<HookLists, "onMessage" | "onConnection">;
   /** Whether clients are let in. */
   isOpen(): boolean;
   welcome(hello: HelloMessage): WelcomeMessage;
 }
 
-interface Session {
-  /** Who it is; changes when it shows new credentials. */
+interface Session extends ConnectedClient {
   principal: Principal;
-  readonly link: LinkId;
   readonly channel: MessageChannel;
-  /** It cannot go to other nodes. */
-  readonly isStaying: boolean;
   readonly door: CallDoor;
   /** The id under which it calls, if it has said so. */
   readonly caller: string | undefined;
@@ -64,7 +49,7 @@ interface Session {
 
 export class ClientSessions {
   readonly #options: ClientSessionsOptions;
-  readonly #sessions = new Map<LinkId, Session>();
+  readonly #sessions = new Map<number, Session>();
   readonly #byCaller = new Map<string, readonly Session[]>();
   /** The whole table as last sent. */
   #whole: { readonly table: TableMessage; readonly encoded: EncodedTable } | undefined;
@@ -87,12 +72,15 @@ export class ClientSessions {
     return count;
   }
 
-  /** Whether this client is connected, and still answers: a connection can die unnoticed. */
-  isConnected(caller: string, principal: string): boolean {
+  /**
+   * Whether this client is connected, and still answers: a connection can die unnoticed.
+   * @param patienceMs how long it has to answer the echo that an earlier call of this asked for
+   */
+  isConnected(caller: string, principal: string, patienceMs: number): boolean {
     const now = this.#options.platform.clock.now();
     return (this.#byCaller.get(caller) ?? []).some((session) => {
       if (session.principal.id !== principal || session.channel.protocol < 8) return false;
-      if (now - session.askedAt < leaseRoundMs / 2) return true;
+      if (now - session.askedAt < patienceMs) return true;
       if (!session.hasAnswered) return false;
       session.askedAt = now;
       session.hasAnswered = false;
@@ -204,26 +192,21 @@ export class ClientSessions {
       },
       drain: () => {
         session.door.drained();
-        this.#options.watches().drained(link);
+        this.#tell(session, "drained");
       },
     };
   }
 
-  /**
-   * Sends a message of a watch. False if the connection takes no more for now, or is gone. A value
-   * that is too large ends its watch.
-   */
-  send(link: LinkId, message: SnapshotMessage | ChangeMessage | WatchEndMessage): boolean {
+  /** Sends a client something other than an answer. Returns why it cannot be sent, if so. */
+  push(link: number, message: Message): LatticeError | undefined {
     const session = this.#sessions.get(link);
-    if (session === undefined) return false;
-    const error = write(session.channel, message);
-    if (error !== undefined) {
-      this.#options.watches().unwatch(link, message.id);
-      const { id } = message;
-      const end = { id, code: error.code, message: error.message, primary: "" };
-      session.channel.send({ type: "watch-end", ...end });
-    }
-    return session.channel.bufferedBytes < limits.slowClientResyncBytes;
+    return session && write(session.channel, message);
+  }
+
+  /** False if the connection takes no more for now, or is gone. */
+  hasRoom(link: number): boolean {
+    const bufferedBytes = this.#sessions.get(link)?.channel.bufferedBytes ?? Infinity;
+    return bufferedBytes < limits.slowClientResyncBytes;
   }
 
   /**
@@ -274,12 +257,6 @@ export class ClientSessions {
       case "cancel":
         session.door.cancel(message.id);
         return;
-      case "watch":
-        this.#watch(session, message);
-        return;
-      case "unwatch":
-        this.#options.watches().unwatch(session.link, message.id);
-        return;
       case "echo":
         if (message.reply) session.hasAnswered = true;
         else session.channel.send({ type: "echo", reply: true });
@@ -287,29 +264,20 @@ export class ClientSessions {
       case "goodbye":
         return;
       default:
+        if (this.#options.hooks.onMessage.some((take) => take(session, message))) return;
         session.channel.close(closeCodes.malformed, `clients do not send ${message.type}`);
     }
-  }
-
-  #watch({ principal, link, channel, isStaying }: Session, message: WatchMessage): void {
-    const { id, functionName, key } = message;
-    // Readings have grants of their own, which are checked with their input.
-    if (
-      (message.query && isReading(message.field)) ||
-      isGranted(principal, "watch", functionName, key)
-    ) {
-      this.#options.watches().watch(link, message, principal, isStaying);
-      return;
-    }
-    const { code, message: why } = denial(principal, "watch", functionName, key);
-    channel.send({ type: "watch-end", id, code, message: why, primary: "" });
   }
 
   #end(session: Session): void {
     this.#sessions.delete(session.link);
     this.#file(session, (all) => all.filter((other) => other !== session));
     session.door.close();
-    this.#options.watches().linkClosed(session.link);
+    this.#tell(session, "closed");
+  }
+
+  #tell(session: Session, event: "drained" | "closed"): void {
+    for (const onConnection of this.#options.hooks.onConnection) onConnection(session, event);
   }
 }
 

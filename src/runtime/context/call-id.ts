@@ -11,13 +11,10 @@ const idBytes = 16;
 
 /** `undefined` for a call that carries nothing by which a second run could be recognized. */
 export function stableCallId({ name, operation, request }: Turn): string | undefined {
-  const { timer, metadata } = request;
-  if (operation.isQuery || (timer === undefined && metadata.caller === "")) return undefined;
-  // Each period of a timer is written by a commit of its own.
-  const origin =
-    timer === undefined
-      ? ["call", metadata.principal, metadata.caller, metadata.number, metadata.path]
-      : ["timer", timer.id, timer.writer, timer.sequence];
+  const { trigger, metadata } = request;
+  if (operation.isQuery || (trigger === undefined && metadata.caller === "")) return undefined;
+  const { principal, caller, number, path } = metadata;
+  const origin = trigger?.identity ?? ["call", principal, caller, number, path];
   const text = JSON.stringify([name, operation.name, ...origin]);
   return bytesToHex(sha256(utf8ToBytes(text)).subarray(0, idBytes));
 }

@@ -108,7 +108,7 @@ export class EventLog {
       this.#logger.warn("short of memory: this node takes no new keys", fields);
     } else if (type === "memory.free") {
       this.#logger.info("there is memory again: this node takes new keys", fields);
-    } else if (type === "outbox.failed" || type === "timer.failed" || type === "clock.skew") {
+    } else if (type.endsWith(".failed") || type === "clock.skew") {
       this.#logger.warn(type, fields);
     }
   }

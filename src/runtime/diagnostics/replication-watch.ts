@@ -4,7 +4,7 @@
  * somebody reads the events.
  */
 import type { PartitionId } from "../../model/ids.ts";
-import type { Scheduler } from "../scheduler/scheduler.ts";
+import type { Timers } from "../../platform/platform.ts";
 import type { Announcer } from "./announcer.ts";
 
 const sampleMs = 500;
@@ -15,7 +15,7 @@ const sampleMs = 500;
 const samplesInRow = 4;
 
 export interface ReplicationWatchOptions {
-  readonly timers: Scheduler;
+  readonly timers: Pick<Timers, "after">;
   readonly events: Announcer;
   /** Partitions led by this node that lack a copy, or one that keeps up, at this moment. */
   underReplicated(): Iterable<PartitionId>;

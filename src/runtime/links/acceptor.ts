@@ -10,7 +10,7 @@
 import type { HelloJudgement } from "../../membership/id-holders.ts";
 import type { NodeId } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
-import type { Platform, Timer } from "../../platform/platform.ts";
+import type { Platform, Timer, Timers } from "../../platform/platform.ts";
 import { MessageChannel, type MessageHandlers } from "../../transport/message-channel.ts";
 import type { Connection, ConnectionHandlers } from "../../transport/transport.ts";
 import { agree } from "../../wire/agreement.ts";
@@ -19,13 +19,14 @@ import { isSecretProblem, secretMissingText } from "../../wire/link-secret-texts
 import type { CallKeys } from "../../wire/codecs/field.ts";
 import { nodeFrameLimits } from "../../wire/codecs/node-codecs.ts";
 import type { HelloMessage, Message, NodeIdentity, RefusedMessage } from "../../wire/messages.ts";
-import { Scheduler } from "../scheduler/scheduler.ts";
 import { refusal, refusalOf, refuseAddress, welcomeFor, type LocalIdentity } from "./handshake.ts";
 import type { DuplicateNode } from "./link-events.ts";
 import type { LinkChannel } from "./peer-link.ts";
 
 export interface AcceptorOptions {
   readonly platform: Platform;
+  /** Closed when the node stops. */
+  readonly timers: Timers;
   /** Of the entities called here. */
   readonly keys: CallKeys;
   /** Whether nodes have to prove that they know the cluster's secret. */
@@ -61,7 +62,7 @@ interface Waiting {
 
 export class Acceptor {
   readonly #options: AcceptorOptions;
-  readonly #timers: Scheduler;
+  readonly #timers: Timers;
   readonly #waiting = new Set<Waiting>();
   /** Connections that have not finished the handshake, oldest first. */
   readonly #greeting = new Set<Connection>();
@@ -69,7 +70,7 @@ export class Acceptor {
 
   constructor(options: AcceptorOptions) {
     this.#options = options;
-    this.#timers = new Scheduler(options.platform.timers);
+    this.#timers = options.timers;
   }
 
   /** Connections that have not finished the handshake. */
@@ -124,7 +125,6 @@ export class Acceptor {
 
   close(): void {
     this.#closed = true;
-    this.#timers.close();
     this.#waiting.clear();
   }
 

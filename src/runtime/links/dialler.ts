@@ -2,6 +2,7 @@
  * Dials addresses and completes the handshake. At most one attempt per address and channel is
  * running; failed ones are retried with full-jitter exponential back-off (Brooker 2015).
  */
+import { fullJitterMs, type BackOff } from "../../model/back-off.ts";
 import type { Platform, Timer } from "../../platform/platform.ts";
 import { MessageChannel, type MessageHandlers } from "../../transport/message-channel.ts";
 import type { CloseReason, Transport } from "../../transport/transport.ts";
@@ -11,10 +12,9 @@ import type { Message, NodeIdentity, RefusedMessage } from "../../wire/messages.
 import { helloFor, type LocalIdentity } from "./handshake.ts";
 import type { LinkChannel } from "./peer-link.ts";
 
-const firstBackOffMs = 100;
-const longestBackOffMs = 10_000;
+const dialBackOff: BackOff = { baseMs: 100, maxMs: 10_000 };
 /** Replaces the first back-off where somebody was there a moment ago. */
-const hungUpBackOffMs = 10;
+const hungUpBackOff: BackOff = { baseMs: 10, maxMs: 10 };
 /** Connecting and the answer to hello together. */
 const dialTimeoutMs = 5_000;
 
@@ -106,9 +106,8 @@ export class Dialler {
     const failures = (this.#failures.get(address) ?? 0) + 1;
     this.#failures.set(address, failures);
     const { timers, random } = this.#options.platform;
-    const earned = Math.min(longestBackOffMs, firstBackOffMs * 2 ** Math.min(failures, 10));
-    const longest = isEnding && failures === 1 ? hungUpBackOffMs : earned;
-    const timer = timers.after(random() * longest, () => {
+    const backOff = isEnding && failures === 1 ? hungUpBackOff : dialBackOff;
+    const timer = timers.after(fullJitterMs(backOff, failures, random), () => {
       this.#later.delete(address);
       this.dial(address, "control");
     });

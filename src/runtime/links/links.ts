@@ -12,7 +12,7 @@
 import type { LinkEvidence } from "../../membership/detection/hard-evidence.ts";
 import type { NodeId } from "../../model/ids.ts";
 import { LatticeError } from "../../model/error.ts";
-import type { Timer } from "../../platform/platform.ts";
+import type { Timer, Timers } from "../../platform/platform.ts";
 import type { MessageChannel, MessageHandlers } from "../../transport/message-channel.ts";
 import type {
   CloseReason,
@@ -22,7 +22,6 @@ import type {
 } from "../../transport/transport.ts";
 import { closeCodes } from "../../wire/close-codes.ts";
 import type { Message, NodeIdentity } from "../../wire/messages.ts";
-import { Scheduler } from "../scheduler/scheduler.ts";
 import type { LinkRoom } from "../partitions/outgoing.ts";
 import { Dialler, type DialOutcome } from "./dialler.ts";
 import { Acceptor, type AcceptorOptions } from "./acceptor.ts";
@@ -44,7 +43,7 @@ const soundLinkMs = 1_000;
 
 export interface LinksOptions extends Pick<
   AcceptorOptions,
-  "platform" | "keys" | "hasSecret" | "local" | "judgeHello" | "acceptClient"
+  "platform" | "timers" | "keys" | "hasSecret" | "local" | "judgeHello" | "acceptClient"
 > {
   readonly transport: Transport;
   readonly events: LinkEvents;
@@ -57,7 +56,7 @@ export class Links {
   readonly #wanted = new Map<NodeId, WantedPeer>();
   readonly #lost = new LostLinks();
   readonly #politeWaits = new Map<NodeId, Timer>();
-  readonly #timers: Scheduler;
+  readonly #timers: Timers;
   readonly #dialler: Dialler;
   #judgedUntil = 0;
   readonly #door: Acceptor;
@@ -65,7 +64,7 @@ export class Links {
 
   constructor(options: LinksOptions) {
     this.#options = options;
-    this.#timers = new Scheduler(options.platform.timers);
+    this.#timers = options.timers;
     this.#dialler = new Dialler({
       platform: options.platform,
       transport: options.transport,
@@ -185,7 +184,6 @@ export class Links {
     this.#door.close();
     this.#dialler.close();
     for (const wait of this.#politeWaits.values()) wait.cancel();
-    this.#timers.close();
     for (const link of this.#links.values()) {
       link.send("control", { type: "goodbye", reason: "leaving" });
       link.send("data", { type: "goodbye", reason: "leaving" });

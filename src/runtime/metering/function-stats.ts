@@ -27,7 +27,7 @@ export interface Usage {
 }
 
 /** The usage of one function. The sums are exact, however many keys it has. */
-export interface FunctionStats extends Usage {
+export interface FunctionUsage extends Usage {
   readonly name: string;
   /** Keys that are told apart; see `otherKeys`. */
   readonly keys: number;
@@ -38,30 +38,6 @@ export interface FunctionStats extends Usage {
    * there are more, it adds up the least used. Their state is not known.
    */
   readonly otherKeys?: Usage;
-  /** If it has an index: of the keys that this node leads now. */
-  readonly index?: IndexStats;
-  /** If it has events or follows some: the same. */
-  readonly events?: EventStats;
-}
-
-export interface IndexStats {
-  readonly keys: number;
-  /** Estimated, with the totals that are kept up to date. */
-  readonly bytes: number;
-  /** Keys that are left out, because computing their values fails. */
-  readonly failures: number;
-  /** Partitions whose index is still being built. */
-  readonly building: number;
-}
-
-export interface EventStats {
-  readonly kept: number;
-  /** Estimated encoded bytes of them, and of the lists of keys that follow others. */
-  readonly bytes: number;
-  /** Events that wait because a follower is behind. */
-  readonly waiting: number;
-  /** Events that were dropped before a follower had them. */
-  readonly missed: number;
 }
 
 export interface KeyStats extends Usage {

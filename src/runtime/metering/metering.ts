@@ -10,7 +10,7 @@
  */
 import { splitEntityName, type EntityName, type PartitionId } from "../../model/ids.ts";
 import type { EntityAddress } from "../turns/entity-address.ts";
-import type { FunctionStats, KeyStats, Usage } from "./function-stats.ts";
+import type { FunctionUsage, KeyStats, Usage } from "./function-stats.ts";
 import { leastUsed } from "./least-used.ts";
 
 /** Keys told apart on one node, over all functions. */
@@ -91,7 +91,7 @@ export class Metering {
     functionNames: readonly string[],
     topCount: number,
     sizeOf: SizeOf,
-  ): readonly FunctionStats[] {
+  ): readonly FunctionUsage[] {
     const readings = new Map<number, Reading>();
     for (const name of functionNames) readings.set(this.#functionIdOf(name), new Reading());
     for (const [row, name] of this.#names.entries()) {
@@ -107,7 +107,7 @@ export class Metering {
       const others = this.#others[id]!;
       const { keyCount: keys, sums, stateBytes, top } = readings.get(id)!;
       addTo(sums, others, 0);
-      const stats: FunctionStats = { name, ...usageOf(sums, 0, stateBytes), keys };
+      const stats: FunctionUsage = { name, ...usageOf(sums, 0, stateBytes), keys };
       if (topCount === 0) return stats;
       const otherKeys = usageOf(others, 0, 0);
       return { ...stats, top: top.map((row) => this.#keyStatsOf(row, sizeOf)), otherKeys };

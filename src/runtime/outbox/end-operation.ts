@@ -1,11 +1,7 @@
 /** An internal operation that tells an entity how long it has to remember calls. */
 import type { Value } from "../../model/value.ts";
-import type { Draft } from "../../state/draft.ts";
-import { internalOperation } from "../registry/internal-operation.ts";
-import type { RegisteredOperation, Registry } from "../registry/registry.ts";
-import type { Turn } from "../turns/turn.ts";
-import type { TurnRequest } from "../turns/turn-request.ts";
-import type { ValueCodec } from "../turns/turn-services.ts";
+import { draftOperation, type TurnOperation } from "../operations.ts";
+import type { TurnServices } from "../turns/turn-services.ts";
 
 /**
  * Its input is the list of [caller, below, until]. Repeating it, even much later, drops nothing
@@ -25,17 +21,10 @@ export function endInput(ended: readonly EndedCalls[]): Value {
   return ended.map(({ caller, below, until }) => [caller, below, until]);
 }
 
-/** The operation of a request that names it. */
-export function callerOperation(
-  registry: Registry,
-  values: ValueCodec,
-  { address, operation }: TurnRequest,
-): RegisteredOperation | undefined {
-  if (operation !== endOperation) return undefined;
-  const end = (draft: Draft, turn: Turn): void => {
+export function endCalls({ registry, values }: TurnServices): TurnOperation {
+  return draftOperation(registry, (draft, turn) => {
     for (const ended of endedIn(values.decode(turn.request.input))) draft.endCalls(ended);
-  };
-  return internalOperation(registry, address.functionName, end, operation);
+  });
 }
 
 /** Only nodes send these; malformed items are ignored. */

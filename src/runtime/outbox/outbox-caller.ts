@@ -3,6 +3,7 @@
  * in one string (`@k3f…:cart/alice`).
  */
 import type { EntityName, WriterId } from "../../model/ids.ts";
+import type { SendId } from "../../state/envelope/send.ts";
 
 const mark = "@";
 
@@ -25,4 +26,9 @@ export function outboxSender(caller: string): EntityName | undefined {
   if (!caller.startsWith(mark)) return undefined;
   const colon = caller.indexOf(":");
   return colon < 0 ? undefined : caller.slice(colon + 1);
+}
+
+/** How users name a sent call. */
+export function sendIdText({ writer, number }: SendId): string {
+  return `${writer.toString(36)}-${number.toString(36)}`;
 }

@@ -15,7 +15,8 @@ import type { Platform } from "../../platform/platform.ts";
 import { TransientMap } from "../../platform/transient-map.ts";
 import type { OutboxEntry } from "../../state/envelope/outbox.ts";
 import { compareSends } from "../../state/envelope/send.ts";
-import { backOffMs, backOffMsMin, isFinal } from "./redelivery.ts";
+import { WorkQueue } from "../scheduler/work-queue.ts";
+import { isFinal, retryDelayMs } from "./redelivery.ts";
 
 /** An entity with an outbox. */
 export interface SendingEntity {
@@ -64,6 +65,8 @@ export interface RefusedSend {
 
 /** Calls in flight at once. */
 export const deliveriesMax = 256;
+/** A commit that has failed is not worth repeating at once. */
+const unconfirmed = { retryAfterMs: 50 };
 
 export class OutboxDelivery {
   readonly #platform: Pick<Platform, "timers" | "random">;
@@ -71,9 +74,7 @@ export class OutboxDelivery {
   /** By partition. Maps stay when they become empty: the next sender mostly comes soon. */
   readonly #senders: (Map<EntityName, Sender> | undefined)[] = [];
   /** Lanes whose next call can be made. */
-  #ready: Lane[] = [];
-  #underWayCount = 0;
-  #isGoingOn = false;
+  readonly #ready: WorkQueue<Lane>;
   #depth = 0;
   #deliveredCount = 0;
   #redeliveredCount = 0;
@@ -82,6 +83,7 @@ export class OutboxDelivery {
   constructor(platform: Pick<Platform, "timers" | "random">, port: OutboxPort) {
     this.#platform = platform;
     this.#port = port;
+    this.#ready = new WorkQueue(platform.timers, deliveriesMax, (lane) => this.#deliver(lane));
   }
 
   /** Calls that are not yet known to be out of their outboxes. */
@@ -130,7 +132,7 @@ export class OutboxDelivery {
     // Before calls are made, because one to the sender itself may come back here.
     sender.told = next;
     if (next.length === 0 && !sender.isConfirming) this.#forget(sender);
-    this.#goOn();
+    this.#ready.run();
   }
 
   /** This node no longer leads the partition: its new primary goes on. */
@@ -162,7 +164,7 @@ export class OutboxDelivery {
       sender.lanes.set(target, lane);
     }
     lane.waiting.push(sent);
-    if (lane.waiting.length === 1) this.#ready.push(lane);
+    if (lane.waiting.length === 1) this.#ready.add(lane);
     return sent;
   }
 
@@ -175,43 +177,27 @@ export class OutboxDelivery {
   #makeReadyAfter(lane: Lane, delayMs: number): void {
     this.#platform.timers.after(delayMs, () => {
       if (lane.sender.isDropped) return;
-      this.#ready.push(lane);
-      this.#goOn();
+      this.#ready.add(lane);
+      this.#ready.run();
     });
-  }
-
-  /**
-   * A call may end while it is being made and come back here; the running loop then takes care of
-   * it.
-   */
-  #goOn(): void {
-    if (this.#isGoingOn) return;
-    this.#isGoingOn = true;
-    try {
-      while (this.#underWayCount < deliveriesMax) {
-        const lane = this.#ready.shift();
-        if (lane === undefined) return;
-        if (!lane.sender.isDropped) this.#deliver(lane);
-      }
-    } finally {
-      this.#isGoingOn = false;
-    }
   }
 
   #deliver(lane: Lane): void {
     const { sender } = lane;
-    const sent = nextWaiting(lane);
+    const sent = sender.isDropped ? undefined : nextWaiting(lane);
     if (sent === undefined) {
       sender.lanes.delete(lane.target);
+      this.#ready.ended();
       return;
     }
     lane.attempt += 1;
     if (lane.attempt > 1) this.#redeliveredCount += 1;
-    this.#underWayCount += 1;
     this.#port.deliver(sender, sent.entry, lane.attempt, (end) => {
-      this.#underWayCount -= 1;
-      if (!sender.isDropped) this.#delivered(lane, sent, end);
-      this.#goOn();
+      try {
+        if (!sender.isDropped) this.#delivered(lane, sent, end);
+      } finally {
+        this.#ready.ended();
+      }
     });
   }
 
@@ -222,15 +208,14 @@ export class OutboxDelivery {
       return;
     }
     if (end !== undefined && !isFinal(end)) {
-      const delayMs = (end.retryAfterMs ?? 0) + backOffMs(lane.attempt, this.#platform.random);
-      this.#makeReadyAfter(lane, delayMs);
+      this.#makeReadyAfter(lane, retryDelayMs(lane.attempt, end, this.#platform.random));
       return;
     }
     if (end === undefined) this.#deliveredCount += 1;
     else this.#refuse(lane.sender, { entry: sent.entry, error: end });
     lane.waiting.shift();
     lane.attempt = 0;
-    if (lane.waiting.length > 0) this.#ready.push(lane);
+    if (lane.waiting.length > 0) this.#ready.add(lane);
     else lane.sender.lanes.delete(lane.target);
     lane.sender.over.push(sent);
     this.#confirmSoon(lane.sender);
@@ -278,7 +263,7 @@ export class OutboxDelivery {
     if (sender.over.length === 0) return;
     sender.isConfirming = true;
     sender.confirmAttempt += 1;
-    const delayMs = backOffMsMin + backOffMs(sender.confirmAttempt, this.#platform.random);
+    const delayMs = retryDelayMs(sender.confirmAttempt, unconfirmed, this.#platform.random);
     this.#platform.timers.after(delayMs, () => {
       this.#confirm(sender);
     });

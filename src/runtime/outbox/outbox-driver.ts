@@ -1,27 +1,29 @@
 /**
- * Delivers the outboxes of the entities that this node leads: tells the scheduler what is
+ * Delivers the outboxes of the entities that this node leads: tells `OutboxDelivery` what is
  * committed, makes its calls, and commits on the sender that they have arrived.
  */
-import { sendIdText } from "../../features/failed-sends/failed-send-operations.ts";
+import type { Hooks } from "../hooks.ts";
 import { isInternalName } from "../registry/internal-name.ts";
+import type { TurnServices } from "../turns/turn-services.ts";
+import { endCalls, endOperation } from "./end-operation.ts";
 import {
   OutboxDelivery,
   type DeliveryEnd,
   type RefusedSend,
   type SendingEntity,
 } from "./outbox-delivery.ts";
-import { outboxCaller } from "./outbox-caller.ts";
+import { outboxCaller, sendIdText } from "./outbox-caller.ts";
 import type { Confirmed, Moves } from "../turns/ports.ts";
 import type { Registry } from "../registry/registry.ts";
 import type { Turns } from "../turns/turns.ts";
 import { majority } from "../../model/acks.ts";
 import { metadataOfSend, type CallMetadata } from "../../model/call-metadata.ts";
 import { LatticeError } from "../../model/error.ts";
-import { callId, entityName, type EntityName, type PartitionId } from "../../model/ids.ts";
+import { callId, entityName, type EntityName } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
 import { traceIdOf } from "../../model/traceparent.ts";
 import { hybridTimeToMs } from "../../model/time.ts";
-import type { Platform } from "../../platform/platform.ts";
+import type { Platform, Timers } from "../../platform/platform.ts";
 import type { Replica } from "../../replication/replica.ts";
 import type { Entity } from "../../state/entity.ts";
 import type { OutboxEntry } from "../../state/envelope/outbox.ts";
@@ -35,11 +37,11 @@ import type { Addresses } from "../calls/addresses.ts";
 import type { NodeCaller } from "../calls/node-caller.ts";
 import { SettledSends } from "./settled-sends.ts";
 
-/** One attempt may wait so long, before the `deadlineMs` of its target; the scheduler retries for ever. */
+/** One attempt may wait so long, before the `deadlineMs` of its target; attempts are repeated for ever. */
 const deliveryWaitMs = 10_000;
 /**
- * Attempts may end up to so long after the commit that sent the call; later ones need a larger
- * reach of the partition.
+ * Attempts may end up to so long after the commit that sent the call; later ones need a later
+ * delivery deadline of the partition.
  */
 const deliveryWindowMs = 60_000;
 
@@ -48,6 +50,8 @@ const extensionCommitMs = 50;
 
 export interface OutboxDriverOptions {
   readonly platform: Platform;
+  /** Closed when the node stops. */
+  readonly timers: Timers;
   readonly defects: Defects;
   readonly registry: Registry;
   readonly turns: Turns;
@@ -75,38 +79,42 @@ export class OutboxDriver {
     this.#options = options;
     this.#deliveryWindowMs = options.buggify?.deliveryWindowMs ?? deliveryWindowMs;
     this.#timeoutMsMax = (options.buggify?.deliveryWindowMs ?? Infinity) / 2;
-    const { timers, logger } = options.platform;
+    const { timers } = options;
+    const { logger, random } = options.platform;
     this.#settled = new SettledSends({
       ...{ calls: options.caller, timers, logger },
       atOnce: options.buggify?.settledMin,
     });
-    this.#delivery = new OutboxDelivery(options.platform, {
-      deliver: (sender, entry, attempt, done) => {
-        const hasBegun = options.defects.run(() => {
-          this.#deliver(sender, entry, attempt, done);
-        });
-        if (!hasBegun) done(new LatticeError("unavailable", "it could not be sent"));
+    this.#delivery = new OutboxDelivery(
+      { timers, random },
+      {
+        deliver: (sender, entry, attempt, done) => {
+          const hasBegun = options.defects.run(() => {
+            this.#deliver(sender, entry, attempt, done);
+          });
+          if (!hasBegun) done(new LatticeError("unavailable", "it could not be sent"));
+        },
+        confirm: (sender, over, refused, done) => {
+          this.#confirm(sender, over, refused, done);
+        },
+        settled: (sender, over, copies) => {
+          this.#noteSettled(sender, over, copies);
+        },
+        refused: ({ name: sender }, { entry, error }) => {
+          options.events.tell({
+            type: "outbox.failed",
+            sender,
+            id: sendIdText(entry),
+            target: entityName(entry.functionName, entry.key),
+            operation: entry.operation,
+            code: error.code,
+            message: error.message,
+            call: callId(outboxCaller(sender, entry.writer), entry.number),
+            ...(entry.trace === undefined ? {} : { traceId: traceIdOf(entry.trace) }),
+          });
+        },
       },
-      confirm: (sender, over, refused, done) => {
-        this.#confirm(sender, over, refused, done);
-      },
-      settled: (sender, over, copies) => {
-        this.#noteSettled(sender, over, copies);
-      },
-      refused: ({ name: sender }, { entry, error }) => {
-        options.events.tell({
-          type: "outbox.failed",
-          sender,
-          id: sendIdText(entry),
-          target: entityName(entry.functionName, entry.key),
-          operation: entry.operation,
-          code: error.code,
-          message: error.message,
-          call: callId(outboxCaller(sender, entry.writer), entry.number),
-          ...(entry.trace === undefined ? {} : { traceId: traceIdOf(entry.trace) }),
-        });
-      },
-    });
+    );
   }
 
   get depth(): number {
@@ -122,21 +130,22 @@ export class OutboxDriver {
     return this.#delivery.redeliveredCount + this.#inheritedCount;
   }
 
-  partitionEnded(partition: PartitionId): void {
-    this.#delivery.drop(partition);
-  }
-
-  /** The committed state of an entity that this node leads moved on. */
-  entityChanged(partition: PartitionId, entity: Entity): void {
-    const { entries } = entity.outbox;
-    // Fast path: most entities send nothing.
-    if (entries.length > 0 || this.depth > 0)
-      this.#delivery.update(partition, entity.name, entries);
+  /** To be added after those of all features: what is delivered at once may change the entity again. */
+  hooks(services: TurnServices): Hooks {
+    return {
+      operations: { [endOperation]: endCalls(services) },
+      onCommit: (partition, { name, outbox: { entries } }, cause) => {
+        if (cause === "fork" || (entries.length === 0 && this.depth === 0)) return;
+        this.#delivery.update(partition, name, entries);
+      },
+      onPartition: (partition, leads) => {
+        if (!leads) this.#delivery.drop(partition);
+      },
+    };
   }
 
   stop(): void {
     this.#delivery.stop();
-    this.#settled.stop();
   }
 
   #deliver(sender: SendingEntity, entry: OutboxEntry, attempt: number, done: Done): void {
@@ -290,7 +299,7 @@ export class OutboxDriver {
     }
   }
 
-  /** When attempts must end at the latest. @param reach of its partition */
+  /** When attempts must end at the latest. @param deliveryDeadline of its partition */
   #deliveryDeadlineOf({ hybridTime }: OutboxEntry, deliveryDeadline = 0): number {
     return Math.max(hybridTimeToMs(hybridTime) + this.#deliveryWindowMs, deliveryDeadline);
   }

@@ -1,10 +1,9 @@
-/** Whether and how soon to retry sends and timers. */
+/** Whether and how soon to retry what nobody waits for, such as sends. */
+import { fullJitterMs, type BackOff } from "../../model/back-off.ts";
 import type { ErrorCode, LatticeError } from "../../model/error.ts";
 import type { Random } from "../../model/random.ts";
 
-/** Back-off with full jitter: from, doubling, up to. */
-export const backOffMsMin = 50;
-const backOffMsMax = 10_000;
+const backOff: BackOff = { baseMs: 50, maxMs: 10_000 };
 
 const finalCodes: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   "invalid_argument",
@@ -22,7 +21,15 @@ export function isFinal({ code }: LatticeError): boolean {
   return finalCodes.has(code);
 }
 
-/** Milliseconds until the next attempt. @param attempts made so far, from 1 */
-export function backOffMs(attempts: number, random: Random): number {
-  return random() * Math.min(backOffMsMax, backOffMsMin * 2 ** Math.min(attempts - 1, 20));
+/**
+ * Milliseconds until the next attempt.
+ * @param attempts made so far, from 1
+ * @param error of the last one, which may ask for a longer wait
+ */
+export function retryDelayMs(
+  attempts: number,
+  error: Pick<LatticeError, "retryAfterMs">,
+  random: Random,
+): number {
+  return (error.retryAfterMs ?? 0) + fullJitterMs(backOff, attempts - 1, random);
 }

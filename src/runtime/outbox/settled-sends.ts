@@ -7,6 +7,7 @@
  * once, or after a while, in which the same sender has often sent again. It is tried only once: if
  * it fails, the target forgets the calls by their age.
  */
+import { WorkQueue } from "../scheduler/work-queue.ts";
 import { endInput, endOperation, type EndedCalls } from "./end-operation.ts";
 import type { EntityName } from "../../model/ids.ts";
 import type { Logger, Timer, Timers } from "../../platform/platform.ts";
@@ -22,6 +23,7 @@ const underWayMax = 16;
 export interface SettledSendsOptions {
   /** Reaches an entity wherever it is led. */
   readonly calls: Pick<NodeCaller, "change">;
+  /** Closed when the node stops. */
   readonly timers: Pick<Timers, "after">;
   readonly logger: Logger;
   /** @default settledMin */
@@ -39,12 +41,14 @@ export class SettledSends {
   #waiting = new Map<EntityName, Senders>();
   #patient = new Map<EntityName, Senders>();
   readonly #due = new Map<EntityName, Senders>();
-  #underWayCount = 0;
+  /** The targets in `#due`. */
+  readonly #telling: WorkQueue<EntityName>;
   #timer: Timer | undefined;
 
   constructor(options: SettledSendsOptions) {
     this.#options = options;
     this.#atOnce = options.atOnce ?? settledMin;
+    this.#telling = new WorkQueue(options.timers, underWayMax, (target) => void this.#end(target));
   }
 
   /** Senders that targets have not been told of yet. */
@@ -68,11 +72,6 @@ export class SettledSends {
     this.#arm();
   }
 
-  stop(): void {
-    this.#timer?.cancel();
-    for (const map of [this.#waiting, this.#patient, this.#due]) map.clear();
-  }
-
   #passTime(): void {
     this.#tell([...this.#patient.keys()]);
     this.#patient = this.#waiting;
@@ -93,31 +92,22 @@ export class SettledSends {
       this.#waiting.delete(target);
       this.#patient.delete(target);
       if (senders === undefined) continue;
+      if (!this.#due.has(target)) this.#telling.add(target);
       this.#due.set(target, new Map([...(this.#due.get(target) ?? []), ...senders]));
     }
-    this.#goOn();
+    this.#telling.run();
   }
 
-  #goOn(): void {
-    while (this.#underWayCount < underWayMax) {
-      const [next] = this.#due;
-      if (next === undefined) return;
-      const [target, senders] = next;
-      this.#due.delete(target);
-      this.#underWayCount += 1;
-      void this.#end(target, [...senders.values()]);
-    }
-  }
-
-  async #end(target: EntityName, ended: readonly EndedCalls[]): Promise<void> {
+  async #end(target: EntityName): Promise<void> {
     const { calls, logger } = this.#options;
+    const ended = [...this.#due.get(target)!.values()];
+    this.#due.delete(target);
     try {
       await calls.change(target, endOperation, endInput(ended), { isProtected: false });
     } catch (error) {
       logger.debug("could not tell a target which sends are over", { target, error });
     } finally {
-      this.#underWayCount -= 1;
-      this.#goOn();
+      this.#telling.ended();
     }
   }
 }

@@ -5,7 +5,6 @@
  */
 import type { Acks } from "../../model/acks.ts";
 import { LatticeError } from "../../model/error.ts";
-import type { NodeId } from "../../model/ids.ts";
 import type { LogPosition } from "../../model/log-position.ts";
 import type { HybridTime } from "../../model/time.ts";
 import type { EntityAddress, OpenEntity } from "../turns/entity-address.ts";
@@ -17,8 +16,6 @@ import { timing } from "../../replication/timing.ts";
 import type { StateCommit } from "../../state/commit.ts";
 import { Entity } from "../../state/entity.ts";
 import type { MinCopies } from "../cluster/min-copies.ts";
-import type { Caches } from "../../features/memory/caches.ts";
-import type { MemoryWatch } from "./memory-watch.ts";
 import type { Partitions } from "./partitions.ts";
 
 /** For a copy that is only read. */
@@ -32,10 +29,6 @@ export interface EntityStoreOptions {
   readonly partitions: Partitions;
   readonly clock: Clock;
   readonly clusterClock: ClusterClock;
-  readonly room: {
-    readonly memory: Pick<MemoryWatch, "fullOwner">;
-    readonly caches: Pick<Caches, "used">;
-  };
   readonly minCopies: Pick<MinCopies, "holds">;
 }
 
@@ -43,14 +36,12 @@ export class EntityStore implements Store {
   readonly #partitions: Partitions;
   readonly #clock: Clock;
   readonly #clusterClock: ClusterClock;
-  readonly #room: EntityStoreOptions["room"];
   readonly #minCopies: EntityStoreOptions["minCopies"];
 
-  constructor({ partitions, clock, clusterClock, room, minCopies }: EntityStoreOptions) {
+  constructor({ partitions, clock, clusterClock, minCopies }: EntityStoreOptions) {
     this.#partitions = partitions;
     this.#clock = clock;
     this.#clusterClock = clusterClock;
-    this.#room = room;
     this.#minCopies = minCopies;
   }
 
@@ -58,7 +49,7 @@ export class EntityStore implements Store {
     const { opened } = address;
     const isReady = opened?.isServed === true && !opened.isFull;
     const open = isReady ? opened : this.#openAnew(address);
-    if (open?.entity.documentsIfAny !== undefined) this.#partitions.documents.note(open.entity);
+    if (open !== undefined) this.#partitions.parsed.note(open.entity);
     return open;
   }
 
@@ -67,7 +58,7 @@ export class EntityStore implements Store {
     if (replica?.reads.canRead(seen) !== true) return undefined;
     const heldBy = replica.reads.readableCopies;
     const entity = replica.committedEntity(address.name) ?? Entity.create(address.name);
-    this.#partitions.documents.note(entity);
+    this.#partitions.parsed.note(entity);
     return { ...readOnly, entity, heldBy };
   }
 
@@ -120,14 +111,6 @@ export class EntityStore implements Store {
 
   get remembersMore(): boolean {
     return this.#partitions.remembersMore;
-  }
-
-  fullOwner({ partition }: EntityAddress, isCache: boolean): NodeId | undefined {
-    return this.#room.memory.fullOwner(partition, isCache);
-  }
-
-  used(address: EntityAddress): void {
-    this.#room.caches.used(address);
   }
 
   hybridTime(now: number): HybridTime {

@@ -1,42 +1,38 @@
 /**
- * A parsed document takes several times the memory of its bytes. Documents in use stay parsed; one
- * that nobody has used for a while is turned back into bytes. Costs time only for documents in use.
+ * Parsed state takes several times the memory of its bytes. What is in use stays parsed; what nobody
+ * has used for a while is turned back into bytes. Costs time only for entities with such state.
  */
 import type { Timer, Timers } from "../../platform/platform.ts";
-import type { DocumentSection } from "../../state/documents/document-section.ts";
-import type { Entity } from "../../state/entity.ts";
+import type { Entity, Parsed } from "../../state/entity.ts";
 
-/** A document that was not used for so long is released, at the latest after twice that. */
-export const documentRestMs = 10_000;
+/** What was not used for so long is released, at the latest after twice that. */
+export const parsedKeptMs = 10_000;
 
-export class DocumentsInUse {
-  readonly #timers: Timers;
+export class ParsedState {
+  readonly #timers: Pick<Timers, "after">;
   /** Used since the last check, and between that and the one before. */
-  #recent = new Set<DocumentSection>();
-  #earlier = new Set<DocumentSection>();
+  #recent = new Set<Parsed>();
+  #earlier = new Set<Parsed>();
   #look: Timer | undefined;
 
-  constructor(timers: Timers) {
+  /** @param timers closed when the node stops */
+  constructor(timers: Pick<Timers, "after">) {
     this.#timers = timers;
   }
 
-  /** Somebody is about to read or edit this entity. */
-  note({ documentsIfAny }: Entity): void {
-    if (documentsIfAny === undefined || this.#recent.has(documentsIfAny)) return;
-    documentsIfAny.keep();
-    this.#recent.add(documentsIfAny);
+  /** Somebody is about to read or change this entity. */
+  note({ parsedIfAny }: Entity): void {
+    if (parsedIfAny === undefined || this.#recent.has(parsedIfAny)) return;
+    parsedIfAny.keep();
+    this.#recent.add(parsedIfAny);
     this.#lookLater();
   }
 
-  close(): void {
-    this.#look?.cancel();
-  }
-
   #lookLater(): void {
-    this.#look ??= this.#timers.after(documentRestMs, () => {
+    this.#look ??= this.#timers.after(parsedKeptMs, () => {
       this.#look = undefined;
-      for (const section of this.#earlier) {
-        if (!this.#recent.has(section)) section.passivate();
+      for (const parsed of this.#earlier) {
+        if (!this.#recent.has(parsed)) parsed.passivate();
       }
       this.#earlier = this.#recent;
       this.#recent = new Set();

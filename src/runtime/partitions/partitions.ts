@@ -13,7 +13,7 @@ import {
 } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
 import { hybridTicksPerMs, type HybridTime } from "../../model/time.ts";
-import type { Platform, Timer } from "../../platform/platform.ts";
+import type { Platform, Timer, Timers } from "../../platform/platform.ts";
 import type { ReplicationEffect } from "../../replication/effect.ts";
 import type { Peers } from "../../replication/peers.ts";
 import type { ReplicaOptions } from "../../replication/options.ts";
@@ -30,7 +30,7 @@ import type { Defects } from "../diagnostics/defects.ts";
 import type { NodeDisk } from "../disk/node-disk.ts";
 import { SnapshotFlow } from "./snapshot-flow.ts";
 import { CopyRounds } from "./copy-rounds.ts";
-import { DocumentsInUse } from "./parsed-state.ts";
+import { ParsedState } from "./parsed-state.ts";
 import { ImageAssembly } from "./image-pieces.ts";
 import { Outgoing } from "./outgoing.ts";
 import type { PartitionEvents } from "./partition-events.ts";
@@ -39,6 +39,8 @@ import { Sweep } from "./sweep.ts";
 
 export interface PartitionsOptions {
   readonly platform: Platform;
+  /** Closed when the node stops. */
+  readonly timers: Timers;
   readonly defects: Defects;
   readonly self: ProcessId;
   readonly partitionCount: number;
@@ -77,7 +79,7 @@ const recoveryPollMs = 100;
 const noNodes: readonly NodeId[] = Object.freeze([]);
 
 export class Partitions implements Serving {
-  readonly documents: DocumentsInUse;
+  readonly parsed: ParsedState;
   readonly #options: PartitionsOptions;
   readonly #replicas: (Replica<Entity> | undefined)[];
   readonly #ticks: ReplicaTicks;
@@ -99,7 +101,7 @@ export class Partitions implements Serving {
     this.#options = options;
     this.#replicas = new Array<Replica<Entity> | undefined>(options.partitionCount).fill(undefined);
     const { events, platform, partitionCount, buggify } = options;
-    this.documents = new DocumentsInUse(platform.timers);
+    this.parsed = new ParsedState(options.timers);
     this.#ticks = new ReplicaTicks({
       clock: platform.clock,
       timers: platform.timers,
@@ -130,7 +132,7 @@ export class Partitions implements Serving {
       look: (partition) => this.look(partition),
     });
     this.#sweep = new Sweep({
-      timers: platform.timers,
+      timers: options.timers,
       partitionCount,
       isAwaited: (partition) => events.isAwaited(partition),
       visit: (partition) => this.look(partition),
@@ -269,7 +271,7 @@ export class Partitions implements Serving {
     const replica = this.#replicas[partition];
     const degraded = replica?.serving === "degraded";
     const entity = degraded ? replica.tip(name, false) : replica?.committedEntity(name);
-    if (entity !== undefined) this.documents.note(entity);
+    if (entity !== undefined) this.parsed.note(entity);
     return { entity, degraded };
   }
 
@@ -396,7 +398,6 @@ export class Partitions implements Serving {
 
   stop(): void {
     this.#stopped = true;
-    this.documents.close();
     this.#gatherTimer?.cancel();
     this.#ticks.stop();
     this.#rounds.close();

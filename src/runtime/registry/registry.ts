@@ -4,13 +4,10 @@
  * `ctx.get(shop)` to "shop".
  */
 import type { Connections } from "../../definition/define-function.ts";
-import type { DocumentSettings } from "../../definition/documents.ts";
-import type { Subscription } from "../../definition/events.ts";
-import type { AnyIndex } from "../../definition/search.ts";
+import { callbacksOf, checkFunctionSet, codeOf } from "../../definition/function-set.ts";
 import type { Acks, WhenSplit } from "../../model/acks.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { NodeId } from "../../model/ids.ts";
-import { checkFunctionName } from "../../model/names.ts";
 import type {
   AnyFunction,
   Functions,
@@ -24,7 +21,6 @@ import { schemaOf } from "../../definition/handler.ts";
 import { isMarkedInternal } from "../../definition/internal.ts";
 import type { Shape } from "../../definition/kinds.ts";
 import { didYouMean, quote } from "../../definition/checks/known-names.ts";
-import type { AnyMigrate } from "../../definition/migration.ts";
 import type { StandardSchema } from "../../definition/checks/standard-schema.ts";
 import type { Code } from "../../state/envelope/code-version.ts";
 import { describedTag, tagOf } from "../../state/crdt/field-tag.ts";
@@ -32,9 +28,6 @@ import type { FunctionListing, FunctionOfNode } from "./function-listing.ts";
 import { isInternalName } from "./internal-name.ts";
 import { OtherFunctions } from "./other-functions.ts";
 
-export const functionsMax = 1_024;
-/** The name of `onExpire` among the operations; no handler's name can start like it. */
-export const expireOperation = "(onExpire)";
 /** How the wire writes "every owner". */
 const allOwners = 255;
 /** A deploy takes a while. */
@@ -110,16 +103,6 @@ export class Registry {
     return this.#functions.has(functionName);
   }
 
-  /** Whether the state of some function may go when memory is short. */
-  get hasCaches(): boolean {
-    return [...this.#functions.values()].some(({ settings }) => settings.cache);
-  }
-
-  /** Whether that of this one may. */
-  isCache(functionName: string): boolean {
-    return this.#functions.get(functionName)?.settings.cache === true;
-  }
-
   /** Of a function that only other nodes have: "serve", since these offer that only if it is so. */
   whenSplitOf(functionName: string): WhenSplit {
     return this.#functions.get(functionName)?.settings.whenSplit ?? "serve";
@@ -128,16 +111,6 @@ export class Registry {
   /** `undefined` for a function that this node does not have. */
   deadlineMsOf(functionName: string): number | undefined {
     return this.#functions.get(functionName)?.settings.deadlineMs;
-  }
-
-  /** Who follows the events of a function: subscriptions by the name of the follower. */
-  followersOf(functionName: string): RegisteredFunction["followers"] {
-    return this.#functions.get(functionName)?.followers ?? new Map();
-  }
-
-  /** Whether an entity of this function has something to do when it expires. */
-  hasOnExpire(functionName: string): boolean {
-    return this.hasOperation(functionName, expireOperation);
   }
 
   hasOperation(functionName: string, operation: string): boolean {
@@ -299,13 +272,8 @@ export interface RegisteredFunction {
   readonly isStateless: boolean;
   readonly settings: FunctionSettings;
   readonly code: Code;
-  readonly migrate: AnyMigrate | undefined;
-  readonly index: AnyIndex;
-  /** `undefined`: it has no editors. */
-  readonly documents: DocumentSettings | undefined;
-  /** Those that its handlers may emit. */
-  readonly events: ReadonlyMap<string, StandardSchema>;
-  readonly followers: ReadonlyMap<string, readonly Subscription[]>;
+  /** Features read what it declares for them. Empty for a function that this node lacks. */
+  readonly definition: Partial<AnyFunction> & Connections;
   readonly handlers: readonly string[];
   readonly queries: readonly string[];
   /** Those that clients can call. */
@@ -321,6 +289,8 @@ export interface RegisteredOperation {
   readonly isInternal: boolean;
   /** False for those that the user marked with `internal`. */
   readonly isForClients: boolean;
+  /** It may write a key that has no state yet. */
+  readonly mayCreate: boolean;
   readonly run: (ctx: unknown, input: unknown) => unknown;
   readonly schema: StandardSchema | undefined;
   /** How many of its last runs in a row were quick, and can be timed together (`TurnMeter`). */
@@ -340,54 +310,8 @@ export interface FunctionSummary {
 }
 
 function registerAll(functions: Functions): ReadonlyMap<string, RegisteredFunction> {
-  const entries = Object.entries(functions);
-  if (entries.length > functionsMax) {
-    throw new LatticeError(
-      "invalid_argument",
-      `a node has at most ${String(functionsMax)} functions, got ${String(entries.length)}`,
-    );
-  }
-  const names = new Map<unknown, string>();
-  for (const [name, definition] of entries) {
-    checkFunctionName(name);
-    checkDefinition(name, definition);
-    const other = names.get(definition);
-    if (other !== undefined) {
-      throw new LatticeError(
-        "invalid_argument",
-        `'${other}' and '${name}' are the same definition: call defineFunction once for each`,
-      );
-    }
-    names.set(definition, name);
-  }
-  const followers = followersAmong(entries);
-  return new Map(entries.map(([name, one]) => [name, register(name, one, followers.get(one)!)]));
-}
-
-function followersAmong(
-  entries: readonly (readonly [string, AnyFunction & Connections])[],
-): ReadonlyMap<AnyFunction, RegisteredFunction["followers"]> {
-  const bySource = new Map(entries.map(([, one]) => [one, new Map<string, Subscription[]>()]));
-  for (const [name, { follows = [] }] of entries) {
-    for (const subscription of follows) {
-      const followers = bySource.get(subscription.event.source());
-      if (followers === undefined) {
-        const what = `${name} follows the event ${subscription.event.name} of a function`;
-        const message = `${what} that the node is started without: add it to \`functions\``;
-        throw new LatticeError("invalid_argument", message);
-      }
-      followers.set(name, [...(followers.get(name) ?? []), subscription]);
-    }
-  }
-  return bySource;
-}
-
-function checkDefinition(name: string, definition: unknown): void {
-  if (isFunctionDefinition(definition)) return;
-  throw new LatticeError(
-    "invalid_argument",
-    `functions.${name} is not a function definition: give it the result of defineFunction({ … })`,
-  );
+  checkFunctionSet(functions);
+  return new Map(Object.entries(functions).map(([name, one]) => [name, register(name, one)]));
 }
 
 function checkKinds(name: string, present: Shape, wanted: Shape): void {
@@ -405,27 +329,15 @@ function checkKinds(name: string, present: Shape, wanted: Shape): void {
   }
 }
 
-function register(
-  name: string,
-  definition: AnyFunction & Connections,
-  followers: RegisteredFunction["followers"],
-): RegisteredFunction {
-  const events = new Map<string, StandardSchema>();
-  for (const type of Object.values(definition.events ?? {})) {
-    if (type.schema !== undefined) events.set(type.name, type.schema);
-  }
+function register(name: string, definition: AnyFunction & Connections): RegisteredFunction {
   const operations = new Map<string, RegisteredOperation>();
   const registered: RegisteredFunction = {
     name,
     shape: definition.state,
     isStateless: definition.isStateless,
     settings: definition.settings,
-    code: { version: definition.settings.version, migrates: definition.migrate !== undefined },
-    migrate: definition.migrate,
-    index: definition.index ?? {},
-    documents: definition.documents,
-    events,
-    followers,
+    code: codeOf(definition),
+    definition,
     handlers: Object.keys(definition.handlers),
     queries: Object.keys(definition.queries),
     forClients: {
@@ -438,15 +350,16 @@ function register(
     operations.set(name, {
       ...{ function: registered, name, isQuery, isInternal: false },
       isForClients: !isMarkedInternal(run) && !isInternalName(name),
+      mayCreate: !isQuery && !isInternalName(name),
       run: run as RegisteredOperation["run"],
       schema: schemaOf(run),
       quickRuns: 0,
     });
   };
-  const { handlers, queries, onExpire } = definition;
+  const { handlers, queries } = definition;
   for (const [operation, run] of Object.entries(handlers)) add(operation, false, run);
   for (const [operation, run] of Object.entries(queries)) add(operation, true, run);
-  if (onExpire !== undefined) add(expireOperation, false, onExpire);
+  for (const [operation, run] of callbacksOf(definition)) add(operation, false, run);
   return registered;
 }
 

@@ -1,23 +1,70 @@
-import type { Timer, Timers } from "../../platform/platform.ts";
-
 /**
- * Timers that are cancelled together: a stopped node must leave none behind, or the process would
- * not exit.
+ * Runs all that a node does later: after a delay, or at a time of the cluster's clock. Closing it
+ * cancels everything, because a stopped node must leave no timer behind, or its process would not exit.
  */
-export class Scheduler {
+import type { Timer, Timers } from "../../platform/platform.ts";
+import { DueQueue, notQueued, type QueueItem } from "./due-queue.ts";
+
+/** Work for a time of the cluster's clock. The fields belong to the scheduler: start as `newJob` does. */
+export interface Job extends QueueItem {
+  /** `Infinity` while it is not scheduled. */
+  dueAt: number;
+  /** Its place in the queue: earlier than `dueAt` if it was postponed. */
+  wakeAt: number;
+  run(): void;
+}
+
+/** A job that is not scheduled yet. */
+export function newJob(run: () => void): Job {
+  return { dueAt: Infinity, wakeAt: Infinity, queueIndex: notQueued, run };
+}
+
+/** While the scheduler sleeps, the cluster's clock may be slewed by up to a thousandth of this. */
+const sleepMsMax = 60_000;
+/** With the next one: so that work which is always due leaves time for calls. */
+const sleepMsMin = 1;
+const jobsAtOnce = 256;
+
+export class Scheduler implements Timers {
   readonly #timers: Timers;
+  readonly #clusterNow: () => number;
   readonly #running = new Set<Timer>();
+  readonly #jobs = new DueQueue<Job>();
+  /** One platform timer serves all jobs. */
+  #alarm: Timer | undefined = undefined;
+  #alarmAt = Infinity;
   #isClosed = false;
 
-  constructor(timers: Timers) {
+  /** @param clusterNow the cluster's time in milliseconds */
+  constructor(timers: Timers, clusterNow: () => number) {
     this.#timers = timers;
+    this.#clusterNow = clusterNow;
   }
 
-  get count(): number {
-    return this.#running.size;
+  /**
+   * Runs a job once at `time`, in place of any time that it had. Postponing a job costs nothing until
+   * its first time comes, so it can be done with every commit.
+   */
+  at(time: number, job: Job): void {
+    job.dueAt = time;
+    if (job.queueIndex !== notQueued && job.wakeAt <= time) return;
+    this.#jobs.remove(job);
+    job.wakeAt = time;
+    this.#jobs.add(job);
+    this.#setAlarm(time);
   }
 
-  /** As `Timers.after`; does nothing once the set is closed. */
+  /** Does nothing for a job that is not scheduled. */
+  cancel(job: Job): void {
+    job.dueAt = Infinity;
+    this.#jobs.remove(job);
+  }
+
+  /** The cluster's clock was set: jobs may be due sooner. */
+  clockSet(): void {
+    this.#rearm();
+  }
+
   after(delayMs: number, run: () => void): Timer {
     if (this.#isClosed) return ended;
     const timer = this.#timers.after(delayMs, () => {
@@ -33,18 +80,56 @@ export class Scheduler {
     };
   }
 
-  /** As `Timers.defer`; does nothing once the set is closed. */
   defer(run: () => void): void {
     this.#timers.defer(() => {
       if (!this.#isClosed) run();
     });
   }
 
+  afterPoll(run: () => void): void {
+    this.#timers.afterPoll(() => {
+      if (!this.#isClosed) run();
+    });
+  }
+
+  /** Nothing runs from now on, whenever it is scheduled. */
   close(): void {
     this.#isClosed = true;
     for (const timer of this.#running) timer.cancel();
     this.#running.clear();
   }
+
+  #setAlarm(time: number): void {
+    if (time >= this.#alarmAt) return;
+    this.#alarm?.cancel();
+    this.#alarmAt = time;
+    const delayMs = Math.min(sleepMsMax, Math.max(sleepMsMin, time - this.#clusterNow()));
+    this.#alarm = this.after(delayMs, this.#runDue);
+  }
+
+  #rearm(): void {
+    this.#alarm?.cancel();
+    this.#alarmAt = Infinity;
+    this.#setAlarm(this.#jobs.first?.wakeAt ?? Infinity);
+  }
+
+  readonly #runDue = (): void => {
+    // Jobs that are scheduled meanwhile set no alarm of their own.
+    this.#alarmAt = -Infinity;
+    const now = this.#clusterNow();
+    try {
+      for (let count = 0; count < jobsAtOnce && !this.#isClosed; count += 1) {
+        const job = this.#jobs.first;
+        if (job === undefined || job.wakeAt > now) return;
+        const { dueAt } = job;
+        this.cancel(job);
+        if (dueAt > now) this.at(dueAt, job);
+        else job.run();
+      }
+    } finally {
+      this.#rearm();
+    }
+  };
 }
 
 const ended: Timer = Object.freeze({

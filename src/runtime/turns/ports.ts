@@ -1,10 +1,10 @@
 /**
- * What `functions` needs from the node around it. The node implements these over replication and
+ * What turns need from the node around them. The node implements these over replication and
  * routing; tests implement them over a single in-memory entity table.
  */
 import type { Acks } from "../../model/acks.ts";
 import type { CallMetadata } from "../../model/call-metadata.ts";
-import type { NodeId, PartitionId } from "../../model/ids.ts";
+import type { PartitionId } from "../../model/ids.ts";
 import type { LatticeError } from "../../model/error.ts";
 import type { LogPosition, SeenPosition } from "../../model/log-position.ts";
 import type { HybridTime } from "../../model/time.ts";
@@ -45,13 +45,6 @@ export interface Store {
   confirmTerm(address: EntityAddress, acks: Acks, turn: Confirmed): void;
   /** Whether there is memory to remember one more call. */
   readonly remembersMore: boolean;
-  /**
-   * An owner of the entity that has no memory for a new key, if there is one.
-   * @param isCache the key may push out others of its function
-   */
-  fullOwner(address: EntityAddress, isCache: boolean): NodeId | undefined;
-  /** A call of a function whose state may go when memory is short has run here. */
-  used(address: EntityAddress): void;
   /** The stamp of a commit that is made at `now`, in milliseconds of the monotonic clock. */
   hybridTime(now: number): HybridTime;
   /** The same without making a stamp: for ages, and for turns that commit nothing. */
@@ -127,25 +120,6 @@ export interface AskRequest {
   readonly signal: AbortSignal | undefined;
   /** Told what it was shown; `undefined` for a call in no session. */
   readonly noteSeen: ((seen: readonly SeenPosition[]) => void) | undefined;
-}
-
-/** Runs functions of modules beside the event loop. */
-export interface Compute {
-  /**
-   * The encoded result, empty for `undefined`. Rejects with what the function threw, or a
-   * LatticeError: `invalid_argument` for a module without such a function and a result that is no
-   * value, `too_large`, `overloaded`, `unavailable`; with the signal's reason if that is aborted,
-   * after the thread has been stopped.
-   */
-  run(run: ComputeRun): Promise<Uint8Array>;
-}
-
-export interface ComputeRun {
-  /** A `file:` URL; its default export is called. */
-  readonly module: string;
-  /** Encoded; empty for none. */
-  readonly input: Uint8Array;
-  readonly signal: AbortSignal;
 }
 
 /** How a call ended. */

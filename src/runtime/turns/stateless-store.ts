@@ -26,14 +26,6 @@ export class StatelessStore implements Store {
   /** Its calls are not remembered. */
   readonly remembersMore = true;
 
-  fullOwner(): undefined {
-    return undefined;
-  }
-
-  used(): void {
-    return;
-  }
-
   /** @param store provides the time */
   constructor(store: Pick<Store, "timeAt">) {
     this.#store = store;

@@ -7,17 +7,14 @@ import { isError } from "../../model/any-realm.ts";
 import { DataError } from "../../model/data-error.ts";
 import { afterEffects, LatticeError, ofCall } from "../../model/error.ts";
 import type { ErrorCode, ErrorDetails } from "../../model/error.ts";
-import type { NodeId } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
 import type { Logger } from "../../platform/platform.ts";
 import type { TurnOutcome } from "./ports.ts";
 import type { Turn } from "./turn.ts";
 
 /** About as long as a queue takes to move. */
-const overloadRetryMs = 100;
-/** Memory does not become free in a moment. */
-const memoryRetryMs = 10_000;
-const nothing = "nothing took effect";
+export const overloadRetryMs = 100;
+export const nothing = "nothing took effect";
 
 export const degradedOffered: TurnOutcome = { type: "degraded_offered" };
 
@@ -113,32 +110,10 @@ export function answeredLongAgo(turn: Turn): LatticeError {
   return turnError(turn, "failed_precondition", `${why}; it was not run again`);
 }
 
-export function timerNotDue(turn: Turn): LatticeError {
-  const why = "its timer has already fired, was cancelled or replaced, or is not due yet";
-  return turnError(turn, "aborted", `${why}; ${nothing}`);
-}
-
-export function expiryFailed(turn: Turn, outcome: TurnOutcome): LatticeError {
-  const error = outcome.type === "failed" ? outcome.error : undefined;
-  const why = `the key has expired, and its onExpire, which comes first, has failed`;
-  return turnError(turn, "unavailable", `${why}; ${nothing}, try again`, {
-    retryAfterMs: overloadRetryMs,
-    ...(error === undefined ? {} : { cause: error }),
-  });
-}
-
 export function cannotRemember(turn: Turn): LatticeError {
   const why = "this node has no memory left to remember results for retries";
   return turnError(turn, "overloaded", `${why}; ${nothing}, try again later`, {
     retryAfterMs: 1_000,
-  });
-}
-
-export function noRoom(turn: Turn, node: NodeId): LatticeError {
-  const why = `${node} is short of memory, and takes no new keys`;
-  const advice = "give the nodes more memory, or start more of them";
-  return turnError(turn, "overloaded", `${why}; ${nothing}: ${advice}`, {
-    retryAfterMs: memoryRetryMs,
   });
 }
 
@@ -227,30 +202,6 @@ function codeOf(thrown: unknown): ErrorCode | undefined {
 }
 
 /**
- * `migrate` could not bring the state up from version `from`. What was sent and timers are kept for a
- * version that can; others are told at once.
- */
-export function migrationFailed(
-  turn: Turn,
-  from: number,
-  thrown: unknown,
-  exposeErrors: boolean,
-): LatticeError {
-  const { request, operation } = turn;
-  const isKept = request.metadata.outbox || request.timer !== undefined;
-  const { version } = operation.function.settings;
-  const steps = `from version ${String(from)} to ${String(version)}`;
-  const why = DataError.is(thrown) ? thrown.problem : messageOf(thrown);
-  const what =
-    exposeErrors || DataError.is(thrown)
-      ? `migrate ${steps} failed: ${why}`
-      : `migrate ${steps} failed; the log of its node says why (exposeErrors tells callers)`;
-  return turnError(turn, isKept ? "unavailable" : "handler_error", `${what}; ${nothing}`, {
-    ...(exposeErrors ? { cause: thrown } : {}),
-  });
-}
-
-/**
  * Logs what user code threw. Reading that value may throw again, which must not affect anything
  * else.
  */
@@ -265,7 +216,8 @@ export function logThrown(logger: Pick<Logger, "warn">, message: string, thrown:
 const messageLengthMax = 1_024;
 const unpresentable = "a value that throws when it is read";
 
-function messageOf(thrown: unknown): string {
+/** Of anything that user code has thrown. */
+export function messageOf(thrown: unknown): string {
   try {
     // Its type may be wrong at run time.
     const message: unknown = isError(thrown) ? thrown.message : textOf(thrown);

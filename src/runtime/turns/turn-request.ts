@@ -1,7 +1,7 @@
 /** One call as it reaches the functions of this node, and the handle that its sender keeps. */
+import type { Caller } from "../../definition/contexts.ts";
 import { plainMetadata, type CallMetadata } from "../../model/call-metadata.ts";
 import type { LogPosition } from "../../model/log-position.ts";
-import type { EntityTimer } from "../../state/envelope/timers.ts";
 import type { EntityAddress } from "./entity-address.ts";
 import type { TurnOutcome } from "./ports.ts";
 
@@ -22,14 +22,22 @@ export interface TurnRequest {
   readonly degradedAllowed: boolean;
   /** The newest that its session has seen of the partition, if it knows of any. */
   readonly seen: LogPosition | undefined;
-  /** The due timer that started the turn, which removes it. */
-  readonly timer: EntityTimer | undefined;
+  /** What started the turn, if no call did. */
+  readonly trigger: Trigger | undefined;
   /** When it came here, in milliseconds of the monotonic clock. */
   readonly arrivedAt: number;
   /** By the same clock. The function's own deadline may be earlier. */
   readonly deadlineAt: number;
   /** Called exactly once, possibly before `submit` returns. */
   settle(outcome: TurnOutcome): void;
+}
+
+/** Starts turns that have no caller, and starts them again until one has taken effect. */
+export interface Trigger {
+  /** What `ctx.caller` shows, apart from the principal. */
+  readonly caller: Caller;
+  /** The same for all runs of this turn, and for no other: `ctx.callId` is made from it. */
+  readonly identity: readonly (string | number)[];
 }
 
 /** What `submit` returns. */
@@ -40,27 +48,27 @@ export interface SubmittedTurn {
   cancel(): void;
 }
 
-/** The options of a root turn that the node itself starts. */
-export interface OwnTurn extends Pick<
-  TurnRequest,
-  "address" | "operation" | "input" | "arrivedAt" | "deadlineAt" | "settle"
-> {
-  readonly timer?: TurnRequest["timer"];
-  /** @default those of nobody, or of whoever set the timer */
+/** A root call that the node itself makes. */
+export interface OwnCall extends Pick<TurnRequest, "operation" | "input"> {
+  readonly trigger?: Trigger;
+  /** @default that of nobody */
   readonly metadata?: CallMetadata;
+}
+
+/** The same with where and when it runs. */
+export interface OwnTurn
+  extends OwnCall, Pick<TurnRequest, "address" | "arrivedAt" | "deadlineAt" | "settle"> {
   /** @default false */
   readonly degradedAllowed?: boolean;
 }
 
-/** A turn without a caller; one of a timer runs on behalf of whoever set it. */
+/** A turn without a caller. */
 export function ownTurn({
   address,
   operation,
   input,
-  timer,
-  metadata = timer?.principal === undefined
-    ? plainMetadata
-    : { ...plainMetadata, principal: timer.principal },
+  trigger,
+  metadata = plainMetadata,
   degradedAllowed = false,
   arrivedAt,
   deadlineAt,
@@ -76,9 +84,14 @@ export function ownTurn({
     retry: false,
     degradedAllowed,
     seen: undefined,
-    timer,
+    trigger,
     arrivedAt,
     deadlineAt,
     settle,
   };
+}
+
+/** Nobody waits for a sent or a triggered call: it is made again until it is answered. */
+export function isUnattended({ metadata, trigger }: TurnRequest): boolean {
+  return metadata.outbox || trigger !== undefined;
 }

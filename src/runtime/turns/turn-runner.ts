@@ -5,7 +5,6 @@
  * Almost every call is a synchronous operation on a store that answers at once: that path ends
  * before `begin` returns, without a promise or a timer.
  */
-import { operationNotFound } from "../../definition/calling/handle.ts";
 import { applySchema } from "../../definition/handler.ts";
 import type { Acks } from "../../model/acks.ts";
 import { isThenable } from "../../model/any-realm.ts";
@@ -21,16 +20,9 @@ import type { StateCommit } from "../../state/commit.ts";
 import { Draft } from "../../state/draft.ts";
 import { callDigest, okOutcome } from "../../state/envelope/outcome.ts";
 import type { Outcome } from "../../state/envelope/outcome.ts";
-import type { EntityTimer } from "../../state/envelope/timers.ts";
+import type { HookLists, Prelude } from "../hooks.ts";
 import type { OpenEntity } from "./entity-address.ts";
-import { eventInput } from "../../features/events/operations.ts";
-import { pump } from "../../features/events/pump.ts";
-import { clusterMs } from "../../features/expiry/expiry.ts";
-import { isInternalName } from "../registry/internal-name.ts";
 import type { Release, TurnOutcome } from "./ports.ts";
-import { adoptOperation } from "../../features/backup/adopt-operation.ts";
-import { expireOperation } from "../registry/registry.ts";
-import { migrate } from "../../features/migration/migration.ts";
 import { comesUntil } from "./retention.ts";
 import { mustBeFresh, noteStanding, seenBy } from "./session-turn.ts";
 import type { Turn, TurnPhase } from "./turn.ts";
@@ -48,18 +40,20 @@ export interface TurnEnds {
   settle(turn: Turn, outcome: TurnOutcome): void;
   /** It has run, and waits for replication. */
   isConfirming(turn: Turn): void;
-  /** Lets this timer run before the turn, which `begin` then starts again. */
-  expireFirst(turn: Turn, timer: EntityTimer): void;
+  /** Runs another turn before this one, which `begin` then starts again. */
+  runFirst(turn: Turn, prelude: Prelude): void;
   /** Measures parts of a turn that run outside `begin`, `complete` and `fail`. */
   readonly meter: Pick<TurnMeter, "run" | "failures">;
 }
 
 export class TurnRunner {
   readonly #services: TurnServices;
+  readonly #hooks: HookLists;
   readonly #ends: TurnEnds;
 
-  constructor(services: TurnServices, ends: TurnEnds) {
+  constructor(services: TurnServices, hooks: HookLists, ends: TurnEnds) {
     this.#services = services;
+    this.#hooks = hooks;
     this.#ends = ends;
   }
 
@@ -85,13 +79,13 @@ export class TurnRunner {
       const { isQuery } = turn.operation;
       const hybridTime = isQuery ? store.timeAt(now) : store.hybridTime(now);
       if (turn.isProtected && this.#hasAnswer(turn, open, hybridTime)) return undefined;
-      const hasExpired = this.#hasExpired(turn, open);
-      if (hasExpired ? this.#mustWait(turn, open) : this.#hasNoRoom(turn, open)) return undefined;
+      const admission = this.#admit(turn, open);
+      if (admission === "not now") return undefined;
       turn.leadership = open.leadership;
       turn.heldBy = open.heldBy ?? 0;
       noteStanding(turn, this.#services);
-      turn.draft = draftOf(turn, open, hybridTime, hasExpired);
-      this.#bringUp(turn, open);
+      turn.draft = draftOf(turn, open, hybridTime, admission === "empty");
+      for (const beforeHandler of this.#hooks.beforeHandler) beforeHandler(turn, open.entity);
       const result = this.#run(turn);
       // It may have caused its own cancellation.
       if (!isInPhase(turn, "running")) return undefined;
@@ -137,55 +131,17 @@ export class TurnRunner {
     }
   }
 
-  /** Whether the turn sees nothing of its entity, because that has expired. */
-  #hasExpired({ operation }: Turn, { entity }: OpenEntity): boolean {
-    const { expireAt = Infinity } = entity;
-    if (expireAt === Infinity || isInternalName(operation.name)) return false;
-    return expireAt <= clusterMs(this.#services);
-  }
-
-  /**
-   * Lets `onExpire` run before a call that would begin an expired entity anew. Without a majority that
-   * waits, like all timers, and calls do not.
-   */
-  #mustWait(turn: Turn, { entity, degraded }: OpenEntity): boolean {
-    const { operation, request, isAfterExpiry } = turn;
-    const isCall = !operation.isQuery && request.timer === undefined;
-    if (!isCall || degraded || isAfterExpiry) return false;
-    if (!operation.function.operations.has(expireOperation)) return false;
-    const timer = entity.expiryTimer(expireOperation);
-    if (timer !== undefined) this.#ends.expireFirst(turn, timer);
-    return timer !== undefined;
-  }
-
-  /** Brings older state up to the version of the function, in the same commit as what the turn does. */
-  #bringUp(turn: Turn, { entity }: OpenEntity): void {
-    const { isInternal, function: registered } = turn.operation;
-    if (registered.migrate === undefined || isInternal) return;
-    const from = turn.draft!.outdatedSince;
-    if (from === undefined) return;
-    // Whether it fails depends on the state, as with a handler.
-    turn.hasRun = true;
-    try {
-      migrate(turn.draft!, entity, turn.operation.function);
-    } catch (error) {
-      failures.logThrown(this.#log(turn), "migrate failed", error);
-      const { exposeErrors } = this.#services.settings;
-      const told = failures.migrationFailed(turn, from, error, exposeErrors);
-      this.#ends.meter.failures.threw(told, error);
-      throw turn.refuse(told);
+  /** Asks the hooks how the turn may see its entity, if it may run now. */
+  #admit(turn: Turn, { entity, degraded }: OpenEntity): "whole" | "empty" | "not now" {
+    for (const admit of this.#hooks.admit) {
+      const admission = admit(turn, entity, degraded);
+      if (admission === undefined) continue;
+      if (admission.type === "empty") return "empty";
+      if (admission.type === "refused") this.#ends.settle(turn, failed(admission.error));
+      else this.#ends.runFirst(turn, admission);
+      return "not now";
     }
-  }
-
-  /** Refuses a call that would make a new key where an owner has no memory for it. */
-  #hasNoRoom(turn: Turn, { entity }: OpenEntity): boolean {
-    const { operation, request } = turn;
-    if (operation.isQuery || entity.stateBytes > 0) return false;
-    if (isInternalName(operation.name) && operation.name !== adoptOperation) return false;
-    const node = this.#services.store.fullOwner(request.address, operation.function.settings.cache);
-    if (node === undefined) return false;
-    this.#ends.settle(turn, failed(failures.noRoom(turn, node)));
-    return true;
+    return "whole";
   }
 
   /** Answers a call that has run before, or that must not run. */
@@ -233,13 +189,10 @@ export class TurnRunner {
 
   #run(turn: Turn): unknown {
     const { operation } = turn;
-    if (turn.request.timer !== undefined) takeTimer(turn, clusterMs(this.#services));
     if (operation.isInternal) return operation.run(turn.draft, turn);
-    const bytes = turn.request.metadata.outbox
-      ? eventInput(turn, this.#services)
-      : turn.request.input;
+    const { input: bytes } = turn.relayed ?? turn.request;
     if (bytes === undefined) return undefined;
-    const context = new TurnContext(turn, this.#services);
+    const context = this.#hooks.context.create(turn, this.#services);
     const input = this.#input(turn, bytes);
     if (isThenable(input)) {
       return Promise.resolve(input).then(
@@ -279,17 +232,13 @@ export class TurnRunner {
     const value = this.#encodeResult(turn, result);
     let commit: StateCommit | undefined;
     try {
-      const { ttlMs } = operation.function.settings;
-      if (ttlMs !== undefined) draft.keepUntil(Math.ceil(clusterMs(this.#services) + ttlMs));
       if (turn.isProtected) {
         // The answer to an outbox carries no value, so none is kept for its retries.
         const kept = turn.request.metadata.outbox ? noBytes : value;
         draft.recordResult(recordOf(turn, okOutcome(kept, turn.seenByAsks)));
       }
-      if (draft.usesFeed) pump(turn, this.#services);
-      const { settings } = this.#services;
-      const hasEditors = operation.function.documents !== undefined;
-      commit = draft.finish(hasEditors ? { ...settings, hasEditors } : settings);
+      for (const beforeCommit of this.#hooks.beforeCommit) beforeCommit(turn);
+      commit = draft.finish(this.#services.settings);
     } catch (error) {
       throw refusalOf(turn, error);
     }
@@ -366,8 +315,7 @@ export class TurnRunner {
       this.#log(turn).error("a turn could not be committed", { error });
       this.#end(turn, indeterminate(turn, "its commit failed; its outcome is unknown"));
     }
-    const { isInternal, function: registered } = turn.operation;
-    if (registered.settings.cache && !isInternal && turn.heldBy === 0) store.used(address);
+    for (const afterTurn of this.#hooks.afterTurn) afterTurn(turn);
     if (isInPhase(turn, "confirming")) this.#ends.isConfirming(turn);
   }
 
@@ -513,32 +461,14 @@ function copiesRefusal(
 }
 
 /** The draft that a turn runs on. @param hybridTime a new stamp */
-function draftOf(turn: Turn, open: OpenEntity, hybridTime: HybridTime, hasExpired = false): Draft {
+function draftOf(turn: Turn, open: OpenEntity, hybridTime: HybridTime, isEmpty = false): Draft {
   const { entity, writer, usedUp } = open;
   // Later than the state it overwrites, even if that was stamped by a clock ahead of this one.
   const stamp = Math.max(hybridTime, entity.hybridTime + 1);
   const { isInternal, function: registered } = turn.operation;
   const { shape } = registered;
   const code = isInternal ? undefined : registered.code;
-  return new Draft({ entity, shape, writer, usedUp, hybridTime: stamp, hasExpired, code });
-}
-
-/**
- * Takes the timer that started the turn out of the state, or moves it to its next period, before the
- * handler runs: the same commit then holds both. So after a crash before that commit the timer fires
- * again, and after it, it does not. Nothing has to be remembered about timers that have fired.
- *
- * @throws LatticeError `aborted` when the timer is gone or not due; `not_found` when its handler no
- *   longer exists
- */
-function takeTimer(turn: Turn, now: number): void {
-  const { function: registered, name, isQuery } = turn.operation;
-  if (isQuery) {
-    const { handlers } = registered;
-    throw operationNotFound(registered.name, name, { handlers, queries: [] });
-  }
-  const timer = turn.request.timer!;
-  if (timer.at > now || !turn.draft!.take(timer, now)) throw failures.timerNotDue(turn);
+  return new Draft({ entity, shape, writer, usedUp, hybridTime: stamp, hasExpired: isEmpty, code });
 }
 
 function runOperation({ operation, span }: Turn, context: TurnContext, input: unknown): unknown {

@@ -1,25 +1,22 @@
 /** What turns need from the node. */
 import type { Acks } from "../../model/acks.ts";
-import type { EntityName } from "../../model/ids.ts";
+import { hybridTimeToMs } from "../../model/time.ts";
 import type { Value } from "../../model/value.ts";
 import type { NodePlatform } from "../../platform/platform.ts";
 import { upkeepDefault } from "../../state/draft.ts";
 import type { Upkeep } from "../../state/draft.ts";
-import type { Calls, Compute, Moves, Store } from "./ports.ts";
+import type { Calls, Moves, Store } from "./ports.ts";
 import type { Registry } from "../registry/registry.ts";
 
 export interface TurnServices {
   readonly registry: Registry;
   readonly store: Store;
   readonly calls: Calls;
-  readonly compute: Compute;
   readonly values: ValueCodec;
   readonly platform: Omit<NodePlatform, "loopDelay">;
   readonly settings: TurnSettings;
   /** Absent where nothing moves. */
   readonly moves?: Moves;
-  /** An import is about to write this entity, with timers that may be overdue. */
-  readonly holdTimers?: (name: EntityName) => void;
 }
 
 /** How values become bytes and back. */
@@ -39,8 +36,6 @@ export interface TurnSettings extends Upkeep {
   readonly exposeErrors: boolean;
   /** Share of the traces started here that are marked as sampled, 0 … 1. */
   readonly traceShare: number;
-  /** Calls that the events of an entity may have in its outbox, for one function that follows it. */
-  readonly eventWindow: number;
 }
 
 export const turnSettingsDefault: TurnSettings = {
@@ -48,6 +43,10 @@ export const turnSettingsDefault: TurnSettings = {
   replicas: 3,
   exposeErrors: true,
   traceShare: 1,
-  eventWindow: 128,
   ...upkeepDefault,
 };
+
+/** The cluster's time in milliseconds. */
+export function clusterMs({ store, platform }: Pick<TurnServices, "store" | "platform">): number {
+  return hybridTimeToMs(store.timeAt(platform.clock.now()));
+}

@@ -50,6 +50,14 @@ export interface TurnWatcher {
   readonly spanBelow: (parent: string) => Trace;
 }
 
+/** A call that has reached its key by way of another. */
+export interface Relayed {
+  /** What `ctx.caller` shows. */
+  readonly from: EntityName;
+  /** Of the handler; `undefined`: the handler does not run. */
+  readonly input: Uint8Array | undefined;
+}
+
 /** An ask without an answer so far. */
 export interface OpenAsk {
   call: Ask | undefined;
@@ -60,7 +68,7 @@ export interface OpenAsk {
 export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
   readonly request: TurnRequest;
   readonly operation: RegisteredOperation;
-  /** For a sent call or a timer: of its wait at first, and then of its run. */
+  /** For an unattended call: of its wait at first, and then of its run. */
   deadlineAt: number;
   readonly #watcher: TurnWatcher;
   phase: TurnPhase = "waiting";
@@ -99,13 +107,13 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
   constructor(
     request: TurnRequest,
     operation: RegisteredOperation,
-    metadata: { readonly deadlineAt: number; readonly acks: Acks },
+    bounds: { readonly deadlineAt: number; readonly acks: Acks },
     watcher: TurnWatcher,
   ) {
     this.request = request;
     this.operation = operation;
-    this.deadlineAt = metadata.deadlineAt;
-    this.acks = metadata.acks;
+    this.deadlineAt = bounds.deadlineAt;
+    this.acks = bounds.acks;
     this.#watcher = watcher;
     this.ageTime = request.metadata.ageTime;
     this.ageId = request.metadata.ageId;
@@ -131,10 +139,10 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
   }
 
   /**
-   * Started by the system or a timer, so there is no caller that could agree to degraded service.
+   * Started by the system or a trigger, so there is no caller that could agree to degraded service.
    */
   get isOwn(): boolean {
-    return this.operation.isInternal || this.request.timer !== undefined;
+    return this.operation.isInternal || this.request.trigger !== undefined;
   }
 
   /** Must not take effect twice. */
@@ -179,15 +187,24 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
     return caller === "" ? this.trace.spanId : callId(caller, number, path);
   }
 
-  /** The `onExpire` of its entity was run before it. */
-  get isAfterExpiry(): boolean {
-    return this.#extras?.isAfterExpiry === true;
+  /** Another turn was run before it, at the request of a hook. */
+  get hadPrelude(): boolean {
+    return this.#extras?.hadPrelude === true;
   }
 
-  /** Waits again, while `onExpire` runs. */
-  waitForExpiry(): void {
+  /** Waits again, while that turn runs. */
+  waitForPrelude(): void {
     this.phase = "waiting";
-    this.#open().isAfterExpiry = true;
+    this.#open().hadPrelude = true;
+  }
+
+  /** Set by a hook before the handler runs. */
+  get relayed(): Relayed | undefined {
+    return this.#extras?.relayed;
+  }
+
+  set relayed(relayed: Relayed | undefined) {
+    this.#open().relayed = relayed;
   }
 
   get hasAfterCommit(): boolean {
@@ -385,7 +402,8 @@ class TurnExtras {
   onRevoke: Set<(reason: LatticeError) => void> | undefined = undefined;
   afterCommit: (() => void | Promise<void>)[] | undefined = undefined;
   endedBecause: LatticeError | undefined = undefined;
-  isAfterExpiry = false;
+  hadPrelude = false;
+  relayed: Relayed | undefined = undefined;
   seen: readonly SeenPosition[] | undefined = undefined;
   trace: Trace | undefined = undefined;
   span: RecordedSpan | undefined = undefined;

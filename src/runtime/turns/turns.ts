@@ -19,17 +19,10 @@ import { DeadlineWheel } from "../../platform/deadline-wheel.ts";
 import { TransientMap } from "../../platform/transient-map.ts";
 import type { Trace } from "../../definition/contexts.ts";
 import type { Draft } from "../../state/draft.ts";
-import type { Entity } from "../../state/entity.ts";
-import type { EntityTimer } from "../../state/envelope/timers.ts";
-import { adoptionOperation } from "../../features/backup/adopt-operation.ts";
 import { reentry, tooDeep } from "../context/ask.ts";
-import { callerOperation } from "../outbox/end-operation.ts";
-import { editingOperation } from "../../features/documents/editing.ts";
+import type { HookLists, Prelude } from "../hooks.ts";
 import { EntityQueue } from "./entity-queue.ts";
 import type { EntityAddress } from "./entity-address.ts";
-import { eventOperation } from "../../features/events/operations.ts";
-import { needsPump } from "../../features/events/pump.ts";
-import { failedSendOperation } from "../../features/failed-sends/failed-send-operations.ts";
 import type { Release, TurnOutcome } from "./ports.ts";
 import type { RegisteredOperation } from "../registry/registry.ts";
 import { isInternalName } from "../registry/internal-name.ts";
@@ -41,7 +34,7 @@ import type { TurnWatcher } from "./turn.ts";
 import * as failures from "./turn-failures.ts";
 import { failed, named } from "./turn-failures.ts";
 import { largeResultBytes, TurnMeter } from "../metering/turn-meter.ts";
-import { ownTurn, type SubmittedTurn, type TurnRequest } from "./turn-request.ts";
+import { isUnattended, ownTurn, type SubmittedTurn, type TurnRequest } from "./turn-request.ts";
 import { RecordedSpan, spanBelow } from "./turn-span.ts";
 import { TurnRunner } from "./turn-runner.ts";
 import type { TurnEnds } from "./turn-runner.ts";
@@ -51,6 +44,7 @@ export class Turns implements TurnWatcher, TurnEnds {
   readonly meter: TurnMeter;
   readonly latencies = new Latencies();
   readonly #services: TurnServices;
+  readonly #hooks: HookLists;
   readonly #wheel: DeadlineWheel;
   readonly #runner: TurnRunner;
   /** For functions without state. */
@@ -70,13 +64,14 @@ export class Turns implements TurnWatcher, TurnEnds {
   readonly #arrivals: Turn[] = [];
   readonly #freed: EntityQueue[] = [];
 
-  constructor(services: TurnServices) {
+  constructor(services: TurnServices, hooks: HookLists) {
     this.#services = services;
+    this.#hooks = hooks;
     const { clock, timers } = services.platform;
     this.#wheel = new DeadlineWheel(clock, timers);
-    this.#runner = new TurnRunner(services, this);
+    this.#runner = new TurnRunner(services, hooks, this);
     const store = new StatelessStore(services.store);
-    this.#statelessRunner = new TurnRunner({ ...services, store }, this);
+    this.#statelessRunner = new TurnRunner({ ...services, store }, hooks, this);
     this.meter = new TurnMeter(services);
   }
 
@@ -138,11 +133,11 @@ export class Turns implements TurnWatcher, TurnEnds {
 
   #turnOf(request: TurnRequest, operation: RegisteredOperation): Turn {
     const { settings } = operation.function;
-    const metadata = {
+    const bounds = {
       deadlineAt: deadlineOf(request, settings.deadlineMs),
       acks: acksFor(request.metadata, settings.acks ?? this.#services.settings.acksDefault),
     };
-    return new Turn(request, operation, metadata, this);
+    return new Turn(request, operation, bounds, this);
   }
 
   #enlist(turn: Turn): void {
@@ -173,21 +168,11 @@ export class Turns implements TurnWatcher, TurnEnds {
       deadlineAt: Infinity,
       settle: done,
     });
-    const metadata = { deadlineAt: Infinity, acks: settings.acksDefault };
-    const turn = new Turn(request, operation, metadata, this);
+    const bounds = { deadlineAt: Infinity, acks: settings.acksDefault };
+    const turn = new Turn(request, operation, bounds, this);
     this.#inFlightCount += 1;
     if (this.#isStopped) this.settle(turn, failed(failures.stopped(turn)));
     else this.#arrive(turn);
-  }
-
-  /** Whether `pump` would bring the events of this entity further. */
-  needsPump(address: EntityAddress, entity: Entity): boolean {
-    return needsPump(entity, address, this.#services);
-  }
-
-  /** Passes events on in a commit of its own: every turn that uses the feed ends so. */
-  pump(address: EntityAddress, done: (outcome: TurnOutcome) => void): void {
-    this.runInternal(address, (draft) => draft.feed, done);
   }
 
   /**
@@ -247,39 +232,31 @@ export class Turns implements TurnWatcher, TurnEnds {
     }
   }
 
-  expireFirst(turn: Turn, timer: EntityTimer): void {
+  runFirst(turn: Turn, { call, failure }: Prelude): void {
     const now = this.#now();
     this.meter.pause(turn, now);
     const { address } = turn.request;
     const queue = this.#queues.get(turn.name) ?? new EntityQueue(turn.name);
     this.#queues.set(turn.name, queue);
-    turn.waitForExpiry();
+    turn.waitForPrelude();
     queue.pushFirst(turn);
     this.#watch(turn, now);
-    const { operation, input } = timer;
     const settle = (outcome: TurnOutcome): void => {
       if (outcome.type === "ok" || turn.phase !== "waiting") return;
-      this.#cutOff(turn, failures.expiryFailed(turn, outcome));
+      this.#cutOff(turn, failure(outcome));
     };
-    const request = { address, operation, input, timer, arrivedAt: now, deadlineAt: Infinity };
-    const registered = turn.operation.function.operations.get(operation)!;
-    const first = this.#turnOf(ownTurn({ ...request, settle }), registered);
+    const request = ownTurn({ ...call, address, arrivedAt: now, deadlineAt: Infinity, settle });
+    const first = this.#turnOf(request, turn.operation.function.operations.get(call.operation)!);
     this.#enlist(first);
     this.#begin(first, queue, now);
     if (queue.running === undefined) this.#freed.push(queue);
   }
 
   #operationOf(request: TurnRequest): RegisteredOperation {
-    const { registry, values } = this.#services;
     const { address, operation } = request;
-    const internal = isInternalName(operation)
-      ? (failedSendOperation(registry, values, request) ??
-        callerOperation(registry, values, request) ??
-        adoptionOperation(this.#services, request) ??
-        editingOperation(registry, request) ??
-        eventOperation(this.#services, request))
-      : undefined;
-    return internal ?? registry.operation(address.functionName, operation);
+    const internal = isInternalName(operation) ? this.#hooks.operations.get(operation) : undefined;
+    if (internal?.runsOn === "turn") return internal.resolve(request);
+    return this.#services.registry.operation(address.functionName, operation);
   }
 
   #admission(turn: Turn): LatticeError | undefined {
@@ -490,11 +467,6 @@ export class Turns implements TurnWatcher, TurnEnds {
     if (operation.isInternal || !this.latencies.isWanted) return;
     this.latencies.note(operation.function.name, this.#now() - request.arrivedAt);
   }
-}
-
-/** Nobody waits for a sent call or a timer: it is made again until it is answered. */
-function isUnattended({ metadata, timer }: TurnRequest): boolean {
-  return metadata.outbox || timer !== undefined;
 }
 
 /**

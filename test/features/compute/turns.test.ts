@@ -3,9 +3,9 @@ import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { crdt } from "../../../src/definition/kinds.ts";
 import { defineFunction } from "../../../src/definition/define-function.ts";
-import type { ComputeRun } from "../../../src/runtime/turns/ports.ts";
 import { LatticeError } from "../../../src/model/error.ts";
 import type { Value } from "../../../src/model/value.ts";
+import type { ComputeRun } from "../../../src/platform/compute.ts";
 import { TurnStage } from "../../support/turn-stage.ts";
 import { WrittenModules } from "../../support/written-modules.ts";
 

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crdt, defineFunction } from "../../../src/entry/main.ts";
 import { createTestCluster, type TestCluster } from "../../../src/entry/testing.ts";
-import { clusterEvents } from "../../../src/node/node-parts.ts";
+import { clusterEvents } from "../../../src/node/wiring/cluster-events.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 
 const minuteMs = 60_000;

@@ -2,9 +2,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { defineFunction } from "../../../src/definition/define-function.ts";
+import { expireOperation } from "../../../src/definition/expiry.ts";
 import { crdt } from "../../../src/definition/kinds.ts";
 import { timerDelayMsMax } from "../../../src/definition/timers.ts";
-import { expireOperation } from "../../../src/runtime/registry/registry.ts";
 import { TurnStage } from "../../support/turn-stage.ts";
 
 /** What `onExpire` does. */

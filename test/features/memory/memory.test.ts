@@ -7,6 +7,7 @@ import {
   type HandlerContext,
   type QueryContext,
 } from "../../../src/entry/main.ts";
+import { memoryFeature } from "../../../src/features/memory/feature.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 
 const state = { text: crdt.register("") };
@@ -86,7 +87,9 @@ test("caches make room: the least recently used keys go, from all copies", async
   await write("page", "new");
   await time.sleep(1_000);
   assert.equal(await read("page", "new"), "new");
-  const evicted = cluster.running().map(({ parts }) => parts.caches.evictedCount);
+  const evicted = cluster
+    .running()
+    .map(({ parts }) => parts.feature(memoryFeature)!.caches.evictedCount);
   assert.equal(
     evicted.reduce((sum, count) => sum + count),
     200 - left.length + 1,

@@ -1,11 +1,11 @@
 /** Timers fire when they are due, one at a time of each entity, until they are known to be over. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
-import { DueQueue, notQueued } from "../../../src/runtime/scheduler/due-queue.ts";
 import { firingsMax, TimerDelivery } from "../../../src/features/timers/timer-delivery.ts";
 import type { TimerTask } from "../../../src/features/timers/timer-delivery.ts";
 import { LatticeError } from "../../../src/model/error.ts";
+import { VirtualTime } from "../../../src/platform/virtual/virtual-time.ts";
+import { Scheduler } from "../../../src/runtime/scheduler/scheduler.ts";
 import type { EntityTimer } from "../../../src/state/envelope/timers.ts";
 
 const unavailable = new LatticeError("unavailable", "later");
@@ -16,179 +16,144 @@ function timer(id: string, at: number, sequence = 1): EntityTimer {
   return { id, operation: "run", at, every: undefined, input, writer: 7, sequence };
 }
 
-/** Half of the most that a back-off may be. */
-function delivery(): TimerDelivery {
-  return new TimerDelivery(() => 0.5);
-}
-
-function named(tasks: readonly TimerTask[]): string[] {
-  return tasks.map(({ entity, timer: { id }, isRefused }) => {
-    return `${entity} ${id}${isRefused ? " refused" : ""}`;
+/** Keeps the tasks that are begun until the test ends them. Back-offs are half of their most. */
+function stage() {
+  const time = new VirtualTime({ seed: 1 });
+  const clusterNow = () => time.now;
+  const begun: { name: string; task: TimerTask; at: number; end(error?: LatticeError): void }[] =
+    [];
+  const refused: string[] = [];
+  const d = new TimerDelivery({
+    ...{ scheduler: new Scheduler(time.timers, clusterNow), clusterNow, random: () => 0.5 },
+    perform: (task, end) => {
+      const name = `${task.entity} ${task.timer.id}${task.isRefused ? " refused" : ""}`;
+      begun.push({ name, task, at: time.now, end });
+    },
+    refused: ({ entity }) => refused.push(entity),
   });
+  /** Those that have begun since the last look, after so long. */
+  const after = async (ms: number) => {
+    await time.sleep(ms);
+    return begun.splice(0);
+  };
+  return { time, d, refused, after };
 }
 
-test("a timer is taken when it is due, and not before", () => {
-  const d = delivery();
-  assert.equal(d.nextAt, Infinity);
+function named(begun: readonly { name: string }[]): string[] {
+  return begun.map(({ name }) => name);
+}
+
+test("a timer fires when it is due, and not before", async () => {
+  const { d, after } = stage();
   d.update("f/a", [timer("x", 30), timer("y", 10)]);
   d.update("f/b", [timer("x", 20)]);
-  assert.deepEqual([d.count, d.nextAt], [3, 10]);
-  assert.deepEqual(named(d.take(9)), []);
-  assert.deepEqual(named(d.take(20)), ["f/a y", "f/b x"]);
+  assert.equal(d.count, 3);
+  assert.deepEqual(named(await after(9)), []);
+  assert.deepEqual(named(await after(12)), ["f/a y", "f/b x"]);
   assert.equal(d.dueCount(20), 2);
-  assert.equal(d.nextAt, 30);
 });
 
-test("telling the same timers again fires nothing twice, and one that is gone not at all", () => {
-  const d = delivery();
-  d.update("f/a", [timer("x", 10), timer("y", 10)]);
-  const [x] = d.take(10);
-  d.update("f/a", [timer("x", 10), timer("y", 10)]);
-  assert.deepEqual(d.take(10), []);
+test("telling the same timers again fires nothing twice, and one that is gone not at all", async () => {
+  const { d, after } = stage();
+  d.update("f/a", [timer("x", 10), timer("y", 11)]);
+  const [x] = await after(20);
+  d.update("f/a", [timer("x", 10), timer("y", 11)]);
+  assert.deepEqual(await after(20), []);
   d.update("f/a", [timer("x", 10)]);
   assert.equal(d.count, 1);
-  d.ended(x!, undefined, 11);
-  assert.deepEqual(d.take(12), []);
-  assert.deepEqual([d.firedCount, d.dueCount(12)], [1, 0]);
+  x!.end();
+  assert.deepEqual(await after(20), []);
+  assert.deepEqual([d.firedCount, d.dueCount(60)], [1, 0]);
   d.update("f/a", []);
-  assert.deepEqual([d.count, d.nextAt], [0, Infinity]);
+  assert.equal(d.count, 0);
 });
 
-test("a timer that was set anew under its id is another one", () => {
-  const d = delivery();
+test("a timer that was set anew under its id is another one", async () => {
+  const { d, after } = stage();
   d.update("f/a", [timer("x", 10)]);
-  const [first] = d.take(10);
+  const [first] = await after(11);
   d.update("f/a", [timer("x", 10, 2)]);
   // The end of the first says nothing of it.
-  d.ended(first!, unavailable, 10);
-  const [second, ...others] = d.take(10);
-  assert.deepEqual([second?.timer.sequence, others], [2, []]);
-  d.update("f/a", [timer("x", 50, 3)]);
-  d.ended(second!, undefined, 11);
-  assert.equal(d.nextAt, 50);
+  first!.end(unavailable);
+  const [second, ...others] = await after(2);
+  assert.deepEqual([second?.task.timer.sequence, others], [2, []]);
+  d.update("f/a", [timer("x", 500, 3)]);
+  second!.end();
+  for (const at of [900, 700]) d.update("f/a", [timer("x", at, at)]);
+  assert.deepEqual(await after(680), []);
+  assert.equal((await after(1_000)).length, 1);
   assert.equal(d.count, 1);
 });
 
-test("of one entity one is under way at a time, in the order in which they are due", () => {
-  const d = delivery();
+test("of one entity one is under way at a time, in the order in which they are due", async () => {
+  const { d, after } = stage();
   d.update("f/a", [timer("x", 1), timer("y", 2), timer("z", 3)]);
-  const [x] = d.take(5);
-  assert.deepEqual(named([x!]), ["f/a x"]);
-  assert.deepEqual(d.take(5), []);
+  const first = await after(5);
+  assert.deepEqual(named(first), ["f/a x"]);
   d.update("f/a", [timer("x", 1), timer("z", 3)]);
-  d.ended(x!, undefined, 6);
-  assert.equal(d.nextAt, -Infinity);
-  assert.deepEqual(named(d.take(6)), ["f/a z"]);
+  first[0]!.end();
+  assert.deepEqual(named(await after(0)), ["f/a z"]);
 });
 
-test("what is not known to have fired is tried again, after a longer and longer back-off", () => {
-  const d = delivery();
+test("what is not known to have fired is tried again, after a longer and longer back-off", async () => {
+  const { time, d, after } = stage();
   d.update("f/a", [timer("x", 0)]);
-  let now = 0;
+  let [last] = await after(5);
+  const delayAfter = async (error: LatticeError) => {
+    const endedAt = time.now;
+    last!.end(error);
+    [last] = await after(200_000);
+    return Math.round(last!.at - endedAt);
+  };
   const delays: number[] = [];
-  for (let n = 0; n < 12; n += 1) {
-    const [task] = d.take(now);
-    assert.equal(d.ended(task!, unavailable, now), false);
-    delays.push(d.nextAt - now);
-    now = d.nextAt;
-  }
+  for (let n = 0; n < 12; n += 1) delays.push(await delayAfter(unavailable));
   assert.deepEqual(delays.slice(0, 4), [25, 50, 100, 200]);
   assert.deepEqual(delays.slice(-2), [5_000, 5_000]);
-  const [task] = d.take(now);
   const busy = new LatticeError("overloaded", "busy", { retryAfterMs: 100_000 });
-  d.ended(task!, busy, now);
-  assert.equal(d.nextAt - now, 105_000);
-  assert.deepEqual([d.firedCount, d.failedCount, d.dueCount(now)], [0, 0, 1]);
+  assert.equal(await delayAfter(busy), 105_000);
+  assert.deepEqual([d.firedCount, d.failedCount, d.dueCount(time.now)], [0, 0, 1]);
 });
 
-test("a timer that is tried again later does not hold up the others of its entity", () => {
-  const d = delivery();
+test("a timer that is tried again later does not hold up the others of its entity", async () => {
+  const { d, after } = stage();
   d.update("f/a", [timer("x", 1), timer("y", 2)]);
-  const [x] = d.take(5);
-  d.take(5);
-  d.ended(x!, unavailable, 5);
-  assert.deepEqual(named(d.take(5)), ["f/a y"]);
+  const [x] = await after(5);
+  x!.end(unavailable);
+  assert.deepEqual(named(await after(0)), ["f/a y"]);
 });
 
-test("what is refused for good is told once, and given up until that is committed", () => {
-  const d = delivery();
+test("what is refused for good is told once, and given up until that is committed", async () => {
+  const { d, refused, after } = stage();
   d.update("f/a", [timer("x", 1)]);
-  const [fired] = d.take(1);
-  assert.equal(d.ended(fired!, refusal, 2), true);
-  const [first] = d.take(2);
-  assert.deepEqual(named([first!]), ["f/a x refused"]);
-  assert.equal(d.ended(first!, refusal, 2), false);
-  assert.deepEqual(d.take(2), []);
-  const [second] = d.take(d.nextAt);
-  assert.deepEqual(named([second!]), ["f/a x refused"]);
-  assert.equal(d.ended(second!, undefined, 100), false);
-  assert.deepEqual([d.firedCount, d.failedCount, d.nextAt], [0, 1, Infinity]);
+  (await after(2))[0]!.end(refusal);
+  const first = await after(2);
+  assert.deepEqual(named(first), ["f/a x refused"]);
+  first[0]!.end(refusal);
+  assert.deepEqual(await after(2), []);
+  const second = await after(100);
+  assert.deepEqual(named(second), ["f/a x refused"]);
+  second[0]!.end();
+  assert.deepEqual(await after(100_000), []);
+  assert.deepEqual([d.firedCount, d.failedCount, refused], [0, 1, ["f/a"]]);
 });
 
-test("what was dropped ends without a trace, and is begun anew with the entity", () => {
-  const d = delivery();
+test("what was dropped ends without a trace, and is begun anew with the entity", async () => {
+  const { d, refused, after } = stage();
   d.update("f/a", [timer("x", 1)]);
-  const [old] = d.take(1);
-  d.drop("f/a");
+  const [old] = await after(2);
+  d.update("f/a", []);
   assert.equal(d.count, 0);
   d.update("f/a", [timer("x", 1)]);
-  assert.deepEqual(named(d.take(1)), ["f/a x"]);
-  assert.equal(d.ended(old!, refusal, 2), false);
-  assert.deepEqual(d.take(10_000), []);
-  d.stop();
-  assert.deepEqual([d.count, d.nextAt], [0, Infinity]);
+  assert.deepEqual(named(await after(2)), ["f/a x"]);
+  old!.end(refusal);
+  assert.deepEqual([await after(10_000), refused], [[], []]);
 });
 
-test("a node has so many under way at once, and goes on with the others as they end", () => {
-  const d = delivery();
+test("a node has so many under way at once, and goes on with the others as they end", async () => {
+  const { d, after } = stage();
   for (let n = 0; n < firingsMax + 2; n += 1) d.update(`f/${String(n)}`, [timer("x", 1)]);
-  const tasks = d.take(1);
-  assert.equal(tasks.length, firingsMax);
-  assert.equal(d.nextAt, Infinity);
-  d.ended(tasks[0]!, undefined, 1);
-  assert.equal(d.take(1).length, 1);
-});
-
-test("a hundred thousand timers come out in order", () => {
-  const d = delivery();
-  const count = 100_000;
-  for (let n = 0; n < count; n += 1) d.update(`f/${String(n)}`, [timer("x", (n * 7_919) % count)]);
-  let taken = 0;
-  for (let now = 0; now < count; now += 100) {
-    for (const task of d.take(now)) {
-      assert.ok(task.timer.at <= now && task.timer.at > now - 100);
-      taken += 1;
-      d.ended(task, undefined, now);
-      d.update(task.entity, []);
-    }
-  }
-  assert.equal(taken, count - 99);
-  assert.equal(d.count, 99);
-});
-
-test("the queue keeps its order whatever is taken out of it", () => {
-  const steps = fc.array(
-    fc.record({ wakeAt: fc.nat(50), isRemoval: fc.boolean(), which: fc.nat() }),
-  );
-  fc.assert(
-    fc.property(steps, (script) => {
-      const queue = new DueQueue<{ readonly wakeAt: number; queueIndex: number }>();
-      const items: { readonly wakeAt: number; queueIndex: number }[] = [];
-      for (const { wakeAt, isRemoval, which } of script) {
-        if (isRemoval && items.length > 0) {
-          const [item] = items.splice(which % items.length, 1);
-          queue.remove(item!);
-          assert.equal(item!.queueIndex, notQueued);
-          queue.remove(item!);
-        } else {
-          const item = { wakeAt, queueIndex: notQueued };
-          items.push(item);
-          queue.add(item);
-        }
-        assert.equal(queue.length, items.length);
-        const least = Math.min(...items.map((item) => item.wakeAt));
-        assert.equal(queue.first?.wakeAt ?? Infinity, least);
-      }
-    }),
-  );
+  const begun = await after(100);
+  assert.equal(begun.length, firingsMax);
+  begun[0]!.end();
+  assert.equal((await after(100)).length, 1);
 });

@@ -2,11 +2,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { defineFunction } from "../../../src/definition/define-function.ts";
-import { Registry } from "../../../src/runtime/registry/registry.ts";
-import { Addresses } from "../../../src/runtime/calls/addresses.ts";
-import { TimerDriver, type TimerDriverOptions } from "../../../src/features/timers/timer-driver.ts";
-import { Defects } from "../../../src/runtime/diagnostics/defects.ts";
-import { silentLogger } from "../../../src/platform/silent-logger.ts";
+import { timersFeature } from "../../../src/features/timers/feature.ts";
+import type { Happening } from "../../../src/runtime/diagnostics/announcer.ts";
 import { Draft } from "../../../src/state/draft.ts";
 import { TurnStage } from "../../support/turn-stage.ts";
 
@@ -14,30 +11,19 @@ const dayMs = 24 * 3_600_000;
 
 test("a timer waits a day for a handler that does not exist, and is given up then", async () => {
   const alarm = defineFunction({ state: {}, handlers: { set: () => 1 } });
-  const stage = new TurnStage({ alarm });
+  let now = 0;
+  const told: string[] = [];
+  const events = { tell: ({ type }: Happening) => void told.push(type) };
+  const stage = new TurnStage({ alarm }, {}, { events, clusterNow: () => now });
   const entity = stage.store.entity("alarm/a");
   const dueAt = stage.node.clock.wallNow();
+  now = dueAt;
   const draft = new Draft({ entity, shape: {}, writer: 7, hybridTime: 1 });
   const once = { every: undefined, input: new Uint8Array(0) };
   draft.timers.set({ id: "later", operation: "ring", at: dueAt, ...once });
   entity.apply(draft.finish()!);
 
-  let now = dueAt;
-  const told: string[] = [];
-  const driver = new TimerDriver({
-    platform: stage.node,
-    defects: new Defects(stage.node.clock, silentLogger),
-    turns: stage.turns,
-    registry: new Registry({ alarm: defineFunction({ state: {}, handlers: { set: () => 1 } }) }),
-    addresses: new Addresses(64),
-    partitions: {} as unknown as TimerDriverOptions["partitions"],
-    events: {
-      tell: (event: { readonly type: string }) => told.push(event.type),
-    } as unknown as TimerDriverOptions["events"],
-    sweep: { note: () => undefined, partitionEnded: () => undefined },
-    leases: { requests: { respondTo: () => undefined } } as unknown as TimerDriverOptions["leases"],
-    clusterNow: () => now,
-  });
+  const { driver } = stage.runtime.use(timersFeature);
   driver.entityChanged(0, entity);
   for (const [hours, left] of [
     [1, 1],
@@ -50,5 +36,4 @@ test("a timer waits a day for a handler that does not exist, and is given up the
   }
   assert.deepEqual(told, ["timer.failed"]);
   assert.ok(now - dueAt > dayMs);
-  driver.stop();
 });

@@ -10,9 +10,14 @@ import {
   timerPeriodMsMin,
 } from "../../../src/definition/timers.ts";
 import type { ScheduleOptions, TimerView } from "../../../src/definition/timers.ts";
+import { callOfTimer } from "../../../src/features/timers/timer-turn.ts";
 import type { LatticeError } from "../../../src/model/error.ts";
 import type { Value } from "../../../src/model/value.ts";
-import { timerInputBytesMax, timersMax } from "../../../src/state/envelope/timers.ts";
+import {
+  timerInputBytesMax,
+  timersMax,
+  type EntityTimer,
+} from "../../../src/state/envelope/timers.ts";
 import { TurnStage } from "../../support/turn-stage.ts";
 import type { StagedCall } from "../../support/turn-stage.ts";
 
@@ -91,7 +96,7 @@ function set(s: TurnStage, when: ScheduleOptions, rest: Omit<Wish, "when"> = {})
 /** Fires the timer that is due next. */
 function fire(s: TurnStage, at = 0): StagedCall {
   const timer = s.store.entity("alarm/a").timers[at]!;
-  return s.call(`alarm/a ${timer.operation}`, undefined, { timer, input: timer.input });
+  return s.call(`alarm/a ${timer.operation}`, undefined, { ...firing(timer), input: timer.input });
 }
 
 function due(s: TurnStage): string[] {
@@ -103,6 +108,10 @@ const started = new TurnStage({ alarm }).node.clock.wallNow();
 function failureOf(call: StagedCall): LatticeError {
   assert.ok(call.outcome?.type === "failed", call.end);
   return call.outcome.error;
+}
+
+function firing(timer: EntityTimer) {
+  return { trigger: callOfTimer(timer).trigger };
 }
 
 test("a timer is kept with the state: due from now on, at a time, or after each period", async () => {
@@ -206,7 +215,7 @@ test("a timer that fires is out of the state by the commit of what its handler d
   assert.deepEqual(seen.timers, []);
   assert.deepEqual([due(s), s.call("alarm/a rung").end], [[], '["one"]']);
   // Fired again, as by a primary that does not know better, it does nothing.
-  const again = s.call("alarm/a ring", "one", { timer });
+  const again = s.call("alarm/a ring", "one", firing(timer));
   assert.equal(failureOf(again).code, "aborted");
   assert.equal(s.store.commits.length, length + 1);
 });
@@ -218,9 +227,9 @@ test("a timer is not fired before it is due, nor once it was replaced or cancell
   assert.equal(failureOf(fire(s)).code, "aborted");
   await s.pass(10);
   set(s, { at: timer.at, id: "x" }, { input: "two" });
-  assert.equal(failureOf(s.call("alarm/a ring", "one", { timer })).code, "aborted");
+  assert.equal(failureOf(s.call("alarm/a ring", "one", firing(timer))).code, "aborted");
   s.call("alarm/a cancel", "x");
-  assert.equal(failureOf(s.call("alarm/a ring", "one", { timer })).code, "aborted");
+  assert.equal(failureOf(s.call("alarm/a ring", "one", firing(timer))).code, "aborted");
   assert.equal(s.call("alarm/a rung").end, "[]");
 });
 
@@ -272,6 +281,6 @@ test("what is a query by now, or nothing, is refused for good", () => {
   const s = new TurnStage({ alarm });
   set(s, { inMs: 0, id: "x" });
   const timer = s.store.entity("alarm/a").timers[0]!;
-  assert.equal(failureOf(s.call("alarm/a rung", undefined, { timer })).code, "not_found");
-  assert.equal(failureOf(s.call("alarm/a gone", undefined, { timer })).code, "not_found");
+  assert.equal(failureOf(s.call("alarm/a rung", undefined, firing(timer))).code, "not_found");
+  assert.equal(failureOf(s.call("alarm/a gone", undefined, firing(timer))).code, "not_found");
 });

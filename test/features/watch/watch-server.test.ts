@@ -118,8 +118,11 @@ void test("a snapshot too large for its link ends the watch and nothing else", a
   await cluster.form(["a"]);
   const { clients } = cluster.node("a").parts;
   const peer = await dialClient(cluster, "client", "a");
+  const push = clients.push.bind(clients);
   const value = new Uint8Array(17 * 1024 * 1024);
-  clients.send(1, { type: "snapshot", id: 8, version: "v", degraded: false, value });
+  clients.push = (link, message) =>
+    push(link, message.type === "snapshot" ? { ...message, value } : message);
+  peer.channel.send(watch({ id: 8 }));
   await cluster.sleep(100);
   const [end] = heard(peer, 8);
   assert.equal(end?.type === "watch-end" && end.code, "too_large");

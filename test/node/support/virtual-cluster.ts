@@ -9,6 +9,7 @@ import { checkNodeOptions, type NodeSettings } from "../../../src/node/options.t
 import type { Logger, LogLevel } from "../../../src/platform/platform.ts";
 import type { VirtualNode } from "../../../src/platform/virtual/virtual-node.ts";
 import { VirtualTime } from "../../../src/platform/virtual/virtual-time.ts";
+import type { Feature } from "../../../src/runtime/feature.ts";
 import { InProcessCompute } from "../../../src/testing/in-process-compute.ts";
 import { MemoryNetwork } from "../../../src/transport/memory-network.ts";
 import type { Transport } from "../../../src/transport/transport.ts";
@@ -42,6 +43,9 @@ export class VirtualCluster {
   /** Hosts whose programs speak protocol version 7, as those of an earlier release. */
   readonly old = new Set<string>();
 
+  /** Of the nodes that start from now on; all of them by default. */
+  features: readonly Feature[] | undefined;
+
   constructor(seed = 1) {
     this.time = new VirtualTime({ seed });
     this.compute = new InProcessCompute(this.time);
@@ -74,7 +78,7 @@ export class VirtualCluster {
       ...changes,
     };
     const world = {
-      ...{ platform, transport, compute: this.compute },
+      ...{ platform, transport, compute: this.compute, features: this.features },
       connectToWatch: (address: string, auth: string) =>
         connectToWatch(address, auth, { platform, transport }),
     };

@@ -107,9 +107,9 @@ function waitUntil(at: number): Promise<void> {
 function forgetfulPlant(): Plant {
   const plant = Plant.create();
   plant.change(
-    "src/runtime/turns/turn-runner.ts",
-    "!turn.draft!.take(timer, now)",
-    "!turn.draft!.timers.list().some(({ id }) => id === timer.id)",
+    "src/features/timers/timer-turn.ts",
+    "turn.draft!.take(timer, now)",
+    "turn.draft!.timers.list().some(({ id }) => id === timer.id)",
   );
   return plant;
 }

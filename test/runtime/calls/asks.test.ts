@@ -150,6 +150,7 @@ function ownerOf(time: VirtualTime, sent: CallMessage[]): NodeCallOwner {
   return {
     self: "n",
     tableId: 0,
+    isTurn: () => true,
     engine: new CallEngine(time.random, () => true),
     timers: time.timers,
     now: () => time.clock.now(),

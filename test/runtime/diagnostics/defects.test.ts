@@ -1,6 +1,7 @@
 /** What fails outside a call ends where it began, is told, and leaves everything else as it was. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { watchFeature } from "../../../src/features/watch/feature.ts";
 import { Defects, type Defect } from "../../../src/runtime/diagnostics/defects.ts";
 import type { NodeEvent } from "../../../src/runtime/diagnostics/node-event.ts";
 import type { Logger } from "../../../src/platform/platform.ts";
@@ -66,7 +67,7 @@ test("what a client asks for may fail: it alone is cut off, and the node serves 
     await dialClient(cluster, "first", "a"),
     await dialClient(cluster, "second", "a"),
   ];
-  const { watches } = parts;
+  const watches = parts.feature(watchFeature)!.server;
   const planted = watches.watch.bind(watches);
   watches.watch = () => {
     throw new Error("planted");

@@ -13,7 +13,6 @@ import { movedCount } from "../../../src/runtime/diagnostics/moved-count.ts";
 import type { NodeEvent } from "../../../src/runtime/diagnostics/node-event.ts";
 import { PartitionNews } from "../../../src/runtime/diagnostics/partition-news.ts";
 import { ReplicationWatch } from "../../../src/runtime/diagnostics/replication-watch.ts";
-import { Scheduler } from "../../../src/runtime/scheduler/scheduler.ts";
 import type { Logger } from "../../../src/platform/platform.ts";
 import { silentLogger } from "../../../src/platform/silent-logger.ts";
 import { VirtualTime } from "../../../src/platform/virtual/virtual-time.ts";
@@ -237,7 +236,7 @@ void test("who leads a partition tells who came and went among its owners", asyn
 void test("copies that lack are counted when they have lacked for two seconds", async () => {
   const { time, feed, events } = announced();
   const lacking = new Set<number>();
-  const timers = new Scheduler(time.timers);
+  const { timers } = time;
   const watch = new ReplicationWatch({ timers, events, underReplicated: () => lacking });
   const reader = feed.read();
   watch.start();
@@ -259,7 +258,7 @@ void test("copies that lack are counted when they have lacked for two seconds", 
   assert.equal(((await reader.next()).value as { partitionCount: number }).partitionCount, 0);
   await reader.return();
   await time.sleep(1_000);
-  assert.equal(timers.count, 0, "nobody reads, nobody looks");
+  assert.equal(time.pendingCount, 0, "nobody reads, nobody looks");
 });
 
 void test("partitions are moved when their owners are others, or in another order", () => {

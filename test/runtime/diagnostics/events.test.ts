@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { LatticeNode } from "../../../src/node/lattice-node.ts";
+import { partitionEvents } from "../../../src/node/wiring/partition-events.ts";
 import type { NodeEvent } from "../../../src/runtime/diagnostics/node-event.ts";
-import { partitionEvents } from "../../../src/node/node-parts.ts";
 import { createTestCluster } from "../../../src/testing/test-cluster.ts";
 import { functions } from "../../node/support/functions.ts";
 import { VirtualCluster } from "../../node/support/virtual-cluster.ts";

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
+import type { FunctionStats } from "../../../src/node/stats.ts";
 import { EntityAddress } from "../../../src/runtime/turns/entity-address.ts";
-import type { FunctionStats } from "../../../src/runtime/metering/function-stats.ts";
 import { leastUsed } from "../../../src/runtime/metering/least-used.ts";
 import { Metering, meteredKeysMax } from "../../../src/runtime/metering/metering.ts";
 

@@ -6,8 +6,8 @@ import { defineFunction } from "../../../src/definition/define-function.ts";
 import { handler } from "../../../src/definition/handler.ts";
 import { crdt } from "../../../src/definition/kinds.ts";
 import type { StandardSchema } from "../../../src/definition/checks/standard-schema.ts";
+import type { FunctionStats } from "../../../src/node/stats.ts";
 import { EntityAddress } from "../../../src/runtime/turns/entity-address.ts";
-import type { FunctionStats } from "../../../src/runtime/metering/function-stats.ts";
 import { largeResultBytes } from "../../../src/runtime/metering/turn-meter.ts";
 import { TurnStage, type CallDetails } from "../../support/turn-stage.ts";
 

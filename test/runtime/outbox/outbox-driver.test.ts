@@ -15,6 +15,7 @@ import {
 import { Defects } from "../../../src/runtime/diagnostics/defects.ts";
 import { silentLogger } from "../../../src/platform/silent-logger.ts";
 import { VirtualTime } from "../../../src/platform/virtual/virtual-time.ts";
+import type { TurnServices } from "../../../src/runtime/turns/turn-services.ts";
 import { Draft } from "../../../src/state/draft.ts";
 import { Entity } from "../../../src/state/entity.ts";
 
@@ -70,8 +71,10 @@ function stage(entity: Entity) {
   };
   /** The cluster's. */
   const clock = { now: 0 };
+  const platform = time.node("a");
   const parts = {
-    platform: time.node("a"),
+    platform,
+    timers: platform.timers,
     defects: new Defects(time.clock, silentLogger),
     turns: {
       runInternal: (_: unknown, change: Change, done: (outcome: TurnOutcome) => void) => {
@@ -99,15 +102,17 @@ function stage(entity: Entity) {
     buggify: { settledMin: 1 },
   };
   const driver = new OutboxDriver(parts as unknown as OutboxDriverOptions);
-  return { time, driver, parts, calls, changes, ends, told, replica, clock };
+  const { onCommit } = driver.hooks(parts as unknown as TurnServices);
+  const committed = (changed: Entity) => onCommit!(1, changed, "commit");
+  return { time, driver, committed, parts, calls, changes, ends, told, replica, clock };
 }
 
 test("a delivered call is confirmed also beside a refused one of another writer with its number", async () => {
   const entity = sent([2, 4]);
   const [first, second] = entity.outbox.entries;
   assert.equal(first?.number, second?.number);
-  const { time, driver, calls, changes } = stage(entity);
-  driver.entityChanged(1, entity);
+  const { time, committed, calls, changes } = stage(entity);
+  committed(entity);
   assert.equal(calls.length, 2);
   for (const { request, done } of calls) {
     if (request.key === "of-2") {
@@ -130,9 +135,9 @@ test("a delivered call is confirmed also beside a refused one of another writer 
 
 test("without a majority, nothing is delivered that an earlier primary has left", async () => {
   const entity = sent([2, 4]);
-  const { time, driver, calls, replica } = stage(entity);
+  const { time, committed, calls, replica } = stage(entity);
   replica.serving = "degraded";
-  driver.entityChanged(1, entity);
+  committed(entity);
   await time.run({ untilAt: time.clock.now() + 60_000 });
   const asked = (): string[] => calls.map(({ request }) => request.key);
   assert.deepEqual(asked(), ["of-2"]);
@@ -143,13 +148,13 @@ test("without a majority, nothing is delivered that an earlier primary has left"
 
 test("what was delivered before is not made again while the word of it waits to be committed", async () => {
   const entity = sent([2, 4]);
-  const { time, driver, calls, replica } = stage(entity);
+  const { time, committed, calls, replica } = stage(entity);
   const newest = entity.clone();
   const draft = new Draft({ entity: newest, shape: {}, writer: 4, hybridTime: 9 });
   draft.confirmSent(entity.outbox.entries.filter(({ writer }) => writer === 4));
   newest.apply(draft.finish()!);
   replica.tip = () => newest;
-  driver.entityChanged(1, entity);
+  committed(entity);
   await time.run({ untilAt: time.clock.now() + 60_000 });
   assert.deepEqual(
     calls.map(({ request }) => request.key),
@@ -159,16 +164,16 @@ test("what was delivered before is not made again while the word of it waits to 
 
 test("what a delivery makes another entity send is known to be out once it is", () => {
   const [alice, bob] = [sent([2]), sent([2], "cart/bob")];
-  const { driver, calls, parts } = stage(alice);
+  const { driver, committed, calls, parts } = stage(alice);
   parts.caller.call = (request, done) => {
     calls.push({ request, done });
-    if (calls.length === 1) driver.entityChanged(1, bob);
+    if (calls.length === 1) committed(bob);
     return calls.length;
   };
-  driver.entityChanged(1, alice);
+  committed(alice);
   assert.deepEqual([calls.length, driver.depth], [2, 2]);
-  driver.entityChanged(1, Entity.create("cart/bob"));
-  driver.entityChanged(1, Entity.create("cart/alice"));
+  committed(Entity.create("cart/bob"));
+  committed(Entity.create("cart/alice"));
   assert.equal(driver.depth, 0);
 });
 
@@ -179,8 +184,8 @@ test("a target is told that a send is over when a majority holds that, with the 
   ] as const) {
     for (const writer of [2, 4]) {
       const entity = sent([writer]);
-      const { time, driver, calls, ends, told } = stage(entity);
-      driver.entityChanged(1, entity);
+      const { time, committed, calls, ends, told } = stage(entity);
+      committed(entity);
       const { endsAt } = calls[0]!.request.metadata;
       calls[0]!.done({ type: "ok", ...answer });
       await time.run({ untilAt: time.clock.now() + 10 });
@@ -195,9 +200,9 @@ test("a target is told that a send is over when a majority holds that, with the 
 
 test("no attempt ends later than a majority knows", async () => {
   const entity = sent([2]);
-  const { time, driver, calls, replica, clock } = stage(entity);
+  const { time, committed, calls, replica, clock } = stage(entity);
   clock.now = 70_000;
-  driver.entityChanged(1, entity);
+  committed(entity);
   assert.deepEqual([calls.length, replica.deliveryDeadline], [0, 140_000]);
   await time.run({ untilAt: time.clock.now() + 60_000 });
   assert.equal(calls.length, 0);
@@ -212,8 +217,8 @@ test("no attempt ends later than a majority knows", async () => {
 
 test("a sent call leaves it to the function of its target whether a minority may serve it", () => {
   const entity = sent([2]);
-  const { driver, calls } = stage(entity);
-  driver.entityChanged(1, entity);
+  const { committed, calls } = stage(entity);
+  committed(entity);
   assert.deepEqual(
     calls.map(({ request }) => request.metadata.whenSplit),
     [undefined],

@@ -10,6 +10,7 @@ import type { Value } from "../../../src/model/value.ts";
 import { SettledSends } from "../../../src/runtime/outbox/settled-sends.ts";
 import { silentLogger } from "../../../src/platform/silent-logger.ts";
 import { VirtualTime } from "../../../src/platform/virtual/virtual-time.ts";
+import { Scheduler } from "../../../src/runtime/scheduler/scheduler.ts";
 import { createTestCluster } from "../../../src/testing/test-cluster.ts";
 import { callMessage } from "../../support/call-message.ts";
 import { callRaw, dialClient } from "../../node/support/raw-peer.ts";
@@ -169,7 +170,7 @@ test("targets are told of many senders at once, of others after a while, and of 
     told.push([entity, ended]);
     return told.length % 2 === 0 ? Promise.resolve() : Promise.reject(new Error("not now"));
   };
-  const { timers } = time.node("a");
+  const timers = new Scheduler(time.timers, () => time.now);
   const sends = new SettledSends({ calls: { change }, timers, logger: silentLogger, atOnce: 3 });
   const ended = (caller: string, below: number) => ({ caller, below, until: 9 });
   sends.note("shop/a", ended("@1:cart/a", 2));
@@ -186,7 +187,7 @@ test("targets are told of many senders at once, of others after a while, and of 
   await time.run();
   assert.deepEqual([told.length, sends.waitingCount], [102, 0]);
   sends.note("shop/a", ended("@1:cart/a", 4));
-  sends.stop();
+  timers.close();
   await time.run();
   assert.equal(told.length, 102);
 });

@@ -1,8 +1,8 @@
 /** What concerns every partition at once is done a little at a time. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { TakeoverScan } from "../../../src/runtime/partitions/takeover-scan.ts";
 import { Defects } from "../../../src/runtime/diagnostics/defects.ts";
+import { CommitNews } from "../../../src/runtime/partitions/commit-news.ts";
 import {
   SnapshotFlow,
   snapshotsUnderWayMax,
@@ -110,18 +110,19 @@ function makeSweep(
 ) {
   const time = new VirtualTime({ seed: 1 });
   const visits: { readonly partition: number; readonly at: number }[] = [];
+  const timers = new Scheduler(time.timers, () => time.now);
   const sweep = new Sweep({
-    timers: time.timers,
+    timers,
     partitionCount,
     isAwaited,
     visit: (partition) => visits.push({ partition, at: Math.floor(time.now) }) > 0,
   });
   const visited = (): readonly number[] => visits.map(({ partition }) => partition);
-  return { time, sweep, visits, visited };
+  return { time, timers, sweep, visits, visited };
 }
 
 test("a sweep visits every partition once, a few at a time, and again when it is asked again", async () => {
-  const { time, sweep, visits, visited } = makeSweep(100);
+  const { time, timers, sweep, visits, visited } = makeSweep(100);
   sweep.start();
   sweep.start();
   await time.sleep(13);
@@ -133,7 +134,7 @@ test("a sweep visits every partition once, a few at a time, and again when it is
   for (const [partition, count] of counts.entries()) assert.equal(count, partition < 48 ? 2 : 1);
   const times = [...new Set(visits.map(({ at }) => at))];
   assert.ok(times.length >= 10, `at ${times.join(", ")} ms`);
-  sweep.stop();
+  timers.close();
   sweep.start();
   await time.sleep(10);
   assert.equal(visits.length, 148);
@@ -176,23 +177,26 @@ test("what is left to do in partitions that a node begins to lead is taken up a 
   const replica = {
     awakeEntities: () => ["f/a", "f/b"].map((name) => Entity.create(name)),
   };
-  const timers = new Scheduler(time.timers);
-  const takeoverScan = new TakeoverScan({
+  const timers = new Scheduler(time.timers, () => time.now);
+  const news = new CommitNews({
     timers,
     defects: new Defects(time.clock, silentLogger),
-    partitions: { replica: () => replica } as unknown as Pick<Partitions, "replica">,
-    heirs: [{ entityChanged: (partition, { name }) => taken.push(`${String(partition)} ${name}`) }],
+    partitions: { replica: () => replica } as unknown as Partitions,
+    hooks: {
+      onCommit: [(partition, { name }) => taken.push(`${String(partition)} ${name}`)],
+      onPartition: [],
+    },
   });
-  for (let partition = 0; partition < 9; partition++) takeoverScan.began(partition);
-  takeoverScan.began(0);
-  takeoverScan.ended(1);
+  for (let partition = 0; partition < 9; partition++) news.reset(partition, true);
+  news.reset(0, true);
+  news.reset(1, false);
   assert.deepEqual(taken, []);
   await time.sleep(3);
   assert.equal(taken.length, 8);
   await time.run();
   assert.equal(taken.length, 16);
   assert.deepEqual(taken.slice(0, 4), ["0 f/a", "0 f/b", "2 f/a", "2 f/b"]);
-  takeoverScan.began(10);
+  news.reset(10, true);
   timers.close();
   await time.run();
   assert.equal(taken.length, 16);

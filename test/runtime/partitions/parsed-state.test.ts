@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { before, test } from "node:test";
 import { crdt } from "../../../src/definition/kinds.ts";
-import { DocumentsInUse, documentRestMs } from "../../../src/runtime/partitions/parsed-state.ts";
 import { VirtualTime } from "../../../src/platform/virtual/virtual-time.ts";
+import { parsedKeptMs, ParsedState } from "../../../src/runtime/partitions/parsed-state.ts";
 import { Draft } from "../../../src/state/draft.ts";
 import { Entity } from "../../../src/state/entity.ts";
 import { plainOf } from "../../../src/state/plain.ts";
@@ -23,7 +23,7 @@ function entityWith(text: string): Entity {
 
 test("a document goes back to bytes when nobody has used it for a while, and not before", async () => {
   const time = new VirtualTime({ seed: 1 });
-  const documents = new DocumentsInUse(time.timers);
+  const documents = new ParsedState(time.timers);
   const [used, read] = [entityWith("used"), entityWith("read")];
   const isParsed = (): unknown => [used, read].map((entity) => entity.documentsIfAny?.isParsed);
   documents.note(read);
@@ -32,17 +32,16 @@ test("a document goes back to bytes when nobody has used it for a while, and not
     assert.equal(plainOf(used, shape).body, "used");
     if (count === 0) assert.equal(plainOf(read, shape).body, "read");
     if (count === 0) assert.deepEqual(isParsed(), [true, true]);
-    await time.sleep(documentRestMs);
+    await time.sleep(parsedKeptMs);
   }
   assert.deepEqual(isParsed(), [true, false]);
-  await time.sleep(2 * documentRestMs);
+  await time.sleep(2 * parsedKeptMs);
   assert.deepEqual(isParsed(), [false, false]);
   assert.equal(plainOf(read, shape).body, "read");
-  documents.close();
 });
 
 test("entities without texts cost nothing", () => {
   const time = new VirtualTime({ seed: 1 });
-  new DocumentsInUse(time.timers).note(Entity.create("note/page"));
+  new ParsedState(time.timers).note(Entity.create("note/page"));
   assert.equal(time.pendingCount, 0);
 });

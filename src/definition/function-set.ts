@@ -1,0 +1,67 @@
+/** What a node needs to know of the definitions that it is given. */
+import { LatticeError } from "../model/error.ts";
+import { checkFunctionName } from "../model/names.ts";
+import type { Connections } from "./define-function.ts";
+import { expireOperation } from "./expiry.ts";
+import { isFunctionDefinition } from "./function-definition.ts";
+import type { AnyFunction, Functions, Operation } from "./function-definition.ts";
+
+export const functionsMax = 1_024;
+
+/**
+ * @throws LatticeError `invalid_argument` for a name that cannot be used, a value that did not come from
+ *   `defineFunction`, one definition under two names, or a follower without its source
+ */
+export function checkFunctionSet(functions: Functions): void {
+  const entries = Object.entries(functions);
+  if (entries.length > functionsMax) {
+    throw refusal(
+      `a node has at most ${String(functionsMax)} functions, got ${String(entries.length)}`,
+    );
+  }
+  const names = new Map<unknown, string>();
+  for (const [name, definition] of entries) {
+    checkFunctionName(name);
+    if (!isFunctionDefinition(definition)) {
+      throw refusal(
+        `functions.${name} is not a function definition: give it the result of defineFunction({ … })`,
+      );
+    }
+    const other = names.get(definition);
+    if (other !== undefined) {
+      throw refusal(
+        `'${other}' and '${name}' are the same definition: call defineFunction once for each`,
+      );
+    }
+    names.set(definition, name);
+  }
+  for (const [name, definition] of entries) checkSources(name, definition, names);
+}
+
+function checkSources(
+  name: string,
+  { follows = [] }: AnyFunction & Connections,
+  names: ReadonlyMap<unknown, string>,
+): void {
+  const orphan = follows.find(({ event }) => !names.has(event.source()));
+  if (orphan === undefined) return;
+  const what = `${name} follows the event ${orphan.event.name} of a function`;
+  throw refusal(`${what} that the node is started without: add it to \`functions\``);
+}
+
+/** What runs like a handler, but is started by the node: by the name of its operation. */
+export function callbacksOf({ onExpire }: AnyFunction): readonly (readonly [string, Operation])[] {
+  return onExpire === undefined ? [] : [[expireOperation, onExpire]];
+}
+
+/** What commits record of the code that made them. */
+export function codeOf({ settings, migrate }: AnyFunction): {
+  readonly version: number;
+  readonly migrates: boolean;
+} {
+  return { version: settings.version, migrates: migrate !== undefined };
+}
+
+function refusal(message: string): LatticeError {
+  return new LatticeError("invalid_argument", message);
+}

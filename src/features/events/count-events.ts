@@ -1,0 +1,33 @@
+import { splitEntityName } from "../../model/ids.ts";
+import type { Runtime } from "../../runtime/feature.ts";
+import { Feed } from "../../state/envelope/feed.ts";
+import { eventNamesOf, followersOf } from "./declared.ts";
+import type { EventStats } from "./event-stats.ts";
+import { followerOfRelay, relayFunction } from "./messages.ts";
+
+/** By function; relays count for those that follow. Costs a pass, where there are any events. */
+export function eventStatsOf(
+  { registry, partitions }: Pick<Runtime, "registry" | "partitions">,
+  wanted: readonly string[],
+): ReadonlyMap<string, EventStats> {
+  const sources = registry.names.filter((name) => eventNamesOf(registry.find(name)).length > 0);
+  const names = sources
+    .flatMap((name) => [name, ...followersOf(registry, name).keys()])
+    .filter((name) => wanted.includes(name));
+  const all = new Map(names.map((name) => [name, { kept: 0, bytes: 0, waiting: 0, missed: 0 }]));
+  for (const [, replica] of all.size === 0 ? [] : partitions.held()) {
+    if (replica.serving !== "primary") continue;
+    for (const { name, feedIfAny } of replica.awakeEntities()) {
+      if (feedIfAny === undefined) continue;
+      const { functionName, key } = splitEntityName(name);
+      const stats = all.get(functionName === relayFunction ? followerOfRelay(key) : functionName);
+      if (stats === undefined) continue;
+      const { first, next, firstAwaited, missedCount } = new Feed(feedIfAny);
+      stats.kept += next - first;
+      stats.bytes += feedIfAny.bytes;
+      stats.waiting += next - Math.max(first, firstAwaited);
+      stats.missed += missedCount;
+    }
+  }
+  return all;
+}

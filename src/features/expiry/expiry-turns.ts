@@ -1,0 +1,77 @@
+/**
+ * How turns and timers meet an entity that has a time to expire. From then on nobody sees anything
+ * of it. If its function has an `onExpire`, that runs as the turn of a timer which is read off the
+ * expiry: its commit notes that the entity has lapsed, so it takes effect once. Whoever calls the
+ * entity before that lets it run first.
+ */
+import { checkLifetime, expireOperation } from "../../definition/expiry.ts";
+import type { LatticeError } from "../../model/error.ts";
+import { splitEntityName } from "../../model/ids.ts";
+import { writing } from "../../runtime/context/member-checks.ts";
+import type { Admission, Hooks } from "../../runtime/hooks.ts";
+import { isInternalName } from "../../runtime/registry/internal-name.ts";
+import type { TurnOutcome } from "../../runtime/turns/ports.ts";
+import { nothing, overloadRetryMs, turnError } from "../../runtime/turns/turn-failures.ts";
+import { clusterMs, type TurnServices } from "../../runtime/turns/turn-services.ts";
+import type { Turn } from "../../runtime/turns/turn.ts";
+import type { Entity } from "../../state/entity.ts";
+import { noTimers, type EntityTimer } from "../../state/envelope/timers.ts";
+import { callOfTimer } from "../timers/timer-turn.ts";
+
+const empty: Admission = { type: "empty" };
+
+export function expiryInTurns(services: TurnServices): Hooks {
+  return {
+    context: {
+      expireIn: (turn) => (ms: number) => {
+        const { draft } = writing(turn, "expireIn");
+        checkLifetime(ms);
+        draft!.expireAt(Math.ceil(clusterMs(services) + ms));
+      },
+    },
+    admit: (turn, entity, isFork) => {
+      if (entity.expireAt === undefined || isInternalName(turn.operation.name)) return undefined;
+      if (!entity.hasExpired(clusterMs(services))) return undefined;
+      // Without a majority `onExpire` waits, like all timers, and calls do not.
+      return isFork ? empty : (onExpireBefore(turn, entity) ?? empty);
+    },
+    beforeCommit: ({ operation, draft }) => {
+      const { ttlMs } = operation.function.settings;
+      if (ttlMs !== undefined) draft!.keepUntil(Math.ceil(clusterMs(services) + ttlMs));
+    },
+  };
+}
+
+/** The timers that an entity still has to run: those that are due before it expires, and `onExpire`. */
+export function timersOf(
+  entity: Entity,
+  timers: readonly EntityTimer[],
+  services: TurnServices,
+): readonly EntityTimer[] {
+  const { expireAt } = entity;
+  if (expireAt === undefined) return timers;
+  const isOver = timers.length === 0 || entity.hasExpired(clusterMs(services));
+  const own = isOver ? noTimers : timers.filter(({ at }) => at < expireAt);
+  const { functionName } = splitEntityName(entity.name);
+  const hasOnExpire = services.registry.hasOperation(functionName, expireOperation);
+  const last = hasOnExpire ? entity.expiryTimer(expireOperation) : undefined;
+  return last === undefined ? own : [...own, last];
+}
+
+/** Lets `onExpire` run before a call that would begin an expired entity anew. */
+function onExpireBefore(turn: Turn, entity: Entity): Admission | undefined {
+  const { operation, request, hadPrelude } = turn;
+  if (operation.isQuery || request.trigger !== undefined || hadPrelude) return undefined;
+  if (!operation.function.operations.has(expireOperation)) return undefined;
+  const timer = entity.expiryTimer(expireOperation);
+  if (timer === undefined) return undefined;
+  return { type: "prelude", call: callOfTimer(timer), failure: (end) => expiryFailed(turn, end) };
+}
+
+function expiryFailed(turn: Turn, outcome: TurnOutcome): LatticeError {
+  const why = `the key has expired, and its onExpire, which comes first, has failed`;
+  return turnError(turn, "unavailable", `${why}; ${nothing}, try again`, {
+    retryAfterMs: overloadRetryMs,
+    ...(outcome.type === "failed" ? { cause: outcome.error } : {}),
+  });
+}

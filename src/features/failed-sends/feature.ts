@@ -1,0 +1,26 @@
+/** Sends that were refused for good: counting, listing, redelivering and discarding them. */
+import type { Runtime } from "../../runtime/feature.ts";
+import type { Hooks } from "../../runtime/hooks.ts";
+import { FailedSendIndex } from "./failed-send-index.ts";
+import {
+  discardOperation,
+  failedSendOperation,
+  redeliverOperation,
+} from "./failed-send-operations.ts";
+
+export const failedSendsFeature = (runtime: Runtime) => {
+  const index = new FailedSendIndex();
+  return {
+    index,
+    operations: {
+      [redeliverOperation]: failedSendOperation(runtime, (draft, id) => draft.resendFailed(id)),
+      [discardOperation]: failedSendOperation(runtime, (draft, id) => draft.discardFailed(id)),
+    },
+    onCommit: (partition, entity, cause) => {
+      if (cause !== "fork") index.entityChanged(partition, entity);
+    },
+    onPartition: (partition, leads) => {
+      if (!leads) index.partitionEnded(partition);
+    },
+  } satisfies Hooks & { index: FailedSendIndex };
+};

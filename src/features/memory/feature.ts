@@ -1,0 +1,40 @@
+/** When an owner is short of memory: refuses new keys, and evicts those of functions with `cache`. */
+import type { Runtime } from "../../runtime/feature.ts";
+import type { Admission, Hooks } from "../../runtime/hooks.ts";
+import { nothing, turnError } from "../../runtime/turns/turn-failures.ts";
+import type { Turn } from "../../runtime/turns/turn.ts";
+import type { Entity } from "../../state/entity.ts";
+import { Caches } from "./caches.ts";
+
+/** Memory does not become free in a moment. */
+const retryAfterMs = 10_000;
+
+export const memoryFeature = (runtime: Runtime) => {
+  const caches = new Caches(runtime);
+  return {
+    caches,
+    admit: (turn, entity) => refusalOfNewKey(turn, entity, runtime),
+    afterTurn: ({ operation, request, heldBy }) => {
+      if (!operation.function.settings.cache || operation.isInternal || heldBy > 0) return;
+      caches.used(request.address);
+    },
+    onPartition: (partition, leads) => {
+      if (!leads) caches.partitionEnded(partition);
+    },
+    onNode: (event) => {
+      if (event.type === "memory-short") caches.makeRoom(event.node, event.share);
+      else if (event.type === "memory-ample") caches.hasRoom();
+    },
+  } satisfies Hooks & { caches: Caches };
+};
+
+function refusalOfNewKey(turn: Turn, entity: Entity, { memory }: Runtime): Admission | undefined {
+  const { operation, request } = turn;
+  if (!operation.mayCreate || entity.stateBytes > 0 || turn.isStateless) return undefined;
+  const node = memory.fullOwner(request.address.partition, operation.function.settings.cache);
+  if (node === undefined) return undefined;
+  const why = `${node} is short of memory, and takes no new keys`;
+  const advice = "give the nodes more memory, or start more of them";
+  const error = turnError(turn, "overloaded", `${why}; ${nothing}: ${advice}`, { retryAfterMs });
+  return { type: "refused", error };
+}

@@ -1,0 +1,53 @@
+/** Migration: brings older state up to the version of its function, in the same commit as a turn. */
+import { DataError } from "../../model/data-error.ts";
+import type { LatticeError } from "../../model/error.ts";
+import type { Runtime } from "../../runtime/feature.ts";
+import type { Hooks } from "../../runtime/hooks.ts";
+import { logThrown, messageOf, nothing, turnError } from "../../runtime/turns/turn-failures.ts";
+import { turnLogger } from "../../runtime/turns/turn-log.ts";
+import { isUnattended } from "../../runtime/turns/turn-request.ts";
+import type { Turn } from "../../runtime/turns/turn.ts";
+import { migrate } from "./migration.ts";
+
+export function migrationFeature({
+  platform,
+  settings,
+  turns,
+}: Pick<Runtime, "platform" | "settings" | "turns">): Hooks {
+  return {
+    beforeHandler: (turn, entity) => {
+      const { isInternal, function: registered } = turn.operation;
+      if (!registered.code.migrates || isInternal) return;
+      const from = turn.draft!.outdatedSince;
+      if (from === undefined) return;
+      // Whether it fails depends on the state, as with a handler.
+      turn.hasRun = true;
+      try {
+        migrate(turn.draft!, entity, registered);
+      } catch (error) {
+        logThrown(turnLogger(turn, platform.logger), "migrate failed", error);
+        const told = migrationFailed(turn, from, error, settings.exposeErrors);
+        turns.meter.failures.threw(told, error);
+        throw turn.refuse(told);
+      }
+    },
+  };
+}
+
+/** What was sent and timers are kept for a version that can migrate; other callers are told at once. */
+function migrationFailed(
+  turn: Turn,
+  from: number,
+  thrown: unknown,
+  exposeErrors: boolean,
+): LatticeError {
+  const { version } = turn.operation.function.settings;
+  const steps = `from version ${String(from)} to ${String(version)}`;
+  const why = DataError.is(thrown) ? thrown.problem : messageOf(thrown);
+  const what =
+    exposeErrors || DataError.is(thrown)
+      ? `migrate ${steps} failed: ${why}`
+      : `migrate ${steps} failed; the log of its node says why (exposeErrors tells callers)`;
+  const code = isUnattended(turn.request) ? "unavailable" : "handler_error";
+  return turnError(turn, code, `${what}; ${nothing}`, exposeErrors ? { cause: thrown } : {});
+}

@@ -1,0 +1,59 @@
+/** The turn that a due timer starts. */
+import { operationNotFound } from "../../definition/calling/handle.ts";
+import type { Caller } from "../../definition/contexts.ts";
+import { plainMetadata } from "../../model/call-metadata.ts";
+import { nothing, turnError } from "../../runtime/turns/turn-failures.ts";
+import type { OwnCall, Trigger } from "../../runtime/turns/turn-request.ts";
+import { clusterMs, type TurnServices } from "../../runtime/turns/turn-services.ts";
+import type { Turn } from "../../runtime/turns/turn.ts";
+import type { EntityTimer } from "../../state/envelope/timers.ts";
+
+class TimerTrigger implements Trigger {
+  readonly timer: EntityTimer;
+
+  constructor(timer: EntityTimer) {
+    this.timer = timer;
+  }
+
+  get caller(): Caller {
+    return { type: "timer", id: this.timer.id, at: this.timer.at };
+  }
+
+  /** Each period of a timer is written by a commit of its own. */
+  get identity(): Trigger["identity"] {
+    return ["timer", this.timer.id, this.timer.writer, this.timer.sequence];
+  }
+}
+
+/**
+ * A root call on behalf of whoever set the timer. It has a trace of its own: the turn that set the
+ * timer may be long over, and periodic timers never end.
+ */
+export function callOfTimer(timer: EntityTimer): OwnCall {
+  const { operation, input, principal } = timer;
+  const metadata = principal === undefined ? plainMetadata : { ...plainMetadata, principal };
+  return { operation, input, metadata, trigger: new TimerTrigger(timer) };
+}
+
+/**
+ * Takes the timer that started the turn out of the state, or moves it to its next period, before the
+ * handler runs: the same commit then holds both. So after a crash before that commit the timer fires
+ * again, and after it, it does not. Nothing has to be remembered about timers that have fired.
+ *
+ * @throws LatticeError `aborted` when the timer is gone or not due; `not_found` when its handler no
+ *   longer exists
+ */
+export function takeTimer(turn: Turn, services: TurnServices): void {
+  const { trigger } = turn.request;
+  if (!(trigger instanceof TimerTrigger)) return;
+  const { function: registered, name, isQuery } = turn.operation;
+  if (isQuery) {
+    const { handlers } = registered;
+    throw operationNotFound(registered.name, name, { handlers, queries: [] });
+  }
+  const { timer } = trigger;
+  const now = clusterMs(services);
+  if (timer.at <= now && turn.draft!.take(timer, now)) return;
+  const why = "its timer has already fired, was cancelled or replaced, or is not due yet";
+  throw turnError(turn, "aborted", `${why}; ${nothing}`);
+}

@@ -1,0 +1,26 @@
+/** Watches: the state of a key, or the result of a query, and then every change of it. */
+import type { Runtime } from "../../runtime/feature.ts";
+import type { Hooks } from "../../runtime/hooks.ts";
+import { WatchServer } from "./watch-server.ts";
+
+export const watchFeature = (runtime: Runtime) => {
+  const server = new WatchServer(runtime);
+  return {
+    server,
+    onMessage: (client, message) => {
+      if (message.type === "watch") server.watch(client, message);
+      else if (message.type === "unwatch") server.unwatch(client.link, message.id);
+      else return false;
+      return true;
+    },
+    onConnection: ({ link }, event) => {
+      if (event === "drained") server.drained(link);
+      else server.linkClosed(link);
+    },
+    onCommit: (_, { name }, cause) => {
+      if (cause !== "takeover") server.changed(name);
+    },
+    // Watchers come back at once, wherever it is served now and by whichever code.
+    onPartition: (partition) => server.partitionEnded(partition),
+  } satisfies Hooks & { server: WatchServer };
+};

@@ -1,0 +1,27 @@
+/** What a node can do besides plain calls. Hooks run in this order; a feature comes after those it uses. */
+import { backupFeature } from "../features/backup/feature.ts";
+import { computeFeature } from "../features/compute/feature.ts";
+import { documentsFeature } from "../features/documents/feature.ts";
+import { eventsFeature } from "../features/events/feature.ts";
+import { expiryFeature } from "../features/expiry/feature.ts";
+import { failedSendsFeature } from "../features/failed-sends/feature.ts";
+import { memoryFeature } from "../features/memory/feature.ts";
+import { migrationFeature } from "../features/migration/feature.ts";
+import { searchFeature } from "../features/search/feature.ts";
+import { timersFeature } from "../features/timers/feature.ts";
+import { watchFeature } from "../features/watch/feature.ts";
+import type { Feature } from "../runtime/feature.ts";
+
+export const allFeatures: readonly Feature[] = [
+  migrationFeature,
+  watchFeature,
+  documentsFeature,
+  searchFeature,
+  timersFeature,
+  expiryFeature,
+  memoryFeature,
+  eventsFeature,
+  failedSendsFeature,
+  computeFeature,
+  backupFeature,
+];

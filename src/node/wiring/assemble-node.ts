@@ -1,0 +1,45 @@
+/** Builds the parts of a node, connects them, and plugs the features in. */
+import { assert } from "../../model/assert.ts";
+import type { Feature, Runtime } from "../../runtime/feature.ts";
+import type { Hooks } from "../../runtime/hooks.ts";
+import { allFeatures } from "../features.ts";
+import type { NodeFoundation } from "../node-foundation.ts";
+import { NodeParts } from "../node-parts.ts";
+import type { NodeSettings } from "../options.ts";
+import { clusterEvents } from "./cluster-events.ts";
+import { linkEvents } from "./link-events.ts";
+import { diskEvents, partitionEvents } from "./partition-events.ts";
+
+export function assembleNode(settings: NodeSettings, foundation: NodeFoundation): NodeParts {
+  const wiring = { linkEvents, clusterEvents, partitionEvents, diskEvents };
+  const parts = new NodeParts(settings, foundation, wiring);
+  const runtime = runtimeOf(parts);
+  for (const feature of foundation.features ?? allFeatures) {
+    const hooks = feature(runtime);
+    parts.features.set(feature, hooks);
+    parts.hooks.add(hooks);
+  }
+  parts.hooks.add(parts.outbox.hooks(runtime));
+  return parts;
+}
+
+function runtimeOf(parts: NodeParts): Runtime {
+  const { clusterNow, scheduler, addresses, turns, partitions, memory, caller, requests } = parts;
+  const { routes, cluster, clients, events } = parts;
+  const { identity, compute, defects, watches } = parts.foundation;
+  return {
+    ...parts.turnServices,
+    ...{ clusterNow, scheduler, addresses, turns, partitions, memory, caller, requests },
+    ...{ routes, cluster, clients, events, compute, defects },
+    self: identity.id,
+    boot: identity.boot,
+    follow: watches.watch,
+    operations: parts.hooks.operations,
+    buggify: parts.settings.buggify ?? {},
+    use: <T extends Hooks>(feature: Feature<T>): T => {
+      const used = parts.feature(feature);
+      assert(used !== undefined, `${feature.name} must come before the features that use it`);
+      return used;
+    },
+  };
+}

@@ -1,0 +1,86 @@
+/** Which parts hear of what membership finds out. */
+import { isFinal } from "../../membership/member.ts";
+import { LatticeError } from "../../model/error.ts";
+import type { NodeId } from "../../model/ids.ts";
+import type { Placement } from "../../ring/placement.ts";
+import type { ClusterEvents } from "../../runtime/cluster/cluster-driver.ts";
+import { memberEvents } from "../../runtime/diagnostics/member-events.ts";
+import { movedCount } from "../../runtime/diagnostics/moved-count.ts";
+import type { NodeParts } from "../node-parts.ts";
+
+export function clusterEvents(parts: NodeParts): ClusterEvents {
+  return {
+    memberChanged: (member, previous) => {
+      parts.peers.memberChanged(member);
+      parts.noteMembers();
+      parts.partitions.peersChanged();
+      if (parts.routes.memberChanged(member, previous)) parts.clients.tableChanged();
+      for (const event of memberEvents(member, previous)) parts.events.tell(event);
+    },
+    linkDoubtful: (node) => {
+      parts.silence.doubt(node);
+    },
+    refuted: (accuser) => {
+      parts.events.tell({ type: "node.accused", accuser });
+    },
+    placementChanged: (placement) => {
+      const before = parts.routes.placement;
+      parts.routes.setPlacement(placement);
+      placementChanged(parts, placement, before);
+      parts.partitions.placementChanged(placement);
+      parts.clients.tableChanged();
+    },
+    clockSet: (aheadMs) => {
+      parts.clockWatch.clockSet(aheadMs);
+      parts.scheduler.clockSet();
+      parts.hooks.tellNode({ type: "clock-set" });
+    },
+    secondPassed: () => {
+      parts.clockWatch.look();
+      parts.memory.look();
+      forgetPeers(parts);
+      forgetFunctions(parts);
+    },
+    forgotten: (by) => {
+      const { id } = parts.foundation.identity;
+      const why = `${id} was declared gone on ${by}: it stops, and its copies are dropped; start it again`;
+      parts.foundation.fatal(new LatticeError("failed_precondition", why));
+    },
+    outdated: () => {
+      const { id } = parts.foundation.identity;
+      const why = `a later start of ${id} is running: this one stops`;
+      parts.foundation.fatal(new LatticeError("failed_precondition", why));
+    },
+  };
+}
+
+/** What membership has forgotten of a dead node is forgotten here too, unless a copy names it. */
+function forgetPeers({ cluster: { members }, peers, partitions }: NodeParts): void {
+  // The members include this node, and the peers do not.
+  if (peers.count < members.size) return;
+  const named = partitions.namedNodes();
+  peers.keep((node) => members.has(node) || named.has(node));
+}
+
+/**
+ * What a node runs counts until it has left for good, and not only while it lives: calls may wait for it
+ * that were sent before it crashed.
+ */
+function forgetFunctions(parts: NodeParts): void {
+  const { members } = parts.cluster;
+  const isGone = (node: NodeId): boolean => {
+    const member = members.get(node);
+    return member === undefined || isFinal(member.status);
+  };
+  if (parts.registry.forgetOthers(isGone)) parts.catalogueChanged();
+}
+
+function placementChanged(parts: NodeParts, placement: Placement, before?: Placement): void {
+  if (!parts.events.isHeard || before?.tableId === placement.tableId) return;
+  parts.events.tell({
+    type: "placement.changed",
+    tableId: placement.tableId,
+    memberCount: placement.members.length,
+    movedCount: movedCount(placement, before),
+  });
+}

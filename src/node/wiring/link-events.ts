@@ -1,0 +1,106 @@
+/** Which parts hear of what happens to the links. */
+import { LatticeError } from "../../model/error.ts";
+import { processId } from "../../model/ids.ts";
+import type { LinkEvents } from "../../runtime/links/link-events.ts";
+import { RefusalLog } from "../../runtime/links/refusal-log.ts";
+import { unansweredRedialMs } from "../../runtime/partitions/peer-book.ts";
+import type { NodeParts } from "../node-parts.ts";
+import { receive } from "./node-messages.ts";
+
+/** Refusals by a node that this one cannot form a cluster with. */
+const mismatches = new Set(["cluster_mismatch", "settings_mismatch", "protocol_mismatch"]);
+
+export function linkEvents(parts: NodeParts): LinkEvents {
+  return {
+    linkUp: (peer) => {
+      parts.wasLinked = true;
+      // From now on these parts are not built anew (`LatticeNode`, boot ids).
+      parts.foundation.disk?.releaseRestored();
+      const isNew = parts.peers.linkUp(processId(peer.id, peer.boot));
+      parts.cluster.linkUp(peer);
+      if (isNew) parts.routes.started(peer.id);
+      parts.links.send(peer.id, "data", parts.peers.selfDisk);
+      parts.links.send(peer.id, "data", parts.primaries.all());
+      const token = parts.foundation.access.ownToken;
+      parts.links.send(peer.id, "data", { type: "credentials", token });
+      parts.links.send(peer.id, "data", parts.ownFunctions());
+      parts.links.send(peer.id, "data", parts.memory.message);
+      parts.partitions.linkUp(processId(peer.id, peer.boot));
+      parts.calls.linksChanged();
+    },
+    linkDown: (peer) => {
+      const process = processId(peer.id, peer.boot);
+      parts.peers.linkDown(process);
+      parts.memory.lost(peer.id);
+      parts.attempts.linkLost(peer.id);
+      parts.doors.get(peer.id)?.close();
+      parts.doors.delete(peer.id);
+      parts.partitions.linkDown(process);
+      // By then, an unanswered re-dial counts as a loss.
+      parts.scheduler.after(unansweredRedialMs, () => {
+        parts.partitions.peersChanged(process);
+      });
+    },
+    evidence: (node, boot, evidence) => {
+      if (!parts.peers.note(node, boot, evidence)) return;
+      parts.cluster.linkLost(node, boot, evidence);
+      parts.partitions.peersChanged(processId(node, boot));
+    },
+    message: (peer, message) => {
+      if (parts.isStopped) return;
+      parts.cluster.heardFrom(peer.id);
+      try {
+        receive(parts, peer, message);
+      } catch (error) {
+        // The message counts as lost, which every protocol here tolerates; the link stays.
+        parts.foundation.defects.note(error);
+      }
+    },
+    drained: (node) => {
+      parts.doors.get(node)?.drained();
+      const process = parts.peers.presentOf(node);
+      if (process !== undefined) parts.partitions.drained(process);
+    },
+    bootTooLow: (remembered) => {
+      parts.foundation.bootTooLow(remembered);
+    },
+    ...refusalEvents(parts),
+    duplicateNode: (refused) => {
+      parts.events.tell({ type: "node.duplicate", ...refused });
+    },
+  };
+}
+
+/** Nodes that do not fit together. */
+function refusalEvents(
+  parts: NodeParts,
+): Pick<LinkEvents, "refused" | "unproven" | "strangerRefused"> {
+  const { logger, clock } = parts.foundation.platform;
+  const refusals = new RefusalLog(clock, logger);
+  return {
+    refused: (address, code, message) => {
+      if (code === "duplicate_node") {
+        parts.foundation.fatal(new LatticeError("failed_precondition", message));
+      } else if (code === "leaving" || code === "same_node") {
+        logger.debug("a handshake was refused", { address, code, message });
+        if (code === "same_node") parts.bootstrap.isSelf(address);
+      } else {
+        refusals.warn("a handshake was refused", address, { address, code, message });
+        if (!mismatches.has(code)) return;
+        const error = new LatticeError("incompatible", `${address} refused this node: ${message}`);
+        parts.bootstrap.misfit(address, error);
+      }
+    },
+    unproven: (address, message) => {
+      refusals.warn("a node does not share the secret", address, { address, message });
+      parts.bootstrap.misfit(
+        address,
+        new LatticeError("unauthenticated", `${address}: ${message}`),
+      );
+    },
+    strangerRefused: (remoteAddress, message) => {
+      const host = remoteAddress.slice(0, remoteAddress.lastIndexOf(":"));
+      refusals.warn("refused a node that does not share the secret", host, { host, message });
+    },
+  };
+}

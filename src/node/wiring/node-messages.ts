@@ -1,0 +1,69 @@
+/** Which part gets a message from another node. */
+import { processId, type NodeId } from "../../model/ids.ts";
+import type { Message, NodeIdentity } from "../../wire/messages.ts";
+import { CallDoor } from "../../runtime/clients/call-door.ts";
+import type { NodeParts } from "../node-parts.ts";
+
+export function receive(parts: NodeParts, peer: NodeIdentity, message: Message): void {
+  switch (message.type) {
+    case "membership":
+      parts.cluster.receive(peer.id, message.message);
+      return;
+    case "replication":
+      // Whoever speaks of partitions has some, or a disk that has.
+      parts.bootstrap.found();
+      if (message.to === parts.self) parts.partitions.receive(message.from, message.message);
+      return;
+    case "call":
+      doorOf(parts, peer.id).serve(message);
+      return;
+    case "cancel":
+      parts.doors.get(peer.id)?.cancel(message.id);
+      return;
+    case "reply":
+    case "failure":
+      parts.attempts.answered(message);
+      return;
+    case "primaries":
+      if (message.entries.length > 0) parts.bootstrap.found();
+      parts.primaries.receive(peer.id, message);
+      return;
+    case "disk":
+      parts.peers.diskTold(processId(peer.id, peer.boot), message);
+      parts.partitions.peersChanged();
+      return;
+    case "memory":
+      parts.memory.heard(peer.id, message);
+      return;
+    case "credentials":
+      parts.foundation.access.trust(peer.id, message.token);
+      return;
+    case "functions":
+      parts.registry.learnOthers(peer.id, message.functions);
+      parts.catalogueChanged();
+      return;
+    case "echo":
+      if (!message.reply) parts.links.send(peer.id, "data", { type: "echo", reply: true });
+      return;
+    default:
+      parts.foundation.platform.logger.warn("a node sent what only clients exchange", {
+        peer: peer.id,
+        type: message.type,
+      });
+  }
+}
+
+function doorOf(parts: NodeParts, node: NodeId): CallDoor {
+  let door = parts.doors.get(node);
+  if (door === undefined) {
+    door = new CallDoor({
+      node,
+      self: parts.foundation.identity.id,
+      server: parts.calls,
+      send: (message) => parts.links.send(node, "data", message),
+      hasRoom: () => parts.links.roomFor(node) !== "full",
+    });
+    parts.doors.set(node, door);
+  }
+  return door;
+}

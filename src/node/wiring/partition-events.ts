@@ -1,0 +1,91 @@
+/** Which parts hear of what happens to the partitions and their disk. */
+import { nodeOf, type PartitionId } from "../../model/ids.ts";
+import type { RoleChange } from "../../replication/effect.ts";
+import type { PartitionEvents } from "../../runtime/partitions/partition-events.ts";
+import type { DiskEvents } from "../../runtime/disk/node-disk.ts";
+import type { NodeParts } from "../node-parts.ts";
+
+export function partitionEvents(parts: NodeParts): PartitionEvents {
+  return {
+    roleChanged: (partition, change) => {
+      roleChanged(parts, partition, change);
+    },
+    committed: (partition, entities) => {
+      if (!parts.partitions.isPrimary(partition)) parts.calls.partitionChanged(partition);
+      parts.commits.committed(partition, entities);
+    },
+    committedAlone: (partition, entity) => {
+      parts.commits.tell(partition, entity, "commit");
+    },
+    replaced: (partition) => {
+      parts.commits.reset(partition);
+    },
+    ownersChanged: (partition) => {
+      parts.clients.tableChanged();
+      const replica = parts.partitions.replica(partition);
+      if (replica?.owners === undefined) return;
+      parts.news.ownersChanged(partition, replica.owners, replica.role === "primary");
+    },
+    forkMerged: (partition, commitCount) => {
+      parts.counts.forksMerged += commitCount;
+      parts.events.tell({ type: "fork.merged", partition, commitCount });
+    },
+    reaped: (count) => {
+      parts.counts.reaped += count;
+    },
+    forkRefused: (partition, from, entities) => {
+      parts.counts.lateCommits += entities.length;
+      parts.events.tell({ type: "fork.refused", partition, node: nodeOf(from), entities });
+    },
+    diverged: (partition, primary) => {
+      parts.events.tell({ type: "diverged", partition, primary });
+    },
+    stamped: (from, time) => {
+      parts.clockWatch.observe(nodeOf(from), time);
+    },
+    isAwaited: (partition) => parts.calls.isAwaited(partition),
+    roomFor: (to) => parts.links.roomFor(nodeOf(to)),
+    protocolOf: (to) => parts.links.link(nodeOf(to))?.data?.protocol ?? 0,
+    send: (to, message) =>
+      parts.links.send(nodeOf(to), "data", { type: "replication", from: parts.self, to, message }),
+  };
+}
+
+function roleChanged(parts: NodeParts, partition: PartitionId, change: RoleChange): void {
+  const { serving, term, primary } = change;
+  parts.news.roleChanged(partition, change);
+  if (serving === "primary" && term !== undefined) {
+    const isNew = parts.ledTerms.get(partition) !== term.number;
+    if (isNew && term.number > 1) parts.counts.takeovers += 1;
+    parts.ledTerms.set(partition, term.number);
+    parts.primaries.lead(partition, term.number);
+  } else {
+    parts.primaries.resign(partition);
+    parts.running.partitionEnded(partition);
+    if (primary !== "" && primary !== parts.self && term !== undefined) {
+      parts.primaries.heard(partition, nodeOf(primary), term.number);
+    }
+  }
+  parts.commits.reset(partition, serving === "primary");
+  parts.calls.partitionChanged(partition);
+  if (primary !== "") parts.bootstrap.found();
+}
+
+export function diskEvents(parts: NodeParts): DiskEvents {
+  return {
+    synced: (partition, mark) => {
+      if (!parts.isStopped) parts.partitions.synced(partition, mark);
+    },
+    writeImage: (partition) => {
+      // Before the start no replica has its copy yet, and the image would say that there is none.
+      if (parts.isStarted && !parts.isStopped) parts.partitions.writeImage(partition);
+    },
+    changed: (failure) => {
+      if (parts.isStopped) return;
+      const state = failure === undefined ? "works" : "fails";
+      parts.peers.selfDisk = { ...parts.peers.selfDisk, state };
+      for (const link of parts.links.upLinks()) link.send("data", parts.peers.selfDisk);
+      parts.partitions.peersChanged();
+    },
+  };
+}

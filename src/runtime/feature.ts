@@ -1,0 +1,63 @@
+/** What a feature is, and what the runtime offers it. `hooks.ts` has what it offers the runtime. */
+import type { HandleCallee } from "../definition/calling/handle.ts";
+import type { BootId, NodeId } from "../model/ids.ts";
+import type { Compute } from "../platform/compute.ts";
+import type { Buggify } from "./buggify.ts";
+import type { Addresses } from "./calls/addresses.ts";
+import type { NodeCaller } from "./calls/node-caller.ts";
+import type { NodeRequests } from "./calls/node-requests.ts";
+import type { ClientSessions } from "./clients/client-sessions.ts";
+import type { ClusterDriver } from "./cluster/cluster-driver.ts";
+import type { Routes } from "./cluster/routes.ts";
+import type { Announcer } from "./diagnostics/announcer.ts";
+import type { Defects } from "./diagnostics/defects.ts";
+import type { Hooks } from "./hooks.ts";
+import type { Operations } from "./operations.ts";
+import type { MemoryWatch } from "./partitions/memory-watch.ts";
+import type { Partitions } from "./partitions/partitions.ts";
+import type { Scheduler } from "./scheduler/scheduler.ts";
+import type { TurnServices } from "./turns/turn-services.ts";
+import type { Turns } from "./turns/turns.ts";
+
+/** Called once for each node. Besides its hooks it may return what others need of it. */
+export type Feature<T extends Hooks = Hooks> = (runtime: Runtime) => T;
+
+export interface Runtime extends TurnServices {
+  readonly self: NodeId;
+  readonly boot: BootId;
+  /** The cluster's time in milliseconds, like `ctx.now`: later primaries agree on it. */
+  readonly clusterNow: () => number;
+  /** For everything that happens later. It ends with the node, so a feature needs no `stop`. */
+  readonly scheduler: Scheduler;
+
+  readonly addresses: Addresses;
+  /** Runs handlers, and changes by the feature itself (`runInternal`), on keys that are led here. */
+  readonly turns: Turns;
+  /** Reads the copies that this node holds. */
+  readonly partitions: Pick<
+    Partitions,
+    "replica" | "held" | "visible" | "isPrimary" | "isServing" | "partitionOf"
+  >;
+  readonly memory: Pick<MemoryWatch, "fullOwner" | "isTight">;
+  readonly compute: Compute;
+
+  /** Calls a key, wherever it is led. */
+  readonly caller: Pick<NodeCaller, "id" | "change">;
+  /** Watches a key, wherever it is led. */
+  readonly follow: HandleCallee["watch"];
+  /** Asks a node. */
+  readonly requests: Pick<NodeRequests, "peers" | "ask">;
+  readonly operations: Pick<Operations, "isForClients" | "authorize">;
+  readonly routes: Pick<Routes, "primaryOf" | "partitionCount">;
+  readonly cluster: Pick<ClusterDriver, "members">;
+  readonly clients: Pick<ClientSessions, "isConnected" | "push" | "hasRoom">;
+
+  /** Tells operators what has happened. */
+  readonly events: Pick<Announcer, "tell">;
+  /** Guards work that belongs to no call. */
+  readonly defects: Defects;
+  readonly buggify: Buggify;
+
+  /** Another feature, which must come before this one in the list. */
+  use<T extends Hooks>(feature: Feature<T>): T;
+}

@@ -1,0 +1,113 @@
+/**
+ * Where features plug into the runtime. Hooks are synchronous, and run in the order of the list of
+ * features. Those of turns and commits run for every call, so their first line returns if they have
+ * nothing to do.
+ */
+import type { LatticeError } from "../model/error.ts";
+import type { NodeId, PartitionId } from "../model/ids.ts";
+import type { Entity } from "../state/entity.ts";
+import type { Message } from "../wire/messages.ts";
+import type { ConnectedClient } from "./clients/connected-client.ts";
+import { contextClass, type ContextMember } from "./context/turn-context.ts";
+import { Operations, type InternalOperation } from "./operations.ts";
+import type { TurnOutcome } from "./turns/ports.ts";
+import type { OwnCall } from "./turns/turn-request.ts";
+import type { Turn } from "./turns/turn.ts";
+
+export interface Hooks extends Partial<Callbacks> {
+  /** Members of `ctx`, by name. Each is made when a handler reads it. */
+  readonly context?: Readonly<Record<string, ContextMember>>;
+  /** Internal operations, by name. */
+  readonly operations?: Readonly<Record<string, InternalOperation>>;
+}
+
+interface Callbacks {
+  /** Before a turn that has not run yet gets its draft. The first hook with an answer decides. */
+  readonly admit: (turn: Turn, entity: Entity, isFork: boolean) => Admission | undefined;
+  /** The draft exists. What this throws fails the turn. */
+  readonly beforeHandler: (turn: Turn, entity: Entity) => void;
+  /** The handler has returned, and the draft can still be changed. Not for queries. */
+  readonly beforeCommit: (turn: Turn) => void;
+  /** The turn has run, or was answered from its record; its answer may still wait for copies. */
+  readonly afterTurn: (turn: Turn) => void;
+
+  /** What callers may see of an entity that this node serves has changed. */
+  readonly onCommit: (partition: PartitionId, entity: Entity, cause: CommitCause) => void;
+  /**
+   * This node's role in a partition has changed, or its copy, or the definitions. If it leads the
+   * partition, `onCommit` follows for each entity that is not packed.
+   */
+  readonly onPartition: (partition: PartitionId, leads: boolean) => void;
+  readonly onNode: (event: NodeChange) => void;
+
+  /** A client has sent something other than a call. Returns whether it was for this feature. */
+  readonly onMessage: (client: ConnectedClient, message: Message) => boolean;
+  /** A client's connection takes messages again, or is gone. */
+  readonly onConnection: (client: ConnectedClient, event: "drained" | "closed") => void;
+}
+
+export type Admission =
+  | { readonly type: "refused"; readonly error: LatticeError }
+  /** The turn sees nothing of the entity, and replaces it if it writes. */
+  | { readonly type: "empty" }
+  | Prelude;
+
+/** Another turn of the entity runs first; then this one is admitted anew, with `hadPrelude`. */
+export interface Prelude {
+  readonly type: "prelude";
+  readonly call: OwnCall;
+  /** What the waiting turn fails with if the other one does. */
+  readonly failure: (outcome: TurnOutcome) => LatticeError;
+}
+
+export type CommitCause =
+  /** A majority holds the change, and this node leads the entity. */
+  | "commit"
+  /** It was made without a majority: show it, but do not act on it. */
+  | "fork"
+  /** Nothing has changed, but this node has begun to lead the entity. */
+  | "takeover";
+
+type NodeChange =
+  /** It runs other definitions. */
+  | { readonly type: "reloaded" }
+  /** The cluster's clock has jumped. The scheduler has taken care of its jobs. */
+  | { readonly type: "clock-set" }
+  /** An owner, which uses this share of its memory, wants room in its partitions. */
+  | { readonly type: "memory-short"; readonly node: NodeId; readonly share: number }
+  /** This node has collected its garbage, and has room. */
+  | { readonly type: "memory-ample" };
+
+const callbackNames: readonly (keyof Callbacks)[] = [
+  ...(["admit", "beforeHandler", "beforeCommit", "afterTurn"] as const),
+  ...(["onCommit", "onPartition", "onNode", "onMessage", "onConnection"] as const),
+];
+
+/** The hooks of all features of a node. */
+export class HookLists {
+  readonly operations = new Operations();
+  readonly context = contextClass();
+  readonly admit: Callbacks["admit"][] = [];
+  readonly beforeHandler: Callbacks["beforeHandler"][] = [];
+  readonly beforeCommit: Callbacks["beforeCommit"][] = [];
+  readonly afterTurn: Callbacks["afterTurn"][] = [];
+  readonly onCommit: Callbacks["onCommit"][] = [];
+  readonly onPartition: Callbacks["onPartition"][] = [];
+  readonly onNode: Callbacks["onNode"][] = [];
+  readonly onMessage: Callbacks["onMessage"][] = [];
+  readonly onConnection: Callbacks["onConnection"][] = [];
+
+  add(hooks: Hooks): void {
+    const { context = {}, operations = {} } = hooks;
+    for (const [name, member] of Object.entries(context)) this.context.define(name, member);
+    for (const [name, operation] of Object.entries(operations))
+      this.operations.add(name, operation);
+    for (const name of callbackNames) {
+      if (hooks[name] !== undefined) (this[name] as unknown[]).push(hooks[name]);
+    }
+  }
+
+  tellNode(event: NodeChange): void {
+    for (const onNode of this.onNode) onNode(event);
+  }
+}

@@ -1,0 +1,68 @@
+/**
+ * Tells the hooks what has changed in the partitions that this node serves. A new primary inherits
+ * pending work, such as sends, with the entities. So it replays each of them once, a few partitions at
+ * a time: after a crash it takes over hundreds, for which calls are waiting.
+ */
+import type { EntityName, PartitionId } from "../../model/ids.ts";
+import type { Timers } from "../../platform/platform.ts";
+import { Entity } from "../../state/entity.ts";
+import type { Defects } from "../diagnostics/defects.ts";
+import type { CommitCause, HookLists } from "../hooks.ts";
+import { PacedScan, type Pace } from "../scheduler/paced-scan.ts";
+import type { Partitions } from "./partitions.ts";
+
+const takeoverPace: Pace = { sliceSize: 4, pauseMs: 2 };
+
+export interface CommitNewsOptions {
+  /** Closed when the node stops. */
+  readonly timers: Timers;
+  readonly defects: Defects;
+  readonly partitions: Pick<Partitions, "replica" | "isPrimary">;
+  readonly hooks: Pick<HookLists, "onCommit" | "onPartition">;
+}
+
+export class CommitNews {
+  readonly #options: CommitNewsOptions;
+  readonly #takeoverScan: PacedScan<PartitionId>;
+
+  constructor(options: CommitNewsOptions) {
+    this.#options = options;
+    this.#takeoverScan = new PacedScan(options.timers, takeoverPace, (partition) => {
+      this.#replay(partition);
+      return 1;
+    });
+  }
+
+  /** The visible state of these entities moved on. */
+  committed(partition: PartitionId, names: readonly EntityName[]): void {
+    const replica = this.#options.partitions.replica(partition);
+    if (replica?.serving === undefined) return;
+    const cause = replica.serving === "primary" ? "commit" : "fork";
+    for (const name of names) {
+      const entity = cause === "commit" ? replica.committedEntity(name) : replica.tip(name, false);
+      // One that was reaped is like one that never existed.
+      this.tell(partition, entity ?? Entity.create(name), cause);
+    }
+  }
+
+  /** The same for one entity, in the form that is visible. */
+  tell(partition: PartitionId, entity: Entity, cause: CommitCause): void {
+    for (const onCommit of this.#options.hooks.onCommit) onCommit(partition, entity, cause);
+  }
+
+  /** This node's role in the partition has changed, or its copy, or the code that serves it. */
+  reset(partition: PartitionId, leads = this.#options.partitions.isPrimary(partition)): void {
+    if (leads) this.#takeoverScan.add(partition);
+    else this.#takeoverScan.delete(partition);
+    for (const onPartition of this.#options.hooks.onPartition) onPartition(partition, leads);
+  }
+
+  #replay(partition: PartitionId): void {
+    const { partitions, defects, hooks } = this.#options;
+    for (const entity of partitions.replica(partition)?.awakeEntities() ?? []) {
+      for (const onCommit of hooks.onCommit) {
+        defects.run(() => onCommit(partition, entity, "takeover"));
+      }
+    }
+  }
+}
