@@ -1,27 +1,27 @@
 /**
- * Turns the table of rooms into ESLint blocks: one per row, each with the bans that the row does
+ * Turns the table of layers into ESLint blocks: one per row, each with the bans that the row does
  * not lift. ESLint replaces a rule's options by those of the last block that matches a file, so
- * every block carries its whole list and rows of folders come after their room's row.
+ * every block carries its whole list and rows of folders come after their layer's row.
  */
 import { builtinModules } from "node:module";
-import rooms from "./rooms.cjs";
+import table from "./layer-table.cjs";
 
 const builtinNames = builtinModules.filter((name) => !name.startsWith("_"));
 const libraryOwners = new Map(
-  Object.entries(rooms.rooms)
-    .flatMap(([room, row]) => (row.libraries ?? []).map((library) => [library, room]))
+  Object.entries(table.layers)
+    .flatMap(([layer, row]) => (row.libraries ?? []).map((library) => [library, layer]))
     .reverse(),
 );
 
-/** What a room without any right of its own may not do: for files outside `src/` that must repeat. */
+/** What a layer without any right of its own may not do: for files outside `src/` that must repeat. */
 export const chanceBans = {
   "no-restricted-globals": ["error", restrictedGlobals(new Set(), false)],
-  "no-restricted-properties": ["error", ...rooms.bannedProperties],
+  "no-restricted-properties": ["error", ...table.bannedProperties],
 };
 
-/** One block per row of the table, rooms before their folders. */
+/** One block per row of the table, layers before their folders. */
 export function banBlocks(syntaxEverywhere) {
-  const names = Object.keys(rooms.rooms).sort((a, b) => depth(a) - depth(b));
+  const names = Object.keys(table.layers).sort((a, b) => depth(a) - depth(b));
   return names.map((name) => banBlock(name, syntaxEverywhere));
 }
 
@@ -30,13 +30,13 @@ function banBlock(name, syntaxEverywhere) {
   const allowedGlobals = new Set(rows.flatMap((row) => row.globals ?? []));
   const isPure = rows.some((row) => row.pure);
   return {
-    name: `latticework/room/${name}`,
+    name: `latticework/layer/${name}`,
     files: [`src/${name}/**/*.{ts,tsx}`, `src/${name}.ts`],
     rules: {
       "no-restricted-globals": ["error", restrictedGlobals(allowedGlobals, isPure)],
       "no-restricted-properties": [
         "error",
-        ...(allowedGlobals.has("Date") ? [] : rooms.bannedProperties),
+        ...(allowedGlobals.has("Date") ? [] : table.bannedProperties),
       ],
       "no-restricted-imports": ["error", { patterns: restrictedImports(rows) }],
       "no-restricted-syntax": [
@@ -50,8 +50,8 @@ function banBlock(name, syntaxEverywhere) {
 }
 
 function rowsOf(name) {
-  const [room] = name.split("/");
-  return name === room ? [rooms.rooms[room]] : [rooms.rooms[room], rooms.rooms[name]];
+  const [layer] = name.split("/");
+  return name === layer ? [table.layers[layer]] : [table.layers[layer], table.layers[name]];
 }
 
 function depth(name) {
@@ -59,7 +59,7 @@ function depth(name) {
 }
 
 function restrictedGlobals(allowed, isPure) {
-  const banned = { ...rooms.bannedGlobals, ...(isPure ? rooms.bannedInPureRooms : {}) };
+  const banned = { ...table.bannedGlobals, ...(isPure ? table.bannedInPureLayers : {}) };
   const globals = Object.entries(banned)
     .filter(([name]) => !allowed.has(name))
     .map(([name, message]) => ({ name, message }));
@@ -91,11 +91,11 @@ function forbiddenBuiltins(rows) {
   const allowed = new Set(rows.flatMap((row) => row.builtins ?? []));
   return builtinNames
     .filter((name) => !allowed.has(name))
-    .filter((name) => name in rooms.guardedBuiltins || !allowed.has("*"))
+    .filter((name) => name in table.guardedBuiltins || !allowed.has("*"))
     .map((name) => ({
       name,
       message:
-        rooms.guardedBuiltins[name] ?? "This room also runs in browsers: no modules of Node.js.",
+        table.guardedBuiltins[name] ?? "This layer also runs in browsers: no modules of Node.js.",
     }));
 }
 
@@ -115,7 +115,7 @@ function escaped(pattern) {
   return pattern.replaceAll("/", "\\u002F");
 }
 
-const pureMessage = "Pure rooms are synchronous: they return effects and never wait.";
+const pureMessage = "Pure layers are synchronous: they return effects and never wait.";
 const waiting = [
   { selector: "AwaitExpression", message: pureMessage },
   { selector: "ForOfStatement[await=true]", message: pureMessage },

@@ -1,7 +1,7 @@
 /**
  * One lint configuration for the whole repository. Three kinds of rules: typescript-eslint's
  * strictest sets, relaxed where they fight idiomatic code (each with its reason); the habits of the
- * style; and the walls between rooms, which `bans.js` makes from `rooms.cjs`.
+ * style; and the walls between layers, which `bans.js` makes from `layer-table.cjs`.
  */
 import path from "node:path";
 import js from "@eslint/js";

@@ -1,17 +1,17 @@
 /**
- * The walls between rooms for dependency-cruiser, made from the table in `rooms.cjs`. A type-only
- * import is an import: a room that needs another's types knows that room.
+ * The walls between layers for dependency-cruiser, made from the table in `layer-table.cjs`. A type-only
+ * import is an import: a layer that needs another's types knows that layer.
  *
  * Paths are matched from the folder in which `depcruise` runs, so that the tests can point these
  * same rules at a small tree with a violation in it.
  */
 const path = require("node:path");
-const { rooms, featureUses, guardedBuiltins } = require("./rooms.cjs");
+const { layers, featureUses, guardedBuiltins } = require("./layer-table.cjs");
 
-const names = Object.keys(rooms);
+const names = Object.keys(layers);
 const folders = names.filter((name) => name.includes("/"));
 
-/** A room, folder or file of `src/` as a pattern: `ring/partition` is a file or a folder. */
+/** A layer, folder or file of `src/` as a pattern: `ring/partition` is a file or a folder. */
 function within(name) {
   return name.includes("/") ? `^src/${name}(/|\\.ts$)` : `^src/${name}/`;
 }
@@ -20,7 +20,7 @@ function parentOf(name) {
   return name.split("/")[0];
 }
 
-/** Everything in the room but what has a row of its own, which must be named by itself. */
+/** Everything in the layer but what has a row of its own, which must be named by itself. */
 function contents(entry) {
   const inside = folders.filter((folder) => folder.startsWith(`${entry}/`));
   return inside.length === 0
@@ -31,18 +31,18 @@ function contents(entry) {
 /** `node/`, `browser/` and `virtual/` are forms for one kind of world: the rest is for all. */
 function ownContents(name) {
   const closed = folders.filter((folder) => /^[^/]+\/(node|browser|virtual)$/.test(folder));
-  const room = parentOf(name);
-  const inside = closed.filter((folder) => folder.startsWith(`${room}/`) && folder !== name);
+  const layer = parentOf(name);
+  const inside = closed.filter((folder) => folder.startsWith(`${layer}/`) && folder !== name);
   return inside.length === 0
-    ? [within(room)]
-    : [`^src/${room}/(?!(${inside.map((f) => f.slice(room.length + 1)).join("|")})(/|\\.ts$))`];
+    ? [within(layer)]
+    : [`^src/${layer}/(?!(${inside.map((f) => f.slice(layer.length + 1)).join("|")})(/|\\.ts$))`];
 }
 
 function entriesOf(name) {
-  const own = rooms[name].imports;
+  const own = layers[name].imports;
   if (name === parentOf(name)) return own;
-  // What its room loads late may be this folder itself.
-  return [...rooms[parentOf(name)].imports.filter((entry) => !dynamicOnly.test(entry)), ...own];
+  // What its layer loads late may be this folder itself.
+  return [...layers[parentOf(name)].imports.filter((entry) => !dynamicOnly.test(entry)), ...own];
 }
 
 const dynamicOnly = / \(import\(\)\)$/;
@@ -56,7 +56,7 @@ function layerRules(name) {
   const rules = [
     {
       name: `walls of ${name}`,
-      comment: `${name} may import only from: ${entries.join(", ") || "no other room"}.`,
+      comment: `${name} may import only from: ${entries.join(", ") || "no other layer"}.`,
       severity: "error",
       from,
       to: { path: "^src/", pathNot: [...ownContents(name), ...targets, ...dynamicTargets] },
@@ -77,7 +77,7 @@ function layerRules(name) {
 function featureRules() {
   const rule = (name, from, uses) => ({
     name: `features that ${name} uses`,
-    comment: "Declare it in `featureUses` of scripts/config/rooms.cjs.",
+    comment: "Declare it in `featureUses` of scripts/config/layer-table.cjs.",
     severity: "error",
     from: { path: `^src/features/(${from})/` },
     to: { path: "^src/features/", pathNot: `^src/features/(${["$1", ...uses].join("|")})/` },
@@ -89,10 +89,10 @@ function featureRules() {
   ];
 }
 
-/** Every library has its rooms; one without a room is refused everywhere. */
+/** Every library has its layers; one without a layer is refused everywhere. */
 function libraryRules() {
   const owned = names.flatMap((name) =>
-    (rooms[name].libraries ?? []).map((library) => ({ library, owner: name })),
+    (layers[name].libraries ?? []).map((library) => ({ library, owner: name })),
   );
   const patterns = owned.map(({ library }) => `node_modules/(@types/)?${library}/`);
   return [
@@ -108,8 +108,8 @@ function libraryRules() {
         to: { path: [`node_modules/(@types/)?${library}/`, `^${library}(/|$)`] },
       })),
     {
-      name: "no library without a room",
-      comment: "Add it to the room that alone uses it in scripts/config/rooms.cjs.",
+      name: "no library without a layer",
+      comment: "Add it to the layer that alone uses it in scripts/config/layer-table.cjs.",
       severity: "error",
       from: { path: "^src/" },
       to: { path: "node_modules/", pathNot: [...patterns, "node_modules/@types/node/"] },
@@ -118,23 +118,23 @@ function libraryRules() {
 }
 
 function builtinRules() {
-  const open = names.filter((name) => rooms[name].builtins?.includes("*"));
+  const open = names.filter((name) => layers[name].builtins?.includes("*"));
   const guarded = Object.keys(guardedBuiltins);
   return [
     {
       name: "no modules of Node.js",
-      comment: "This room also runs in browsers.",
+      comment: "This layer also runs in browsers.",
       severity: "error",
       from: { path: "^src/", pathNot: open.map(within) },
       to: { dependencyTypes: ["core"] },
     },
     ...guarded.map((builtin) => ({
-      name: `${builtin} only in its room`,
+      name: `${builtin} only in its layer`,
       comment: guardedBuiltins[builtin],
       severity: "error",
       from: {
         path: "^src/",
-        pathNot: names.filter((name) => rooms[name].builtins?.includes(builtin)).map(within),
+        pathNot: names.filter((name) => layers[name].builtins?.includes(builtin)).map(within),
       },
       to: { dependencyTypes: ["core"], path: `^(node:)?${builtin}$` },
     })),
@@ -163,8 +163,8 @@ module.exports = {
       to: { path: "/index\\.[cm]?[jt]s$", pathNot: "node_modules/" },
     },
     {
-      name: "every file in a room",
-      comment: "A new room starts with its row in scripts/config/rooms.cjs.",
+      name: "every file in a layer",
+      comment: "A new layer starts with its row in scripts/config/layer-table.cjs.",
       severity: "error",
       from: {},
       to: { path: "^src/", pathNot: names.map(within) },

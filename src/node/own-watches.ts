@@ -7,7 +7,7 @@ import type { HandleCallee, HandleWatch } from "../definition/calling/handle.ts"
 import { LatticeError } from "../model/error.ts";
 
 /**
- * The part of a client that is needed here; it is injected, because this room must not import
+ * The part of a client that is needed here; it is injected, because this layer must not import
  * `client`.
  */
 export interface WatchingClient {

@@ -1,7 +1,7 @@
 import type { LatticeError } from "../model/error.ts";
 import type { Random } from "../model/random.ts";
 
-/** The outside world as small interfaces: all other rooms use these and nothing else. */
+/** The outside world as small interfaces: all other layers use these and nothing else. */
 export interface Platform {
   readonly clock: Clock;
   readonly timers: Timers;

@@ -1,5 +1,5 @@
 /**
- * dependency-cruiser refuses imports through the walls between rooms. One small tree with one
+ * dependency-cruiser refuses imports through the walls between layers. One small tree with one
  * violation a file, and files without any as the control, is judged by the real rules in one run.
  */
 import assert from "node:assert/strict";
@@ -95,17 +95,17 @@ const refused: readonly (readonly [file: string, text: string, rule: string])[] 
   ["src/node/c.ts", 'import "pino";', "pino only in platform/node"],
   ["src/runtime/b.ts", 'import "yjs";', "yjs only in state"],
   ["src/node/d.ts", 'import "nanoid";', "nanoid only in platform"],
-  ["src/node/e.ts", 'import "fast-check";', "no library without a room"],
-  ["src/node/f.ts", 'import "node:http";', "http only in its room"],
-  ["src/node/g.ts", 'export const x = import("node:https");', "https only in its room"],
-  ["src/node/h.ts", 'import "node:perf_hooks";', "perf_hooks only in its room"],
+  ["src/node/e.ts", 'import "fast-check";', "no library without a layer"],
+  ["src/node/f.ts", 'import "node:http";', "http only in its layer"],
+  ["src/node/g.ts", 'export const x = import("node:https");', "https only in its layer"],
+  ["src/node/h.ts", 'import "node:perf_hooks";', "perf_hooks only in its layer"],
   ["src/client/f.ts", 'import "node:fs";', "no modules of Node.js"],
   ["src/node/i.ts", 'import "../../test/support/tool.ts";', "src stands alone"],
   ["src/node/j.ts", 'import "../../bench/load.ts";', "src stands alone"],
   ["src/node/k.ts", 'import "./index.ts";', "no index files"],
   ["src/node/l.ts", 'import "./missing.ts";', "nothing unresolvable"],
   ["src/views/a.ts", 'import "./b.ts"; export const a = 1;', "no cycles"],
-  ["src/node/m.ts", 'import "../attic/old.ts";', "every file in a room"],
+  ["src/node/m.ts", 'import "../attic/old.ts";', "every file in a layer"],
 ];
 
 const tree = mkdtempSync(path.join(tmpdir(), "latticework-layers-"));
@@ -173,15 +173,16 @@ test("the command that npm run layers runs fails on a violation and passes witho
   assert.equal(run("src/wire/frame.ts"), 0);
 });
 
-test("every folder of src has a row in the table, and every room a line on the map", () => {
-  const { rooms } = createRequire(import.meta.url)("../../scripts/config/rooms.cjs") as {
-    rooms: Readonly<Record<string, unknown>>;
+test("every folder of src has a row in the table, and every layer a line on the map", () => {
+  const { layers } = createRequire(import.meta.url)("../../scripts/config/layer-table.cjs") as {
+    layers: Readonly<Record<string, unknown>>;
   };
   const source = path.join(repositoryRoot, "src");
   const folders = readdirSync(source, { withFileTypes: true }).filter((e) => e.isDirectory());
-  for (const { name } of folders) assert.ok(name in rooms, `src/${name} has no row in rooms.cjs`);
+  for (const { name } of folders)
+    assert.ok(name in layers, `src/${name} has no row in layer-table.cjs`);
   const map = readFileSync(path.join(source, "README.md"), "utf8");
-  for (const room of Object.keys(rooms)) {
-    assert.ok(map.includes(`\`${room}`), `src/README.md does not mention ${room}`);
+  for (const layer of Object.keys(layers)) {
+    assert.ok(map.includes(`\`${layer}`), `src/README.md does not mention ${layer}`);
   }
 });

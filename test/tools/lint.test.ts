@@ -60,7 +60,7 @@ for (const [file, text] of accepted) {
 }
 
 const refused: readonly (readonly [rule: string, file: string, text: string])[] = [
-  // Time, chance and waiting in a pure room.
+  // Time, chance and waiting in a pure layer.
   ["no-restricted-globals", "src/membership/planted.ts", "export const now = Date.now();"],
   ["no-restricted-globals", "src/membership/planted.ts", "export const now = new Date();"],
   [
@@ -99,7 +99,7 @@ const refused: readonly (readonly [rule: string, file: string, text: string])[] 
     "src/routing/planted.ts",
     "export const f = async (x: Promise<1>) => { await x; };",
   ],
-  // The outside world in rooms that are not its owner.
+  // The outside world in layers that are not its owner.
   ["no-restricted-globals", "src/platform/planted.ts", "export const pid = process.pid;"],
   ["no-restricted-globals", "src/node/planted.ts", "export const pid = process.pid;"],
   ["no-restricted-globals", "src/transport/planted.ts", 'export const w = new WebSocket("ws:");'],

@@ -10,7 +10,7 @@ import type { CallMessage } from "../../wire/messages.ts";
 /** The first character of an outbox's caller name, and of an idempotency key's dedupe name. */
 const nodeMadeFirst = new Set(["@", "="]);
 /**
- * Characters in the caller name of a call that was made inside a turn (`state/caller-family.ts`).
+ * Characters in the caller name of a call that was made inside a turn (`state/envelope/dedupe.ts`).
  */
 const nodeMadeInside = /[\t\n]/;
 

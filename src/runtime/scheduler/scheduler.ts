@@ -9,7 +9,7 @@ import { DueQueue, notQueued, type QueueItem } from "./due-queue.ts";
 export interface Job extends QueueItem {
   /** `Infinity` while it is not scheduled. */
   dueAt: number;
-  /** Its place in the queue: earlier than `dueAt` if it was postponed. */
+  /** Its place in the queue; earlier than `dueAt` if it was postponed. */
   wakeAt: number;
   run(): void;
 }
@@ -33,6 +33,8 @@ export class Scheduler implements Timers {
   /** One platform timer serves all jobs. */
   #alarm: Timer | undefined = undefined;
   #alarmAt = Infinity;
+  /** While jobs run: those that they schedule wait until then, even if they are due. */
+  #nextRoundAt = -Infinity;
   #isClosed = false;
 
   /** @param clusterNow the cluster's time in milliseconds */
@@ -49,7 +51,7 @@ export class Scheduler implements Timers {
     job.dueAt = time;
     if (job.queueIndex !== notQueued && job.wakeAt <= time) return;
     this.#jobs.remove(job);
-    job.wakeAt = time;
+    job.wakeAt = Math.max(time, this.#nextRoundAt);
     this.#jobs.add(job);
     this.#setAlarm(time);
   }
@@ -117,6 +119,7 @@ export class Scheduler implements Timers {
     // Jobs that are scheduled meanwhile set no alarm of their own.
     this.#alarmAt = -Infinity;
     const now = this.#clusterNow();
+    this.#nextRoundAt = now + sleepMsMin;
     try {
       for (let count = 0; count < jobsAtOnce && !this.#isClosed; count += 1) {
         const job = this.#jobs.first;
@@ -127,6 +130,7 @@ export class Scheduler implements Timers {
         else job.run();
       }
     } finally {
+      this.#nextRoundAt = -Infinity;
       this.#rearm();
     }
   };

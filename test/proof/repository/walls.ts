@@ -1,8 +1,8 @@
 /**
- * `walls`: the walls between rooms hold. The tests of lint and layers plant every violation that the
+ * `walls`: the walls between layers hold. The tests of lint and layers plant every violation that the
  * proof names and see it refused; here they run as a whole, in a checkout of their own.
  *
- * Control: in that checkout the table of walls (`rooms.cjs`) lifts the bans on time and on clients
+ * Control: in that checkout the table of walls (`layer-table.cjs`) lifts the bans on time and on clients
  * that import state, so that planted violations pass.
  */
 import { repositoryRoot } from "../../../scripts/checks/source-files.ts";
@@ -17,9 +17,9 @@ const planted = "^refuses ";
 async function run({ control, smoke, say }: ProofOptions): Promise<Verdict> {
   const plant = control ? Plant.create() : undefined;
   try {
-    plant?.change("scripts/config/rooms.cjs", '  Date: "Take', '  NoDate: "Take');
+    plant?.change("scripts/config/layer-table.cjs", '  Date: "Take', '  NoDate: "Take');
     plant?.change(
-      "scripts/config/rooms.cjs",
+      "scripts/config/layer-table.cjs",
       '"client/documents (import())"',
       '"client/documents"',
     );

@@ -61,10 +61,9 @@ test("a closed scheduler runs nothing, and leaves no timer behind", async () => 
   scheduler.after(10, () => ran.push("delay"));
   scheduler.close();
   scheduler.at(5, job("late"));
-  assert.equal(time.pendingCount, 0);
   scheduler.defer(() => ran.push("deferred"));
   await time.run();
-  assert.deepEqual(ran, []);
+  assert.deepEqual([ran, time.now], [[], 0]);
 });
 
 test("work that ends as it starts keeps its order, and lets the event loop go on", async () => {

@@ -4,16 +4,16 @@
  * this one table, so that they cannot disagree; `src/README.md` says it in prose.
  *
  * An entry of `imports` is
- *   `room`             everything in the room,
- *   `room/path`        that file (`.ts`) or folder of the room and nothing else of it,
- *   `room (import())`  the room, but only by dynamic import (or by `import type`, which leaves no
+ *   `layer`             everything in the layer,
+ *   `layer/path`        that file (`.ts`) or folder of the layer and nothing else of it,
+ *   `layer (import())`  the layer, but only by dynamic import (or by `import type`, which leaves no
  *                      trace in the output),
- *   `!room/path`       an exception to the above.
- * A folder that has its own row (`platform/node`) may do what its room may, and what its row adds;
- * nobody may import such a folder by naming its room unless his row says `room/folder` too.
+ *   `!layer/path`       an exception to the above.
+ * A folder that has its own row (`platform/node`) may do what its layer may, and what its row adds;
+ * nobody may import such a folder by naming its layer unless his row says `layer/folder` too.
  *
  * `globals` and `properties` lift bans on names; `builtins` names the modules of Node.js that a
- * room may import (`*` is all but the `guardedBuiltins`); `libraries` are those it alone may use.
+ * layer may import (`*` is all but the `guardedBuiltins`); `libraries` are those it alone may use.
  */
 const pure = { pure: true };
 
@@ -52,7 +52,7 @@ const timeAndChance = [
   "globalThis",
 ];
 
-exports.rooms = {
+exports.layers = {
   model: { imports: [], ...pure },
   platform: { imports: ["model"], globals: timeAndChance, libraries: ["nanoid"] },
   "platform/node": {
@@ -221,7 +221,7 @@ exports.bannedGlobals = {
   MessageChannel: "Ask `Timers.defer`.",
   crypto: "Ask `Random` or `Ids`.",
   process: "Only `platform/node` knows the process.",
-  Buffer: "Use Uint8Array: this room also runs in browsers.",
+  Buffer: "Use Uint8Array: this layer also runs in browsers.",
   fetch: "Only `transport` reaches other machines.",
   WebSocket: "Only `transport/browser` opens the global WebSocket.",
   EventSource: "Only `transport` reaches other machines.",
@@ -229,8 +229,8 @@ exports.bannedGlobals = {
   globalThis: "Name what you need; the world outside is in `platform`.",
 };
 
-/** In pure rooms besides: they decide now and return effects. */
-exports.bannedInPureRooms = { Promise: "Pure rooms return effects and never wait." };
+/** In pure layers besides: they decide now and return effects. */
+exports.bannedInPureLayers = { Promise: "Pure layers return effects and never wait." };
 
 /** Modules of Node.js that `builtins: ["*"]` does not include, and what to use instead. */
 exports.guardedBuiltins = {
