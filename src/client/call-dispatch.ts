@@ -187,7 +187,11 @@ export class CallDispatch {
       call.ageTime = nextHybridTime(0, this.#clock.wallNow() - (now - call.startedAt));
     }
     if (call.ageTime === 0) return metadata;
-    return { ...metadata, ageTime: call.ageTime, ageId: `${this.#caller}.${String(call.sequence)}` };
+    return {
+      ...metadata,
+      ageTime: call.ageTime,
+      ageId: `${this.#caller}.${String(call.sequence)}`,
+    };
   }
 }
 

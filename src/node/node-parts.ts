@@ -51,7 +51,7 @@ import { PeerBook } from "../runtime/partitions/peer-book.ts";
 import type { PartitionEvents } from "../runtime/partitions/partition-events.ts";
 import { Partitions } from "../runtime/partitions/partitions.ts";
 import { RunningHandlers } from "../runtime/partitions/running-handlers.ts";
-import { CallDoor } from "../runtime/clients/call-door.ts";
+import type { CallDoor } from "../runtime/clients/call-door.ts";
 import { ClientSessions } from "../runtime/clients/client-sessions.ts";
 import type { DiskEvents } from "../runtime/disk/node-disk.ts";
 import { Scheduler } from "../runtime/scheduler/scheduler.ts";

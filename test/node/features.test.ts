@@ -13,7 +13,7 @@ import { VirtualCluster } from "./support/virtual-cluster.ts";
 
 const total = defineFunction({
   state: { sum: crdt.counter() },
-  handlers: { add: ({ state }, amount: number) => void state.sum.add(amount) },
+  handlers: { add: ({ state }, amount: number) => state.sum.add(amount) },
   queries: { sum: ({ state }) => state.sum.value },
 });
 const till = defineFunction({

@@ -13,7 +13,7 @@ import { writtenOf } from "../../state/plain.ts";
 import type { EntityTimer } from "../../state/envelope/timers.ts";
 import { loadedYjs, loadYjs } from "../../state/yjs.ts";
 import type { Registry } from "../../runtime/registry/registry.ts";
-import type { Partitions } from "../../runtime/partitions/partitions.ts";
+import type { Runtime } from "../../runtime/feature.ts";
 import type { AnyEntry, ImageEntry, StateEntry, StateTimer } from "./state-entry.ts";
 
 export interface ReadOptions {
@@ -28,7 +28,7 @@ export interface ReadOptions {
 /** The parts of a node that this needs. */
 export interface Reading {
   readonly platform: Pick<Platform, "clock" | "timers">;
-  readonly partitions: Pick<Partitions, "replica">;
+  readonly partitions: Runtime["partitions"];
   readonly registry: Registry;
   /** The cluster's time, in milliseconds since the epoch. */
   readonly now: () => number;

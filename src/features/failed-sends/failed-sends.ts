@@ -9,7 +9,7 @@ import { sendIdText } from "../../runtime/outbox/outbox-caller.ts";
 import type { Entity } from "../../state/entity.ts";
 import type { FailedSend as KeptSend } from "../../state/envelope/failed-sends.ts";
 import type { FailedSend, FailedSendFilter } from "./failed-send.ts";
-import type { Partitions } from "../../runtime/partitions/partitions.ts";
+import type { Runtime } from "../../runtime/feature.ts";
 
 const text = {
   wanted: "a string",
@@ -24,7 +24,7 @@ const rules = { function: text, key: text, limit: { ...integer(1), default: 1_00
  * @throws LatticeError `invalid_argument` for an invalid filter
  */
 export function failedSendsOf(
-  partitions: Pick<Partitions, "held">,
+  partitions: Runtime["partitions"],
   filter: FailedSendFilter,
 ): readonly FailedSend[] {
   const { limit } = checkOptions("failedSends", filter, rules, '{ function: "cart" }');
@@ -39,7 +39,7 @@ export function failedSendsOf(
 }
 
 function* ledEntities(
-  partitions: Pick<Partitions, "held">,
+  partitions: Runtime["partitions"],
   filter: FailedSendFilter,
 ): IterableIterator<Entity> {
   for (const [, replica] of partitions.held()) {

@@ -5,7 +5,6 @@
  */
 import type { NodeId, PartitionId } from "../../model/ids.ts";
 import type { Clock, Timers } from "../../platform/platform.ts";
-import type { NodeSettings } from "../../node/options.ts";
 import type { Partitions } from "../partitions/partitions.ts";
 import type { Routes } from "./routes.ts";
 
@@ -17,7 +16,7 @@ export interface MinCopiesOptions {
   readonly self: NodeId;
   readonly clock: Pick<Clock, "now">;
   readonly timers: Pick<Timers, "after">;
-  readonly settings: Pick<NodeSettings, "minNodes" | "replicas" | "partitionCount">;
+  readonly settings: Readonly<Record<"minNodes" | "replicas" | "partitionCount", number>>;
   readonly routes: Pick<Routes, "placement">;
   readonly partitions: () => Pick<Partitions, "replica" | "look">;
 }

@@ -11,7 +11,6 @@
  */
 import type { NodeId } from "../../model/ids.ts";
 import type { Clock } from "../../platform/platform.ts";
-import type { NodeSettings } from "../../node/options.ts";
 import type { PeerBook } from "../partitions/peer-book.ts";
 import type { NodeDisk } from "../disk/node-disk.ts";
 import type { Bootstrap } from "./bootstrap.ts";
@@ -31,7 +30,7 @@ export interface RestartRecoveryOptions {
   readonly routes: Pick<Routes, "ledCount" | "partitionCount" | "placement">;
   readonly bootstrap: Pick<Bootstrap, "exists">;
   readonly peers: Pick<PeerBook, "hasSpoken">;
-  readonly settings: Pick<NodeSettings, "minNodes">;
+  readonly settings: Readonly<Record<"minNodes", number>>;
   readonly disk: Pick<NodeDisk, "isRestored" | "readMs" | "owner">;
 }
 

@@ -43,7 +43,7 @@ export class SettledSends {
   readonly #due = new Map<EntityName, Senders>();
   /** The targets in `#due`. */
   readonly #telling: WorkQueue<EntityName>;
-  #timer: Timer | undefined;
+  #isArmed = false;
 
   constructor(options: SettledSendsOptions) {
     this.#options = options;
@@ -80,8 +80,10 @@ export class SettledSends {
   }
 
   #arm(): void {
-    this.#timer ??= this.#options.timers.after(patienceMs, () => {
-      this.#timer = undefined;
+    if (this.#isArmed) return;
+    this.#isArmed = true;
+    this.#options.timers.after(patienceMs, () => {
+      this.#isArmed = false;
       this.#passTime();
     });
   }

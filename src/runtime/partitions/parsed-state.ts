@@ -2,7 +2,7 @@
  * Parsed state takes several times the memory of its bytes. What is in use stays parsed; what nobody
  * has used for a while is turned back into bytes. Costs time only for entities with such state.
  */
-import type { Timer, Timers } from "../../platform/platform.ts";
+import type { Timers } from "../../platform/platform.ts";
 import type { Entity, Parsed } from "../../state/entity.ts";
 
 /** What was not used for so long is released, at the latest after twice that. */
@@ -13,7 +13,7 @@ export class ParsedState {
   /** Used since the last check, and between that and the one before. */
   #recent = new Set<Parsed>();
   #earlier = new Set<Parsed>();
-  #look: Timer | undefined;
+  #isLooking = false;
 
   /** @param timers closed when the node stops */
   constructor(timers: Pick<Timers, "after">) {
@@ -29,8 +29,10 @@ export class ParsedState {
   }
 
   #lookLater(): void {
-    this.#look ??= this.#timers.after(parsedKeptMs, () => {
-      this.#look = undefined;
+    if (this.#isLooking) return;
+    this.#isLooking = true;
+    this.#timers.after(parsedKeptMs, () => {
+      this.#isLooking = false;
       for (const parsed of this.#earlier) {
         if (!this.#recent.has(parsed)) parsed.passivate();
       }

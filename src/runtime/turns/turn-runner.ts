@@ -26,7 +26,7 @@ import type { Release, TurnOutcome } from "./ports.ts";
 import { comesUntil } from "./retention.ts";
 import { mustBeFresh, noteStanding, seenBy } from "./session-turn.ts";
 import type { Turn, TurnPhase } from "./turn.ts";
-import { TurnContext } from "../context/turn-context.ts";
+import type { TurnContext } from "../context/turn-context.ts";
 import * as failures from "./turn-failures.ts";
 import { failed } from "./turn-failures.ts";
 import { turnLogger } from "./turn-log.ts";

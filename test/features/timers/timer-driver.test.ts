@@ -11,13 +11,13 @@ const dayMs = 24 * 3_600_000;
 
 test("a timer waits a day for a handler that does not exist, and is given up then", async () => {
   const alarm = defineFunction({ state: {}, handlers: { set: () => 1 } });
-  let now = 0;
+  let aheadMs = 0;
   const told: string[] = [];
   const events = { tell: ({ type }: Happening) => void told.push(type) };
-  const stage = new TurnStage({ alarm }, {}, { events, clusterNow: () => now });
+  const clusterNow = (): number => stage.node.clock.wallNow() + aheadMs;
+  const stage: TurnStage = new TurnStage({ alarm }, {}, { events, clusterNow });
   const entity = stage.store.entity("alarm/a");
   const dueAt = stage.node.clock.wallNow();
-  now = dueAt;
   const draft = new Draft({ entity, shape: {}, writer: 7, hybridTime: 1 });
   const once = { every: undefined, input: new Uint8Array(0) };
   draft.timers.set({ id: "later", operation: "ring", at: dueAt, ...once });
@@ -30,10 +30,10 @@ test("a timer waits a day for a handler that does not exist, and is given up the
     [23, 1],
     [25, 0],
   ] as const) {
-    now = dueAt + hours * 3_600_000;
+    aheadMs = hours * 3_600_000;
     await stage.pass(20_000);
     assert.deepEqual([entity.timers.length, told.length], [left, 1 - left], `${String(hours)} h`);
   }
   assert.deepEqual(told, ["timer.failed"]);
-  assert.ok(now - dueAt > dayMs);
+  assert.ok(aheadMs > dayMs);
 });

@@ -69,7 +69,7 @@ test("a closed scheduler runs nothing, and leaves no timer behind", async () => 
 test("work that ends as it starts keeps its order, and lets the event loop go on", async () => {
   const { time, scheduler } = stage();
   const started: number[] = [];
-  const queue: WorkQueue<number> = new WorkQueue(scheduler, 1, (item) => {
+  const queue = new WorkQueue<number>(scheduler, 1, (item) => {
     started.push(item);
     queue.ended();
   });
@@ -87,17 +87,13 @@ test("a scan gives each slice its budget, and an unfinished item waits behind th
     ["small", 3],
   ]);
   const visits: string[] = [];
-  const scan: PacedScan<string> = new PacedScan(
-    scheduler,
-    { sliceSize: 10, pauseMs: 5 },
-    (name, budget) => {
-      const done = Math.min(budget, left.get(name)!);
-      left.set(name, left.get(name)! - done);
-      visits.push(`${name} ${String(done)} at ${String(Math.round(time.now))}`);
-      if (left.get(name)! > 0) scan.add(name);
-      return done;
-    },
-  );
+  const scan = new PacedScan<string>(scheduler, { sliceSize: 10, pauseMs: 5 }, (name, budget) => {
+    const done = Math.min(budget, left.get(name)!);
+    left.set(name, left.get(name)! - done);
+    visits.push(`${name} ${String(done)} at ${String(Math.round(time.now))}`);
+    if (left.get(name)! > 0) scan.add(name);
+    return done;
+  });
   for (const name of left.keys()) scan.add(name);
   await time.run();
   assert.deepEqual(visits, ["large 10 at 5", "small 3 at 10", "large 7 at 10", "large 8 at 15"]);
