@@ -10,7 +10,7 @@
 import { WorkQueue } from "../scheduler/work-queue.ts";
 import { endInput, endOperation, type EndedCalls } from "./end-operation.ts";
 import type { EntityName } from "../../model/ids.ts";
-import type { Logger, Timer, Timers } from "../../platform/platform.ts";
+import type { Logger, Timers } from "../../platform/platform.ts";
 import type { NodeCaller } from "../calls/node-caller.ts";
 
 /** Senders of which a target is told at once. */
