@@ -34,7 +34,7 @@ interface ChangesInput {
   readonly searches: readonly SearchInput[];
 }
 
-interface Changes {
+export interface Changes {
   readonly position: number;
   /** For each of the searches. */
   readonly touched: readonly boolean[];

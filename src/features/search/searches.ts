@@ -29,7 +29,7 @@ interface Scan {
   readonly partitions: readonly PartitionId[];
 }
 
-interface Scanned {
+export interface Scanned {
   readonly part: Part;
   /** Those that it is without. */
   readonly left: readonly PartitionId[];
