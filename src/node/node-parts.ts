@@ -29,6 +29,7 @@ import { NodeRequests } from "../runtime/calls/node-requests.ts";
 import { OutboxDriver } from "../runtime/outbox/outbox-driver.ts";
 import { Bootstrap } from "../runtime/cluster/bootstrap.ts";
 import { ClusterDriver, type ClusterEvents } from "../runtime/cluster/cluster-driver.ts";
+import { ClusterFormat, newestFormat } from "../runtime/cluster/cluster-format.ts";
 import { RestartRecovery } from "../runtime/cluster/restart-recovery.ts";
 import { MinCopies } from "../runtime/cluster/min-copies.ts";
 import { Primaries } from "../runtime/cluster/primaries.ts";
@@ -79,6 +80,7 @@ export class NodeParts {
   readonly addresses: Addresses;
   readonly peers: PeerBook;
   readonly links: Links;
+  readonly format: ClusterFormat;
   readonly silence: SilenceWatch;
   readonly cluster: ClusterDriver;
   readonly routes: Routes;
@@ -145,6 +147,8 @@ export class NodeParts {
     this.clockWatch = this.#makeClockWatch();
     this.replicationWatch = this.#makeReplicationWatch();
     this.links = this.#makeLinks();
+    const format = settings.buggify?.format ?? newestFormat;
+    this.format = new ClusterFormat({ format, links: this.links });
     this.peers = new PeerBook(
       this.self,
       () => platform.clock.now(),

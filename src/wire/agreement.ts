@@ -10,7 +10,7 @@ import type { ClusterSettings, NodeIdentity, RefusalCode, RefusedMessage } from 
  * message and what the messages mean; each release speaks the version before its own as well.
  */
 export const protocolMin = 7;
-export const protocolMax = 8;
+export const protocolMax = 9;
 /** Between nodes. Version 7 stores state in another form, so it is only spoken with clients. */
 export const nodeProtocolMin = 8;
 

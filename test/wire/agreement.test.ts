@@ -35,9 +35,9 @@ test("equals agree", () => {
 });
 
 test("a protocol without a common version is refused first", () => {
-  const refused = agree(mine, { ...theirs, protocolMin: 9, protocolMax: 10, cluster: "other" });
+  const refused = agree(mine, { ...theirs, protocolMin: 10, protocolMax: 11, cluster: "other" });
   assert.equal(refused?.code, "protocol_mismatch");
-  assert.match(refused.message, /^you speak protocol 9 to 10, this node 8: upgrade/);
+  assert.match(refused.message, /^you speak protocol 10 to 11, this node 8 to 9: upgrade/);
 });
 
 test("version 7 is spoken with clients, and not between nodes", () => {

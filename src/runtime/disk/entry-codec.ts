@@ -7,7 +7,6 @@ import { ByteReader } from "../../codec/byte-reader.ts";
 import { ByteWriter } from "../../codec/byte-writer.ts";
 import { MalformedBytes } from "../../codec/malformed.ts";
 import type { JournalEntry } from "../../replication/copy/journal.ts";
-import { protocolMax } from "../../wire/agreement.ts";
 import { optional, union, varint, type Field } from "../../wire/codecs/field.ts";
 import { ReceiverNames, SenderNames } from "../../wire/codecs/link-names.ts";
 import {
@@ -51,7 +50,8 @@ const entry = union<JournalEntry>({
 
 /** No name gets a slot: each entry can be read by itself. */
 const noSlots = { namesMax: 0, nameBytesMax: 0 };
-const agreed = { protocol: protocolMax };
+/** Fields that later protocols add to messages are not part of this format. */
+const agreed = { protocol: 8 };
 const bytes = new ByteWriter(64 * 1024);
 const to = { agreed, bytes, names: new SenderNames(noSlots) };
 const names = new ReceiverNames(noSlots);
