@@ -332,6 +332,16 @@ export const verbs: readonly Verb[] = [
     load: () => import("./operate/forget.ts"),
   },
   {
+    usage: "upgrade finish",
+    group: "Operate",
+    summary: "Finish a rolling upgrade and unlock the new version's features",
+    details:
+      "Run this once every node runs the new version of Latticework. It cannot be undone: afterward, the old version can neither join the cluster nor open its data folders. `latticework status` shows what it unlocks. It is safe to repeat.",
+    options: [anyNode],
+    examples: [["upgrade finish", "after the last node is upgraded"]],
+    load: () => import("./operate/upgrade-finish.ts"),
+  },
+  {
     usage: "doctor",
     group: "Operate",
     summary: "Check the cluster for problems and suggest fixes",

@@ -29,7 +29,8 @@ import { NodeRequests } from "../runtime/calls/node-requests.ts";
 import { OutboxDriver } from "../runtime/outbox/outbox-driver.ts";
 import { Bootstrap } from "../runtime/cluster/bootstrap.ts";
 import { ClusterDriver, type ClusterEvents } from "../runtime/cluster/cluster-driver.ts";
-import { ClusterFormat, newestFormat } from "../runtime/cluster/cluster-format.ts";
+import { ClusterFormat } from "../runtime/cluster/cluster-format.ts";
+import { featureOf } from "../runtime/cluster/format-stage.ts";
 import { RestartRecovery } from "../runtime/cluster/restart-recovery.ts";
 import { MinCopies } from "../runtime/cluster/min-copies.ts";
 import { Primaries } from "../runtime/cluster/primaries.ts";
@@ -147,8 +148,11 @@ export class NodeParts {
     this.clockWatch = this.#makeClockWatch();
     this.replicationWatch = this.#makeReplicationWatch();
     this.links = this.#makeLinks();
-    const format = settings.buggify?.format ?? newestFormat;
-    this.format = new ClusterFormat({ format, links: this.links });
+    this.format = new ClusterFormat({
+      ...foundation,
+      links: this.links,
+      buggify: settings.buggify,
+    });
     this.peers = new PeerBook(
       this.self,
       () => platform.clock.now(),
@@ -251,6 +255,7 @@ export class NodeParts {
       cluster,
       partitionCount,
       members: disk.owner?.members ?? [],
+      stage: this.format.stage,
     };
     await disk.begin({ ...owner, lives: [...lives, identity.boot] }, this.#wiring.diskEvents(this));
   }
@@ -353,6 +358,7 @@ export class NodeParts {
       events: this.#wiring.linkEvents(this),
       local: () => this.#local(),
       judgeHello: (peer) => this.cluster.judgeHello(peer),
+      admit: (greeting) => this.format.admit(greeting),
       acceptClient: (channel, hello, known) => this.clients.accept(channel, hello, known),
     });
   }
@@ -521,7 +527,8 @@ export class NodeParts {
   }
 
   #local(): LocalIdentity {
-    return { cluster: this.settings.cluster, node: this.foundation.identity };
+    const features = [featureOf(this.format.stage)];
+    return { cluster: this.settings.cluster, node: this.foundation.identity, features };
   }
 
   /** The parts that both the server and the caller of calls depend on. */

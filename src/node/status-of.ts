@@ -3,6 +3,7 @@ import { memoryFeature } from "../features/memory/feature.ts";
 import { timersFeature } from "../features/timers/feature.ts";
 import { watchFeature } from "../features/watch/feature.ts";
 import type { NodeId, PartitionId } from "../model/ids.ts";
+import { version } from "../model/version.ts";
 import { lostLinesOf } from "../platform/steady-logger.ts";
 import type { NodeParts } from "./node-parts.ts";
 import type { NodeFigures, NodeStatus } from "./status.ts";
@@ -19,6 +20,8 @@ export function statusOf(
     boot: identity.boot,
     address: identity.address,
     cluster: parts.settings.cluster,
+    version,
+    format: parts.format.current,
     ready: life.ready,
     leaving: life.leaving,
     members: [...parts.cluster.members.values()].map((member) => ({

@@ -10,6 +10,10 @@ export interface NodeStatus {
   readonly boot: number;
   readonly address: string;
   readonly cluster: string;
+  /** Of Latticework on this node. Nodes of version 0.1.0 report neither this nor `format`. */
+  readonly version?: string;
+  /** Of the cluster: 8 until `latticework upgrade finish`, then 9. New clusters begin with 9. */
+  readonly format?: number;
   /** The cluster exists, and at least `minNodes` nodes are alive. */
   readonly ready: boolean;
   readonly leaving: boolean;

@@ -8,6 +8,7 @@ import type { NodeCaller } from "./calls/node-caller.ts";
 import type { NodeRequests } from "./calls/node-requests.ts";
 import type { ClientSessions } from "./clients/client-sessions.ts";
 import type { ClusterDriver } from "./cluster/cluster-driver.ts";
+import type { ClusterFormat } from "./cluster/cluster-format.ts";
 import type { Routes } from "./cluster/routes.ts";
 import type { Announcer } from "./diagnostics/announcer.ts";
 import type { Defects } from "./diagnostics/defects.ts";
@@ -50,6 +51,8 @@ export interface Runtime extends TurnServices {
   readonly operations: Pick<Operations, "isForClients" | "authorize">;
   readonly routes: Pick<Routes, "primaryOf" | "partitionCount">;
   readonly cluster: Pick<ClusterDriver, "members">;
+  /** What may be stored and sent while nodes of the last release may still be members. */
+  readonly format: Pick<ClusterFormat, "current" | "require" | "isUpgraded">;
   readonly clients: Pick<ClientSessions, "isConnected" | "push" | "hasRoom">;
 
   /** Tells operators what has happened. */

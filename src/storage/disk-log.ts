@@ -19,6 +19,7 @@ import type { Platform } from "../platform/platform.ts";
 import { Backlog, type Group } from "./backlog.ts";
 import { Cleaning } from "./cleaning.ts";
 import { isFull, storageFailure } from "./failure.ts";
+import { firstVersion, formatVersion } from "./format.ts";
 import { findLogs, findSegments, partOf, removeLeftovers } from "./log-folders.ts";
 import type { ReadOutcome, RecordKind, RecordVisitor } from "./records.ts";
 import { newMarker, recover, type LogPlace } from "./recovery.ts";
@@ -103,6 +104,7 @@ export class DiskLog {
   #failure: LatticeError | undefined;
   /** Else it may be of a later version, which nobody here may replace. */
   #isRead = false;
+  #version = firstVersion;
   #mark = 0;
   /** Up to here records do not linger, and up to here they have left the backlog. */
   #urgentMark = 0;
@@ -140,7 +142,8 @@ export class DiskLog {
     try {
       await folder.hold();
       const recovery = await recover({ folder, platform, segmentBytes, visit, progress });
-      const { outcome, cleaning, unneeded, place, lastGroup } = recovery;
+      const { outcome, cleaning, unneeded, place, lastGroup, version = 0 } = recovery;
+      this.#version = Math.max(this.#version, version);
       this.#cleaning = cleaning;
       if (place === undefined) {
         await folder.close();
@@ -186,6 +189,11 @@ export class DiskLog {
     this.#writing ??= this.#write(this.#writer);
     if (this.#backlog.bytes > this.#sizes.waitingBytesMax) this.#fail({ code: "ETIMEDOUT" });
     return this.#mark;
+  }
+
+  /** Once the next record is on the disk, older programs refuse this log. That cannot be undone. */
+  raiseVersion(): void {
+    this.#version = formatVersion;
   }
 
   /** Somebody waits for what has been appended. */
@@ -276,6 +284,7 @@ export class DiskLog {
     this.#writer = new SegmentWriter({
       ...{ folder, clock: platform.clock, cleaning, segmentBytes },
       ...place,
+      version: () => this.#version,
     });
     return this.#writer;
   }

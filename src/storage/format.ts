@@ -11,8 +11,12 @@
  */
 import { crc32 } from "node:zlib";
 
-/** A change to what is written above changes the version, and old ones stay readable. */
-export const formatVersion = 1;
+/**
+ * The newest version, and that in which a log begins. Their bytes differ only in this number, which keeps
+ * the last release from opening a log whose records it may not understand.
+ */
+export const formatVersion = 2;
+export const firstVersion = 1;
 
 const magic = Buffer.from("lattice\n");
 export const markerBytes = 8;
@@ -23,10 +27,10 @@ const headerCrcAt = markerAt + markerBytes;
 /** In all versions, and up to here they are all alike. */
 export const segmentHeaderBytes = headerCrcAt + crcBytes;
 
-export function segmentHeader(marker: Buffer): Buffer {
+export function segmentHeader(marker: Buffer, version: number): Buffer {
   const header = Buffer.alloc(segmentHeaderBytes);
   header.set(magic);
-  header.writeUInt32LE(formatVersion, versionAt);
+  header.writeUInt32LE(version, versionAt);
   header.set(marker, markerAt);
   header.writeUInt32LE(crc32(header.subarray(0, headerCrcAt)), headerCrcAt);
   return header;

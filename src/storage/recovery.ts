@@ -27,6 +27,8 @@ export interface Recovery {
   readonly place: LogPlace | undefined;
   /** To be written there before anything else. */
   readonly lastGroup?: Group | undefined;
+  /** Of the log that goes on, if there is one. */
+  readonly version?: number;
 }
 
 /** Where a log goes on. */
@@ -73,9 +75,10 @@ export async function recover(options: RecoveryOptions): Promise<Recovery> {
     };
   }
 
-  const { isTorn, lastGroup, marker, nextGroup } = found;
+  const { isTorn, lastGroup, marker, nextGroup, version } = found;
   const place = { path, exists: true, marker, nextGroup };
-  return { outcome: { type: isTorn ? "torn" : "whole" }, cleaning, unneeded, place, lastGroup };
+  const outcome = { type: isTorn ? "torn" : "whole" } as const;
+  return { outcome, cleaning, unneeded, place, lastGroup, version };
 }
 
 async function replay(

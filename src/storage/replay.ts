@@ -45,6 +45,8 @@ export type ReplayOutcome =
       readonly lastGroup: Group | undefined;
       readonly nextGroup: number;
       readonly marker: Buffer;
+      /** The latest among its segments. */
+      readonly version: number;
     }
   | { readonly type: "damaged"; readonly problem: string }
   | { readonly type: "newer"; readonly version: number };
@@ -101,7 +103,8 @@ export class Replay {
       this.#visitor.progress(this.#readBytes);
     }
     const lastGroup = await this.#readLast();
-    return { type: "read", isTorn, lastGroup, nextGroup: this.#nextGroup, marker: this.#marker };
+    const [nextGroup, marker] = [this.#nextGroup, this.#marker];
+    return { type: "read", isTorn, lastGroup, nextGroup, marker, version };
   }
 
   /** Finds the marker, and returns the latest version. */

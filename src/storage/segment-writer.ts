@@ -24,11 +24,14 @@ export interface SegmentWriterOptions {
   /** Else the log is made when there is something to write. */
   readonly exists: boolean;
   readonly marker: Buffer;
+  /** Of the segment that the next group needs. */
+  readonly version: () => number;
 }
 
 interface OpenSegment {
   readonly file: AppendedFile;
   readonly segment: Segment;
+  readonly version: number;
 }
 
 export class SegmentWriter {
@@ -51,9 +54,10 @@ export class SegmentWriter {
     const startedAt = clock.now();
     const buffers = [groupHeader(marker, number, records), ...records];
     const last = this.#open;
-    const goesOn = last !== undefined && last.segment.bytes < segmentBytes;
-    if (!goesOn) buffers.unshift(segmentHeader(marker));
-    const { file, segment } = goesOn ? last : await this.#begin(number);
+    const version = this.#options.version();
+    const goesOn = last?.version === version && last.segment.bytes < segmentBytes;
+    if (!goesOn) buffers.unshift(segmentHeader(marker, version));
+    const { file, segment } = goesOn ? last : await this.#begin(number, version);
     await file.write(buffers);
     await file.sync();
     for (const { length } of buffers) segment.bytes += length;
@@ -86,7 +90,7 @@ export class SegmentWriter {
     await last?.file.close();
   }
 
-  async #begin(firstGroup: number): Promise<OpenSegment> {
+  async #begin(firstGroup: number, version: number): Promise<OpenSegment> {
     const { folder, cleaning } = this.#options;
     await this.close();
     if (!this.#exists) {
@@ -95,7 +99,8 @@ export class SegmentWriter {
       this.#exists = true;
     }
     const segment = cleaning.addSegment(firstGroup, 0);
-    this.#open = { segment, file: await folder.create(this.#pathOf(segment) + partEnding) };
+    const file = await folder.create(this.#pathOf(segment) + partEnding);
+    this.#open = { segment, file, version };
     return this.#open;
   }
 

@@ -22,6 +22,10 @@ const hotPartitionCount = 5;
 const cellCharsMax = 80;
 
 export function briefNodeRow(node: NodeView): Row {
+  return { ...nodeCells(node), version: node.version ?? "" };
+}
+
+function nodeCells(node: NodeView): Row {
   return {
     node: node.node,
     state: node.state,
@@ -35,12 +39,13 @@ export function briefNodeRow(node: NodeView): Row {
 
 export function nodeRow(node: NodeView): Row {
   return {
-    ...briefNodeRow(node),
+    ...nodeCells(node),
     "in flight": rounded(node.callsInFlight),
     "loop p99 ms": rounded(node.loopDelayMs),
     "memory %": rounded(node.memory && 100 * node.memory),
     incarnation: node.incarnation,
     up: node.upMs === undefined ? "" : durationText(node.upMs),
+    version: node.version ?? "",
   };
 }
 

@@ -29,6 +29,10 @@ export interface Overview extends Percentiles {
   readonly summary: string;
   readonly troubles: readonly Remark[];
   readonly undefinedFunctions: readonly UndefinedFunctionView[];
+  /** Of the cluster. Absent in the answer of an older node. */
+  readonly format?: number;
+  /** The next step of an unfinished upgrade. It does not make the cluster unhealthy. */
+  readonly upgrade?: Remark;
   /** On the nodes that report them. They do not make the cluster unhealthy. */
   readonly refusedSendCount: number;
   readonly callsPerS: number;
@@ -67,6 +71,8 @@ export interface NodeView extends Partial<NodeNumbers> {
   readonly node: string;
   readonly address: string;
   readonly state: string;
+  /** Of Latticework. */
+  readonly version?: string;
   readonly boot: number;
   /** Rises within a boot whenever the node refutes a suspicion or announces a change. */
   readonly incarnation: number;

@@ -7,7 +7,7 @@ import type { ClusterSettings, NodeIdentity, RefusalCode, RefusedMessage } from 
 
 /**
  * Oldest and newest protocol version that this code speaks. A version covers the layout of every
- * message and what the messages mean; each release speaks the version before its own as well.
+ * message and what the messages mean; each release speaks those of earlier releases as well.
  */
 export const protocolMin = 7;
 export const protocolMax = 9;

@@ -58,6 +58,8 @@ const answersToClients: readonly MessageType[] = [
 
 /** Messages between clients and nodes that came with a later protocol version. */
 const newWithClients = { echo: 8, time: 8, credentials: 8, renew: 8 };
+/** The same between nodes. */
+const newBetweenNodes = { format: 9 };
 
 const betweenNodes = {
   messageBytesMax: limits.nodeFrameBytesMax - frameSlackBytes,
@@ -65,7 +67,7 @@ const betweenNodes = {
   sealBytes,
   namesMax: 4096,
   nameBytesMax: 512,
-  acceptedSince: accepting(nodeMessages),
+  acceptedSince: accepting(nodeMessages, newBetweenNodes),
 };
 
 export const linkRules: Readonly<Record<LinkKind, LinkRules>> = {

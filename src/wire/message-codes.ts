@@ -28,4 +28,5 @@ export const messageCodes: Readonly<Record<MessageType, number>> = {
   membership: 48,
   replication: 49,
   disk: 50,
+  format: 51,
 };

@@ -32,6 +32,7 @@ export type Message =
   | ChangeMessage
   | WatchEndMessage
   | DiskMessage
+  | FormatMessage
   | { readonly type: "membership"; readonly message: MembershipMessage }
   | {
       readonly type: "replication";
@@ -51,6 +52,16 @@ export interface DiskMessage {
 
 /** Whether a node writes down what its copies hold; `fails`: it should, and cannot at present. */
 export type DiskState = "none" | "works" | "fails";
+
+/** Steps toward the newest cluster format, in rising order (`runtime/cluster/format-stage.ts`). */
+export const formatStages = ["fresh", "upgrading", "promised", "native", "finished"] as const;
+export type FormatStage = (typeof formatStages)[number];
+
+/** From a node, first on a new link and whenever its stage changes. */
+export interface FormatMessage {
+  readonly type: "format";
+  readonly stage: FormatStage;
+}
 
 export type ChannelName = "control" | "data" | "bulk";
 

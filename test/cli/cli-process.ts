@@ -11,6 +11,8 @@ export interface Ended {
 }
 
 export interface Surroundings {
+  /** Another version of the command. @default today's */
+  readonly file?: string;
   readonly cwd?: string;
   readonly env?: Readonly<Record<string, string>>;
 }
@@ -27,11 +29,11 @@ export class CliProcess {
   #isOver = false;
   #heard = (): void => undefined;
 
-  constructor(words: readonly string[], { cwd, env = {} }: Surroundings = {}) {
+  constructor(words: readonly string[], { file = program, cwd, env = {} }: Surroundings = {}) {
     this.#words = words;
     // Of the shell that runs the tests, nothing is wanted that changes what is printed.
     const { NODE_TEST_CONTEXT: _context, npm_command: _npm, ...inherited } = process.env;
-    const child = spawn(process.execPath, [program, ...words], {
+    const child = spawn(process.execPath, [file, ...words], {
       cwd,
       env: { ...inherited, ...env },
       stdio: ["ignore", "pipe", "pipe"],

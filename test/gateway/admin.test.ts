@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { crdt, defineFunction, internal } from "latticework";
+import { ownPackage } from "../../src/cli/own-package.ts";
 import { sha256 } from "../../src/platform/node/sha256.ts";
 import {
   startNode,
@@ -43,8 +44,9 @@ async function read<T>(page: string): Promise<T> {
 
 test("status, functions and usage are what the node itself says", async () => {
   await first.get("cart", "ann").add();
-  const { members, cluster } = await read<NodeStatus>("status");
+  const { members, cluster, version, format } = await read<NodeStatus>("status");
   assert.deepEqual([members.length, cluster], [2, "default"]);
+  assert.deepEqual([version, format], [ownPackage().version, 9]);
   assert.deepEqual(await read("functions"), [
     {
       name: "cart",
@@ -79,6 +81,8 @@ test("what cannot be is refused with what can", async () => {
     ["export", "GET", 404, /there is no partition ''/],
     ["import?replace-before=now", "POST", 400, /must be a time such as/],
     ["drain", "GET", 405, /use POST/],
+    ["upgrade/finish", "GET", 405, /use POST/],
+    ["upgrade", "POST", 404, /upgrade\/finish/],
     [`forget/${second.id}`, "POST", 409, /./],
     ["forget/nobody", "POST", 404, /nobody/],
   ] as const) {
@@ -127,6 +131,7 @@ test("looking needs the grant to observe, and changing anything the grant to ope
   for (const [page, method] of [
     ["export/0", "GET"],
     ["import", "POST"],
+    ["upgrade/finish", "POST"],
   ] as const) {
     assert.equal(await statusOf(page, method), 401);
     assert.equal(await statusOf(page, method, tokens.ann), 403);

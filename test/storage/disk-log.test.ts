@@ -206,16 +206,38 @@ test("a log of a later version is left as it is", async () => {
   registers.change(1);
   await stage.time.settled(registers.log.close());
   const header = Buffer.from(stage.file("log-1", 0).bytes.buffer, 0, 24);
-  header.writeUInt32LE(2, 8);
+  header.writeUInt32LE(3, 8);
   header.writeUInt32LE(crc32(header.subarray(0, 20)), 20);
   for (let count = 0; count < 2; count++) {
     const after = stage.start();
     const outcome = await stage.time.settled(after.read());
-    assert.deepEqual(outcome, { type: "newer", version: 2, known: 1 });
+    assert.deepEqual(outcome, { type: "newer", version: 3, known: 2 });
     after.change(1);
     await stage.time.sleep(100);
     assert.deepEqual([after.synced.size, stage.names], [0, ["log-1"]]);
   }
+});
+
+test("a log keeps its first version until that is raised, and the raised one for ever", async () => {
+  const stage = new Stage();
+  const versions = (): number[] => {
+    const { names } = stage.disk.root.names.get("log-1") as StoredFolder;
+    return [...names.keys()].map((_, index) => stage.file("log-1", index).bytes[8]!);
+  };
+  const change = async (registers: Registers): Promise<void> => {
+    registers.change(1);
+    await stage.time.sleep(100);
+  };
+  const registers = await stage.started();
+  await change(registers);
+  assert.deepEqual(versions(), [1]);
+  registers.log.raiseVersion();
+  await change(registers);
+  assert.deepEqual(versions(), [1, 2]);
+  const next = await stage.started();
+  assert.deepEqual(next.values, registers.values);
+  await change(next);
+  assert.equal(versions().at(-1), 2);
 });
 
 test("two nodes on one folder: the second is told at once", async () => {

@@ -5,12 +5,15 @@
  */
 import { spawnSync, type SpawnSyncReturns } from "node:child_process";
 import { tmpdir } from "node:os";
+import { repositoryRoot } from "../../scripts/checks/source-files.ts";
 import { chromiumPath } from "./chromium-path.ts";
+import { lastRelease } from "./last-release.ts";
 
 export type Need =
   | "caddy"
   | "chromium"
   | "curl"
+  | "history"
   | "loopbacks"
   | "netns"
   | "nginx"
@@ -38,6 +41,11 @@ const checks: Readonly<Record<Need, () => string | undefined>> = {
   caddy: () => spawnSync("caddy", ["version"]).error?.message,
   nginx: () => spawnSync("nginx", ["-v"]).error?.message,
   curl: () => spawnSync("curl", ["--version"]).error?.message,
+  history: () =>
+    spawnSync("git", ["cat-file", "-e", `${lastRelease}^{commit}`], { cwd: repositoryRoot })
+      .status === 0
+      ? undefined
+      : `git does not find ${lastRelease}, the commit of the last release`,
   openssl: () => spawnSync("openssl", ["version"]).error?.message,
   pidns: () => problemOf(spawnSync("unshare", ["--pid", "--fork", "true"], { encoding: "utf8" })),
   systemd: () => spawnSync("systemd-analyze", ["--version"]).error?.message,

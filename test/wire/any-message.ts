@@ -7,7 +7,7 @@ import type { Term } from "../../src/model/term.ts";
 import { isTraceparent } from "../../src/model/traceparent.ts";
 import type { MembershipMessage, MemberUpdate } from "../../src/wire/membership-messages.ts";
 import type { MessageType } from "../../src/wire/message-codes.ts";
-import { replyFlags } from "../../src/wire/messages.ts";
+import { formatStages, replyFlags } from "../../src/wire/messages.ts";
 import type { Message, NodeIdentity } from "../../src/wire/messages.ts";
 import type {
   Commit,
@@ -249,6 +249,7 @@ function flagsOf({ flags, seen }: Omit<MessageOf<"reply">, "type">): number {
 
 const fields: Fields = {
   disk: plain({ state: fc.constantFrom("none", "works", "fails"), lives: listOf(count) }),
+  format: plain({ stage: fc.constantFrom(...formatStages) }),
   hello: record<Omit<MessageOf<"hello">, "type">>(
     {
       protocolMin: count,

@@ -52,6 +52,7 @@ for (const type of messageTypes) {
 test("what an end of version 7 knows of a message comes out as it went in", () => {
   fc.assert(
     fc.property(anyMessage, (message) => {
+      fc.pre(linkRules.data.acceptedSince[messageCodes[message.type]]! <= 7);
       const known = new Link("data", 7).pass([message]);
       assert.equal(known[0]?.type, message.type);
       assert.deepEqual(new Link("data", 7).pass(known), known);
@@ -267,5 +268,6 @@ test("every message keeps its number", () => {
     membership: 48,
     replication: 49,
     disk: 50,
+    format: 51,
   });
 });

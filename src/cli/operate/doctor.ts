@@ -14,9 +14,10 @@ export const run: RunVerb = async (invocation, terminal) => {
   const view = await settled(await Operator.reach(invocation), terminal);
   terminal.result(view, () =>
     view.findings
-      .map((found) =>
-        found.isGood ? `✔ ${found.what}` : `✖ ${found.what}\n    ${adviceText(found, invocation)}`,
-      )
+      .map((found) => {
+        const line = `${found.isGood ? "✔" : "✖"} ${found.what}`;
+        return found.advice === undefined ? line : `${line}\n    ${adviceText(found, invocation)}`;
+      })
       .join("\n"),
   );
   terminal.next([view.healthy ? "top" : "status", ...givenNode(invocation)]);

@@ -1,5 +1,6 @@
 /** `latticework status`: the nodes, and what is wrong. Exit code 5 if anything is. */
 import { briefNodeRow } from "../../views/rows.ts";
+import type { Remark } from "../../views/views.ts";
 import { counted, undefinedFunctionText } from "../../views/wording.ts";
 import { exitCodes } from "../exit-codes.ts";
 import { givenNode } from "../given-node.ts";
@@ -7,6 +8,11 @@ import { tableOf } from "../table.ts";
 import type { RunVerb } from "../verb.ts";
 import { adviceText } from "./advice-text.ts";
 import { Operator } from "./operator.ts";
+
+const olderNode: Remark = {
+  what: "this node runs an older version, which does not report versions",
+  advice: "during an upgrade, name an upgraded node with --node",
+};
 
 export const run: RunVerb = async (invocation, terminal) => {
   const view = await (await Operator.reach(invocation)).view("overview");
@@ -18,6 +24,12 @@ export const run: RunVerb = async (invocation, terminal) => {
     );
   }
   if (view.healthy) terminal.comment(`${terminal.paint("green", "●")} ${view.summary}`);
+  const upgrade = view.format === undefined ? olderNode : view.upgrade;
+  if (upgrade !== undefined) {
+    terminal.comment(
+      `${terminal.paint("yellow", "●")} ${upgrade.what}\n  ${adviceText(upgrade, invocation)}`,
+    );
+  }
   // Absent in the answer of an older node.
   const hasRefused = view.refusedSendCount > 0;
   if (hasRefused) {

@@ -11,7 +11,7 @@ import { stateCell } from "../parts/marks.tsx";
 import { Moments } from "../parts/moments.tsx";
 import { Shown } from "../parts/shown.tsx";
 import { Table } from "../parts/table.tsx";
-import { cellText } from "../texts.ts";
+import { cellText, commandText } from "../texts.ts";
 import { useView } from "../use-polled.ts";
 
 const momentsShown = 5;
@@ -33,6 +33,13 @@ export function OverviewPage({ overview, samples }: PageProps) {
               {undefinedFunctionText(each)}
             </p>
           ))}
+          {view.upgrade && (
+            <p class="notice warning">
+              {view.upgrade.what}
+              <br />
+              {view.upgrade.advice}: <code>{commandText(view.upgrade.command ?? [])}</code>
+            </p>
+          )}
           {view.refusedSendCount > 0 && (
             <p class="notice warning">
               <a href="#failures">{counted(view.refusedSendCount, "refused send")}</a> to redeliver

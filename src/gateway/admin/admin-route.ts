@@ -14,6 +14,7 @@
  *   POST /admin/drain                 begins to hand over, then stops
  *   POST /admin/drain/NODE            tells another node to
  *   POST /admin/forget/NODE           the process known as this node will not return
+ *   POST /admin/upgrade/finish        raises the format of the cluster
  *   GET  /admin/export/17             the keys of a partition (`transfer-route.ts`)
  *   POST /admin/import                writes keys
  */
@@ -22,6 +23,7 @@ import { isGranted } from "../../model/principal.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
 import { reportOf } from "../../node/reports/reports.ts";
 import type { NodeStats } from "../../node/stats.ts";
+import { finishUpgrade } from "../../runtime/cluster/finish-upgrade.ts";
 import type { HttpAnswer } from "../../transport/http.ts";
 import type { AdmittedRequest } from "../admission.ts";
 import { checkMethod } from "../router.ts";
@@ -79,6 +81,10 @@ const orders: Readonly<Record<string, Page>> = {
   forget: (node, _, [id = ""]) => {
     node.forget(id);
     return json({ forgotten: id });
+  },
+  upgrade: async ({ parts }, _, words) => {
+    if (words.join("/") === "finish") return json(await finishUpgrade(parts));
+    throw new LatticeError("not_found", "to finish an upgrade, post to /admin/upgrade/finish");
   },
   redeliver: async (node, request, sender) => {
     const id = sendIdIn(request);

@@ -7,6 +7,7 @@ import { counted } from "../../views/wording.ts";
 import { refusedOf } from "./refused.ts";
 import { membersOf, survey, type Survey } from "./survey.ts";
 import { troublesOf } from "./troubles.ts";
+import { upgradeFindingOf } from "./upgrade.ts";
 
 /** Two of three owners are a majority: with fewer nodes, no crash is survived without a doubt. */
 const nodesForSafety = 3;
@@ -23,6 +24,7 @@ export async function doctorOf(node: LatticeNode, principal: Principal): Promise
   const findings = [
     ...(troubles.length === 0 ? [well] : troubles),
     ...setupFindingsOf(setup),
+    upgradeFindingOf(node.parts.format.stage, health),
     refusedSends(refused),
   ];
   return {

@@ -5,6 +5,7 @@ import { sum } from "../../views/sum.ts";
 import type { NodesView, NodeView } from "../../views/views.ts";
 import type { MemberUpdate } from "../../wire/membership-messages.ts";
 import { membersOf, survey, type Survey } from "./survey.ts";
+import { versionOf } from "./upgrade.ts";
 
 /** Each of them asks all the others. */
 const roundTripNodesMax = 16;
@@ -36,6 +37,7 @@ export function nodeViewOf(
   const { status, upMs, loopDelayMs } = report;
   return {
     ...known,
+    version: versionOf(status),
     upMs,
     leads: status.primaries.length,
     holds: status.copies,

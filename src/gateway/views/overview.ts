@@ -8,6 +8,7 @@ import { percentilesOf } from "./percentiles.ts";
 import { membersOf, survey } from "./survey.ts";
 import { troublesOf } from "./troubles.ts";
 import { undefinedFunctionsOf } from "./undefined-functions.ts";
+import { upgradeFindingOf } from "./upgrade.ts";
 
 export async function overviewOf(node: LatticeNode): Promise<Overview> {
   const members = membersOf(node);
@@ -18,12 +19,16 @@ export async function overviewOf(node: LatticeNode): Promise<Overview> {
   ]);
   const troubles = troublesOf(members, health);
   const functions = [...load.values()].flatMap((report) => report.functions);
+  const { format } = node.parts;
+  const { isGood: _, ...upgrade } = upgradeFindingOf(format.stage, health);
   return {
     cluster: node.parts.settings.cluster,
     healthy: troubles.length === 0,
     summary: summaryOf(members.length, health.size, troubles.length),
     troubles,
     undefinedFunctions: undefinedFunctionsOf(health),
+    format: format.current,
+    ...(upgrade.advice === undefined ? {} : { upgrade }),
     refusedSendCount: sum([...refused.values()], (count) => count),
     callsPerS: sum(functions, ({ callsPerS }) => callsPerS),
     failuresPerS: sum(functions, ({ failuresPerS }) => failuresPerS),

@@ -1,5 +1,6 @@
 /** Builds the parts of a node, connects them, and plugs the features in. */
 import { assert } from "../../model/assert.ts";
+import { answerUpgrades } from "../../runtime/cluster/finish-upgrade.ts";
 import type { Feature, Runtime } from "../../runtime/feature.ts";
 import type { Hooks } from "../../runtime/hooks.ts";
 import { allFeatures } from "../features.ts";
@@ -20,17 +21,18 @@ export function assembleNode(settings: NodeSettings, foundation: NodeFoundation)
     parts.hooks.add(hooks);
   }
   parts.hooks.add(parts.outbox.hooks(runtime));
+  answerUpgrades(parts, parts.hooks.operations);
   return parts;
 }
 
 function runtimeOf(parts: NodeParts): Runtime {
   const { clusterNow, scheduler, addresses, turns, partitions, memory, caller, requests } = parts;
-  const { routes, cluster, clients, events } = parts;
+  const { routes, cluster, format, clients, events } = parts;
   const { identity, compute, defects, watches } = parts.foundation;
   return {
     ...parts.turnServices,
     ...{ clusterNow, scheduler, addresses, turns, partitions, memory, caller, requests },
-    ...{ routes, cluster, clients, events, compute, defects },
+    ...{ routes, cluster, format, clients, events, compute, defects },
     self: identity.id,
     boot: identity.boot,
     follow: watches.watch,

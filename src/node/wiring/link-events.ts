@@ -14,6 +14,7 @@ export function linkEvents(parts: NodeParts): LinkEvents {
   return {
     linkUp: (peer) => {
       parts.wasLinked = true;
+      parts.format.linkUp(peer.id);
       // From now on these parts are not built anew (`LatticeNode`, boot ids).
       parts.foundation.disk?.releaseRestored();
       const isNew = parts.peers.linkUp(processId(peer.id, peer.boot));

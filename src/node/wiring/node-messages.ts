@@ -32,6 +32,9 @@ export function receive(parts: NodeParts, peer: NodeIdentity, message: Message):
       parts.peers.diskTold(processId(peer.id, peer.boot), message);
       parts.partitions.peersChanged();
       return;
+    case "format":
+      parts.format.heard(peer.id, message.stage);
+      return;
     case "memory":
       parts.memory.heard(peer.id, message);
       return;

@@ -60,6 +60,7 @@ export class ClusterDriver {
   loopDelayMs = 0;
   readonly #options: ClusterDriverOptions;
   readonly #membership: Membership;
+  readonly #unheard: Set<NodeId>;
   #tickTimer: Timer | undefined;
   #tickAt = Infinity;
   #placementTimer: Timer | undefined;
@@ -69,6 +70,7 @@ export class ClusterDriver {
   constructor(options: ClusterDriverOptions) {
     this.#options = options;
     const { platform, self } = options;
+    this.#unheard = new Set(options.known.map(({ id }) => id));
     this.#membership = new Membership({
       self,
       replicas: self.settings.replicas,
@@ -82,6 +84,11 @@ export class ClusterDriver {
 
   get members(): ReadonlyMap<NodeId, Member> {
     return this.#membership.members;
+  }
+
+  /** Members that an earlier process of this node knew, and of which this one has heard nothing. */
+  get unheard(): ReadonlySet<NodeId> {
+    return this.#unheard;
   }
 
   /**
@@ -170,6 +177,7 @@ export class ClusterDriver {
         links.send(effect.to, "control", { type: "membership", message: effect.message });
         return;
       case "member-changed":
+        this.#unheard.delete(effect.member.id);
         events.memberChanged(effect.member, effect.previous);
         return;
       case "placement-changed":

@@ -15,6 +15,8 @@ import { DiskLog, type LogFigures } from "../../storage/disk-log.ts";
 import { isFull } from "../../storage/failure.ts";
 import { ofNode, type ReadOutcome } from "../../storage/records.ts";
 import type { MemberIdentity } from "../../wire/membership-messages.ts";
+import type { FormatStage } from "../../wire/messages.ts";
+import { admitsPrevious } from "../cluster/format-stage.ts";
 import { encodeEntry } from "./entry-codec.ts";
 import { PartitionRecords } from "./partition-records.ts";
 
@@ -39,6 +41,8 @@ export interface DiskIdentity {
   readonly lives: readonly BootId[];
   /** The others, as they were last. */
   readonly members: readonly MemberIdentity[];
+  /** The last release writes none. */
+  readonly stage?: FormatStage;
 }
 
 /** What the disk needs of the node, once there is one. */
@@ -102,6 +106,8 @@ export class NodeDisk {
   #syncedMark = 0;
   /** Of this process's id. Until that is on disk nothing counts as synced, not even what was read. */
   #firstMark = 0;
+  /** Of the latest record of its owner. */
+  #ownerMark = 0;
   /** The last failure, until a new log has replaced the one that failed. */
   #failure: LatticeError | undefined;
   #isTelling = false;
@@ -198,12 +204,7 @@ export class NodeDisk {
     this.#events = events;
     this.#owner = owner;
     this.#firstMark = this.#writeOwner();
-    const { timers } = this.#options.platform;
-    while (this.#syncedMark < this.#firstMark && this.failure === undefined) {
-      await new Promise<void>((resolve) => {
-        timers.after(1, resolve);
-      });
-    }
+    await this.ownerSynced(() => true);
     const { failure } = this;
     if (failure === undefined) return;
     if (!isFull(failure) || !this.#hasEarlierLife) throw failure;
@@ -230,6 +231,24 @@ export class NodeDisk {
     if (this.#owner === undefined) return;
     this.#owner = { ...this.#owner, members };
     this.#writeOwner();
+  }
+
+  /** From a stage that keeps the last release out of the cluster, it cannot open this folder either. */
+  noteStage(stage: FormatStage): void {
+    if (this.#owner === undefined) return;
+    this.#owner = { ...this.#owner, stage };
+    this.#writeOwner();
+  }
+
+  /** Waits until what was noted so far is on the disk. @returns false if it fails, or nobody waits */
+  async ownerSynced(isWanted: () => boolean): Promise<boolean> {
+    const mark = this.#ownerMark;
+    while (this.#syncedMark < mark && this.failure === undefined && isWanted()) {
+      await new Promise<void>((resolve) => {
+        this.#options.platform.timers.after(1, resolve);
+      });
+    }
+    return this.#syncedMark >= mark && this.failure === undefined;
   }
 
   journalOf(partition: PartitionId): Journal {
@@ -332,7 +351,10 @@ export class NodeDisk {
   }
 
   #writeOwner(): number {
-    return this.#log.append(ofNode, encodeValue(this.#owner as unknown as Value), "image");
+    if (!admitsPrevious(this.#owner?.stage ?? "upgrading")) this.#log.raiseVersion();
+    const bytes = encodeValue(this.#owner as unknown as Value);
+    this.#ownerMark = this.#log.append(ofNode, bytes, "image");
+    return this.#ownerMark;
   }
 
   #synced(mark: number): void {

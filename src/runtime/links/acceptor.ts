@@ -13,13 +13,19 @@ import { limits } from "../../model/limits.ts";
 import type { Platform, Timer, Timers } from "../../platform/platform.ts";
 import { MessageChannel, type MessageHandlers } from "../../transport/message-channel.ts";
 import type { Connection, ConnectionHandlers } from "../../transport/transport.ts";
-import { agree } from "../../wire/agreement.ts";
 import { closeCodes } from "../../wire/close-codes.ts";
 import { isSecretProblem, secretMissingText } from "../../wire/link-secret-texts.ts";
 import type { CallKeys } from "../../wire/codecs/field.ts";
 import { nodeFrameLimits } from "../../wire/codecs/node-codecs.ts";
 import type { HelloMessage, Message, NodeIdentity, RefusedMessage } from "../../wire/messages.ts";
-import { refusal, refusalOf, refuseAddress, welcomeFor, type LocalIdentity } from "./handshake.ts";
+import {
+  refusal,
+  refusalOf,
+  refuseMisfit,
+  welcomeFor,
+  type Greeting,
+  type LocalIdentity,
+} from "./handshake.ts";
 import type { DuplicateNode } from "./link-events.ts";
 import type { LinkChannel } from "./peer-link.ts";
 
@@ -34,6 +40,8 @@ export interface AcceptorOptions {
   local(): LocalIdentity;
   /** Whether a node that says hello may use its node id. */
   judgeHello(peer: NodeIdentity): HelloJudgement;
+  /** The last word on a node that fits otherwise. @returns the refusal, if its format does not */
+  admit(greeting: Greeting): RefusedMessage | undefined;
   /**
    * A client said hello; what it says next goes to the handlers returned, or it was refused.
    * @param known to be called when it is known who it is
@@ -161,7 +169,7 @@ export class Acceptor {
     const local = this.#options.local();
     const refused = this.#closed
       ? refusal("leaving", "this node is leaving")
-      : (agree(local, message) ?? refuseAddress(message.node, channel.remoteAddress));
+      : refuseMisfit(local, message, channel.remoteAddress);
     if (refused !== undefined) {
       this.#refuse(channel, refused);
       return undefined;
@@ -197,12 +205,20 @@ export class Acceptor {
         if (!channel.isOpen || this.#closed) return;
         const judgement = options.judgeHello(peer);
         switch (judgement.type) {
-          case "accept":
+          case "accept": {
+            const welcome = welcomeFor(options.local(), hello);
+            const { protocol } = welcome;
+            const refused = options.admit({ node: peer, protocol, features: hello.features });
+            if (refused !== undefined) {
+              this.#refuse(channel, refused);
+              return;
+            }
             leave();
-            channel.send(welcomeFor(options.local(), hello));
+            channel.send(welcome);
             channel.become({ incoming: kind, outgoing: kind });
             options.admitted(peer, kind, channel);
             return;
+          }
           case "refuse":
             this.#refuse(channel, refusalOf(judgement, options.local().node, peer), peer);
             return;

@@ -23,6 +23,7 @@ export type DialOutcome =
       readonly type: "welcomed";
       readonly kind: LinkChannel;
       readonly peer: NodeIdentity;
+      readonly features: readonly string[];
       readonly channel: MessageChannel;
       /** Sets who receives the channel's messages from now on. */
       adopt(handlers: MessageHandlers): void;
@@ -177,6 +178,7 @@ class DialAttempt {
         type: "welcomed",
         kind: this.#kind,
         peer: message.node,
+        features: message.features,
         channel: this.#channel,
         adopt: (handlers) => {
           this.#next = handlers;

@@ -7,7 +7,7 @@ import type { BootId } from "../../model/ids.ts";
 import { isLinkLocal } from "../../model/link-local.ts";
 import { parseAddress } from "../../transport/address.ts";
 import { isLoopbackAddress, isLoopbackHost } from "../../transport/loopback.ts";
-import { negotiate, nodeProtocolMin, protocolMax } from "../../wire/agreement.ts";
+import { agree, negotiate, nodeProtocolMin, protocolMax } from "../../wire/agreement.ts";
 import type {
   ChannelName,
   HelloMessage,
@@ -20,6 +20,16 @@ import type {
 export interface LocalIdentity {
   readonly cluster: string;
   readonly node: NodeIdentity;
+  /** What it tells other nodes in its greeting. */
+  readonly features: readonly string[];
+}
+
+/** What another node said in its hello or its welcome. */
+export interface Greeting {
+  readonly node: NodeIdentity;
+  /** The version that the link would speak. */
+  readonly protocol: number;
+  readonly features: readonly string[];
 }
 
 export function helloFor(local: LocalIdentity, channel: ChannelName): HelloMessage {
@@ -27,7 +37,7 @@ export function helloFor(local: LocalIdentity, channel: ChannelName): HelloMessa
     type: "hello",
     protocolMin: nodeProtocolMin,
     protocolMax,
-    features: [],
+    features: local.features,
     channel,
     cluster: local.cluster,
     node: local.node,
@@ -38,7 +48,7 @@ export function welcomeFor(local: LocalIdentity, hello: HelloMessage): WelcomeMe
   return {
     type: "welcome",
     protocol: negotiate(hello) ?? protocolMax,
-    features: [],
+    features: hello.node === undefined ? [] : local.features,
     cluster: local.cluster,
     node: local.node,
   };
@@ -51,9 +61,22 @@ export function refusal(code: RefusalCode, message: string, remembered?: BootId)
 }
 
 /**
- * A node that others cannot dial where it says would be linked to some and not to others.
+ * The refusal for whoever does not fit this node's protocol, cluster or settings.
  * @param remoteAddress `host:port` as seen from here
  */
+export function refuseMisfit(
+  local: LocalIdentity,
+  hello: HelloMessage,
+  remoteAddress: string,
+): RefusedMessage | undefined {
+  const refused = agree(local, hello) ?? refuseAddress(hello.node, remoteAddress);
+  // A node of protocol 8 ends at any mismatch. One new node with a wrong flag, at the address of a
+  // member, would stop all the others as they dial it.
+  const wouldEnd = hello.node !== undefined && hello.protocolMax === 8;
+  return refused !== undefined && wouldEnd ? refusal("not_ready", refused.message) : refused;
+}
+
+/** A node that others cannot dial where it says would be linked to some and not to others. */
 export function refuseAddress(
   peer: NodeIdentity | undefined,
   remoteAddress: string,

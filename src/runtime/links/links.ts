@@ -43,7 +43,7 @@ const soundLinkMs = 1_000;
 
 export interface LinksOptions extends Pick<
   AcceptorOptions,
-  "platform" | "timers" | "keys" | "hasSecret" | "local" | "judgeHello" | "acceptClient"
+  "platform" | "timers" | "keys" | "hasSecret" | "local" | "judgeHello" | "admit" | "acceptClient"
 > {
   readonly transport: Transport;
   readonly events: LinkEvents;
@@ -352,12 +352,14 @@ export class Links {
     kind: LinkChannel,
     outcome: DialOutcome & { readonly type: "welcomed" },
   ): void {
-    const { peer, channel } = outcome;
+    const { peer, channel, features } = outcome;
     this.#tellAbout(address, "replaced", peer);
-    const judgement = this.#options.judgeHello(peer);
-    if (judgement.type !== "accept") {
-      // Another process has that id, or is being tested: the next dial may find it gone.
-      channel.close(closeCodes.normal, "another process has this node id");
+    // Another process may have that id, or is being tested: the next dial may find it gone.
+    const isFree = this.#options.judgeHello(peer).type === "accept";
+    const greeting = { node: peer, protocol: channel.protocol, features };
+    if (!isFree || this.#options.admit(greeting) !== undefined) {
+      const why = isFree ? "another cluster format" : "another process has this node id";
+      channel.close(closeCodes.normal, why);
       if (this.#isSought(address)) this.#dialler.dialLater(address);
       return;
     }

@@ -1,5 +1,6 @@
 /** The codecs for nodes: all messages, including those between nodes. */
 import { limits } from "../../model/limits.ts";
+import { formatStages } from "../messages.ts";
 import {
   readCall,
   readFailure,
@@ -25,6 +26,7 @@ export const nodeCodecs = tableOf({
   memory: { level: oneOf(["ample", "tight", "full"]), percent: varint },
   membership: { message: membershipField },
   disk: { state: oneOf(["none", "works", "fails"]), lives: list(varint, livesMax) },
+  format: { stage: oneOf(formatStages) },
   replication: { from: name, to: name, message: replicationField },
   functions: functionsFields,
 } satisfies Layouts);

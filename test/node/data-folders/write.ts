@@ -10,6 +10,7 @@ import { freePorts } from "../../../scripts/cluster/free-ports.ts";
 import { launchInspectable } from "../../../scripts/cluster/launch-inspectable.ts";
 import { until } from "../../../scripts/cluster/until.ts";
 import type { LatticeNode } from "../../../src/node/lattice-node.ts";
+import { finishUpgrade } from "../../../src/runtime/cluster/finish-upgrade.ts";
 import { fill } from "./events-and-texts/fill.ts";
 import { functionsThat as eventFunctionsThat } from "./events-and-texts/functions.ts";
 import { functionsThat, partitionCount, type Known } from "./functions.ts";
@@ -35,6 +36,8 @@ for (const [index, nodeId] of ids.entries()) {
 await until("both have all copies", 30_000, () =>
   nodes.every((node) => node.status().copies === partitionCount),
 );
+// From the second format on, the last release must not open them.
+if (!format.endsWith("-1")) await finishUpgrade(nodes[0]!.parts);
 await (isOfEvents ? fill(nodes) : fillKinds(nodes[0]!));
 for (const id of ids) {
   const filter = (file: string): boolean => path.basename(file) !== "lock";

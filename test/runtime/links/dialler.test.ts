@@ -39,7 +39,7 @@ function makeDialler(ends: readonly CloseReason["type"][]) {
   const dialler = new Dialler({
     platform: time.node("a"),
     transport,
-    local: () => ({ cluster: "", node }),
+    local: () => ({ cluster: "", node, features: [] }),
     done: (_attempt, { type }) => {
       outcomes.push({ type, at: time.now });
       dialler.dialLater(address, type === "hung-up");

@@ -16,7 +16,7 @@ function greet(address: string, headers: Record<string, string>): Promise<string
   const settings = { partitionCount: 2, replicas: 1, placementVersion };
   const node = { id: "other", boot: 1, address: "ws://127.0.0.1:1", zone: "", weight: 1, settings };
   const encoder = new LinkEncoder(nodeFrameLimits);
-  encoder.write(helloFor({ cluster: "relayed", node }, "control"));
+  encoder.write(helloFor({ cluster: "relayed", node, features: [] }, "control"));
   const socket = new WebSocket(address, { headers });
   socket.once("open", () => socket.send(encoder.take()!));
   return new Promise((resolve, reject) => {

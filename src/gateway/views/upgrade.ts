@@ -1,0 +1,54 @@
+/** Which versions run, and what is left of an upgrade. */
+import type { NodeStatus } from "../../node/status.ts";
+import { unlockedByNewestFormat } from "../../runtime/cluster/cluster-format.ts";
+import { newestFormat, previousFormat } from "../../runtime/cluster/format-stage.ts";
+import type { Finding } from "../../views/views.ts";
+import { counted } from "../../views/wording.ts";
+import type { FormatStage } from "../../wire/messages.ts";
+import type { Survey } from "./survey.ts";
+
+const command = ["upgrade", "finish"];
+
+/** The last release does not report its version. */
+export function versionOf({ version = "0.1.0" }: NodeStatus): string {
+  return version;
+}
+
+/**
+ * Has advice as long as the upgrade is unfinished. That is no problem in itself: operators wait to see
+ * whether they want to go back.
+ */
+export function upgradeFindingOf(stage: FormatStage, health: Survey<"health">): Finding {
+  const versions = versionsText(health);
+  if (stage === "promised") {
+    return {
+      isGood: false,
+      what: `${versions}; the upgrade to cluster format ${newestFormat} was interrupted`,
+      advice: "older nodes are already refused; once all nodes are back, run",
+      command,
+    };
+  }
+  if (stage !== "upgrading") {
+    return { isGood: true, what: `${versions}; cluster format ${newestFormat}` };
+  }
+  const old = [...health].filter(([, { status }]) => status.format === undefined);
+  const first = old.length === 0 ? "" : `upgrade ${old.map(([id]) => id).join(", ")}, then `;
+  const unlocked = new Intl.ListFormat("en").format(unlockedByNewestFormat);
+  return {
+    isGood: true,
+    what: `${versions}; cluster format ${previousFormat}, so you can still go back to the old version`,
+    advice: `to unlock ${unlocked}, ${first}finish the upgrade`,
+    command,
+  };
+}
+
+function versionsText(health: Survey<"health">): string {
+  const versions = [...health.values()].map(({ status }) => versionOf(status));
+  return [...new Set(versions)]
+    .sort()
+    .map((version) => {
+      const count = versions.filter((each) => each === version).length;
+      return `version ${version} on ${counted(count, "node")}`;
+    })
+    .join(", ");
+}

@@ -1,0 +1,139 @@
+/**
+ * Raises the format of the cluster, in two rounds that can be repeated. First every member promises, on
+ * its disk, to keep the last release out; then all switch. So by the time anything is written in the new
+ * format, no member can go back to a version that cannot read it.
+ */
+import { isFinal } from "../../membership/member.ts";
+import { LatticeError } from "../../model/error.ts";
+import type { NodeId } from "../../model/ids.ts";
+import type { Clock } from "../../platform/platform.ts";
+import type { FormatStage } from "../../wire/messages.ts";
+import type { NodeRequests } from "../calls/node-requests.ts";
+import type { NodeDisk } from "../disk/node-disk.ts";
+import type { Links } from "../links/links.ts";
+import type { NodeRequest, Operations } from "../operations.ts";
+import type { ClusterDriver } from "./cluster-driver.ts";
+import { newestFormat, type ClusterFormat } from "./cluster-format.ts";
+
+const operation = "(format)";
+/** For one node to write a stage to its disk and answer. */
+const timeoutMs = 10_000;
+
+/** The parts of a node that take part. */
+export interface Upgrading {
+  readonly format: ClusterFormat;
+  readonly cluster: Pick<ClusterDriver, "members" | "unheard">;
+  readonly links: Pick<Links, "link">;
+  readonly requests: Pick<NodeRequests, "ask">;
+  readonly foundation: {
+    readonly identity: { readonly id: NodeId };
+    readonly platform: { readonly clock: Clock };
+    readonly disk: Pick<NodeDisk, "failure" | "ownerSynced"> | undefined;
+  };
+}
+
+export interface FinishedUpgrade {
+  readonly format: number;
+  /** False if the cluster had this format already. */
+  readonly changed: boolean;
+  /** Members that did not confirm the switch. They make it when they are linked again. */
+  readonly unconfirmed: readonly NodeId[];
+}
+
+/**
+ * Finishes the upgrade from this node.
+ * @throws LatticeError `failed_precondition` if a member is down, runs the last release or cannot write
+ *   to its disk, and then nothing has changed; `unavailable` if one failed halfway
+ */
+export async function finishUpgrade(node: Upgrading): Promise<FinishedUpgrade> {
+  const changed = node.format.current < newestFormat;
+  if (changed) {
+    await checkMembers(node);
+    await gatherPromises(node);
+    node.format.advance("finished");
+  }
+  const members = membersOf(node);
+  // An empty node that is alone may have replaced a member, whose cluster has yet to dial it.
+  if (node.format.stage === "fresh" && members.length > 1) node.format.advance("native");
+  const { stage } = node.format;
+  const answers = await Promise.allSettled(members.map((id) => ask(node, id, stage)));
+  const unconfirmed = members.filter((_, at) => answers[at]!.status === "rejected");
+  return { format: newestFormat, changed, unconfirmed };
+}
+
+/** Lets this node take part when any node finishes the upgrade. It answers with the members it knows. */
+export function answerUpgrades(node: Upgrading, operations: Operations): void {
+  const { format, foundation } = node;
+  const respond = async ({ input, isWanted }: NodeRequest): Promise<NodeId[]> => {
+    const { disk, identity } = foundation;
+    const isStored = format.advance(input as FormatStage) && (await disk?.ownerSynced(isWanted));
+    if (isStored !== false) return membersOf(node);
+    const why = disk?.failure?.message ?? "it takes too long";
+    throw new LatticeError("unavailable", `${identity.id} cannot write to its disk (${why})`);
+  };
+  operations.add(operation, { runsOn: "node", respond });
+}
+
+/** Finds what stands in the way while the operator can still go back. */
+async function checkMembers(node: Upgrading): Promise<void> {
+  const { format, links, foundation } = node;
+  const others = membersOf(node).filter((id) => id !== foundation.identity.id);
+  const lost = others.filter((id) => links.link(id) === undefined);
+  const old = others.filter((id) => !lost.includes(id) && !format.isUpgraded(id));
+  const obstacles = [
+    ...old.map((id) => `${id} runs an older version: upgrade it`),
+    ...lost.map(
+      (id) =>
+        `${id} cannot be reached: start it or, if it will never return, run \`latticework forget ${id}\``,
+    ),
+  ];
+  if (obstacles.length === 0) {
+    const answers = await Promise.allSettled(
+      membersOf(node).map((id) => ask(node, id, "upgrading")),
+    );
+    for (const answer of answers) {
+      if (answer.status === "rejected") obstacles.push((answer.reason as LatticeError).message);
+    }
+  }
+  if (obstacles.length === 0) return;
+  const message = `cannot finish the upgrade yet: ${obstacles.join("; ")}`;
+  throw new LatticeError("failed_precondition", message);
+}
+
+/** Also of members that only others know: a node may be joining. */
+async function gatherPromises(node: Upgrading): Promise<void> {
+  const promised = new Set<NodeId>();
+  let missing = membersOf(node);
+  try {
+    while (missing.length > 0) {
+      const known = await Promise.all(missing.map((id) => ask(node, id, "promised")));
+      for (const id of missing) promised.add(id);
+      missing = [...new Set(known.flat())].filter((id) => !promised.has(id));
+    }
+  } catch (cause) {
+    throw new LatticeError(
+      "unavailable",
+      `the upgrade was interrupted, because ${(cause as LatticeError).message}: once all nodes ` +
+        "are back, run `latticework upgrade finish` again",
+      { cause },
+    );
+  }
+}
+
+/** Resolves when the member has this stage, or a later one, on its disk. */
+async function ask(node: Upgrading, member: NodeId, stage: FormatStage): Promise<NodeId[]> {
+  const { identity, platform } = node.foundation;
+  if (member !== identity.id && !node.format.isUpgraded(member)) {
+    throw new LatticeError("unavailable", `${member} does not answer`);
+  }
+  const until = platform.clock.now() + timeoutMs;
+  const isWanted = (): boolean => platform.clock.now() < until;
+  const request = { operation, functionName: "", input: stage, timeoutMs, isWanted };
+  return node.requests.ask<NodeId[]>(member, request);
+}
+
+/** All that have neither left nor been forgotten, this node included. */
+function membersOf({ cluster }: Upgrading): NodeId[] {
+  const present = [...cluster.members.values()].filter(({ status }) => !isFinal(status));
+  return [...present.map(({ id }) => id), ...cluster.unheard].sort();
+}

@@ -1,0 +1,32 @@
+/** Runs on the last release too: every call leaves a trace by a send and by a timer. */
+import { crdt, defineFunction } from "latticework";
+
+const total = defineFunction({
+  state: { count: crdt.counter() },
+  handlers: { add: (ctx) => ctx.state.count.add(1) },
+  queries: { count: (ctx) => ctx.state.count.value },
+});
+
+const tally = defineFunction({
+  whenSplit: "refuse",
+  state: { calls: crdt.counter(), rings: crdt.counter() },
+  handlers: {
+    add(ctx) {
+      ctx.state.calls.add(1);
+      ctx.send(total, "sent").add();
+      ctx.schedule("ring", { inMs: 500 });
+    },
+    ring: (ctx) => ctx.state.rings.add(1),
+  },
+  queries: { counts: ({ state }) => ({ calls: state.calls.value, rings: state.rings.value }) },
+});
+
+const note = defineFunction({
+  state: { body: crdt.text() },
+  documents: { read: true, write: true },
+  handlers: { clear: (ctx) => ctx.delete() },
+  queries: { body: (ctx) => ctx.state.body.toString() },
+});
+
+export const functions = { tally, total, note };
+export type Functions = typeof functions;

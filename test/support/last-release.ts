@@ -1,0 +1,31 @@
+/** The last release, built from the history, for tests in which its nodes meet today's. */
+import { execFileSync } from "node:child_process";
+import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from "node:fs";
+import path from "node:path";
+import { repositoryRoot } from "../../scripts/checks/source-files.ts";
+import { runNode } from "./run-command.ts";
+
+/** Its commit. */
+export const lastRelease = "9f73823";
+
+/** Resolves with the folder of the package. It is built once, and uses today's dependencies. */
+export async function buildLastRelease(): Promise<string> {
+  const folder = path.join(repositoryRoot, ".cache", "releases", lastRelease);
+  if (existsSync(folder)) return folder;
+  mkdirSync(path.dirname(folder), { recursive: true });
+  const draft = mkdtempSync(`${folder}.`);
+  try {
+    const archive = path.join(draft, "sources.tar");
+    const sources = ["src", "package.json", "tsconfig.json"];
+    execFileSync("git", ["archive", "-o", archive, lastRelease, ...sources], {
+      cwd: repositoryRoot,
+    });
+    execFileSync("tar", ["-xf", archive], { cwd: draft });
+    const tsc = path.join(repositoryRoot, "node_modules/typescript/bin/tsc");
+    await runNode([tsc, "-p", "src", "--noCheck", "--declaration", "false"], { cwd: draft });
+    if (!existsSync(folder)) renameSync(draft, folder);
+  } finally {
+    rmSync(draft, { recursive: true, force: true });
+  }
+  return folder;
+}
