@@ -18,6 +18,7 @@ import type { Term } from "../model/term.ts";
 import type { DiskState } from "../wire/messages.ts";
 import type { Commit, Owners, PartitionMessage, Standing } from "../wire/replication-messages.ts";
 import { Copy } from "./copy/copy.ts";
+import type { FrozenCopy } from "./copy/frozen-copy.ts";
 import type { ReplicationEffect, Role, Serving } from "./effect.ts";
 import * as following from "./following.ts";
 import {
@@ -266,6 +267,13 @@ export class Replica<E extends ReplicatedEntity<E>> {
   /** The same, to be read and let go: a packed entity stays packed. */
   glance(name: EntityName): E | undefined {
     return this.#state.copy?.glance(name);
+  }
+
+  /** See `Copy.freeze`. Throws `internal` unless this process serves as the primary. */
+  freeze(grew: (bytes: number) => void): FrozenCopy<E> {
+    const { serving, copy } = this.#state;
+    assert(serving === "primary" && copy !== undefined, "only a primary's copy is frozen");
+    return copy.freeze(grew);
   }
 
   /** Estimated bytes of what users keep in an entity that is served here. */

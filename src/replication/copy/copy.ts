@@ -21,6 +21,7 @@ import type {
   LogEntry,
 } from "../../wire/replication-messages.ts";
 import { addModulo, digestPart } from "./copy-digest.ts";
+import { FrozenCopy } from "./frozen-copy.ts";
 import { Lineage } from "./lineage.ts";
 import type { Journal, JournalEntry } from "./journal.ts";
 import { settledOwners, settledUpTo } from "../owner-sets.ts";
@@ -58,6 +59,8 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   #newIncarnation = 0;
   /** Holds until more is committed: a pass over a million entities takes seconds. */
   #digested: { readonly committed: number; readonly sum: number } | undefined = undefined;
+  /** Earlier states that are being read; usually none. */
+  #frozen: readonly FrozenCopy<E>[] | undefined = undefined;
 
   /** An empty copy at the start of a partition's first term (rule 19). */
   constructor(factory: EntityFactory<E>, genesis: string, term: Term, owner: ProcessId) {
@@ -174,6 +177,41 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   /** Not known to be committed, in stream order. */
   log(): readonly Logged<E>[] {
     return this.#logHead === 0 ? this.#log : this.#log.slice(this.#logHead);
+  }
+
+  /**
+   * The newest state of a primary's copy, log included, as it stays until it is released. Costs a pass
+   * over the log.
+   * @param grew is told the bytes that it takes as the copy moves on
+   */
+  freeze(grew: (bytes: number) => void): FrozenCopy<E> {
+    this.readPacked();
+    const latest = this.#latest;
+    const touchedAt = latest?.touchedAt;
+    const frozen = new FrozenCopy<E>({
+      ...{ factory: this.#factory, slots: this.#slots, grew },
+      isCurrent: () => this.#latest === latest && latest?.touchedAt === touchedAt,
+      released: () => {
+        const others = this.#frozen?.filter((other) => other !== frozen) ?? [];
+        this.#frozen = others.length === 0 ? undefined : others;
+      },
+    });
+    const ahead = new Map(this.log().map(({ commit, slot }) => [commit.entity, slot]));
+    for (const [name, slot] of ahead) frozen.set(name, slot.newest);
+    this.#frozen = [...(this.#frozen ?? []), frozen];
+    return frozen;
+  }
+
+  /** Comes before any change of an entity's known-committed form. */
+  #preserve(name: EntityName): void {
+    if (this.#frozen !== undefined) for (const frozen of this.#frozen) frozen.preserve(name);
+  }
+
+  #advanceCalls(count: number): void {
+    if (this.#frozen !== undefined) {
+      for (const name of this.calls.aboutToForget(count)) this.#preserve(name);
+    }
+    this.calls.advance(count);
   }
 
   /** Order-free sum over the known-committed entities; equal for equal sets of commits. */
@@ -368,7 +406,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     if (this.#committed === 0) this.#lineage.inheritedIsCommitted();
     this.#committed = count;
     this.#owners = settledOwners(this.#owners, count);
-    this.calls.advance(count);
+    this.#advanceCalls(count);
   }
 
   /**
@@ -446,6 +484,8 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     const known = goesOn ? Math.max(this.#committed, image.committed) : image.committed;
     if (from === undefined) {
       this.#slots = slots;
+      // They keep the old slots, which nothing changes any more.
+      this.#frozen = undefined;
       this.#idleSince = undefined;
       this.calls.clear();
       this.#lineage.restart(image.synced, image.position);
@@ -465,6 +505,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     for (const { name, entity } of decoded) {
       const slot = this.place(name);
       this.#touch(slot);
+      this.#preserve(name);
       slot.committed = entity;
       this.calls.note(name, slot);
       touched.push(name);
@@ -478,7 +519,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     this.#logHead = 0;
     if (mayHaveEmpty) this.#dropEmptySlots();
     this.#journal?.write({ type: "image", image, promised });
-    this.calls.advance(image.committed);
+    this.#advanceCalls(image.committed);
     this.advance(known, touched);
     return from === undefined;
   }
@@ -539,6 +580,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   }
 
   #applyTo(slot: Slot<E>, commit: Commit): void {
+    this.#preserve(commit.entity);
     slot.committed ??= this.#factory.create(commit.entity);
     addCommit(slot.committed, commit);
     this.calls.note(commit.entity, slot);
@@ -549,6 +591,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
    * applied to a copy that may still hold this entity.
    */
   #reap(name: EntityName, slot: Slot<E>, position: number): void {
+    this.#preserve(name);
     this.#newIncarnation = Math.max(this.#newIncarnation, (slot.committed?.incarnation ?? 0) + 1);
     slot.committed = undefined;
     this.calls.note(name, slot);

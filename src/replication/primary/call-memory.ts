@@ -76,6 +76,12 @@ export class CallMemory<E extends ReplicatedEntity<E>> {
     this.note(name, slot);
   }
 
+  /** The entities that `advance` may change. */
+  aboutToForget(count: number): Iterable<EntityName> {
+    const { time, position } = this.#watermark;
+    return position < count && time > this.#committed ? this.#remembering.keys() : [];
+  }
+
   /** Positions below `count` are committed: forgets calls that can no longer run. */
   advance(count: number): void {
     const { time, deliveryDeadline, position } = this.#watermark;
