@@ -29,6 +29,7 @@ import {
   documentField,
   expiryField,
   followedField,
+  reservedField,
   versionField,
 } from "./crdt/field-tag.ts";
 import type { EndedCall } from "./envelope/call-record.ts";
@@ -51,7 +52,7 @@ import { isSameTimer, type EntityTimer } from "./envelope/timers.ts";
 import { TimersDraft } from "./drafts/timers-draft.ts";
 import { loadedYjs } from "./yjs.ts";
 import { adoptionOf, collectFields, sharedIn } from "./whole-state.ts";
-import type { Adoption, WholeState } from "./whole-state.ts";
+import type { Adoption, WholeEnvelope, WholeState } from "./whole-state.ts";
 
 export interface DraftOptions<S extends Shape> {
   /** The newest state of the entity. */
@@ -395,6 +396,11 @@ export class Draft<S extends Shape = Shape> {
     return "written";
   }
 
+  /** Adds the call records, sends and feed of another cluster's entity to one that has none. */
+  adoptEnvelope(envelope: WholeEnvelope): void {
+    this.#openEnvelope().adopt(envelope);
+  }
+
   /**
    * Ends the draft. Returns everything that the turn did as one commit, which still has to be
    * applied to the entity, or `undefined` if it changed nothing.
@@ -501,6 +507,7 @@ export class Draft<S extends Shape = Shape> {
     if (this.#scope.document?.compacts === "if it pays") return;
     // An import or restore brings its own expiry, which may have passed.
     if (this.#whole?.fields[expiryField] !== undefined) return;
+    if (this.#whole?.fields[reservedField] !== undefined) return;
     const { entity, isBlank } = this.#scope;
     const present = isBlank ? 0 : (entity.expireAt ?? 0);
     if (this.#expiry === undefined && present < this.#keptUntil) this.#expiry = this.#keptUntil;
@@ -567,8 +574,8 @@ export class Draft<S extends Shape = Shape> {
   /** The generation that the commit belongs to. */
   #incarnationAfter(contentChanges: number): number {
     const isDead = this.#incarnation % 2 === 1;
-    if (contentChanges > 0 && (isDead || this.#scope.isDeleted))
-      return this.#incarnation + (isDead ? 1 : 2);
+    const isWritten = contentChanges > 0 || this.#whole?.isAlive === true;
+    if (isWritten && (isDead || this.#scope.isDeleted)) return this.#incarnation + (isDead ? 1 : 2);
     return this.#scope.isDeleted && !isDead ? this.#incarnation + 1 : this.#incarnation;
   }
 

@@ -18,6 +18,7 @@ import type {
   EditsOperation,
   Floor,
   Operation,
+  OutboxOperation,
   RemoveOperation,
   TextOperation,
   WriteOperation,
@@ -159,6 +160,9 @@ function performOnEnvelope(
       parts.outboxIfAny ??= new Outbox();
       parts.outboxIfAny.discard(operation.refusals);
       return;
+    case "outbox":
+      adoptSends(parts, operation);
+      return;
     case "retire":
       parts.contents.fold({ writers: new Set(operation.writers), writer, sequence });
       parts.context.retire(operation.writers);
@@ -166,6 +170,16 @@ function performOnEnvelope(
     default:
       unreachable(operation);
   }
+}
+
+function adoptSends(parts: EntityParts, { entries, failed }: OutboxOperation): void {
+  const outbox = (parts.outboxIfAny ??= new Outbox());
+  for (const entry of entries) {
+    // Confirmations and merges take an entry for unknown unless the vector covers its dot.
+    parts.context.advance(entry.writer, sequenceOfSend(entry));
+    outbox.add(entry);
+  }
+  for (const send of failed) outbox.fail(send);
 }
 
 /** @returns whether all of it could be applied. */

@@ -8,6 +8,8 @@
 import type { WriterId } from "../model/ids.ts";
 import type { Value } from "../model/value.ts";
 import type { EndedCall } from "./envelope/call-record.ts";
+import type { FailedSend } from "./envelope/failed-sends.ts";
+import type { OutboxEntry } from "./envelope/outbox.ts";
 import type { TextEdit } from "./documents/text-edit.ts";
 import type { Seen } from "./crdt/seen.ts";
 import type { SendId, SendRequest, TimedSend } from "./envelope/send.ts";
@@ -26,6 +28,7 @@ export type Operation =
   | ConfirmOperation
   | FailOperation
   | DiscardOperation
+  | OutboxOperation
   | RetireOperation;
 
 /** Adds to the writer's run of a counter. */
@@ -124,6 +127,16 @@ export interface FailOperation extends SendId, SendRequest {
 export interface DiscardOperation {
   readonly type: "discard";
   readonly refusals: readonly TimedSend[];
+}
+
+/**
+ * Adds calls that the entity had sent in another cluster. They keep their writers and numbers, by which
+ * their targets recognize them. Since format 9.
+ */
+export interface OutboxOperation {
+  readonly type: "outbox";
+  readonly entries: readonly OutboxEntry[];
+  readonly failed: readonly FailedSend[];
 }
 
 /** Retires writers that write no more (`crdt/retirement.ts`): terms that have ended, ascending. */

@@ -20,6 +20,8 @@ import type { StateNode } from "./crdt/dict-node.ts";
 import { DocumentSection } from "./documents/document-section.ts";
 import type { AnyKind } from "./drafts/draft-node.ts";
 import type { Entity } from "./entity.ts";
+import type { EndedCall } from "./envelope/call-record.ts";
+import type { Sends } from "./encoding/send-bytes.ts";
 import { storedExpiryIn } from "./envelope/expiry.ts";
 import {
   documentField,
@@ -48,6 +50,15 @@ export interface WholeState {
   readonly changedAt: HybridTime;
   /** The fields that it speaks of, by their keys: others stay as they are. @default all */
   readonly about?: readonly string[];
+  /** Without any field it still does not delete the entity, whose envelope is then kept. @default false */
+  readonly isAlive?: boolean;
+}
+
+/** What an entity holds about calls. Unlike its state, this keeps the names that it had elsewhere. */
+export interface WholeEnvelope extends Sends {
+  readonly records: readonly EndedCall[];
+  /** Its one field, or none. */
+  readonly feed: Fields;
 }
 
 /** What has become of a state that was to be written: the entity holds the same, or a later one. */
@@ -57,6 +68,11 @@ export type Adoption = "written" | "same" | "later";
 export function wholeStateOf(entity: Entity, known: readonly FieldShape[]): WholeState {
   const document = entity.documentsIfAny?.updates ?? [];
   return { fields: fieldsOf(entity, known), document, changedAt: entity.hybridTime };
+}
+
+export function wholeEnvelopeOf({ dedupe, outbox, feedIfAny, context }: Entity): WholeEnvelope {
+  const feed = feedIfAny === undefined ? {} : fieldsOf({ contents: feedIfAny, context }, []);
+  return { records: dedupe.records(), entries: outbox.entries, failed: outbox.failed, feed };
 }
 
 /**
@@ -120,7 +136,10 @@ function collect(collecting: Collecting, steps: number, path: Path, value: Value
   else operations.push({ type: "write", path, seen: nothingSeen, value });
 }
 
-function fieldsOf({ contents, context }: Entity, known: readonly FieldShape[]): Fields {
+function fieldsOf(
+  { contents, context }: Pick<Entity, "contents" | "context">,
+  known: readonly FieldShape[],
+): Fields {
   const fields: Record<string, Value> = {};
   for (const [field, node] of contents.entries(false)) {
     const value = hiddenValue(field, node, context) ?? valueOf(node, kindFor(field, known));

@@ -11,9 +11,14 @@ import { expiryField, timersField } from "../../src/state/crdt/field-tag.ts";
 import { fieldKeysOf, fieldsFromPlain } from "../../src/state/fields-from-plain.ts";
 import { plainOf, writtenOf } from "../../src/state/plain.ts";
 import { stateShape } from "../../src/state/drafts/state-shape.ts";
-import { wholeStateOf, type Adoption, type WholeState } from "../../src/state/whole-state.ts";
+import {
+  wholeEnvelopeOf,
+  wholeStateOf,
+  type Adoption,
+  type WholeState,
+} from "../../src/state/whole-state.ts";
 import { loadYjs } from "../../src/state/yjs.ts";
-import { name, play, shape, steps, turn } from "./histories.ts";
+import { name, onTheWire, play, shape, steps, turn } from "./histories.ts";
 
 before(loadYjs);
 
@@ -66,6 +71,35 @@ test("whatever an entity holds arrives whole, with timers and expiry, and once",
     }),
     { numRuns: 300 },
   );
+});
+
+test("an envelope arrives whole over the wire, and its sends are confirmed like any other", () => {
+  let sendCount = 0;
+  fc.assert(
+    fc.property(steps, (script) => {
+      for (const source of play(script).replicas) {
+        const envelope = wholeEnvelopeOf(source);
+        const copy = Entity.create(name);
+        const draft = new Draft({ entity: copy, shape, writer: 8, hybridTime: now });
+        draft.adoptEnvelope(envelope);
+        const commit = draft.finish();
+        if (commit !== undefined) copy.apply(onTheWire(commit));
+        const { entries, failed, feed, records } = wholeEnvelopeOf(copy);
+        assert.deepEqual(
+          [entries, failed, feed],
+          [envelope.entries, envelope.failed, envelope.feed],
+        );
+        assert.equal(records.length, envelope.records.length);
+        const before = copy.clone();
+        turn(copy, 8, now + 1, (later) => later.confirmSent(entries));
+        copy.merge(before);
+        assert.deepEqual([copy.outbox.entries, copy.postponed], [[], undefined]);
+        sendCount += entries.length;
+      }
+    }),
+    { numRuns: 200 },
+  );
+  assert.ok(sendCount > 0);
 });
 
 function written(at: number, text: string): Entity {

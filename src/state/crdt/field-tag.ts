@@ -28,6 +28,8 @@ export const feedField = "mv/";
 export const documentField = "f/";
 /** Internal field for the Yjs client ids of editors, each with the principal who may write under it. */
 export const authorsField = "mf/";
+/** Internal field of a key that a restore has yet to fill (`features/backup/README.md`). */
+export const reservedField = "x/";
 
 const letters: Readonly<Record<KindName, string>> = {
   counter: "c",

@@ -6,6 +6,7 @@ import type { EndOperation, Operation } from "../operation.ts";
 import type { OperationList } from "./operation-list.ts";
 import type { FailedSend } from "../envelope/failed-sends.ts";
 import { checkOutboxRoom, outboxBytesMax, sendBytes, sendsMax } from "../envelope/outbox.ts";
+import { collectFields, type WholeEnvelope } from "../whole-state.ts";
 import type { Scope } from "./scope.ts";
 import { isSameSend, requestOf } from "../envelope/send.ts";
 import type { SendId, SendRequest } from "../envelope/send.ts";
@@ -15,6 +16,7 @@ export class EnvelopeDraft {
   feed: Feed | undefined = undefined;
   readonly #scope: Scope;
   readonly #operations: Operation[] = [];
+  #adoptedFeed: WholeEnvelope["feed"] | undefined = undefined;
   #sends = 0;
   #sendBytes = 0;
   #emittedBytes = 0;
@@ -86,7 +88,16 @@ export class EnvelopeDraft {
     return send;
   }
 
+  /** See `Draft.adoptEnvelope`. */
+  adopt({ records, entries, failed, feed }: WholeEnvelope): void {
+    for (const call of records) this.#add({ type: "record", call });
+    if (entries.length + failed.length > 0) this.#add({ type: "outbox", entries, failed });
+    this.#adoptedFeed = feed;
+  }
+
   collect(operations: OperationList): void {
+    // A feed has no counters, which alone need the sequence.
+    if (this.#adoptedFeed !== undefined) collectFields(this.#adoptedFeed, operations, 0);
     for (const operation of this.#operations) operations.push(operation);
     this.feed?.collect(operations, this.#scope.writer);
   }

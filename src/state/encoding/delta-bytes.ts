@@ -19,10 +19,18 @@ import { decoding, malformed } from "./damage.ts";
 import { isEdits, readEdits, writeEdits } from "./edits-bytes.ts";
 import { leafOf, pathLengthOf } from "../crdt/field-tag.ts";
 import type { LeafType } from "../crdt/field-tag.ts";
-import type { FailOperation, Floor, Operation, Path, SendOperation } from "../operation.ts";
-import { sendsPerCommitMax } from "../envelope/outbox.ts";
+import type {
+  FailOperation,
+  Floor,
+  Operation,
+  OutboxOperation,
+  Path,
+  SendOperation,
+} from "../operation.ts";
+import { sendsPerCommitMax, sequenceOfSend } from "../envelope/outbox.ts";
 import * as scalars from "./scalar-bytes.ts";
 import { readRequest, writeRequest } from "./request-bytes.ts";
+import { readSends, readTimedSend, writeSends, writeTimedSend } from "./send-bytes.ts";
 import type { TimedSend } from "../envelope/send.ts";
 
 export const followingVersion = 1;
@@ -40,6 +48,7 @@ export const codes = {
   fail: 9,
   retire: 10,
   discard: 11,
+  outbox: 12,
 } as const;
 
 /** It never overwrites bytes that it has returned, so one shared writer is safe. */
@@ -138,6 +147,9 @@ export function writeOperation(writer: ByteWriter, operation: Operation, sequenc
       writer.varint(operation.refusals.length);
       for (const refusal of operation.refusals) writeTimedSend(writer, refusal);
       return;
+    case "outbox":
+      writeSends(writer, operation);
+      return;
     default:
       unreachable(operation);
   }
@@ -192,6 +204,8 @@ export function readOperation(reader: ByteReader, sequence: number): Operation {
       for (let index = 0; index < count; index += 1) refusals.push(readTimedSend(reader));
       return { type: "discard", refusals };
     }
+    case codes.outbox:
+      return readOutbox(reader);
     default:
       return malformed(`has an unknown operation ${String(code)}`);
   }
@@ -201,6 +215,13 @@ function readSend(reader: ByteReader): SendOperation {
   const index = reader.varint();
   if (index >= sendsPerCommitMax) malformed("sends too many calls");
   return { type: "send", index, ...readRequest(reader) };
+}
+
+function readOutbox(reader: ByteReader): OutboxOperation {
+  const sends = readSends(reader);
+  if (sends.entries.some((entry) => sequenceOfSend(entry) < 1))
+    malformed("has a send of no commit");
+  return { type: "outbox", ...sends };
 }
 
 function readFail(reader: ByteReader): FailOperation {
@@ -237,20 +258,6 @@ export function readCall(reader: ByteReader): EndedCall {
 /** The code in front of an operation. */
 export function codeOf({ type }: Operation): number {
   return codes[type];
-}
-
-export function writeTimedSend(writer: ByteWriter, send: TimedSend): void {
-  writer.varint(send.writer);
-  writer.varint(send.number);
-  writer.varint(send.hybridTime);
-}
-
-export function readTimedSend(reader: ByteReader): TimedSend {
-  return {
-    writer: scalars.readPositive(reader),
-    number: scalars.readPositive(reader),
-    hybridTime: reader.varint(),
-  };
 }
 
 function writePath(writer: ByteWriter, path: Path): void {

@@ -7,29 +7,22 @@ import { recordOf } from "../envelope/call-record.ts";
 import { StateCommit } from "../commit.ts";
 import { malformed } from "./damage.ts";
 import { DedupeTable } from "../envelope/dedupe.ts";
-import {
-  codeOf,
-  readCall,
-  readOperation,
-  readTimedSend,
-  writeCall,
-  writeOperation,
-  writeTimedSend,
-} from "./delta-bytes.ts";
+import { codeOf, readCall, readOperation, writeCall, writeOperation } from "./delta-bytes.ts";
 import { DocumentSection } from "../documents/document-section.ts";
 import type { StoredParts } from "../entity-parts.ts";
 import { FailedSends, failedSendsMax } from "../envelope/failed-sends.ts";
 import { Outbox } from "../envelope/outbox.ts";
-import type { OutboxEntry } from "../envelope/outbox.ts";
 import { Postponed } from "../postponed.ts";
 import type { DeferredOperation } from "../postponed.ts";
 import * as scalars from "./scalar-bytes.ts";
-import { readRequest, writeRequest } from "./request-bytes.ts";
+import { readSends, readTimedSend, writeSends, writeTimedSend, type Sends } from "./send-bytes.ts";
 
 type EnvelopeParts = Pick<
   StoredParts,
   "dedupeIfAny" | "outboxIfAny" | "documentsIfAny" | "postponed"
 >;
+
+const noSends: Sends = { entries: [], failed: [] };
 
 /** @param hashAt see `writeImage` */
 export function writeEnvelope(
@@ -43,12 +36,7 @@ export function writeEnvelope(
     writeCall(to, hashAt === undefined ? record : { ...record, received: 0, settled: 0, until: 0 });
     to.varint(record.hybridTime);
   });
-  writeList(writer, outbox?.entries, writeSend);
-  writeList(writer, outbox?.failures.kept, (to, failed) => {
-    writeSend(to, failed);
-    to.string(failed.code);
-    to.string(failed.message);
-  });
+  writeSends(writer, outbox ? { entries: outbox.entries, failed: outbox.failures.kept } : noSends);
   writeList(writer, outbox?.failures.dropped, writeTimedSend);
   const updates = hashAt === undefined ? documentsIfAny?.updates : undefined;
   writeList(writer, updates, (to, update) => to.bytes(update));
@@ -84,22 +72,8 @@ function readDedupe(reader: ByteReader): DedupeTable | undefined {
   return records.length === 0 ? undefined : DedupeTable.of(records);
 }
 
-function writeSend(writer: ByteWriter, entry: OutboxEntry): void {
-  writeTimedSend(writer, entry);
-  writeRequest(writer, entry);
-}
-
-function readSend(reader: ByteReader): OutboxEntry {
-  return { ...readTimedSend(reader), ...readRequest(reader) };
-}
-
 function readOutbox(reader: ByteReader): Outbox | undefined {
-  const entries = readList(reader, scalars.lengthMax, () => readSend(reader));
-  const failed = readList(reader, failedSendsMax, () => ({
-    ...readSend(reader),
-    code: scalars.readString(reader),
-    message: scalars.readString(reader),
-  }));
+  const { entries, failed } = readSends(reader);
   const dropped = readList(reader, failedSendsMax, () => readTimedSend(reader));
   if (entries.length + failed.length + dropped.length === 0) return undefined;
   return Outbox.of(entries, FailedSends.of(failed, dropped));

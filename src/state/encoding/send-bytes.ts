@@ -1,0 +1,61 @@
+/** Pending and refused sends as bytes, in images and in commits. */
+import type { ByteReader } from "../../codec/byte-reader.ts";
+import type { ByteWriter } from "../../codec/byte-writer.ts";
+import { failedSendsMax, type FailedSend } from "../envelope/failed-sends.ts";
+import type { OutboxEntry } from "../envelope/outbox.ts";
+import type { TimedSend } from "../envelope/send.ts";
+import { readRequest, writeRequest } from "./request-bytes.ts";
+import * as scalars from "./scalar-bytes.ts";
+
+/** What an outbox holds, but for refusals that were dropped. */
+export interface Sends {
+  readonly entries: readonly OutboxEntry[];
+  readonly failed: readonly FailedSend[];
+}
+
+export function writeSends(writer: ByteWriter, { entries, failed }: Sends): void {
+  writer.varint(entries.length);
+  for (const entry of entries) writeSend(writer, entry);
+  writer.varint(failed.length);
+  for (const send of failed) {
+    writeSend(writer, send);
+    writer.string(send.code);
+    writer.string(send.message);
+  }
+}
+
+export function readSends(reader: ByteReader): { entries: OutboxEntry[]; failed: FailedSend[] } {
+  const entries: OutboxEntry[] = [];
+  for (let left = reader.count(scalars.lengthMax, 1); left > 0; left--) {
+    entries.push(readSend(reader));
+  }
+  const failed: FailedSend[] = [];
+  for (let left = reader.count(failedSendsMax, 1); left > 0; left--) {
+    const send = readSend(reader);
+    failed.push({ ...send, code: scalars.readString(reader), message: scalars.readString(reader) });
+  }
+  return { entries, failed };
+}
+
+export function writeTimedSend(writer: ByteWriter, send: TimedSend): void {
+  writer.varint(send.writer);
+  writer.varint(send.number);
+  writer.varint(send.hybridTime);
+}
+
+export function readTimedSend(reader: ByteReader): TimedSend {
+  return {
+    writer: scalars.readPositive(reader),
+    number: scalars.readPositive(reader),
+    hybridTime: reader.varint(),
+  };
+}
+
+function writeSend(writer: ByteWriter, entry: OutboxEntry): void {
+  writeTimedSend(writer, entry);
+  writeRequest(writer, entry);
+}
+
+function readSend(reader: ByteReader): OutboxEntry {
+  return { ...readTimedSend(reader), ...readRequest(reader) };
+}
