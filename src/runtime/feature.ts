@@ -37,9 +37,9 @@ export interface Runtime extends TurnServices {
   /** Reads the copies that this node holds. */
   readonly partitions: Pick<
     Partitions,
-    "replica" | "held" | "visible" | "isPrimary" | "isServing" | "partitionOf"
+    "replica" | "held" | "visible" | "isPrimary" | "isServing" | "partitionOf" | "confirmTerm"
   >;
-  readonly memory: Pick<MemoryWatch, "fullOwner" | "isTight">;
+  readonly memory: Pick<MemoryWatch, "fullOwner" | "isTight" | "level">;
   readonly compute: Compute;
 
   /** Calls a key, wherever it is led. */

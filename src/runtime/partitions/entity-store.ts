@@ -103,10 +103,8 @@ export class EntityStore implements Store {
     this.#partitions.perform(address.partition, this.#replica(address).confirm(waiter, now));
   }
 
-  confirmTerm(address: EntityAddress, acks: Acks, turn: Confirmed): void {
-    const now = this.#clock.now();
-    const waiter = { acks, token: turn, deadlineAt: now + timing.standstillMs };
-    this.#partitions.perform(address.partition, this.#replica(address).confirmTerm(waiter, now));
+  confirmTerm({ partition }: EntityAddress, acks: Acks, turn: Confirmed): void {
+    this.#partitions.confirmTerm(partition, acks, turn);
   }
 
   get remembersMore(): boolean {

@@ -3,6 +3,7 @@
  * peer and turn of the event loop, and lets functions read and commit through them.
  */
 import type { Confirmed } from "../turns/ports.ts";
+import type { Acks } from "../../model/acks.ts";
 import {
   nodeOf,
   splitEntityName,
@@ -18,6 +19,7 @@ import type { ReplicationEffect } from "../../replication/effect.ts";
 import type { Peers } from "../../replication/peers.ts";
 import type { ReplicaOptions } from "../../replication/options.ts";
 import { Replica } from "../../replication/replica.ts";
+import { timing } from "../../replication/timing.ts";
 import { partitionOf } from "../../ring/partition.ts";
 import type { Placement } from "../../ring/placement.ts";
 import { stampOf } from "../../state/encoding/delta-stamp.ts";
@@ -378,6 +380,13 @@ export class Partitions implements Serving {
     const replica = this.#replicas[partition];
     this.#ticks.note(partition, replica?.nextTickAt ?? Infinity);
     this.#noteRetries(partition, replica?.retryBytes ?? 0);
+  }
+
+  /** See `Replica.confirmTerm`. For a partition of which this process has a replica. */
+  confirmTerm(partition: PartitionId, acks: Acks, token: Confirmed): void {
+    const now = this.#now();
+    const waiter = { acks, token, deadlineAt: now + timing.standstillMs };
+    this.perform(partition, this.#replicas[partition]!.confirmTerm(waiter, now));
   }
 
   /** An entity changed by a commit without other effects (`Leadership.canCommitLocally`). */

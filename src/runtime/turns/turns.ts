@@ -58,11 +58,14 @@ export class Turns implements TurnWatcher, TurnEnds {
   #dedupeHitCount = 0;
   #degradedReplyCount = 0;
   #abortedCount = 0;
-  /** A turn runs synchronously right now. */
+  /** A turn runs synchronously right now, or all are paused. */
   #isBusy = false;
   #isStopped = false;
   readonly #arrivals: Turn[] = [];
   readonly #freed: EntityQueue[] = [];
+  #pauseCount = 0;
+  /** What goes on with the handlers that have returned during a pause. */
+  readonly #returned: (() => void)[] = [];
 
   constructor(services: TurnServices, hooks: HookLists) {
     this.#services = services;
@@ -173,6 +176,20 @@ export class Turns implements TurnWatcher, TurnEnds {
     this.#inFlightCount += 1;
     if (this.#isStopped) this.settle(turn, failed(failures.stopped(turn)));
     else this.#arrive(turn);
+  }
+
+  /**
+   * No turn begins or commits until the result is called, once and soon: turns wait, and keep their order.
+   * Not for use inside a turn.
+   */
+  pause(): () => void {
+    this.#pauseCount += 1;
+    this.#isBusy = true;
+    return () => {
+      if (--this.#pauseCount > 0) return;
+      this.#takeUp();
+      for (const goOn of this.#returned.splice(0)) goOn();
+    };
   }
 
   /**
@@ -392,6 +409,10 @@ export class Turns implements TurnWatcher, TurnEnds {
   /** Continues a turn whose promise settled, and then runs those that waited for its entity. */
   #enter(turn: Turn, goOn: () => void): void {
     if (turn.phase !== "running") return;
+    if (this.#pauseCount > 0) {
+      this.#returned.push(() => this.#enter(turn, goOn));
+      return;
+    }
     this.#isBusy = true;
     this.#wheel.cancel(turn);
     this.meter.begin(turn, this.#now());
