@@ -29,6 +29,8 @@ export interface Inspected {
   readonly partitionCount?: number;
   /** Whether it takes no partitions for a while when it was killed too often lately. @default true */
   readonly damping?: boolean;
+  /** As if the upgrade from this cluster format were not finished. @default the newest */
+  readonly format?: 8 | undefined;
   /** Writes down what of its data folder would outlast a power cut. @default nowhere */
   readonly powerRecord?: RecordedFolderOptions | undefined;
 }
@@ -36,14 +38,14 @@ export interface Inspected {
 /** @throws LatticeError as `startNode` does, and `invalid_argument` for so many partitions */
 export async function launchInspectable(
   options: NodeOptions,
-  { ways, partitionCount = defaultPartitionCount, damping = true, powerRecord }: Inspected,
+  { ways, partitionCount = defaultPartitionCount, damping = true, format, powerRecord }: Inspected,
 ): Promise<LatticeNode> {
   checkPartitionCount(partitionCount);
   const rules = damping ? dampingRules : { ...dampingRules, restartsMin: restartsMax + 1 };
   const settings = {
     ...checkNodeOptions(options),
     partitionCount,
-    buggify: { damping: rules },
+    buggify: { damping: rules, ...(format && { format }) },
   };
   const { logger = "info" } = options;
   const platform = nodePlatform(typeof logger === "string" ? { logLevel: logger } : { logger });

@@ -372,7 +372,7 @@ export const verbs: readonly Verb[] = [
     group: "Operate",
     summary: "Export all keys to a file as JSON lines",
     details:
-      "The cluster keeps serving calls. Each key is captured at some point during the export, with its timers and expiry. Without FILE, the export goes to standard output.",
+      "The cluster keeps serving calls. Each key is captured at some point during the export, with its timers and expiry but without sends and events; state backup saves one consistent state. Without FILE, the export goes to standard output.",
     options: [
       anyNode,
       {
@@ -416,7 +416,7 @@ export const verbs: readonly Verb[] = [
     group: "Operate",
     summary: "Back up the cluster to a folder",
     details:
-      "The cluster keeps serving calls. Each key is captured at some point during the backup, with its timers and expiry. Pending sends are not included. Use - for standard output.",
+      "The backup is the whole cluster at one instant, with its timers and the sends and events under way. The cluster keeps serving calls. Until an upgrade is finished, each key is captured at another moment, without sends and events. Use - for standard output.",
     options: [anyNode],
     examples: [
       ["state backup /backups/monday", "into a new folder"],
@@ -429,7 +429,7 @@ export const verbs: readonly Verb[] = [
     group: "Operate",
     summary: "Restore a backup into a new cluster",
     details:
-      "The backup is verified before anything is written. Keep clients out until the restore has finished. Use - for standard input.",
+      "The backup is verified before anything is written. Pending sends are delivered, and overdue timers fire. Keep clients out until the restore has finished. Use - for standard input.",
     options: [anyNode, { flags: "--resume", says: "resume an interrupted restore" }],
     examples: [
       ["state restore /backups/monday", "from a folder"],

@@ -10,6 +10,7 @@ import {
 } from "../features/failed-sends/failed-send-operations.ts";
 import type { Latency } from "../runtime/metering/latencies.ts";
 import type { Registry } from "../runtime/registry/registry.ts";
+import { assert } from "../model/assert.ts";
 import { LatticeError } from "../model/error.ts";
 import type { BootId, NodeId, PartitionId } from "../model/ids.ts";
 import { randomBelow } from "../model/random.ts";
@@ -23,6 +24,7 @@ import type { NodeFoundation } from "./node-foundation.ts";
 import type { NodeParts } from "./node-parts.ts";
 import { EventFeed } from "../runtime/diagnostics/event-feed.ts";
 import type { EventReader } from "../runtime/diagnostics/event-reader.ts";
+import { backupFeature, type Backups } from "../features/backup/feature.ts";
 import type { FailedSend, FailedSendFilter } from "../features/failed-sends/failed-send.ts";
 import { checkSender, failedSendsOf } from "../features/failed-sends/failed-sends.ts";
 import { lacksYjs } from "./lacks-yjs.ts";
@@ -300,11 +302,18 @@ export class LatticeNode {
     return writeState(this.#transfer, entry, options);
   }
 
+  /** Takes and holds the cuts that backups are read from. */
+  get backups(): Backups {
+    const backups = this.#parts.feature(backupFeature);
+    assert(backups !== undefined, "this node has backups");
+    return backups;
+  }
+
   get #transfer(): Reading & Writing {
     const { partitions, registry, caller, clusterClock, foundation } = this.#parts;
     const { platform } = foundation;
     const now = (): number => clusterClock.read(platform.clock.now());
-    return { partitions, registry, caller, platform, now };
+    return { partitions, registry, caller, platform, now, cuts: this.backups.cuts };
   }
 
   /**

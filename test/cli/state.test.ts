@@ -4,16 +4,18 @@ import { existsSync, readdirSync, statSync } from "node:fs";
 import { chmod, mkdtemp, readFile, rm, truncate, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import path from "node:path";
-import { after, before, test } from "node:test";
-import { crdt, defineFunction, type Functions, type Handle } from "latticework";
+import { after, before, test, type TestContext } from "node:test";
+import { crdt, defineFunction, LatticeError, type Functions, type Handle } from "latticework";
 import type { StateEntry } from "latticework/node";
 import { repositoryRoot } from "../../scripts/checks/source-files.ts";
 import { launchInspectable } from "../../scripts/cluster/launch-inspectable.ts";
 import { until } from "../../scripts/cluster/until.ts";
 import { patienceMs } from "../../scripts/cluster/patience.ts";
 import type { LatticeNode } from "../../src/node/lattice-node.ts";
+import { unrest } from "../../src/testing/unrest.ts";
 import { Shell } from "../support/shell.ts";
 import { functions as kept } from "./backups/functions.ts";
+import { functions as underWay } from "./backups/under-way.ts";
 import { CliProcess, program, runCli, type Ended } from "./cli-process.ts";
 
 const cart = defineFunction({
@@ -36,9 +38,10 @@ const keyCount = 3_000;
 function start(
   join: readonly string[] = [],
   functions: Functions = { cart },
+  format?: 8,
 ): Promise<LatticeNode> {
   const options = { functions, logger: "silent", listen: { port: 0 }, join } as const;
-  const inspected = { ways: new Map<string, string>(), partitionCount: 16 };
+  const inspected = { ways: new Map<string, string>(), partitionCount: 16, format };
   return launchInspectable({ ...options, minNodes: 1 + join.length }, inspected);
 }
 
@@ -196,44 +199,125 @@ test("a backup founds a new cluster; one that is damaged changes nothing", async
   assert.deepEqual(sorted(back.stdout), sorted(await readFile(all, "utf8")));
 });
 
-test("a backup to standard output can be restored; sends that wait are counted and left out", async (t) => {
-  let open!: () => void;
-  const opened = new Promise<void>((resolve) => (open = resolve));
-  const gate = defineFunction({ state: { n: crdt.counter() }, handlers: { pass: () => opened } });
-  const sender = defineFunction({
-    state: { sent: crdt.counter() },
-    handlers: {
-      send(ctx) {
-        ctx.state.sent.add(1);
-        ctx.send(gate, "g").pass();
+/** A node whose three sends wait, and an empty one on which they would go through. */
+async function withSends(t: TestContext, format?: 8) {
+  const functionsWith = (opened: Promise<void>) => {
+    const gate = defineFunction({
+      state: { passed: crdt.counter() },
+      handlers: { pass: (ctx) => opened.then(() => ctx.state.passed.add(1)) },
+      queries: { passed: (ctx) => ctx.state.passed.value },
+    });
+    const sender = defineFunction({
+      state: { sent: crdt.counter() },
+      handlers: {
+        send(ctx) {
+          ctx.state.sent.add(1);
+          ctx.send(gate, "g").pass();
+        },
       },
-    },
-    queries: { sent: (ctx) => ctx.state.sent.value },
-  });
-  const [from, to] = [await start([], { gate, sender }), await start([], { gate, sender })];
-  t.after(() => (open(), Promise.all([from.stop(), to.stop()])));
-  for (const key of ["a", "a", "b"]) await from.get<typeof sender>("sender", key).send();
+      queries: { sent: (ctx) => ctx.state.sent.value },
+    });
+    return { gate, sender };
+  };
+  type Own = ReturnType<typeof functionsWith>;
+  const from = await start([], functionsWith(new Promise(() => undefined)), format);
+  const to = await start([], functionsWith(Promise.resolve()));
+  t.after(() => Promise.all([from.stop(), to.stop()]));
+  for (const key of ["a", "a", "b"]) await from.get<Own["sender"]>("sender", key).send();
+  const sent = () => to.get<Own["sender"]>("sender", "a").sent();
+  const passed = () => to.get<Own["gate"]>("gate", "g").passed();
+  return { from, to, sent, passed };
+}
+
+test("a backup to standard output is restored with its sends, once, also if that is interrupted", async (t) => {
+  const { from, to, sent, passed } = await withSends(t);
+  const { how, stdout, stderr } = await run(from, "backup", "-");
+  assert.deepEqual([how, stderr], [0, ""]);
+  assert.match(stdout, /"format":2,.*"pendingSends":3,.*"sha256":"\w+"\}\n$/);
+  await writeFile(path.join(folder, "piped"), stdout);
+  const { caller } = to.parts;
+  const change = caller.change.bind(caller);
+  const failing = t.mock.method(caller, "change", (...call: Parameters<typeof change>) =>
+    (call[2] as { step?: string }).step === "fill"
+      ? Promise.reject(new LatticeError("too_large", "no room"))
+      : change(...call),
+  );
+  const halfway = await run(to, "restore", "piped");
+  assert.equal(halfway.how, 1);
+  assert.match(halfway.stderr, /not finished[^]*state restore piped --resume/);
+  failing.mock.restore();
+  for (const written of [1, 0]) {
+    const counts = (await resultOf(to, "restore", "piped", "--resume")) as Counts;
+    assert.deepEqual([counts.written, counts.same, counts.later], [written, 2 - written, 0]);
+    await until("all are delivered", patienceMs, () => to.parts.outbox.depth === 0);
+    assert.deepEqual([await sent(), await passed()], [2, 3]);
+  }
+});
+
+test("until an upgrade is finished, a backup has format 1 and says what it lacks", async (t) => {
+  const { from, to, sent } = await withSends(t, 8);
   const { how, stdout, stderr } = await run(from, "backup", "-");
   assert.equal(how, 0, stderr);
-  assert.match(stdout, /"pendingSends":3,.*"sha256":"\w+"\}\n$/);
+  assert.match(stdout, /"format":1,.*"pendingSends":3,/);
+  assert.match(stderr, /no sends or events.*latticework upgrade finish/);
   assert.match(stderr, /3 pending sends will not be restored/);
-  await writeFile(path.join(folder, "piped"), stdout);
-  await resultOf(to, "restore", "piped");
-  assert.equal(await to.get<typeof sender>("sender", "a").sent(), 2);
+  await writeFile(path.join(folder, "old"), stdout);
+  await resultOf(to, "restore", "old");
+  assert.equal(await sent(), 2);
   const again = (await resultOf(to, "backup", "again")) as { readonly pendingSends: number };
   assert.equal(again.pendingSends, 0);
+  const refused = await run(from, "restore", "again", "--resume");
+  assert.equal(refused.how, 2);
+  assert.match(refused.stderr, /upgrade finish, or write only its keys: .*state import/);
+});
+
+test("a backup begins again if a node dies while it is read, or fails if it cannot take back what it wrote", async (t) => {
+  const first = await start();
+  const nodes = [first];
+  t.after(() => Promise.all(nodes.map((node) => node.stop())));
+  for (let i = 0; i < 3; i++) nodes.push(await start([first.identity.address]));
+  await until("all have joined", patienceMs, () => unrest(nodes) === undefined);
+  // While they are empty, partitions go to their first owners at once.
+  const { routes } = first.parts;
+  const isHome = (_: unknown, at: number) => routes.primaryOf(at) === routes.ownersOf(at)[0];
+  await until("each leads its share", patienceMs, () => Array.from({ length: 16 }).every(isHome));
+  await resultOf(first, "import", all);
+  const whileOneDies = async (to: string): Promise<Ended> => {
+    await until("all is copied", patienceMs, () => unrest(nodes) === undefined);
+    const node = nodes.findLast((each) => each.status().primaries.length > 0) ?? assert.fail();
+    const read = node.readPartition.bind(node);
+    t.mock.method(node, "readPartition", async function* (...what: Parameters<typeof read>) {
+      for await (const entries of read(...what)) {
+        yield entries;
+        await node.stop();
+        await new Promise(() => undefined);
+      }
+    });
+    nodes.splice(nodes.indexOf(node), 1);
+    return run(first, "backup", to);
+  };
+  const repeated = await whileOneDies("repeated");
+  assert.equal(repeated.how, 0, repeated.stderr);
+  assert.match(repeated.stderr, /was interrupted: .*; beginning again[^]*no answer from/);
+  assert.match(repeated.stdout, /^3,000 keys in repeated, as of /);
+  const piped = await whileOneDies("-");
+  assert.equal(piped.how, 3);
+  assert.match(piped.stderr, /the backup was interrupted/);
+  assert.doesNotMatch(piped.stdout, /sha256/);
 });
 
 test("backups of every released format can be restored", async (t) => {
   const backups = path.join(import.meta.dirname, "backups");
   const formats = readdirSync(backups).filter((name) => name.startsWith("format-"));
-  assert.ok(formats.length > 0);
+  assert.deepEqual(formats, ["format-1", "format-2"]);
   for (const format of formats) {
-    const target = await start([], kept);
+    const target = await start([], { ...kept, ...underWay });
     t.after(() => target.stop());
     await resultOf(target, "restore", path.join(backups, format));
+    await until("all is delivered", patienceMs, () => unrest([target]) === undefined);
     const expected = await readFile(path.join(backups, format, "exported.ndjson"), "utf8");
     assert.deepEqual(lasting((await run(target, "export")).stdout), lasting(expected));
+    assert.equal(target.failedSends({}).length, format === "format-1" ? 0 : 1);
   }
 });
 

@@ -3,7 +3,7 @@
  * folder these are two files, of which the manifest is written last; elsewhere the manifest is the last line.
  *
  *     {"function":"cart","key":"alice","image":{"$bytes":"…"}}
- *     {"format":1,"cluster":"shop","keys":1,"bytes":58,"sha256":"…", …}
+ *     {"format":2,"cluster":"shop","keys":1,"bytes":58,"sha256":"…", …}
  */
 import { createHash } from "node:crypto";
 import { createReadStream, createWriteStream } from "node:fs";
@@ -16,19 +16,25 @@ import { readTextFile } from "../text-file.ts";
 import { UsageError } from "../usage-error.ts";
 import { lastLineIn } from "./last-line.ts";
 
-/** What this version writes, and the newest that it reads. */
-export const backupFormat = 1;
+/** The cluster at one instant, with all that was under way; the newest format that this version reads. */
+export const cutFormat = 2;
+/** Each key at another moment, without sends and events: what a cluster gives until its upgrade is finished. */
+export const keysFormat = 1;
 export const linesName = "state.ndjson";
 export const manifestName = "manifest.json";
 
 export interface Manifest {
   readonly format: number;
   readonly cluster: string;
-  /** Each key is as it was at some moment between these two. */
+  /** The instant at which all keys were as they are here. Not in format 1. */
+  readonly at?: string;
+  /** Members that did not answer at that instant, if there were any. */
+  readonly absent?: readonly string[];
+  /** When it was written. In format 1 each key is as it was at some moment between these two. */
   readonly begunAt: string;
   readonly endedAt: string;
   readonly keys: number;
-  /** Calls that were still to be sent: they are not restored. */
+  /** Calls that were still to be sent. Format 1 does not restore them. */
   readonly pendingSends: number;
   /** Of the lines. */
   readonly bytes: number;
@@ -138,7 +144,7 @@ function manifestIn(text: string, from: string): Manifest {
     throw new UsageError(
       `${from} does not end with a manifest: it is not a backup, or it was truncated`,
     );
-  if (format > backupFormat)
+  if (format > cutFormat)
     throw new UsageError(
       `${from} was written by a later version of latticework: restore it with that version`,
     );

@@ -1,43 +1,108 @@
 /** `latticework state backup /backups/monday`: all that a cluster holds, to found another one with it. */
 import { access, mkdir, writeFile } from "node:fs/promises";
 import path from "node:path";
+import type { Terminal } from "../terminal.ts";
 import { UsageError } from "../usage-error.ts";
 import type { RunVerb } from "../verb.ts";
-import { backupFormat, linesName, manifestName, Tally, type Manifest } from "./backup-file.ts";
+import {
+  cutFormat,
+  keysFormat,
+  linesName,
+  manifestName,
+  Tally,
+  type Manifest,
+} from "./backup-file.ts";
 import { Cluster } from "./cluster.ts";
-import { copyOut, keysOf, writeToStandardOutput } from "./copy-out.ts";
+import { copyOut, keysOf, writeToStandardOutput, type Copying } from "./copy-out.ts";
+import { CutLost, holding, takeCut } from "./cut.ts";
 import { PartFile } from "./part-file.ts";
+
+/** How often a backup into a folder begins, if nodes die during it. */
+const attemptsMax = 3;
 
 export const run: RunVerb = async (invocation, terminal) => {
   const [folder = "-"] = invocation.words;
   const cluster = await Cluster.reach(invocation);
-  const file = folder === "-" ? undefined : await begin(folder);
-  const tally = new Tally();
+  if (folder === "-") {
+    const manifest = await copy({ cluster, terminal, write: writeToStandardOutput });
+    await writeToStandardOutput(Buffer.from(textOf(manifest)));
+    tellWhatLacks(manifest, terminal);
+    return;
+  }
+  const manifest = await copyToFolder(folder, cluster, terminal);
+  await writeFile(path.join(folder, manifestName), textOf(manifest));
+  const when = manifest.at === undefined ? "" : `, as of ${manifest.at}`;
+  terminal.result(manifest, () => `${keysOf(manifest.keys)} in ${folder}${when}`);
+  tellWhatLacks(manifest, terminal);
+};
+
+async function copyToFolder(
+  folder: string,
+  cluster: Cluster,
+  terminal: Terminal,
+): Promise<Manifest> {
+  for (let attempt = 1; ; attempt += 1) {
+    const file = await begin(folder);
+    try {
+      const manifest = await copy({ cluster, terminal, write: (lines) => file.append(lines) });
+      await file.finish();
+      return manifest;
+    } catch (error) {
+      await file.close();
+      if (!(error instanceof CutLost) || attempt === attemptsMax) throw error;
+      warn(terminal, `${error.message}; beginning again`);
+    }
+  }
+}
+
+/** Writes all lines, and returns their manifest. @throws CutLost */
+async function copy({ cluster, terminal, write }: Omit<Copying, "wanted">): Promise<Manifest> {
   const begunAt = new Date().toISOString();
-  const keys = await copyOut({
-    ...{ cluster, terminal },
-    wanted: { form: "images", functions: [], partition: 0, after: "" },
-    write: async (lines) => {
-      tally.add(lines);
-      await (file === undefined ? writeToStandardOutput(lines) : file.append(lines));
-    },
-  });
+  const cut = await takeCut(cluster);
+  const tally = new Tally();
+  const read = (): Promise<number> =>
+    copyOut({
+      ...{ cluster, terminal },
+      wanted: { form: "images", functions: [], partition: 0, after: "", ...(cut && { cut }) },
+      write: (lines) => {
+        tally.add(lines);
+        return write(lines);
+      },
+    });
+  const keys = await (cut === undefined ? read() : holding(cluster, cut, read));
+  const { absent = [] } = cut ?? {};
   const { bytes, pendingSends } = tally;
-  const manifest: Manifest = {
-    ...{ format: backupFormat, cluster: cluster.name, begunAt, endedAt: new Date().toISOString() },
+  return {
+    ...(cut === undefined ? { format: keysFormat } : { format: cutFormat, at: cut.at }),
+    ...(absent.length > 0 && { absent }),
+    ...{ cluster: cluster.name, begunAt, endedAt: new Date().toISOString() },
     ...{ keys, pendingSends, bytes, sha256: tally.sha256() },
   };
-  const text = `${JSON.stringify(manifest)}\n`;
-  if (file === undefined) await writeToStandardOutput(Buffer.from(text));
-  else {
-    await file.finish();
-    await writeFile(path.join(folder, manifestName), text);
-    terminal.result(manifest, () => `${keysOf(keys)} in ${folder}`);
+}
+
+function tellWhatLacks({ format, absent, pendingSends }: Manifest, terminal: Terminal): void {
+  if (absent !== undefined) {
+    const lacking = "any calls that were served there without a majority are not included";
+    warn(terminal, `no answer from ${absent.join(", ")}: ${lacking}`);
   }
+  if (format === cutFormat) return;
+  warn(
+    terminal,
+    "this backup has each key at another moment, and no sends or events. For one consistent state, " +
+      "upgrade every node and run latticework upgrade finish",
+  );
   if (pendingSends === 0) return;
   const sends = `${pendingSends.toLocaleString("en-US")} pending sends`;
-  terminal.comment(`${terminal.paint("yellow", "●")} ${sends} will not be restored`);
-};
+  warn(terminal, `${sends} will not be restored`);
+}
+
+function warn(terminal: Terminal, text: string): void {
+  terminal.comment(`${terminal.paint("yellow", "●")} ${text}`);
+}
+
+function textOf(manifest: Manifest): string {
+  return `${JSON.stringify(manifest)}\n`;
+}
 
 async function begin(folder: string): Promise<PartFile> {
   const manifest = path.join(folder, manifestName);

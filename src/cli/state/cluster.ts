@@ -26,6 +26,7 @@ export class Cluster {
   /** Never empty: the node that told of them is among them. */
   #reached: readonly ReachedNode[] = [];
   #isAllReached = false;
+  #gone: ReadonlySet<string> = new Set();
   #leaders: ReadonlyMap<number, Operator> = new Map();
   #turn = 0;
 
@@ -63,6 +64,13 @@ export class Cluster {
     throw new LatticeError("unavailable", message);
   }
 
+  /** The same for what only this node holds. `undefined` if it is known to be gone. */
+  sourceAt(node: string): Source | undefined {
+    const reached = this.#reached.find(({ status }) => status.node === node);
+    if (reached !== undefined) return { operator: reached.operator, forwards: false };
+    return this.#gone.has(node) ? undefined : { operator: this.next(), forwards: true };
+  }
+
   /** One node after the other, to share the work. */
   next(): Operator {
     this.#turn += 1;
@@ -86,7 +94,7 @@ export class Cluster {
     }
   }
 
-  #note({ nodes }: AllNodes): void {
+  #note({ status: { members }, nodes }: AllNodes): void {
     const reached = nodes.flatMap((node) => node.reached ?? []);
     if (reached.length === 0) {
       throw new LatticeError("unavailable", `${this.#entry.address} has left its cluster`);
@@ -103,16 +111,20 @@ export class Cluster {
     this.#reached = reached;
     this.#isAllReached = reached.length === nodes.length;
     this.#leaders = leaders;
+    const gone = members.filter(({ status }) => ["dead", "left", "gone"].includes(status));
+    this.#gone = new Set(gone.map(({ id }) => id));
   }
 }
 
 /** Tries again what fails for reasons that pass, such as a node that has just died. */
 export class Patience {
   readonly #cluster: Cluster;
+  readonly #pauseMs: number;
   #since = performance.now();
 
-  constructor(cluster: Cluster) {
+  constructor(cluster: Cluster, pauseMs = retryMs) {
     this.#cluster = cluster;
+    this.#pauseMs = pauseMs;
   }
 
   /** Something was achieved: patience begins anew. */
@@ -124,7 +136,7 @@ export class Patience {
   async after(error: unknown): Promise<void> {
     const isPassing = error instanceof LatticeError && error.retryable;
     if (!isPassing || performance.now() > this.#since + patienceMs) throw error;
-    await pause(retryMs);
+    await pause(this.#pauseMs);
     await this.#cluster.look().catch((failure: unknown) => {
       if (failure instanceof LatticeError && failure.code === "incompatible") throw failure;
     });

@@ -12,18 +12,20 @@ export interface CopyingIn extends LineWriterOptions {
   /** Only so much of the file. @default all */
   readonly bytes?: number;
   readonly terminal: Terminal;
+  /** What to write for a line; "" for nothing. */
+  readonly edit?: (text: string) => string;
 }
 
 /** @returns what has become of the lines that were not refused */
 export async function copyIn(copying: CopyingIn): Promise<Pick<LineWriter, "written" | "same">> {
-  const { path, terminal, refused, bytes } = copying;
+  const { path, terminal, refused, bytes, edit = cleaned } = copying;
   const size = bytes ?? (await sizeOf(path));
   const writer = new LineWriter(copying);
   const progress = new Progress(terminal);
   for await (const { first, texts, bytesRead } of linesOf(path, bytes)) {
     const lines: Line[] = [];
     for (const [at, text] of texts.entries()) {
-      const line = { number: first + at, text: text === undefined ? "" : cleaned(text) };
+      const line = { number: first + at, text: text === undefined ? "" : edit(text) };
       if (text === undefined) refused(line, noText);
       else if (line.text === "{") throw spreadOut(path, line.number);
       else if (line.text !== "") lines.push(line);

@@ -19,7 +19,7 @@ export const run: RunVerb = async (invocation, terminal) => {
   }
   const writer = new LineWriter({
     cluster,
-    query: new URLSearchParams({ delete: "" }),
+    page: "import?delete=",
     refused: ({ text }, problem) => {
       const why =
         problem?.code === "invalid_argument"

@@ -27,8 +27,12 @@ export const run: RunVerb = async (invocation, terminal) => {
     throw new UsageError("--resume needs a file name: it cannot resume on standard output");
   const keys = await copyOut({ cluster, terminal, wanted, write: writeToStandardOutput });
   terminal.comment(`${terminal.paint("green", "●")} ${keysOf(keys)}`);
+  terminal.comment(lacking);
   return exitCodes.ok;
 };
+
+const lacking =
+  "An export has each key at another moment, and no sends or events; state backup saves one consistent state.";
 
 interface Task {
   readonly invocation: Invocation;
@@ -60,6 +64,7 @@ async function exportToFile(
     const { size } = file;
     const done = isResumed ? "added to" : "in";
     terminal.result({ file: path, keys, bytes: size }, () => `${keysOf(keys)} ${done} ${path}`);
+    terminal.comment(lacking);
     terminal.next(["state", "import", path, "--dry-run", ...givenNode(invocation)]);
     return exitCodes.ok;
   } catch (error) {

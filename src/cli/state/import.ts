@@ -26,7 +26,7 @@ export const run: RunVerb = async (invocation, terminal) => {
   const refusals = new Refusals();
   const reject = rejectsTo(options["rejects"]);
   const { written, same } = await copyIn({
-    ...{ path, terminal, cluster, query },
+    ...{ path, terminal, cluster, page: `import?${query.toString()}` },
     refused: (line, problem) => {
       refusals.add(line, problem);
       reject(line.text);

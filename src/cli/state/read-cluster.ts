@@ -1,9 +1,11 @@
 /**
  * Everything that a cluster holds, as lines: partition after partition, each from the node that leads it.
- * If that node dies, the next one goes on behind the last line.
+ * If that node dies, the next one goes on behind the last line. A cut is read from the nodes that hold it,
+ * and is lost with any of them.
  */
 import { LatticeError } from "latticework";
-import { Patience, type Cluster } from "./cluster.ts";
+import { Patience, type Cluster, type Source } from "./cluster.ts";
+import { CutLost, type Cut } from "./cut.ts";
 
 export interface Wanted {
   readonly form: "values" | "images";
@@ -12,6 +14,7 @@ export interface Wanted {
   /** Where to begin: behind this key (`function/key`, "" for none) of this partition. */
   readonly partition: number;
   readonly after: string;
+  readonly cut?: Cut;
 }
 
 export interface Piece {
@@ -31,7 +34,7 @@ interface Reader {
   readonly others: AsyncGenerator<Buffer>;
 }
 
-/** @throws LatticeError once a partition has been out of reach for a minute */
+/** @throws LatticeError once a partition has been out of reach for a minute; `CutLost` */
 export async function* readCluster(cluster: Cluster, wanted: Wanted): AsyncGenerator<Piece> {
   const { partitionCount } = cluster;
   const readers: Reader[] = [];
@@ -64,17 +67,17 @@ function begin(others: AsyncGenerator<Buffer>): Reader {
 async function* readPartition(
   cluster: Cluster,
   partition: number,
-  { form, functions, after: begin }: Wanted,
+  wanted: Wanted,
 ): AsyncGenerator<Buffer> {
   const patience = new Patience(cluster);
   let last: Buffer | undefined;
   for (;;) {
-    const after = last === undefined ? begin : nameIn(lastLineOf(last));
-    const query = new URLSearchParams({ form, after });
-    for (const name of functions) query.append("function", name);
+    const after = last === undefined ? wanted.after : nameIn(lastLineOf(last));
+    const query = queryOf({ ...wanted, after });
+    const holder = wanted.cut?.holders[partition];
     try {
-      const { operator, forwards } = cluster.sourceOf(partition);
-      if (forwards) query.set("forward", "");
+      const { operator, forwards } = sourceOf(cluster, partition, holder);
+      if (forwards) query.set("forward", holder ?? "");
       for await (const lines of wholeLines(
         operator.read(`export/${String(partition)}?${query.toString()}`),
       )) {
@@ -84,14 +87,36 @@ async function* readPartition(
       }
       return;
     } catch (error) {
-      if (query.has("forward") && isLeaderTooOld(error)) {
-        // The leader may have been unknown only for a moment.
-        await cluster.look();
-        if (!cluster.sourceOf(partition).forwards) continue;
-      }
+      if (holder !== undefined && isNotFound(error)) throw new CutLost(error);
+      if (query.get("forward") === "" && (await isLeaderBack(cluster, partition, error))) continue;
       await patience.after(error);
     }
   }
+}
+
+function queryOf({ form, functions, after, cut }: Wanted): URLSearchParams {
+  const query = new URLSearchParams({ form, after, ...(cut && { cut: cut.id }) });
+  for (const name of functions) query.append("function", name);
+  return query;
+}
+
+/** @throws LatticeError `not_found` if the holder of a cut is gone */
+function sourceOf(cluster: Cluster, partition: number, holder: string | undefined): Source {
+  if (holder === undefined) return cluster.sourceOf(partition);
+  const source = cluster.sourceAt(holder);
+  if (source !== undefined) return source;
+  throw new LatticeError("not_found", `${holder}, which held a part of it, is gone`);
+}
+
+function isNotFound(error: unknown): error is LatticeError {
+  return error instanceof LatticeError && error.code === "not_found";
+}
+
+/** A leader that is too old to export through another node may have been unknown only for a moment. */
+async function isLeaderBack(cluster: Cluster, partition: number, error: unknown): Promise<boolean> {
+  if (!isLeaderTooOld(error)) return false;
+  await cluster.look();
+  return !cluster.sourceOf(partition).forwards;
 }
 
 function isLeaderTooOld(error: unknown): boolean {

@@ -7,11 +7,12 @@ import { givenNode } from "../given-node.ts";
 import { pasteable } from "../pasteable.ts";
 import { UsageError } from "../usage-error.ts";
 import type { RunVerb } from "../verb.ts";
-import { openBackup } from "./backup-file.ts";
+import { cutFormat, openBackup } from "./backup-file.ts";
 import { Cluster } from "./cluster.ts";
 import { copyIn } from "./copy-in.ts";
 import { keysOf } from "./copy-out.ts";
 import { Refusals } from "./refusals.ts";
+import { restoreCut, type Restoring } from "./restore-cut.ts";
 
 export const run: RunVerb = async (invocation, terminal) => {
   const [from = "-"] = invocation.words;
@@ -28,28 +29,38 @@ export const run: RunVerb = async (invocation, terminal) => {
   try {
     const { file, manifest } = backup;
     const refusals = new Refusals();
-    const { written, same } = await copyIn({
-      ...{ cluster, terminal, path: file, bytes: manifest.bytes },
-      query: new URLSearchParams(),
-      refused: (line, problem) => {
-        refusals.add(line, problem);
-      },
-    });
+    const importing = ["state", "import", file, ...givenNode(invocation)];
+    const restoring = { backup, cluster, terminal, refusals, importing };
+    const isCut = manifest.format === cutFormat;
+    const written = await (isCut ? restoreCut(restoring) : restoreKeys(restoring));
     const { laterCount, failedCount, causes } = refusals;
+    // What a failure has left reserved is not there yet.
+    const isHalfDone = isCut && failedCount > 0;
+    const same = isHalfDone ? 0 : manifest.keys - written - laterCount - failedCount;
     terminal.result(
       { written, same, later: laterCount, failed: failedCount, problems: causes },
       () => {
         const rest = same === 0 ? "" : `; ${keysOf(same)} already present`;
-        return `${keysOf(written)} restored as of ${manifest.endedAt}${rest}`;
+        return `${keysOf(written)} restored as of ${manifest.at ?? manifest.endedAt}${rest}`;
       },
     );
-    refusals.tell(
-      terminal,
-      pasteable(["state", "import", file, "--replace", ...givenNode(invocation)]),
-    );
-    terminal.next(["status", ...givenNode(invocation)]);
+    refusals.tell(terminal, pasteable([...importing, "--replace"]));
+    if (isHalfDone) terminal.comment("The restore is not finished: fix the cause, then resume it.");
+    const next = isHalfDone ? ["state", "restore", from, "--resume"] : ["status"];
+    terminal.next([...next, ...givenNode(invocation)]);
     return laterCount + failedCount === 0 ? exitCodes.ok : exitCodes.failed;
   } finally {
     await backup.close();
   }
 };
+
+/** A backup of format 1 is imported. @returns how many keys it wrote */
+async function restoreKeys({ backup, cluster, terminal, refusals }: Restoring): Promise<number> {
+  const { written } = await copyIn({
+    ...{ cluster, terminal, path: backup.file, bytes: backup.manifest.bytes, page: "import" },
+    refused: (line, problem) => {
+      refusals.add(line, problem);
+    },
+  });
+  return written;
+}

@@ -5,7 +5,7 @@
 import { LatticeError } from "latticework";
 import { Patience, type Cluster } from "./cluster.ts";
 
-/** The answer of `/admin/import`. */
+/** The answer of `/admin/import` and `/admin/restore`. */
 export interface Answer {
   readonly time: string;
   readonly written: number;
@@ -26,8 +26,8 @@ export interface Line {
 
 export interface LineWriterOptions {
   readonly cluster: Cluster;
-  /** Parameters of `/admin/import`. */
-  readonly query: URLSearchParams;
+  /** What comes after `/admin/`, with its parameters. */
+  readonly page: string;
   /** Is told of each line that was not written; without a problem its key has been changed later. */
   readonly refused: (line: Line, problem: Problem | undefined) => void;
 }
@@ -70,13 +70,13 @@ export class LineWriter {
   }
 
   async #send(lines: readonly Line[]): Promise<void> {
-    const { cluster, query, refused } = this.#options;
+    const { cluster, page, refused } = this.#options;
     const patience = new Patience(cluster);
     for (let left = lines; left.length > 0;) {
       let answer: Answer;
       try {
         const body = left.map(({ text }) => text).join("\n");
-        answer = await cluster.next().send<Answer>(`import?${query.toString()}`, body);
+        answer = await cluster.next().send<Answer>(page, body);
       } catch (error) {
         await patience.after(error);
         continue;

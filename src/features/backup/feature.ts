@@ -1,11 +1,50 @@
 /** Exports, imports, backups and restores. */
-import type { Feature } from "../../runtime/feature.ts";
+import type { Feature, Runtime } from "../../runtime/feature.ts";
+import type { Admission, Hooks } from "../../runtime/hooks.ts";
+import { turnError } from "../../runtime/turns/turn-failures.ts";
+import type { Turn } from "../../runtime/turns/turn.ts";
 import { timersFeature } from "../timers/feature.ts";
 import { adoptionOperation, adoptOperation } from "./adopt-operation.ts";
+import { isReserved } from "./cut-entry.ts";
+import { cutOperation, HeldCuts, type CutRequest } from "./held-cuts.ts";
+import { restorationOperation, restoreOperation } from "./restore-key.ts";
+import { endCut, keepCut, takeCut, type Cut } from "./take-cut.ts";
 
-export const backupFeature: Feature = (runtime) => {
+export interface Backups extends Hooks {
+  readonly cuts: HeldCuts;
+  /** See `take-cut.ts`. */
+  takeCut(): Promise<Cut>;
+  keepCut(id: string): void;
+  endCut(id: string): void;
+}
+
+export const backupFeature: Feature<Backups> = (runtime) => {
   const timers = runtime.use(timersFeature).driver;
+  const cuts = new HeldCuts(runtime);
   return {
-    operations: { [adoptOperation]: adoptionOperation(runtime, (name) => timers.hold(name)) },
+    cuts,
+    takeCut: () => takeCut(runtime),
+    keepCut: (id) => keepCut(runtime, id),
+    endCut: (id) => endCut(runtime, id),
+    operations: {
+      [adoptOperation]: adoptionOperation(runtime, (name) => timers.hold(name)),
+      [restoreOperation]: restorationOperation(runtime),
+      [cutOperation]: { runsOn: "node", respond: ({ input }) => cuts.answer(input as CutRequest) },
+    },
+    admit: (turn, entity) => (isReserved(entity) ? admitToReserved(turn, runtime) : undefined),
   };
 };
+
+/** A placeholder takes only what replaces it, which needs memory as a new key does. */
+function admitToReserved(turn: Turn, { memory }: Runtime): Admission | undefined {
+  const { name } = turn.operation;
+  if (name !== restoreOperation && name !== adoptOperation) {
+    const way = "if the restore was interrupted, finish it with latticework state restore --resume";
+    const error = turnError(turn, "unavailable", `it is still being restored; ${way}`);
+    return { type: "refused", error };
+  }
+  const full = memory.fullOwner(turn.request.address.partition, false);
+  if (full === undefined) return undefined;
+  const message = `${full} has no memory left for it: add a node, or give the nodes more memory`;
+  return { type: "refused", error: turnError(turn, "overloaded", message) };
+}

@@ -1,7 +1,8 @@
 /**
- * Reads a partition off the node that leads it, while calls go on: each key as it is when its turn
- * comes, in the order of the names, so that a reader who was interrupted can go on at any node behind the
- * last key that it has. What was answered before this began is in it.
+ * Reads a partition while calls go on, in the order of the names, so that a reader who was interrupted
+ * can go on behind the last key that it has. With a cut, each key is as it was at that instant. Without
+ * one it is as it is when its turn comes, at whichever node leads the partition, and what was answered
+ * before this began is in it.
  */
 import { decodeValue } from "../../codec/value-bytes.ts";
 import { LatticeError } from "../../model/error.ts";
@@ -14,6 +15,8 @@ import type { EntityTimer } from "../../state/envelope/timers.ts";
 import { loadedYjs, loadYjs } from "../../state/yjs.ts";
 import type { Registry } from "../../runtime/registry/registry.ts";
 import type { Runtime } from "../../runtime/feature.ts";
+import { cutEntryOf } from "./cut-entry.ts";
+import type { HeldCuts } from "./held-cuts.ts";
 import type { AnyEntry, ImageEntry, StateEntry, StateTimer } from "./state-entry.ts";
 
 export interface ReadOptions {
@@ -23,12 +26,15 @@ export interface ReadOptions {
   readonly after: EntityName;
   /** What people read, or what backups keep. */
   readonly form: "values" | "images";
+  /** The id of a cut of which this node holds the partition; its keys come as images. */
+  readonly cut?: string | undefined;
 }
 
 /** The parts of a node that this needs. */
 export interface Reading {
   readonly platform: Pick<Platform, "clock" | "timers">;
   readonly partitions: Runtime["partitions"];
+  readonly cuts: Pick<HeldCuts, "partOf" | "release">;
   readonly registry: Registry;
   /** The cluster's time, in milliseconds since the epoch. */
   readonly now: () => number;
@@ -41,24 +47,26 @@ const commitPollMs = 5;
 /** A partition that commits nothing for so long has no majority. */
 const commitPatienceMs = 10_000;
 
-/** @throws LatticeError `not_owner` if this node does not lead the partition, or no longer */
+/**
+ * @throws LatticeError `not_owner` if this node does not lead the partition, or no longer; with a cut,
+ *   as `HeldCuts.partOf` does
+ */
 export async function* readPartition(
   reading: Reading,
   partition: PartitionId,
-  { functions, after, form }: ReadOptions,
+  { functions, after, form, cut }: ReadOptions,
 ): AsyncGenerator<readonly AnyEntry[]> {
-  const { platform } = reading;
-  await committed(reading, partition);
+  const source =
+    cut === undefined ? await present(reading, partition, form) : frozen(reading, partition, cut);
   const isWanted = (name: EntityName): boolean =>
     name > after && (functions?.includes(splitEntityName(name).functionName) ?? true);
-  const names = [...leader(reading, partition).entityNames()].filter(isWanted).sort();
   let slice: AnyEntry[] = [];
   let bytes = 0;
-  for (const name of names) {
-    const entity = leader(reading, partition).glance(name);
-    if (entity === undefined || holdsNothing(entity)) continue;
-    if (form === "values" && entity.documentsIfAny !== undefined) await withYjs();
-    const entry = form === "images" ? imageOf(entity) : entryOf(entity, reading);
+  for (const name of [...source.names].filter(isWanted).sort()) {
+    const entity = source.glance(name);
+    if (entity === undefined) continue;
+    if (source.needsYjs && entity.documentsIfAny !== undefined) await withYjs();
+    const entry = source.entryOf(entity);
     if (entry !== undefined) slice.push(entry);
     bytes += entity.byteSize;
     if (slice.length < sliceCount && bytes < sliceBytes) continue;
@@ -66,10 +74,46 @@ export async function* readPartition(
     slice = [];
     bytes = 0;
     await new Promise<void>((resolve) => {
-      platform.timers.afterPoll(resolve);
+      reading.platform.timers.afterPoll(resolve);
     });
   }
   yield slice;
+  if (cut !== undefined) reading.cuts.release(cut, partition);
+}
+
+interface Source {
+  readonly names: Iterable<EntityName>;
+  readonly needsYjs: boolean;
+  readonly glance: (name: EntityName) => Entity | undefined;
+  readonly entryOf: (entity: Entity) => AnyEntry | undefined;
+}
+
+async function present(
+  reading: Reading,
+  partition: PartitionId,
+  form: ReadOptions["form"],
+): Promise<Source> {
+  await committed(reading, partition);
+  return {
+    names: leader(reading, partition).entityNames(),
+    needsYjs: form === "values",
+    glance: (name) => leader(reading, partition).glance(name),
+    entryOf: (entity) => {
+      if (holdsNothing(entity)) return undefined;
+      return form === "images" ? imageOf(entity) : entryOf(entity, reading);
+    },
+  };
+}
+
+function frozen({ cuts }: Reading, partition: PartitionId, cut: string): Source {
+  const { copy, watermark } = cuts.partOf(cut, partition);
+  return {
+    names: copy.names(),
+    needsYjs: false,
+    // Looked up each time: once it is released, it shows the present.
+    glance: (name) => cuts.partOf(cut, partition).copy.glance(name),
+    entryOf: (entity) => cutEntryOf(entity, watermark),
+  };
 }
 
 /** A node that does not know a function has not needed it for its texts. */

@@ -39,8 +39,14 @@ export interface ImageEntry {
   readonly function: string;
   readonly key: string;
   readonly image: Uint8Array;
-  /** Calls that it has still to send; they are not restored. */
+  /** How many calls it has still to send. */
   readonly pendingSends?: number;
+  /** The callers under whose names it sends them. Since backup format 2, like what follows. */
+  readonly sends?: readonly string[];
+  /** The callers of the sends that it remembers. */
+  readonly receipts?: readonly string[];
+  /** It may call other keys without being called, so it is restored last. */
+  readonly active?: true;
 }
 
 export type AnyEntry = StateEntry | ImageEntry;

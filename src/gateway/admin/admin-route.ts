@@ -17,6 +17,7 @@
  *   POST /admin/upgrade/finish        raises the format of the cluster
  *   GET  /admin/export/17             the keys of a partition (`transfer-route.ts`)
  *   POST /admin/import                writes keys
+ *   POST /admin/cut, restore          consistent backups (`backup-route.ts`)
  */
 import { LatticeError } from "../../model/error.ts";
 import { isGranted } from "../../model/principal.ts";
@@ -38,6 +39,7 @@ import { ringOf } from "../views/ring.ts";
 import { survey } from "../views/survey.ts";
 import { timelineOf } from "../views/timeline.ts";
 import { topOf } from "../views/top.ts";
+import { answerCut, restoreLines } from "./backup-route.ts";
 import { eventLines } from "./event-lines.ts";
 import { exportPartition, importLines } from "./transfer-route.ts";
 
@@ -97,6 +99,8 @@ const orders: Readonly<Record<string, Page>> = {
     return json({ discarded: id });
   },
   import: async (node, request) => json(await importLines(node, request)),
+  cut: async (node, request, [id = ""]) => json(await answerCut(node, request, id)),
+  restore: async (node, request) => json(await restoreLines(node, request)),
 };
 
 /** @throws LatticeError as the node does, and `not_found` for other paths */

@@ -35,6 +35,7 @@ const openMax = 256;
 
 /**
  * Pieces of text that need not end with a line.
+ * @param holder the node to ask; "" for the one that leads the partition
  * @throws LatticeError `failed_precondition` if the leader is too old for this; others where
  *   trying again helps
  */
@@ -42,8 +43,9 @@ export async function* forwardedLines(
   { parts }: LatticeNode,
   partition: PartitionId,
   options: ReadOptions,
+  holder: NodeId,
 ): AsyncGenerator<string, void> {
-  const leader = parts.routes.primaryOf(partition);
+  const leader = holder === "" ? parts.routes.primaryOf(partition) : holder;
   if (leader === "") {
     throw new LatticeError("unavailable", `partition ${String(partition)} has no leader`);
   }

@@ -5,13 +5,16 @@
  *          ?function=cart             only of this function; may be given again
  *          &after=cart/alice          only those behind this one, in the order of their names
  *          &form=images               as backups have them
+ *          &cut=ID                    as they were at this cut (`backup-route.ts`), from its holder
  *          &forward                   at any node: it asks the one that leads the partition
+ *          &forward=NODE              or this one
  *   POST /admin/import                writes the keys in the body, at any node
  *          ?replace-before=TIME       also over later changes, if they were made before this time
  *          &dry-run                   only says what would become of them
  *          &no-timers                 leaves out timers and expiry
  *          &delete                    deletes these keys instead, if no node defines their function
  */
+import type { ReadOptions } from "../../features/backup/read-partition.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { PartitionId } from "../../model/ids.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
@@ -59,12 +62,18 @@ export async function exportPartition(
   demand(request, "operate");
   const options = new URLSearchParams(request.query);
   const functions = options.getAll("function");
-  const read = options.has("forward") ? forwardedLines : partitionLines;
-  const texts = read(node, partitionOf(node, partition), {
+  const wanted: ReadOptions = {
     functions: functions.length === 0 ? undefined : functions,
     after: options.get("after") ?? "",
     form: options.get("form") === "images" ? "images" : "values",
-  });
+    cut: options.get("cut") ?? undefined,
+  };
+  const forward = options.get("forward");
+  const number = partitionOf(node, partition);
+  const texts =
+    forward === null
+      ? partitionLines(node, number, wanted)
+      : forwardedLines(node, number, wanted, forward);
   // Whoever does not lead it says so before there is an answer.
   const first = await texts.next();
   return {
@@ -89,19 +98,28 @@ async function* joined(
   yield* others;
 }
 
-export async function importLines(
-  node: LatticeNode,
-  { http, query }: AdmittedRequest,
-): Promise<WrittenLines> {
-  const options = new URLSearchParams(query);
+export function importLines(node: LatticeNode, request: AdmittedRequest): Promise<WrittenLines> {
+  const options = new URLSearchParams(request.query);
   const how = {
     replaceBefore: timeOf(options.get("replace-before")),
     isDryRun: options.has("dry-run"),
     leavesTimers: options.has("no-timers"),
     isOneOfMany: true,
   };
-  const apply = (text: string): Promise<Adoption> =>
-    options.has("delete") ? deleteKey(node, text, how) : node.writeState(entryOf(text), how);
+  return writeLines(node, request, (text) =>
+    options.has("delete") ? deleteKey(node, text, how) : node.writeState(entryOf(text), how),
+  );
+}
+
+/** Writes one line; `undefined` is not counted. */
+type Apply = (text: string) => Promise<Adoption | undefined>;
+
+/** Applies each line of a request's body. */
+export async function writeLines(
+  node: LatticeNode,
+  { http }: AdmittedRequest,
+  apply: Apply,
+): Promise<WrittenLines> {
   const { clusterClock, foundation } = node.parts;
   const { clock, timers } = foundation.platform;
   const time = isoTime(clusterClock.read(clock.now()));
@@ -127,7 +145,7 @@ export async function importLines(
 async function write(
   text: string,
   line: number,
-  apply: (text: string) => Promise<Adoption>,
+  apply: Apply,
 ): Promise<Adoption | FailedLine | undefined> {
   if (text.trim() === "") return undefined;
   try {

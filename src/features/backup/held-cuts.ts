@@ -1,0 +1,225 @@
+/**
+ * This node's part of each cut (`take-cut.ts`): frozen copies of the partitions that it led at that
+ * instant. A cut that becomes a burden is dropped, which fails its backup and nothing else.
+ */
+import { LatticeError } from "../../model/error.ts";
+import type { NodeId, PartitionId } from "../../model/ids.ts";
+import type { Replica } from "../../replication/replica.ts";
+import type { Runtime } from "../../runtime/feature.ts";
+import type { Entity } from "../../state/entity.ts";
+
+export const cutOperation = "(cut)";
+
+export type CutRequest =
+  | { readonly step: "survey" }
+  /** Turns go on after `pauseMs` at the latest. */
+  | { readonly step: "freeze"; readonly id: string; readonly pauseMs: number }
+  | { readonly step: "confirm" | "keep" | "end"; readonly id: string };
+
+/** The answer to each: the partitions that a node leads, has frozen, or has confirmed. */
+export interface Led {
+  readonly node: NodeId;
+  readonly partitions: readonly PartitionId[];
+  /** It holds changes that no primary has yet. */
+  readonly hasFork: boolean;
+}
+
+/** One partition of a cut. */
+export interface FrozenPartition {
+  readonly copy: ReturnType<Replica<Entity>["freeze"]>;
+  /** Records of calls that ended before it counted no more. */
+  readonly watermark: number;
+}
+
+/** A cut that nobody has asked to keep for so long has lost its reader. */
+const idleMsMax = 60_000;
+const lookMs = 1_000;
+const cutsMax = 8;
+/** Of the heap's size: what all cuts may set aside, and the same while memory is tight. */
+const heapShareMax = 0.25;
+const tightHeapShareMax = 0.02;
+
+interface Part extends FrozenPartition {
+  readonly replica: Replica<Entity>;
+  readonly leadership: object | undefined;
+  bytes: number;
+}
+
+interface HeldCut {
+  readonly parts: Map<PartitionId, Part>;
+  /** Lets turns go on; `undefined` once they do. */
+  resume: (() => void) | undefined;
+  keptAt: number;
+  /** Why its parts were dropped. */
+  problem: LatticeError | undefined;
+}
+
+export class HeldCuts {
+  readonly #runtime: Runtime;
+  /** The oldest first. */
+  readonly #cuts = new Map<string, HeldCut>();
+  #bytes = 0;
+  #isLooking = false;
+
+  constructor(runtime: Runtime) {
+    this.#runtime = runtime;
+  }
+
+  /** Estimated bytes that are set aside for all cuts. */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  /** @throws LatticeError `unavailable` or `overloaded` if this attempt at a cut has failed */
+  async answer(request: CutRequest): Promise<Led> {
+    switch (request.step) {
+      case "survey":
+        return this.#answerWith(this.#led().map(([partition]) => partition));
+      case "freeze":
+        return this.#answerWith(this.#freeze(request.id, request.pauseMs));
+      case "confirm":
+        // A fork that has begun since the instant is no part of it.
+        return { ...this.#answerWith(await this.#confirm(request.id)), hasFork: false };
+      case "keep": {
+        const cut = this.#cuts.get(request.id);
+        if (cut !== undefined) cut.keptAt = this.#runtime.platform.clock.now();
+        return this.#answerWith([]);
+      }
+      case "end":
+        this.#end(request.id);
+        return this.#answerWith([]);
+    }
+  }
+
+  /** @throws LatticeError `not_found` if it is not held here, `too_large` if it was given up */
+  partOf(id: string, partition: PartitionId): FrozenPartition {
+    const cut = this.#cuts.get(id);
+    const part = cut?.parts.get(partition);
+    if (part !== undefined) return part;
+    const lost = `${this.#runtime.self} no longer holds partition ${String(partition)} of this backup`;
+    throw cut?.problem ?? new LatticeError("not_found", lost);
+  }
+
+  /** It has been read to its end. */
+  release(id: string, partition: PartitionId): void {
+    const cut = this.#cuts.get(id);
+    if (cut !== undefined) this.#release(cut, partition);
+  }
+
+  #answerWith(partitions: readonly PartitionId[]): Led {
+    const held = [...this.#runtime.partitions.held()];
+    const hasFork = held.some(([, { forkCommits }]) => forkCommits > 0);
+    return { node: this.#runtime.self, partitions, hasFork };
+  }
+
+  #led(): readonly (readonly [PartitionId, Replica<Entity>])[] {
+    const held = [...this.#runtime.partitions.held()];
+    return held.filter(([, replica]) => replica.showsAll && !replica.isHandingOver);
+  }
+
+  #freeze(id: string, pauseMs: number): readonly PartitionId[] {
+    const { self, platform, scheduler, turns } = this.#runtime;
+    if (this.#cuts.size >= cutsMax) {
+      const message = `${self} takes part in ${String(cutsMax)} backups already: wait until one has ended`;
+      throw new LatticeError("overloaded", message);
+    }
+    const keptAt = platform.clock.now();
+    const cut: HeldCut = { parts: new Map(), resume: turns.pause(), keptAt, problem: undefined };
+    this.#cuts.set(id, cut);
+    scheduler.after(pauseMs, () => {
+      if (cut.resume !== undefined) this.#end(id);
+    });
+    for (const [partition, replica] of this.#led())
+      cut.parts.set(partition, this.#partFrom(replica));
+    this.#lookSoon();
+    return [...cut.parts.keys()];
+  }
+
+  #partFrom(replica: Replica<Entity>): Part {
+    const { leadership, forgottenBefore: watermark } = replica;
+    const part = { replica, leadership, watermark, bytes: 0 };
+    const copy = replica.freeze((bytes) => {
+      part.bytes += bytes;
+      this.#bytes += bytes;
+    });
+    return Object.assign(part, { copy });
+  }
+
+  /** @returns the partitions that were as they are frozen, and led here, at the instant of the cut */
+  async #confirm(id: string): Promise<readonly PartitionId[]> {
+    const cut = this.#cuts.get(id);
+    if (cut?.resume === undefined) {
+      const message = `the nodes did not answer each other in time, and ${this.#runtime.self} went on`;
+      throw new LatticeError("unavailable", message);
+    }
+    const unchanged = [...cut.parts].filter(([, { copy }]) => copy.isCurrent);
+    const confirming = unchanged.map(([partition, part]) => this.#confirmTerm(partition, part));
+    resume(cut);
+    const confirmed = await Promise.all(confirming);
+    return unchanged.filter((_, at) => confirmed[at]).map(([partition]) => partition);
+  }
+
+  /** As for a linearizable read: all that is frozen is committed, and no later term had begun. */
+  #confirmTerm(partition: PartitionId, { replica, leadership }: Part): Promise<boolean> {
+    if (replica.leadership !== leadership) return Promise.resolve(false);
+    return new Promise((resolve) => {
+      // Any number of copies up to a majority counts as a majority.
+      this.#runtime.partitions.confirmTerm(partition, 2, {
+        released: ({ type }) => resolve(type === "ok"),
+      });
+    });
+  }
+
+  #lookSoon(): void {
+    if (this.#isLooking) return;
+    this.#isLooking = true;
+    this.#runtime.scheduler.after(lookMs, () => {
+      this.#isLooking = false;
+      const now = this.#runtime.platform.clock.now();
+      for (const [id, cut] of this.#cuts) {
+        if (now > cut.keptAt + idleMsMax) this.#end(id);
+        else if (cut.parts.size > 0 && this.#isTooMuch()) this.#giveUp(cut);
+      }
+      if (this.#cuts.size > 0) this.#lookSoon();
+    });
+  }
+
+  #isTooMuch(): boolean {
+    const { platform, memory } = this.#runtime;
+    const shareMax = memory.level === "ample" ? heapShareMax : tightHeapShareMax;
+    return this.#bytes > shareMax * platform.heapBytesMax;
+  }
+
+  /** Rather the backup than the calls, which a full node would refuse. */
+  #giveUp(cut: HeldCut): void {
+    const { self, platform } = this.#runtime;
+    const message =
+      `${self} has no memory left for the keys that change while the backup is read: write it to a ` +
+      "faster place, take it when fewer keys change, or give the nodes more memory";
+    platform.logger.warn("a backup was given up: it takes too much memory", { bytes: this.#bytes });
+    cut.problem = new LatticeError("too_large", message);
+    for (const partition of cut.parts.keys()) this.#release(cut, partition);
+  }
+
+  #end(id: string): void {
+    const cut = this.#cuts.get(id);
+    if (cut === undefined) return;
+    this.#cuts.delete(id);
+    for (const partition of cut.parts.keys()) this.#release(cut, partition);
+    resume(cut);
+  }
+
+  #release({ parts }: HeldCut, partition: PartitionId): void {
+    const part = parts.get(partition);
+    if (part === undefined) return;
+    parts.delete(partition);
+    part.copy.release();
+    this.#bytes -= part.bytes;
+  }
+}
+
+function resume(cut: HeldCut): void {
+  const goOn = cut.resume;
+  cut.resume = undefined;
+  goOn?.();
+}

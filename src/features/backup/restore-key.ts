@@ -1,0 +1,150 @@
+/**
+ * Restores one key of a cut, with its envelope, at its primary. A restore passes over the backup twice, so
+ * that no call reaches a key before that key is whole (`README.md`). Every step can be repeated.
+ */
+import { LatticeError } from "../../model/error.ts";
+import { entityName } from "../../model/ids.ts";
+import { checkFunctionName, checkKey } from "../../model/names.ts";
+import type { Value } from "../../model/value.ts";
+import type { NodeCaller } from "../../runtime/calls/node-caller.ts";
+import type { Runtime } from "../../runtime/feature.ts";
+import { draftOperation, type TurnOperation } from "../../runtime/operations.ts";
+import type { Turn } from "../../runtime/turns/turn.ts";
+import { reservedField } from "../../state/crdt/field-tag.ts";
+import type { Draft } from "../../state/draft.ts";
+import { stateShape, type StateShape } from "../../state/drafts/state-shape.ts";
+import { Entity } from "../../state/entity.ts";
+import type { EndedCall } from "../../state/envelope/call-record.ts";
+import { okOutcome } from "../../state/envelope/outcome.ts";
+import { wholeEnvelopeOf, wholeStateOf, type Adoption } from "../../state/whole-state.ts";
+import { isActive, isReserved, isSend } from "./cut-entry.ts";
+import type { ImageEntry } from "./state-entry.ts";
+
+export const restoreOperation = "(restore)";
+
+/**
+ * - `reserve`, the first pass: writes a key, or only reserves it if it is active.
+ * - `begin`: fills the first active key, and notes on it that the first pass is complete.
+ * - `fill`, the second pass: writes a key that is reserved.
+ * - `ask`: changes nothing, and answers `same` if the key has the note of `begin`.
+ */
+export const restoreSteps = ["reserve", "begin", "fill", "ask"] as const;
+
+export interface RestoreOptions {
+  readonly step: (typeof restoreSteps)[number];
+  /** Tells this backup from all others. */
+  readonly backup: string;
+}
+
+export type Restoration = Adoption | "reserved";
+
+/** What the operation is given. */
+interface RestoreInput extends RestoreOptions {
+  readonly image: Uint8Array;
+  /** Records of other sends are left out: those will not come again. */
+  readonly receipts: readonly string[];
+}
+
+/** How long an interrupted restore can be resumed: until then its records are kept. */
+const resumableMs = 30 * 24 * 3_600_000;
+
+/**
+ * @throws LatticeError `invalid_argument`, `incompatible` or `too_large` for what cannot be written;
+ *   others where trying again helps
+ */
+export async function restoreKey(
+  caller: Pick<NodeCaller, "change">,
+  { function: functionName, key, image, receipts = [] }: ImageEntry,
+  options: RestoreOptions,
+): Promise<Restoration> {
+  checkFunctionName(functionName);
+  checkKey(key);
+  const given: unknown = receipts;
+  if (!Array.isArray(given)) throw new LatticeError("invalid_argument", "receipts must be a list");
+  const input = { ...options, image, receipts } satisfies RestoreInput as unknown as Value;
+  const name = entityName(functionName, key);
+  return (await caller.change(name, restoreOperation, input, {
+    isProtected: false,
+  })) as Restoration;
+}
+
+/** The other end of `restoreKey`. */
+export function restorationOperation({ registry, values, clusterNow }: Runtime): TurnOperation {
+  const restore = (draft: Draft, { request, operation }: Turn): Restoration => {
+    // Only nodes send these.
+    const input = values.decode(request.input) as Value & RestoreInput;
+    const { fields } = stateShape(operation.function.shape);
+    const { step, backup, image, receipts } = input;
+    return restoreInto(draft, { step, backup, image, receipts, fields, now: clusterNow() });
+  };
+  return draftOperation(registry, restore, { mayCreate: true });
+}
+
+/** What the primary knows besides. */
+interface Restoring extends RestoreInput {
+  /** Of the function's definition, if it has one. */
+  readonly fields: StateShape["fields"];
+  /** The cluster's time, in milliseconds since the epoch. */
+  readonly now: number;
+}
+
+/** @throws LatticeError `unavailable` in a fork, `incompatible` for a damaged image */
+function restoreInto(draft: Draft, restoring: Restoring): Restoration {
+  const { entity, isFork } = draft;
+  if (isFork) {
+    throw new LatticeError("unavailable", `${entity.name} has no majority of its owners`);
+  }
+  const saved = Entity.decode(entity.name, restoring.image);
+  switch (restoring.step) {
+    case "reserve":
+      return isActive(saved) ? reserve(draft, saved) : write(draft, saved, restoring);
+    case "begin":
+    case "fill":
+      return isReserved(entity) ? write(draft, saved, restoring) : "same";
+    case "ask": {
+      const note = noteOf(restoring);
+      return entity.dedupe.lookup(note.caller, note, note).type === "new" ? "reserved" : "same";
+    }
+  }
+}
+
+const always = { before: 0, isDryRun: false } as const;
+
+/** It is just older than the key, which can therefore be written over it. */
+function reserve(draft: Draft, { hybridTime }: Entity): Restoration {
+  const placeholder = { fields: { [reservedField]: 1 }, changedAt: hybridTime - 1 };
+  return draft.adopt(placeholder, always) === "later" ? "later" : "reserved";
+}
+
+function write(draft: Draft, saved: Entity, restoring: Restoring): Adoption {
+  const { entity } = draft;
+  if (saved.stateBytes > 0 || isReserved(entity)) {
+    const state = { ...wholeStateOf(saved, restoring.fields), isAlive: !saved.dead };
+    const adoption = draft.adopt(state, always);
+    if (adoption !== "written") return adoption;
+  } else if (entity.hybridTime > 0) return entity.stateBytes > 0 ? "later" : "same";
+  else if (saved.dead) draft.delete();
+  const envelope = wholeEnvelopeOf(saved);
+  const records = envelope.records.flatMap((record) => keptOf(record, restoring));
+  if (restoring.step === "begin") records.push(noteOf(restoring));
+  draft.adoptEnvelope({ ...envelope, records });
+  return "written";
+}
+
+/** A send is delivered again however old the backup is, so its record begins a new life. */
+function keptOf(record: EndedCall, { receipts, now }: Restoring): EndedCall[] {
+  if (!isSend(record.caller)) return record.until >= now ? [record] : [];
+  return receipts.includes(record.caller) ? [{ ...record, until: untilOf(now) }] : [];
+}
+
+/** As a record it outlasts a delete of its key, and ends by itself. */
+function noteOf({ backup, now }: Restoring): EndedCall {
+  return {
+    ...{ caller: `${restoreOperation} ${backup}`, number: 1, path: "", received: 0, settled: 0 },
+    ...{ until: untilOf(now), digest: 0, outcome: okOutcome(new Uint8Array(0)) },
+  };
+}
+
+function untilOf(now: number): number {
+  return Math.ceil(now) + resumableMs;
+}

@@ -1,0 +1,55 @@
+/**
+ * Consistent backups (`features/backup/README.md`). The keys of a cut are read through `transfer-route.ts`.
+ *
+ *   POST /admin/cut                   takes a cut; answers with its id and who holds each partition
+ *   POST /admin/cut/ID                keeps it for another minute
+ *   POST /admin/cut/ID?end            frees it
+ *   POST /admin/restore?step=&backup= one step of a restore for the keys in the body, at any node
+ */
+import { restoreKey, restoreSteps } from "../../features/backup/restore-key.ts";
+import type { Cut } from "../../features/backup/take-cut.ts";
+import { LatticeError } from "../../model/error.ts";
+import type { LatticeNode } from "../../node/lattice-node.ts";
+import { isoTime } from "../../platform/iso-time.ts";
+import type { AdmittedRequest } from "../admission.ts";
+import { entryOf } from "./state-lines.ts";
+import { writeLines, type WrittenLines } from "./transfer-route.ts";
+
+type TakenCut = Omit<Cut, "at"> & { readonly at: string };
+
+const backupIdLengthMax = 64;
+
+/** @throws LatticeError as `takeCut` does; `failed_precondition` until an upgrade is finished */
+export async function answerCut(
+  node: LatticeNode,
+  { query }: AdmittedRequest,
+  id: string,
+): Promise<TakenCut | { readonly id: string }> {
+  node.parts.format.require("a consistent backup");
+  if (id !== "") {
+    if (new URLSearchParams(query).has("end")) node.backups.endCut(id);
+    else node.backups.keepCut(id);
+    return { id };
+  }
+  const cut = await node.backups.takeCut();
+  return { ...cut, at: isoTime(cut.at) };
+}
+
+/** @throws LatticeError `invalid_argument`; `failed_precondition` until an upgrade is finished */
+export function restoreLines(node: LatticeNode, request: AdmittedRequest): Promise<WrittenLines> {
+  const { caller, format } = node.parts;
+  const options = new URLSearchParams(request.query);
+  const step = restoreSteps.find((known) => known === options.get("step"));
+  const backup = options.get("backup") ?? "";
+  if (step === undefined || backup === "" || backup.length > backupIdLengthMax) {
+    const wanted = `step= one of ${restoreSteps.join(", ")}, and backup= the sha256 of its manifest`;
+    throw new LatticeError("invalid_argument", `add ${wanted}`);
+  }
+  format.require("restoring a consistent backup");
+  return writeLines(node, request, async (text) => {
+    const entry = entryOf(text);
+    if (!("image" in entry)) throw new LatticeError("invalid_argument", "it has no image");
+    const restoration = await restoreKey(caller, entry, { step, backup });
+    return restoration === "reserved" ? undefined : restoration;
+  });
+}
