@@ -71,6 +71,8 @@ export interface Scenario {
   readonly motionCallCount: number;
   /** Edits of documents, by their editors and by handlers. */
   readonly editCount: number;
+  /** Backups that are taken while payments are under way, and restored in the end. */
+  readonly backupCount: number;
   /** How often a client falls asleep with calls under way. */
   readonly napCount: number;
   /** Calls that ask each other, once everybody is well again. */
@@ -172,6 +174,7 @@ function drawScenario(seed: number): Scenario {
     leaseCallCount: drawLeaseCalls(seededRandom(seed, "lease calls")),
     motionCallCount: drawMotionCalls(seededRandom(seed, "motion calls")),
     editCount: drawEdits(seededRandom(seed, "edits")),
+    backupCount: drawBackups(seededRandom(seed, "backup count")),
     napCount: drawNaps(seededRandom(seed, "naps")),
     crossingAskCount: drawCrossingAsks(seededRandom(seed, "crossing ask calls")),
     durationMs: 48_000 + randomBelow(random, 12_000),
@@ -293,6 +296,10 @@ function drawMotionCalls(random: Random): number {
 
 function drawEdits(random: Random): number {
   return random() < 0.6 ? 0 : 20 + randomBelow(random, 40);
+}
+
+function drawBackups(random: Random): number {
+  return random() < 0.75 ? 0 : 2;
 }
 
 function drawEventWindow(random: Random): number | undefined {

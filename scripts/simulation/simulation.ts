@@ -14,6 +14,9 @@ import { askAcross } from "./workload/crossing-asks.ts";
 import { Faults } from "./faults/faults.ts";
 import { recordingLogger, type LoggedRecords } from "./judges/logged-records.ts";
 import { LostBatches } from "./faults/lost-batches.ts";
+import { Backups } from "./workload/backups.ts";
+import { bankFunctions } from "./workload/bank-functions.ts";
+import { judgeBackup } from "./judges/backup-judge.ts";
 import { Editors, editedFunctions } from "./workload/editors.ts";
 import { MotionCalls } from "./workload/motion-calls.ts";
 import { motionFunctions } from "./workload/motion-functions.ts";
@@ -83,12 +86,14 @@ class Simulation {
   #leases: LeaseCalls | undefined;
   #motion: MotionCalls | undefined;
   #editors: Editors | undefined;
+  readonly #backups: Backups;
 
   private constructor({ scenario, cluster, records, lost }: Setting, isReadable: boolean) {
     this.#scenario = scenario;
     this.#cluster = cluster;
     this.#records = records;
     this.#lost = lost;
+    this.#backups = new Backups(cluster, scenario);
     this.#transcript = new Transcript(() => cluster.time.now, isReadable);
     const storms = new StormWatch(() => cluster.time.now, this.#violations);
     cluster.network.listen((from, to, frame, connection) => {
@@ -106,6 +111,7 @@ class Simulation {
         ...simulatedFunctions(),
         ...(scenario.motionCallCount > 0 && motionFunctions),
         ...(scenario.editCount > 0 && editedFunctions),
+        ...(scenario.backupCount > 0 && bankFunctions),
       },
       seed,
       replicas,
@@ -160,6 +166,7 @@ class Simulation {
       sessions.start();
       this.#relays.start(clients);
       this.#leases.start(clients);
+      this.#backups.start(clients);
       this.#lost.begin();
       faults.start();
       observer.start();
@@ -246,15 +253,24 @@ class Simulation {
     ]);
     observer.judgeCommitted(
       (name) => this.#committed(name),
-      (name) => deleted.has(name) || MotionCalls.mayGo(name),
+      (name) => deleted.has(name) || MotionCalls.mayGo(name) || Backups.mayGo(name),
     );
     const history = this.#history(workload, faults);
     judge(history, final, this.#violations);
     if (motion !== undefined) judgeMotion(motion, history, this.#violations);
     this.#editors?.judge(history, this.#violations);
     await this.#judgeWatchers(workload, final);
+    await this.#judgeBackups(history);
     const found = this.#records.defects;
     this.#violations.check("B2", found.length === 0, () => found.join("; "));
+  }
+
+  async #judgeBackups({ lossy, hasDisks }: History): Promise<void> {
+    // The cluster itself may have lost money.
+    if (lossy.length > 0 && !hasDisks) return;
+    for (const lines of this.#backups.taken) {
+      await judgeBackup(lines, this.#scenario.seed, this.#violations);
+    }
   }
 
   async #judgeRest(healedAt: number): Promise<void> {

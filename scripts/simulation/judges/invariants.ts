@@ -43,6 +43,7 @@ export const invariants = {
   C26: "a client that has gone is missed once, and one that stays is not",
   C27: "editors end with the document that the cluster has",
   C28: "what editors and handlers wrote into a document is there once, unless it was refused",
+  C29: "a cluster that is restored from a backup has all the money, no more and no less",
   L1: "after the faults stop every call succeeds within 30 s",
   L2: "after the faults stop calls that ask each other are answered within 10 s",
   B1: "every queue stays within its bound",

@@ -1,0 +1,65 @@
+/** C29: restores a backup into a new cluster, days later and key by key, and counts the money. */
+import { isActive, RestorePlan } from "../../../src/cli/state/restore-plan.ts";
+import { restoreKey, type RestoreOptions } from "../../../src/features/backup/restore-key.ts";
+import type { ImageEntry } from "../../../src/features/backup/state-entry.ts";
+import { entryOf } from "../../../src/gateway/admin/state-lines.ts";
+import type { LatticeNode } from "../../../src/node/lattice-node.ts";
+import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
+import { timersWaiting, unrest } from "../../../src/testing/unrest.ts";
+import { accountKeys } from "../workload/backups.ts";
+import { bankFunctions } from "../workload/bank-functions.ts";
+import type { Violations } from "./invariants.ts";
+
+const laterMs = 3 * 24 * 3_600_000;
+/** So that the second pass finds the first one's records at a later watermark. */
+const betweenPassesMs = 20_000;
+const restLimitMs = 60_000;
+
+export async function judgeBackup(
+  lines: readonly string[],
+  seed: number,
+  violations: Violations,
+): Promise<void> {
+  const options = { functions: bankFunctions, seed, partitionCount: 2, verifyFrames: false };
+  const cluster = await SimulatedCluster.create(options);
+  const { time } = cluster;
+  await time.sleep(laterMs);
+  cluster.start("anew", { join: [] });
+  await time.sleep(100);
+  const nodes = cluster.running();
+  const node = nodes[0]!;
+  const plan = new RestorePlan();
+  for (const [at, line] of lines.entries()) plan.note(at + 1, line);
+  const pass = async (step: RestoreOptions["step"], some: readonly string[]): Promise<void> => {
+    for (const line of some) {
+      const entry = entryOf(plan.trimmed(line)) as ImageEntry;
+      await time.settled(restoreKey(node.parts.caller, entry, { step, backup: "simulated" }));
+      await time.sleep(20);
+    }
+  };
+  await pass("reserve", lines);
+  await time.sleep(betweenPassesMs);
+  await pass("fill", lines.filter(isActive));
+  const whyBusy = (): string | undefined => unrest(nodes) ?? timersWaiting(nodes);
+  for (const untilAt = time.now + restLimitMs; time.now < untilAt && whyBusy() !== undefined;) {
+    await time.sleep(250);
+  }
+  const sum = await time.settled(moneyIn(node));
+  violations.check("C29", sum === 0 && whyBusy() === undefined, () => {
+    return `a restored backup adds up to ${String(sum)}, not 0; ${whyBusy() ?? "it is at rest"}`;
+  });
+  cluster.crash("anew");
+}
+
+async function moneyIn(node: LatticeNode): Promise<number> {
+  let sum = 0;
+  for (const key of accountKeys) {
+    sum += await node.get<typeof bankFunctions.account>("account", key).balance();
+    sum += await node.get<typeof bankFunctions.safe>("safe", key).balance();
+    const name = `clerk/${key}`;
+    const replica = node.parts.partitions.replica(node.parts.partitions.partitionOf(name));
+    // Each is of 1.
+    sum += replica?.committedEntity(name)?.outbox.failed.length ?? 0;
+  }
+  return sum;
+}
