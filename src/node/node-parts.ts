@@ -263,6 +263,7 @@ export class NodeParts {
   /** Starts to look for other nodes. */
   start(): void {
     this.#isStarted = true;
+    this.hooks.tellNode({ type: "started" });
     const { disk, platform } = this.foundation;
     const { routes, bootstrap, peers, settings } = this;
     this.#recovery =
@@ -305,6 +306,7 @@ export class NodeParts {
   stop(): void {
     if (this.#isStopped) return;
     this.#isStopped = true;
+    this.hooks.tellNode({ type: "stopped" });
     this.bootstrap.stop();
     this.scheduler.close();
     this.turns.stop();

@@ -48,6 +48,8 @@ export interface Runtime extends TurnServices {
   readonly follow: HandleCallee["watch"];
   /** Asks a node. */
   readonly requests: Pick<NodeRequests, "peers" | "ask">;
+  /** A client that shows this to a linked node is admitted as a node (`ofNodes`). */
+  readonly ownToken: string;
   readonly operations: Pick<Operations, "isForClients" | "authorize">;
   readonly routes: Pick<Routes, "primaryOf" | "partitionCount">;
   readonly cluster: Pick<ClusterDriver, "members">;

@@ -3,6 +3,7 @@
  * features. Those of turns and commits run for every call, so their first line returns if they have
  * nothing to do.
  */
+import { assert } from "../model/assert.ts";
 import type { LatticeError } from "../model/error.ts";
 import type { NodeId, PartitionId } from "../model/ids.ts";
 import type { Entity } from "../state/entity.ts";
@@ -19,7 +20,16 @@ export interface Hooks extends Partial<Callbacks> {
   readonly context?: Readonly<Record<string, ContextMember>>;
   /** Internal operations, by name. */
   readonly operations?: Readonly<Record<string, InternalOperation>>;
+  /** Wraps the user's code of each turn, `beforeHandler` and `afterCommit` included. One feature at most. */
+  readonly aroundHandler?: AroundHandler;
 }
+
+/** Returns `run(turn, argument)`. The argument saves a closure per call. */
+export type AroundHandler = <A>(
+  turn: Turn,
+  run: (turn: Turn, argument: A) => unknown,
+  argument: A,
+) => unknown;
 
 interface Callbacks {
   /** Before a turn that has not run yet gets its draft. The first hook with an answer decides. */
@@ -30,6 +40,8 @@ interface Callbacks {
   readonly beforeCommit: (turn: Turn) => void;
   /** The turn has run, or was answered from its record; its answer may still wait for copies. */
   readonly afterTurn: (turn: Turn) => void;
+  /** The turn is over, however it ended. Its caller is told next. */
+  readonly onSettled: (turn: Turn, outcome: TurnOutcome) => void;
 
   /** What callers may see of an entity that this node serves has changed. */
   readonly onCommit: (partition: PartitionId, entity: Entity, cause: CommitCause) => void;
@@ -69,6 +81,9 @@ export type CommitCause =
   | "takeover";
 
 type NodeChange =
+  | { readonly type: "started" | "stopped" }
+  /** What is sent to that node now arrives before anything about partitions. */
+  | { readonly type: "linked"; readonly node: NodeId }
   /** It runs other definitions. */
   | { readonly type: "reloaded" }
   /** The cluster's clock has jumped. The scheduler has taken care of its jobs. */
@@ -79,7 +94,7 @@ type NodeChange =
   | { readonly type: "memory-ample" };
 
 const callbackNames: readonly (keyof Callbacks)[] = [
-  ...(["admit", "beforeHandler", "beforeCommit", "afterTurn"] as const),
+  ...(["admit", "beforeHandler", "beforeCommit", "afterTurn", "onSettled"] as const),
   ...(["onCommit", "onPartition", "onNode", "onMessage", "onConnection"] as const),
 ];
 
@@ -91,17 +106,21 @@ export class HookLists {
   readonly beforeHandler: Callbacks["beforeHandler"][] = [];
   readonly beforeCommit: Callbacks["beforeCommit"][] = [];
   readonly afterTurn: Callbacks["afterTurn"][] = [];
+  readonly onSettled: Callbacks["onSettled"][] = [];
   readonly onCommit: Callbacks["onCommit"][] = [];
   readonly onPartition: Callbacks["onPartition"][] = [];
   readonly onNode: Callbacks["onNode"][] = [];
   readonly onMessage: Callbacks["onMessage"][] = [];
   readonly onConnection: Callbacks["onConnection"][] = [];
+  aroundHandler: AroundHandler | undefined = undefined;
 
   add(hooks: Hooks): void {
     const { context = {}, operations = {} } = hooks;
     for (const [name, member] of Object.entries(context)) this.context.define(name, member);
     for (const [name, operation] of Object.entries(operations))
       this.operations.add(name, operation);
+    assert(!this.aroundHandler || !hooks.aroundHandler, "only one feature can wrap handlers");
+    this.aroundHandler ??= hooks.aroundHandler;
     for (const name of callbackNames) {
       if (hooks[name] !== undefined) (this[name] as unknown[]).push(hooks[name]);
     }

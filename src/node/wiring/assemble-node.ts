@@ -28,13 +28,14 @@ export function assembleNode(settings: NodeSettings, foundation: NodeFoundation)
 function runtimeOf(parts: NodeParts): Runtime {
   const { clusterNow, scheduler, addresses, turns, partitions, memory, caller, requests } = parts;
   const { routes, cluster, format, clients, events } = parts;
-  const { identity, compute, defects, watches } = parts.foundation;
+  const { identity, compute, defects, watches, access } = parts.foundation;
   return {
     ...parts.turnServices,
     ...{ clusterNow, scheduler, addresses, turns, partitions, memory, caller, requests },
     ...{ routes, cluster, format, clients, events, compute, defects },
     self: identity.id,
     boot: identity.boot,
+    ownToken: access.ownToken,
     follow: watches.watch,
     operations: parts.hooks.operations,
     buggify: parts.settings.buggify ?? {},

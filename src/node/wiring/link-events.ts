@@ -26,6 +26,7 @@ export function linkEvents(parts: NodeParts): LinkEvents {
       parts.links.send(peer.id, "data", { type: "credentials", token });
       parts.links.send(peer.id, "data", parts.ownFunctions());
       parts.links.send(peer.id, "data", parts.memory.message);
+      parts.hooks.tellNode({ type: "linked", node: peer.id });
       parts.partitions.linkUp(processId(peer.id, peer.boot));
       parts.calls.linksChanged();
     },

@@ -18,6 +18,7 @@ import type { Value } from "../../model/value.ts";
 import type { Logger } from "../../platform/platform.ts";
 import type { StateCommit } from "../../state/commit.ts";
 import { Draft } from "../../state/draft.ts";
+import type { Entity } from "../../state/entity.ts";
 import { callDigest, okOutcome } from "../../state/envelope/outcome.ts";
 import type { Outcome } from "../../state/envelope/outcome.ts";
 import type { HookLists, Prelude } from "../hooks.ts";
@@ -85,8 +86,7 @@ export class TurnRunner {
       turn.heldBy = open.heldBy ?? 0;
       noteStanding(turn, this.#services);
       turn.draft = draftOf(turn, open, hybridTime, admission === "empty");
-      for (const beforeHandler of this.#hooks.beforeHandler) beforeHandler(turn, open.entity);
-      const result = this.#run(turn);
+      const result = this.#wrapped(turn, this.#run, open.entity);
       // It may have caused its own cancellation.
       if (!isInPhase(turn, "running")) return undefined;
       if (isThenable(result)) return Promise.resolve(result);
@@ -187,7 +187,14 @@ export class TurnRunner {
     this.#releaseFailure(turn, new LatticeError(code, message, details), undefined);
   }
 
-  #run(turn: Turn): unknown {
+  #wrapped<A>(turn: Turn, run: (turn: Turn, argument: A) => unknown, argument: A): unknown {
+    const { aroundHandler } = this.#hooks;
+    if (aroundHandler === undefined || turn.operation.isInternal) return run(turn, argument);
+    return aroundHandler(turn, run, argument);
+  }
+
+  readonly #run = (turn: Turn, entity: Entity): unknown => {
+    for (const beforeHandler of this.#hooks.beforeHandler) beforeHandler(turn, entity);
     const { operation } = turn;
     if (operation.isInternal) return operation.run(turn.draft, turn);
     const { input: bytes } = turn.relayed ?? turn.request;
@@ -207,7 +214,7 @@ export class TurnRunner {
     }
     turn.hasRun = true;
     return runOperation(turn, context, input);
-  }
+  };
 
   #input(turn: Turn, input: Uint8Array): unknown {
     const { schema } = turn.operation;
@@ -368,7 +375,9 @@ export class TurnRunner {
   #runAfterCommit(turn: Turn): void {
     for (const run of turn.afterCommit) {
       try {
-        const result: unknown = this.#ends.meter.run(turn, run);
+        const result: unknown = this.#ends.meter.run(turn, () =>
+          this.#wrapped(turn, () => run(), undefined),
+        );
         if (!isThenable(result)) continue;
         Promise.resolve(result).catch((error: unknown) => {
           failures.logThrown(this.#log(turn), "ctx.afterCommit failed", error);

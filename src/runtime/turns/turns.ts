@@ -481,6 +481,7 @@ export class Turns implements TurnWatcher, TurnEnds {
     if (turn.openId > 0) this.#open.delete(turn.openId);
     this.#wheel.cancel(turn);
     turn.span?.end(outcome);
+    for (const onSettled of this.#hooks.onSettled) onSettled(turn, outcome);
     turn.request.settle(named(turn, outcome));
   }
 
