@@ -34,7 +34,7 @@ const belowRuntime = [
   "storage",
 ];
 
-const allFeatures = ["features", "features/compute"];
+const allFeatures = ["features", "features/compute", "features/quarantine"];
 const allBelowNode = [...belowRuntime, "runtime", ...allFeatures, "views"];
 
 const timeAndChance = [
@@ -101,6 +101,11 @@ exports.layers = {
     globals: ["Buffer"],
   },
   "features/compute": { imports: ["platform/node"], builtins: ["*"], libraries: ["piscina"] },
+  /** The watchdog's thread opens connections of its own. */
+  "features/quarantine": {
+    imports: ["platform/node", "transport", "transport/node"],
+    builtins: ["*"],
+  },
   "features/search/query": { imports: [], ...pure },
   "features/watch/subscriptions": { imports: [], ...pure },
   views: { imports: [], ...pure },
@@ -143,6 +148,7 @@ exports.layers = {
       "transport/node",
       "runtime",
       "features",
+      "features/quarantine",
       "views",
       "node",
       "client/documents/document-link",

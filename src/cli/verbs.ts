@@ -196,6 +196,11 @@ export const verbs: readonly Verb[] = [
         says: "serve other machines even without a secret or auth",
       },
       { flags: "--expose-errors", says: "send the messages of handler exceptions to callers" },
+      {
+        flags: "--watchdog <mode>",
+        says: "when a handler blocks the node: off, warn, exit (if other nodes can take over) or always-exit",
+        default: "exit",
+      },
       { ...logLevel, default: "info" },
     ]),
     examples: [
@@ -304,6 +309,19 @@ export const verbs: readonly Verb[] = [
       ["discard account/ann --all --yes", "all refused sends from one key"],
     ],
     load: async () => (await import("./operate/resolve-refused.ts")).verbFor("discard"),
+  },
+  {
+    usage: "release <target>",
+    group: "Operate",
+    summary: "Let quarantined calls run again",
+    details:
+      "A call that blocks a node is quarantined, and `latticework status` lists it. TARGET is a function name or function/key. Fix the cause first: waiting sends and timers run again within seconds, and can block another node.",
+    options: [anyNode],
+    examples: [
+      ["release report/june", "the calls of one key"],
+      ["release report", "all calls of one function"],
+    ],
+    load: () => import("./operate/release.ts"),
   },
   {
     usage: "inspect <function/key>",

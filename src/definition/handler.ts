@@ -43,7 +43,13 @@ export function handler<In, Out, C, R>(
     throw new LatticeError("invalid_argument", message);
   }
   const checked = (ctx: C, input: Out): R => run(ctx, input);
-  return Object.assign(checked, { "~schema": schema });
+  return Object.assign(checked, { "~schema": schema, "~wrapped": run });
+}
+
+/** The function that the user wrote, without `handler` and `internal` around it. */
+export function unwrapped(operation: object): object {
+  const { "~wrapped": wrapped } = operation as { readonly "~wrapped"?: object };
+  return wrapped === undefined ? operation : unwrapped(wrapped);
 }
 
 /** The schema of an operation made by `handler`. */

@@ -38,7 +38,7 @@ export function internal<C, A extends readonly unknown[], R, I = never>(run: {
   // Not marked itself, because it may also be in use as an operation for everybody.
   const marked = (ctx: C, ...input: A): R => run(ctx, ...input);
   // With the schema of a checked handler.
-  return Object.assign(marked, run, { "~internal": true as const });
+  return Object.assign(marked, run, { "~internal": true as const, "~wrapped": run });
 }
 
 /** Whether an operation was marked by `internal`, of this copy of the package or another. */

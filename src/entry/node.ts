@@ -10,6 +10,9 @@ import { checkAttachOptions, type AttachOptions } from "../gateway/attach-option
 import { Gateway } from "../gateway/gateway.ts";
 import type { LatticeError } from "../model/error.ts";
 import { ThreadPool } from "../features/compute/thread-pool.ts";
+import { realWatchdog } from "../features/quarantine/real-watchdog.ts";
+import { watchdogFeature } from "../features/quarantine/watchdog-feature.ts";
+import { allFeatures } from "../node/features.ts";
 import { launchNode, type NodeWorld } from "../node/launch.ts";
 import { nodeTransport } from "../node/node-transport.ts";
 import { checkNodeOptions, type NodeOptions } from "../node/options.ts";
@@ -39,6 +42,7 @@ export type { FunctionSummary } from "../runtime/registry/registry.ts";
 export type { KeyPlace } from "../node/where-is.ts";
 export type { NodeEvent } from "../runtime/diagnostics/node-event.ts";
 export type { FailedSend, FailedSendFilter } from "../features/failed-sends/failed-send.ts";
+export type { Stall, WatchdogMode } from "../features/quarantine/stall.ts";
 export type { NodeOptions } from "../node/options.ts";
 export type { FunctionStats, NodeStats, StatsOptions } from "../node/stats.ts";
 export type {
@@ -179,6 +183,7 @@ export async function startNode<F extends Functions>(options: NodeOptions<F>): P
   const world: NodeWorld = {
     ...{ platform, transport, compute },
     folder: settings.dataDir === undefined ? undefined : nodeFolder(settings.dataDir),
+    features: [...allFeatures, watchdogFeature(settings, realWatchdog(settings, platform.logger))],
     connectToWatch: (address, auth) => connectToWatch(address, auth, { platform, transport }),
   };
   const node = await launchNode(settings, world).catch((error: unknown) => {

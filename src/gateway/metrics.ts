@@ -53,6 +53,14 @@ const ofNode: Metrics<NodeFigures> = {
   timers: ["timers waiting", ({ timers }) => timers],
   memory_share: ["share of its memory that the node uses", ({ memory }) => memory],
   full: ["1 while the node is short of memory and takes no new keys", ({ full }) => Number(full)],
+  quarantined_calls: [
+    "calls that are held back because they blocked a node",
+    ({ quarantinedCalls }) => quarantinedCalls,
+  ],
+  overrunning_calls: [
+    "sends and timers that keep missing their deadline",
+    ({ overrunningCalls }) => overrunningCalls,
+  ],
   disk_failing: [
     "1 while the node cannot write to its data folder",
     ({ disk }) => Number(disk?.problem !== undefined),

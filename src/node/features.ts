@@ -7,12 +7,14 @@ import { expiryFeature } from "../features/expiry/feature.ts";
 import { failedSendsFeature } from "../features/failed-sends/feature.ts";
 import { memoryFeature } from "../features/memory/feature.ts";
 import { migrationFeature } from "../features/migration/feature.ts";
+import { quarantineFeature } from "../features/quarantine/feature.ts";
 import { searchFeature } from "../features/search/feature.ts";
 import { timersFeature } from "../features/timers/feature.ts";
 import { watchFeature } from "../features/watch/feature.ts";
 import type { Feature } from "../runtime/feature.ts";
 
 export const allFeatures: readonly Feature[] = [
+  quarantineFeature,
   migrationFeature,
   watchFeature,
   documentsFeature,

@@ -14,6 +14,7 @@ import {
 } from "../definition/checks/options.ts";
 import type { Authenticate } from "../runtime/clients/access.ts";
 import type { Buggify } from "../runtime/buggify.ts";
+import { watchdogModes, type Stall, type WatchdogMode } from "../features/quarantine/stall.ts";
 import type { Acks } from "../model/acks.ts";
 import { checkClusterName, checkFunctionName } from "../model/names.ts";
 import { shown, shownForNumber } from "../model/shown.ts";
@@ -74,6 +75,14 @@ export interface NodeOptions<F extends Functions = Functions> extends NetworkOpt
    * @default 1
    */
   readonly traceShare?: number | undefined;
+  /**
+   * What the node does about a handler that blocks its event loop: `warn` has the other nodes
+   * quarantine the call; `exit` also kills this process after the call's deadline, if they can go on
+   * without it; `always-exit` even if they cannot. @default "warn"
+   */
+  readonly watchdog?: WatchdogMode | undefined;
+  /** Is told of such a handler. It runs while the event loop is blocked: only synchronous work is done. */
+  readonly onStall?: ((stall: Stall) => void) | undefined;
   /** A level for the built-in logger (JSON lines on standard error), or your own. @default "info" */
   readonly logger?: Logger | LogLevel | "silent" | undefined;
   /** Aborting it makes the node leave, even while it starts: `startNode` then fails with `cancelled`. */
@@ -94,6 +103,8 @@ export interface NodeSettings extends NetworkSettings {
   readonly exposeErrors: boolean;
   readonly computeThreads: number | undefined;
   readonly traceShare: number;
+  readonly watchdog: WatchdogMode;
+  readonly onStall: NodeOptions["onStall"];
   readonly signal: AbortSignal | undefined;
   /** A power of two, fixed for the cluster's life. */
   readonly partitionCount: number;
@@ -152,6 +163,16 @@ const rules = {
     got: shownForNumber,
     default: 1,
   },
+  watchdog: {
+    wanted: `one of ${watchdogModes.join(", ")}`,
+    accepts: (value: unknown): value is WatchdogMode =>
+      (watchdogModes as readonly unknown[]).includes(value),
+    default: "warn" as WatchdogMode,
+  },
+  onStall: {
+    wanted: "a function",
+    accepts: (value: unknown): value is (stall: Stall) => void => typeof value === "function",
+  },
   logger: undefined,
   signal: callRules.signal,
 };
@@ -160,7 +181,7 @@ const rules = {
 export function checkNodeOptions(options: NodeOptions): NodeSettings {
   const checked = checkOptions("startNode", options, rules, "{ functions }");
   const { auth, minNodes, zone, weight, replicas, acks, dataDir } = checked;
-  const { exposeErrors, computeThreads, traceShare } = checked;
+  const { exposeErrors, computeThreads, traceShare, watchdog, onStall } = checked;
   const { functions, cluster = "default", signal } = options;
   checkFunctions("startNode", functions);
   checkClusterName(cluster);
@@ -168,7 +189,7 @@ export function checkNodeOptions(options: NodeOptions): NodeSettings {
   return {
     ...checkNetworkOptions(options, checked),
     ...{ functions, cluster, auth, minNodes, zone, replicas, acks, dataDir },
-    ...{ exposeErrors, computeThreads, traceShare, signal },
+    ...{ exposeErrors, computeThreads, traceShare, watchdog, onStall, signal },
     weight: tenthsOf(weight) / 10,
     partitionCount: defaultPartitionCount,
     joinWaitMs: defaultJoinWaitMs,

@@ -1,5 +1,6 @@
 /** Reads a node's status off its parts. */
 import { memoryFeature } from "../features/memory/feature.ts";
+import { quarantineFeature } from "../features/quarantine/feature.ts";
 import { timersFeature } from "../features/timers/feature.ts";
 import { watchFeature } from "../features/watch/feature.ts";
 import type { NodeId, PartitionId } from "../model/ids.ts";
@@ -38,6 +39,7 @@ export function statusOf(
     ...diskStatus(parts),
     outboxDepth: parts.outbox.depth,
     timers: timers?.count ?? 0,
+    ...quarantineStatus(parts),
     memory: parts.memory.share,
     full: parts.memory.level === "full",
     clients: parts.clients.count,
@@ -60,6 +62,16 @@ export function statusOf(
       defects: parts.foundation.defects.count,
       logLinesLost: lostLinesOf(parts.foundation.platform.logger),
     },
+  };
+}
+
+function quarantineStatus(
+  parts: NodeParts,
+): Pick<NodeStatus, "quarantinedCalls" | "overrunningCalls"> {
+  const feature = parts.feature(quarantineFeature);
+  return {
+    quarantinedCalls: feature?.quarantine.calls.length ?? 0,
+    overrunningCalls: feature?.overruns.all.length ?? 0,
   };
 }
 

@@ -46,6 +46,10 @@ export interface NodeStatus {
   readonly outboxDepth: number;
   /** Timers of the entities that this node leads. */
   readonly timers: number;
+  /** Calls that this node holds back, because they blocked a node's event loop. */
+  readonly quarantinedCalls: number;
+  /** Sends and timers that keep missing their deadline on this node, and are retried. */
+  readonly overrunningCalls: number;
   /** The share of its memory that the node uses, garbage included: 0 … 1. */
   readonly memory: number;
   /** It is short of memory, and takes no new keys. */

@@ -18,6 +18,7 @@ export interface Views {
   readonly failures: FailuresView;
   /** May be followed by `/{function}` or `/{function}/{key}`, of the senders. */
   readonly refused: RefusedView;
+  readonly quarantine: QuarantineView;
   /** Followed by `/{function}/{key}`. */
   readonly inspect: InspectionView;
 }
@@ -207,6 +208,37 @@ export interface FailureView {
   readonly message?: string | undefined;
   /** What the handler threw, if anything. */
   readonly thrown?: string | undefined;
+}
+
+export interface QuarantineView {
+  /** Oldest first. */
+  readonly calls: readonly QuarantinedCallView[];
+  readonly overruns: readonly OverrunView[];
+}
+
+/** A call that has blocked a node. */
+export interface QuarantinedCallView {
+  readonly id: string;
+  readonly function: string;
+  readonly key?: string | undefined;
+  readonly operation: string;
+  /** The operation is held back for all keys. */
+  readonly isWide: boolean;
+  readonly node: string;
+  readonly at: number;
+  /** Innermost first. */
+  readonly stack?: readonly string[] | undefined;
+}
+
+/** A sent call or a timer that keeps missing its deadline, and is retried. */
+export interface OverrunView {
+  readonly function: string;
+  readonly key?: string | undefined;
+  readonly operation: string;
+  readonly kind: "send" | "timer";
+  /** In a row. */
+  readonly missCount: number;
+  readonly deadlineMs: number;
 }
 
 /** The largest `limit` of one page of refused sends. */

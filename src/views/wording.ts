@@ -76,6 +76,8 @@ const meanings: Readonly<Record<string, readonly [Tone, string]>> = {
   defect: ["bad", "had an internal failure"],
   "outbox.failed": ["warning", "recorded a refused send"],
   "timer.failed": ["warning", "recorded a failed timer"],
+  "quarantine.began": ["bad", "quarantined a call"],
+  "quarantine.ended": ["good", "ended the quarantine of a call"],
   "clock.skew": ["warning", "detected a change in clock skew"],
   "memory.full": ["bad", "ran low on memory"],
   "memory.free": ["good", "had enough memory again"],

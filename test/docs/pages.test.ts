@@ -125,6 +125,8 @@ const eventTypes: Readonly<Record<NodeEvent["type"], true>> = {
   defect: true,
   "outbox.failed": true,
   "timer.failed": true,
+  "quarantine.began": true,
+  "quarantine.ended": true,
   "memory.full": true,
   "memory.free": true,
   "events.dropped": true,

@@ -88,6 +88,8 @@ test("what is not said has its default", () => {
     exposeErrors: false,
     computeThreads: undefined,
     traceShare: 1,
+    watchdog: "warn",
+    onStall: undefined,
     signal: undefined,
     partitionCount: 1024,
     joinWaitMs: 3_000,

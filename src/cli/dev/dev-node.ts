@@ -46,6 +46,8 @@ async function runNode({ words: [name = ""], options }: Invocation): Promise<Exi
     dataDir: options["dataDir"] as string | undefined,
     exposeErrors: true,
     logger: devLogger(log, source),
+    watchdog: "always-exit",
+    onStall: (stall) => void tell({ type: "stall", stall }),
   });
   // With port 0 it is known only now.
   source[0] = new URL(node.address).port;

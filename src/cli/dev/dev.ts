@@ -3,6 +3,8 @@
  * one can be killed to see what happens.
  */
 import path from "node:path";
+import type { Stall } from "latticework/node";
+import { printable } from "../../views/wording.ts";
 import { consoleAddress } from "../console-address.ts";
 import { exitCodes, type ExitCode } from "../exit-codes.ts";
 import type { Terminal } from "../terminal.ts";
@@ -107,8 +109,23 @@ class Dev implements SupervisorEvents {
       this.#watch.soon();
       return;
     }
+    if (news.type === "stall") {
+      this.#stalled(news.stall);
+      return;
+    }
     for (const file of news.files) this.#sources.add(file);
     this.#watch.follow([...this.#sources]);
+  }
+
+  /** The node's log has the stack. */
+  #stalled({ phase, function: name, key, operation }: Stall): void {
+    const call = printable(`${name}/${key} ${operation}`);
+    if (phase === "began") {
+      const next = "If it is an endless loop, save a fix, and the node restarts with it.";
+      this.#say("red", `${call} is blocking its node\n  ${next}`);
+    } else if (phase === "exit") {
+      this.#say("red", `${call} has not ended by its deadline, so its node is killed`);
+    } else this.#say("green", `${call} has ended`);
   }
 
   ended(address: string, how: Ending, fate: Fate, isLast: boolean): void {

@@ -1,4 +1,4 @@
-/** A log entry as a person reads it: one line, followed by the stack of each error in it. */
+/** A log entry as a person reads it: one line, followed by its own stack and that of each error in it. */
 import { isRecord } from "../../definition/checks/options.ts";
 import { printable } from "../../views/wording.ts";
 
@@ -9,10 +9,12 @@ const frameOfNode = /[( ]node:|\(<anonymous>\)$/;
 
 /** @param fields as `readableFields` returns them */
 export function logText(words: readonly string[], fields: Fields): string {
-  const entries = Object.entries(fields);
+  const frames = Array.isArray(fields["stack"]) ? fields["stack"] : [];
+  const entries = Object.entries(fields).filter(([, value]) => value !== frames);
   const plain = entries.filter(([, value]) => !isError(value));
   const errors = entries.flatMap(([, value]) => (isError(value) ? errorLines(value, "") : []));
-  const lines = [[...words, ...pairsOf(plain)].join("  "), ...errors.map((line) => `  ${line}`)];
+  const below = [...frames.map((frame) => `  at ${String(frame)}`), ...errors];
+  const lines = [[...words, ...pairsOf(plain)].join("  "), ...below.map((line) => `  ${line}`)];
   return lines.map((line) => `  ${printable(line)}`).join("\n");
 }
 

@@ -1,5 +1,5 @@
 /** What `dev` and its nodes, which are processes of their own, say to each other by IPC. */
-import type { NodeStatus } from "latticework/node";
+import type { NodeStatus, Stall } from "latticework/node";
 
 export type ToNode =
   { readonly type: "reload" | "status"; readonly id: number } | { readonly type: "leave" };
@@ -23,7 +23,9 @@ export type News =
   /** The user's files from which the functions came. */
   | { readonly type: "sources"; readonly files: readonly string[] }
   /** What the last reload could not find exists by now. */
-  | { readonly type: "found" };
+  | { readonly type: "found" }
+  /** A call blocks the node, or has stopped doing so. */
+  | { readonly type: "stall"; readonly stall: Stall };
 
 export interface Reloaded {
   /** Why the node keeps its present functions; left out if it has taken the new ones. */

@@ -6,6 +6,9 @@ import type { FromNode, News, Ready, Reloaded, ToNode } from "./messages.ts";
 /** The exit code, or the name of a signal. */
 export type Ending = number | string;
 
+/** A reload waits so long for a node that a handler blocks: it may only be computing. */
+const blockedWaitMs = 3_000;
+
 export class NodeProcess {
   readonly #child: ChildProcess;
   /** Undefined if it ended before; it has then said why. */
@@ -15,6 +18,8 @@ export class NodeProcess {
   #askedCount = 0;
   #isReady = false;
   #isDrained = false;
+  #isBlocked = false;
+  #wasReplaced = false;
 
   /** @param words of the command that is the node */
   constructor(words: readonly string[], heard: (news: News) => void) {
@@ -35,7 +40,10 @@ export class NodeProcess {
           resolve(message);
         } else if (message.type === "answer") this.#asked.get(message.id)?.(message.answer);
         else if (message.type === "drained") this.#isDrained = true;
-        else heard(message);
+        else {
+          if (message.type === "stall") this.#isBlocked = message.stall.phase !== "ended";
+          heard(message);
+        }
       });
       void this.ended.then(() => {
         resolve(undefined);
@@ -57,17 +65,30 @@ export class NodeProcess {
     return this.#isDrained;
   }
 
-  reload(): Promise<Reloaded | undefined> {
-    return this.#ask("reload");
+  /** It was killed because it could not reload. */
+  get wasReplaced(): boolean {
+    return this.#wasReplaced;
+  }
+
+  /** Kills a node that stays blocked, so that its next process loads the files. */
+  async reload(): Promise<Reloaded | undefined> {
+    const look = setInterval(() => {
+      if (!this.#isBlocked) return;
+      this.#wasReplaced = true;
+      this.kill();
+    }, blockedWaitMs);
+    const answer = await this.#ask<Reloaded>("reload");
+    clearInterval(look);
+    return answer;
   }
 
   status(): Promise<NodeStatus | undefined> {
     return this.#ask("status");
   }
 
-  /** Hands over and ends; at once if it is still starting, and so has nothing to hand over. */
+  /** Hands over and ends; at once if it is still starting or is blocked, and so cannot hand over. */
   leave(): void {
-    if (this.isServing) this.#child.send({ type: "leave" } satisfies ToNode);
+    if (this.isServing && !this.#isBlocked) this.#child.send({ type: "leave" } satisfies ToNode);
     else this.kill();
   }
 

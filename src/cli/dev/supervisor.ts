@@ -32,6 +32,8 @@ interface Slot {
   ready: Ready | undefined;
   fate: Fate;
   crashCount: number;
+  /** Its last process was killed because it could not reload. */
+  wasReplaced: boolean;
 }
 
 export class Supervisor implements WatchedNodes {
@@ -54,6 +56,7 @@ export class Supervisor implements WatchedNodes {
     this.#slots = plan.nodes.map((node) => ({
       ...node,
       ...{ process: undefined, ready: undefined, fate: "restarts", crashCount: 0 },
+      wasReplaced: false,
     }));
   }
 
@@ -150,7 +153,8 @@ export class Supervisor implements WatchedNodes {
     const node = new NodeProcess([...slot.words, "--port", String(slot.port), ...join], (news) => {
       this.#events.heard(news);
     });
-    const reloadCount = this.#reloadCount;
+    // Only a reload is sure to end the quarantine that its data folder holds.
+    const reloadCount = slot.wasReplaced && this.#plan.hasDisks ? -1 : this.#reloadCount;
     const startedAt = performance.now();
     slot.process = node;
     slot.ready = undefined;
@@ -175,7 +179,8 @@ export class Supervisor implements WatchedNodes {
   }
 
   #ended(slot: Slot, how: Ending): void {
-    const { isDrained } = slot.process!;
+    const { isDrained, wasReplaced } = slot.process!;
+    slot.wasReplaced = wasReplaced;
     slot.process = undefined;
     if (this.#phase === "starting") {
       this.#failure = how;

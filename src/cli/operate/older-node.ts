@@ -3,15 +3,20 @@ import { LatticeError } from "latticework";
 import type { Operator } from "./operator.ts";
 
 /**
- * The answer to a request about failures or pending work.
- * @throws LatticeError `incompatible` if the node is too old for these, or what the request threw
+ * The answer to a request that older nodes do not know.
+ * @param view one that came with the same version
+ * @throws LatticeError `incompatible` if the node is too old for it, or what the request threw
  */
-export async function unlessOlder<T>(operator: Operator, answer: Promise<T>): Promise<T> {
+export async function unlessOlder<T>(
+  operator: Operator,
+  answer: Promise<T>,
+  view: "failures" | "quarantine" = "failures",
+): Promise<T> {
   try {
     return await answer;
   } catch (error) {
     // A wrong name is `not_found` as well; this question has none.
-    const isOlder = isNotFound(error) && (await operator.view("failures").then(no, isNotFound));
+    const isOlder = isNotFound(error) && (await operator.view(view).then(no, isNotFound));
     if (!isOlder) throw error;
     throw new LatticeError(
       "incompatible",

@@ -2,7 +2,7 @@
  * The flags of a node, which are texts, as options of `startNode`, which checks them. The secret comes
  * from the environment, where other users of the machine cannot read it.
  */
-import type { LogLevel, NodeOptions } from "latticework/node";
+import type { LogLevel, NodeOptions, WatchdogMode } from "latticework/node";
 import type { NodeProgram } from "../node-program.ts";
 import { secretFromEnvironment } from "./secret-from-environment.ts";
 
@@ -22,6 +22,7 @@ export interface NodeFlags {
   readonly tlsCert?: string | undefined;
   readonly insecure?: boolean | undefined;
   readonly exposeErrors?: boolean | undefined;
+  readonly watchdog?: string | undefined;
   readonly log?: string | undefined;
 }
 
@@ -43,6 +44,7 @@ export function nodeOptionsOf({ functions, auth }: NodeProgram, flags: NodeFlags
     insecure: flags.insecure,
     secret: secretFromEnvironment(),
     exposeErrors: flags.exposeErrors,
+    watchdog: flags.watchdog as WatchdogMode | undefined,
     logger: flags.log as LogLevel | undefined,
   };
 }

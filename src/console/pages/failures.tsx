@@ -6,6 +6,7 @@ import { Card } from "../parts/card.tsx";
 import { Elsewhere } from "../parts/elsewhere.tsx";
 import { HandlerFailures } from "../parts/handler-failures.tsx";
 import { Notes } from "../parts/notes.tsx";
+import { QuarantinedCalls } from "../parts/quarantined-calls.tsx";
 import { RefusedSends } from "../parts/refused-sends.tsx";
 import { Shown } from "../parts/shown.tsx";
 import { linkTo } from "../place.ts";
@@ -46,6 +47,7 @@ export function FailuresPage({ choices, visitor }: PageProps) {
         </Shown>
       </Card>
       <Elsewhere words={["refused", ...words]} path={path} />
+      {name === "" && <QuarantinedCalls mayOperate={visitor.mayOperate} />}
       <HandlerFailures name={name} />
     </>
   );

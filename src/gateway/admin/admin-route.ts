@@ -11,6 +11,7 @@
  *   GET  /admin/refused?after=&limit= one page of the refused sends; also `/cart`, `/cart/alice`
  *   POST /admin/redeliver/cart/alice?id=ID   sends one of them again
  *   POST /admin/discard/cart/alice?id=ID     drops it
+ *   POST /admin/release/cart/alice    ends the quarantine of a key; also `/cart`
  *   POST /admin/drain                 begins to hand over, then stops
  *   POST /admin/drain/NODE            tells another node to
  *   POST /admin/forget/NODE           the process known as this node will not return
@@ -19,6 +20,7 @@
  *   POST /admin/import                writes keys
  *   POST /admin/cut, restore          consistent backups (`backup-route.ts`)
  */
+import { quarantineFeature } from "../../features/quarantine/feature.ts";
 import { LatticeError } from "../../model/error.ts";
 import { isGranted } from "../../model/principal.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
@@ -34,6 +36,7 @@ import { failuresOf } from "../views/failures.ts";
 import { inspectionOf } from "../views/inspection.ts";
 import { nodesOf } from "../views/nodes.ts";
 import { overviewOf } from "../views/overview.ts";
+import { quarantineOf } from "../views/quarantine.ts";
 import { refusedOf } from "../views/refused.ts";
 import { ringOf } from "../views/ring.ts";
 import { survey } from "../views/survey.ts";
@@ -53,7 +56,7 @@ const questions: Readonly<Record<string, Page>> = {
   where: (node, _, [functionName = "", ...key]) => json(node.where(functionName, key.join("/"))),
   events: (node) => eventLines(node.events(), node.parts.foundation.platform.timers),
   export: (node, request, [partition = ""]) => exportPartition(node, request, partition),
-  overview: async (node) => json(await overviewOf(node)),
+  overview: async (node, { principal }) => json(await overviewOf(node, principal)),
   nodes: async (node) => json(await nodesOf(node)),
   ring: async (node) => json(await ringOf(node)),
   timeline: async (node) => json(timelineOf(await survey(node, "history"))),
@@ -65,6 +68,7 @@ const questions: Readonly<Record<string, Page>> = {
     const { after, limit } = Object.fromEntries(new URLSearchParams(query));
     return json(await refusedOf(node, principal, { sender: sender.join("/"), after, limit }));
   },
+  quarantine: async (node, { principal }) => json(await quarantineOf(node, principal)),
   inspect: async (node, request, name) => json(await inspectionOf(node, request, name.join("/"))),
   copies: async (node, request, [functionName = "", ...key]) =>
     json(await copiesOf(node, request, functionName, key.join("/"))),
@@ -98,6 +102,10 @@ const orders: Readonly<Record<string, Page>> = {
     await node.discardFailed(sender.join("/"), id);
     return json({ discarded: id });
   },
+  release: async ({ parts }, _, target) =>
+    json({
+      released: await parts.feature(quarantineFeature)!.quarantine.release(target.join("/")),
+    }),
   import: async (node, request) => json(await importLines(node, request)),
   cut: async (node, request, [id = ""]) => json(await answerCut(node, request, id)),
   restore: async (node, request) => json(await restoreLines(node, request)),

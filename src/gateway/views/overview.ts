@@ -1,23 +1,27 @@
 /** Is it fine? */
+import type { Principal } from "../../model/principal.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
+import { quarantineRemarks } from "../../views/quarantine-text.ts";
 import { sum } from "../../views/sum.ts";
 import type { Overview } from "../../views/views.ts";
 import { counted } from "../../views/wording.ts";
 import { nodeViewOf } from "./nodes.ts";
 import { percentilesOf } from "./percentiles.ts";
+import { quarantineOf } from "./quarantine.ts";
 import { membersOf, survey } from "./survey.ts";
 import { troublesOf } from "./troubles.ts";
 import { undefinedFunctionsOf } from "./undefined-functions.ts";
 import { upgradeFindingOf } from "./upgrade.ts";
 
-export async function overviewOf(node: LatticeNode): Promise<Overview> {
+export async function overviewOf(node: LatticeNode, principal: Principal): Promise<Overview> {
   const members = membersOf(node);
-  const [health, load, refused] = await Promise.all([
+  const [health, load, refused, quarantine] = await Promise.all([
     survey(node, "health"),
     survey(node, "load"),
     survey(node, "refusedCount"),
+    quarantineOf(node, principal),
   ]);
-  const troubles = troublesOf(members, health);
+  const troubles = [...quarantineRemarks(quarantine), ...troublesOf(members, health)];
   const functions = [...load.values()].flatMap((report) => report.functions);
   const { format } = node.parts;
   const { isGood: _, ...upgrade } = upgradeFindingOf(format.stage, health);

@@ -4,6 +4,7 @@
  */
 import { valueToJson } from "../../codec/value-json.ts";
 import { failedSendsFeature } from "../../features/failed-sends/feature.ts";
+import { quarantineFeature } from "../../features/quarantine/feature.ts";
 import type { FailingHandler } from "../../runtime/metering/handler-failures.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { NodeId } from "../../model/ids.ts";
@@ -114,6 +115,10 @@ function reportersOf(parts: NodeParts, life: Life) {
     refusedSends: ([query = ""]: readonly string[]) =>
       refusedSendsOf(parts, JSON.parse(query) as RefusedQuery),
     pendingWork: ([name = ""]: readonly string[]) => pendingWorkOf(parts, name),
+    quarantine: () => {
+      const feature = parts.feature(quarantineFeature);
+      return { calls: feature?.quarantine.calls ?? [], overruns: feature?.overruns.all ?? [] };
+    },
     ping: () => true,
     roundTrips: (nodes: readonly NodeId[]) =>
       Promise.all(nodes.map((to) => roundTripMs(parts, to))),

@@ -1,13 +1,12 @@
 /** The real platform of a Node.js process, for nodes and for clients in Node. */
 import { randomBytes } from "node:crypto";
-// Imported, because the global is a getter, which takes as long as reading the clock.
-import { performance } from "node:perf_hooks";
-import type { Clock, Logger, LogLevel, NodePlatform, Tracer } from "../platform.ts";
+import type { Logger, LogLevel, NodePlatform, Tracer } from "../platform.ts";
 import { randomFrom } from "../seeded-random.ts";
 import { traceIdsFrom } from "../trace-ids.ts";
 import { SteadyLogger } from "../steady-logger.ts";
 import { uniqueIds } from "../unique-ids.ts";
 import { ownOldSpaceMax } from "./heap-limit.ts";
+import { nodeClock } from "./node-clock.ts";
 import { nodeLoopDelay } from "./node-loop-delay.ts";
 import { nodeMemory } from "./node-memory.ts";
 import { nodeTimers } from "./node-timers.ts";
@@ -45,12 +44,6 @@ export function nodePlatform(options: NodePlatformOptions = {}): RealPlatform {
     },
   };
 }
-
-const nodeClock: Clock = {
-  now: () => performance.now(),
-  wallNow: () => Date.now(),
-  busyMs: () => performance.eventLoopUtilization().active,
-};
 
 function randomFromSystem(): ReturnType<typeof randomFrom> {
   const bytes = randomBytes(16);

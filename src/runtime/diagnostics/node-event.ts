@@ -182,6 +182,15 @@ export type NodeEvent =
       readonly code: ErrorCode;
       readonly message: string;
     }
+  /** A call has blocked the event loop of `node`, and is held back; or it may run again. */
+  | {
+      readonly type: "quarantine.began" | "quarantine.ended";
+      readonly at: number;
+      readonly node: string;
+      /** `function/key`. */
+      readonly entity: string;
+      readonly operation: string;
+    }
   /**
    * Two clocks are more than five seconds apart. `wall`: the wall clock of this node is off the
    * cluster's time. It affects no stamp, but should be corrected. Repeated every minute, and once

@@ -1,0 +1,57 @@
+/** The calls that have blocked a node, each with its stack and a button to release it. */
+import { useState } from "preact/hooks";
+import { quarantineText, releaseTarget } from "../../views/quarantine-text.ts";
+import type { QuarantinedCallView } from "../../views/views.ts";
+import { printable } from "../../views/wording.ts";
+import { pathOf, problemOf, request, type Problem } from "../requests.ts";
+import { timeText } from "../texts.ts";
+import { useView } from "../use-polled.ts";
+import { Card } from "./card.tsx";
+import { Failure, Shown } from "./shown.tsx";
+
+export function QuarantinedCalls({ mayOperate }: { readonly mayOperate: boolean }) {
+  const [problem, setProblem] = useState<Problem>();
+  const release = (call: QuarantinedCallView): void => {
+    const risk = "Release it? Unless the cause is fixed, it will block another node.";
+    if (!confirm(`${quarantineText(call)}\n\n${risk}`)) return;
+    setProblem(undefined);
+    request(pathOf("admin", "release", releaseTarget(call)), { method: "POST" }).catch(
+      (error: unknown) => setProblem(problemOf(error)),
+    );
+  };
+  const entry = (call: QuarantinedCallView) => (
+    <li key={call.id}>
+      <div>
+        {quarantineText(call)}
+        <p class="quiet">{timeText(call.at)}</p>
+        {call.stack && <pre>{call.stack.map(printable).join("\n")}</pre>}
+      </div>
+      {mayOperate && (
+        <p class="links">
+          <button
+            aria-label={`Release ${printable(releaseTarget(call))}`}
+            onClick={() => release(call)}
+          >
+            Release
+          </button>
+        </p>
+      )}
+    </li>
+  );
+  return (
+    <Card title="Quarantined calls">
+      <Shown asked={useView("quarantine")}>
+        {({ calls }) =>
+          calls.length === 0 ? (
+            <p class="quiet">No call is quarantined.</p>
+          ) : (
+            <ul class="scroll entries" aria-label="Quarantined calls" tabIndex={0}>
+              {calls.map(entry)}
+            </ul>
+          )
+        }
+      </Shown>
+      {problem && <Failure problem={problem} />}
+    </Card>
+  );
+}

@@ -1,0 +1,61 @@
+/**
+ * Sent calls and timers whose handler misses its deadline again and again. They are retried without
+ * end and no caller is there to notice, so operators are told.
+ */
+import type { Clock } from "../../platform/platform.ts";
+import type { TurnOutcome } from "../../runtime/turns/ports.ts";
+import { isUnattended } from "../../runtime/turns/turn-request.ts";
+import type { Turn } from "../../runtime/turns/turn.ts";
+import type { CallName } from "./quarantine-table.ts";
+
+/** Misses in a row that are no accident. */
+const missesMin = 3;
+const overrunsMax = 256;
+/** Longer than any pause between two attempts: after it, the work is cancelled or has moved. */
+const silenceMs = 30_000;
+
+export interface Overrun extends CallName {
+  readonly kind: "send" | "timer";
+  readonly missCount: number;
+  readonly deadlineMs: number;
+}
+
+export class Overruns {
+  readonly #clock: Clock;
+  /** By the label of their turns; the one that missed last is the last. */
+  readonly #known = new Map<string, { readonly overrun: Overrun; readonly staleAt: number }>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Of the keys that this node leads. */
+  get all(): readonly Overrun[] {
+    const now = this.#clock.now();
+    return [...this.#known.values()]
+      .filter(({ overrun, staleAt }) => overrun.missCount >= missesMin && staleAt > now)
+      .map(({ overrun }) => overrun);
+  }
+
+  ended(turn: Turn, outcome: TurnOutcome): void {
+    if (!isUnattended(turn.request) || !turn.hasRun) return;
+    const error = outcome.type === "failed" ? outcome.error : undefined;
+    if (error?.code === "deadline_exceeded") this.#missed(turn);
+    else if (this.#known.size > 0 && error?.retryable !== true) this.#known.delete(turn.label);
+  }
+
+  #missed({ label, request, operation }: Turn): void {
+    const now = this.#clock.now();
+    const { functionName, key } = request.address;
+    const { deadlineMs } = operation.function.settings;
+    const before = this.#known.get(label);
+    const overrun: Overrun = {
+      ...{ functionName, key, operation: operation.name, deadlineMs },
+      kind: request.metadata.outbox ? "send" : "timer",
+      missCount: before !== undefined && before.staleAt > now ? before.overrun.missCount + 1 : 1,
+    };
+    this.#known.delete(label);
+    this.#known.set(label, { overrun, staleAt: now + 2 * deadlineMs + silenceMs });
+    if (this.#known.size > overrunsMax) this.#known.delete(this.#known.keys().next().value!);
+  }
+}

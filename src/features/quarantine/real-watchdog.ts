@@ -1,0 +1,43 @@
+/** What the quarantine needs of a real process: the watchdog's thread, and a file in the data folder. */
+import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import path from "node:path";
+import { nodeStallMonitor } from "../../platform/node/node-stall-monitor.ts";
+import type { Logger } from "../../platform/platform.ts";
+import type { QuarantineFile } from "./quarantine.ts";
+import type { WatchdogMode } from "./stall.ts";
+import type { WatchdogWorld } from "./watchdog-feature.ts";
+
+/** Starts nothing yet. */
+export function realWatchdog(
+  { dataDir, watchdog }: { readonly dataDir: string | undefined; readonly watchdog: WatchdogMode },
+  logger: Logger,
+): WatchdogWorld {
+  return {
+    monitor: watchdog === "off" ? undefined : nodeStallMonitor(taskUrl(logger)),
+    file: dataDir === undefined ? undefined : fileAt(path.resolve(dataDir, "quarantine.json")),
+  };
+}
+
+function taskUrl(logger: Logger): string | undefined {
+  // Undefined in bundles that are written as CommonJS.
+  const own = import.meta.url as string | undefined;
+  // The thread has no loader for the sources of this repository.
+  if (own?.endsWith("/real-watchdog.ts") === true) return undefined;
+  const url = own === undefined ? undefined : new URL("warning-task.js", own);
+  if (url !== undefined && existsSync(url)) return url.href;
+  logger.info(
+    "the watchdog cannot warn other nodes from a bundle: leave the package out of the bundle " +
+      "(esbuild: --external:latticework) and install it next to it",
+  );
+  return undefined;
+}
+
+function fileAt(file: string): QuarantineFile {
+  return {
+    read: () => (existsSync(file) ? readFileSync(file, "utf8") : undefined),
+    write: (text) => {
+      writeFileSync(`${file}.part`, text, { flush: true });
+      renameSync(`${file}.part`, file);
+    },
+  };
+}

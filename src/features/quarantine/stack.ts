@@ -1,0 +1,18 @@
+/** The part of a stack that tells a user where the loop is. */
+
+const framesMax = 10;
+const frameLengthMax = 300;
+/** The folder of Latticework's own code; unknown in a bundle that is written as CommonJS. */
+const ownFolder = /^.*\/(?=features\/quarantine\/[^/]*$)/.exec(import.meta.url)?.[0];
+
+/** Without the frames of Node.js and Latticework, unless there are no others. */
+export function usersFrames(stack: readonly string[]): readonly string[] {
+  const users = stack.filter(
+    (frame) => !/(?:^|[( ])node:/.test(frame) && !(ownFolder && frame.includes(ownFolder)),
+  );
+  // Libraries and built-in functions are of interest if the user called them, as `RegExp.test`.
+  const last = users.findLastIndex((frame) => !/node_modules|\(<anonymous>\)$/.test(frame));
+  return (last < 0 ? stack : users.slice(0, last + 1))
+    .slice(0, framesMax)
+    .map((frame) => frame.replace(/^Object\.| \[as run\]/g, "").slice(0, frameLengthMax));
+}

@@ -1,0 +1,15 @@
+/** The module that the watchdog's thread loads: sends warnings over the real network. */
+import { ClusterSecret } from "../../platform/node/cluster-secret.ts";
+import { nodeTimers } from "../../platform/node/node-timers.ts";
+import { nodeClock } from "../../platform/node/node-clock.ts";
+import { WebSocketTransport } from "../../transport/node/websocket-transport.ts";
+import { sendWarning, type Warning } from "./warning.ts";
+
+/** @returns the number of nodes that have taken the warning */
+export function runTask(warning: Warning): Promise<number> {
+  const { secrets, cluster } = warning;
+  const secret = secrets.length === 0 ? undefined : new ClusterSecret(secrets, cluster);
+  const timers = nodeTimers(nodeClock);
+  const transport = new WebSocketTransport(timers, { policy: { secret } });
+  return sendWarning(warning, { transport, timers });
+}

@@ -1,0 +1,51 @@
+/** The half of the quarantine that needs a real process. Whoever starts a node in one adds it. */
+import type { StallMonitor } from "../../platform/stall-monitor.ts";
+import type { Feature, Runtime } from "../../runtime/feature.ts";
+import type { Hooks } from "../../runtime/hooks.ts";
+import { quarantineFeature } from "./feature.ts";
+import type { Quarantine, QuarantineFile } from "./quarantine.ts";
+import { RunningTurn } from "./running-turn.ts";
+import { Watchdog, type WatchdogSettings } from "./watchdog.ts";
+
+export interface WatchdogWorld {
+  /** Absent: the node is not watched. */
+  readonly monitor?: StallMonitor | undefined;
+  /** Absent without a data folder. */
+  readonly file?: QuarantineFile | undefined;
+}
+
+/** It comes after `quarantineFeature`. */
+export function watchdogFeature(settings: WatchdogSettings, world: WatchdogWorld): Feature {
+  return (runtime) => {
+    const { monitor, file } = world;
+    const { quarantine } = runtime.use(quarantineFeature);
+    if (file !== undefined) quarantine.keepIn(file);
+    return monitor === undefined ? {} : watching(runtime, quarantine, monitor, settings);
+  };
+}
+
+function watching(
+  runtime: Runtime,
+  quarantine: Quarantine,
+  monitor: StallMonitor,
+  settings: WatchdogSettings,
+): Hooks {
+  const running = new RunningTurn(runtime.registry);
+  const watchdog = new Watchdog({ runtime, quarantine, monitor, settings, running });
+  let endWatch: (() => void) | undefined;
+  return {
+    aroundHandler: running.run,
+    onSettled: (turn) => {
+      watchdog.turnEnded(turn);
+    },
+    onNode: ({ type }) => {
+      if (type === "started") endWatch = monitor.watch(watchdog);
+      else if (type === "reloaded") running.learn();
+      else if (type === "stopped") {
+        endWatch?.();
+        watchdog.resumed();
+        running.stop();
+      }
+    },
+  };
+}

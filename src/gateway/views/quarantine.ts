@@ -1,0 +1,38 @@
+/** Which calls are held back, and which are retried in vain? */
+import type { CallName } from "../../features/quarantine/quarantine-table.ts";
+import { entityName } from "../../model/ids.ts";
+import type { Principal } from "../../model/principal.ts";
+import type { LatticeNode } from "../../node/lattice-node.ts";
+import { Sight } from "../../node/reports/sight.ts";
+import type { QuarantineView } from "../../views/views.ts";
+import { survey } from "./survey.ts";
+
+/** Of all nodes: during a deploy, those with new code hold nothing back. */
+export async function quarantineOf(
+  node: LatticeNode,
+  principal: Principal,
+): Promise<QuarantineView> {
+  const reports = [...(await survey(node, "quarantine")).values()];
+  const sight = new Sight(principal, node.registry);
+  const named = ({ functionName, key, operation }: CallName) => ({
+    function: functionName,
+    key: sight.seesName(entityName(functionName, key)) ? key : undefined,
+    operation,
+  });
+  const calls = new Map(reports.flatMap((report) => report.calls).map((call) => [call.id, call]));
+  return {
+    calls: [...calls.values()]
+      .sort((a, b) => a.at - b.at)
+      .map((call) => ({
+        ...{ id: call.id, ...named(call), isWide: call.isWide, node: call.node, at: call.at },
+        // It shows the names of files, like what a handler threw.
+        stack: sight.mayOperate ? call.stack : undefined,
+      })),
+    overruns: reports
+      .flatMap((report) => report.overruns)
+      .map((overrun) => {
+        const { kind, missCount, deadlineMs } = overrun;
+        return { ...named(overrun), kind, missCount, deadlineMs };
+      }),
+  };
+}

@@ -1,0 +1,175 @@
+/**
+ * A worker thread watches a counter that a timer of the main thread raises. While the counter stands
+ * still, the thread calls into the main thread through V8's inspector, which interrupts loops and
+ * regular expressions, though not native code such as `pbkdf2Sync`. No port is opened.
+ *
+ * The thread counts its own ticks and reads no clock, so a suspended process has no stall.
+ */
+import { createRequire } from "node:module";
+import { clearInterval, setInterval } from "node:timers";
+import { isMainThread, Worker } from "node:worker_threads";
+import type { StallMonitor, StallSample, StallWatcher } from "../stall-monitor.ts";
+import { uniqueIds } from "../unique-ids.ts";
+
+const tickMs = 100;
+/** Shorter stalls are not looked into. */
+const quietTicks = 2;
+const framesMax = 64;
+/** The counter while nothing is watched. */
+const resting = -1;
+/** The counter that tells the thread to kill the process, and how long that is waited for. */
+const dying = -2;
+const dyingMs = 1_000;
+/** `EX_SOFTWARE` of sysexits.h. */
+const stuckExitCode = 70;
+
+/** As text, so that it also runs from a bundle. It decides nothing. */
+const threadSource = `
+const { Session } = require("node:inspector");
+const { counter, probeName, taskUrl } = require("node:worker_threads").workerData;
+// Loaded now: during a stall, the machine may be too busy.
+const task = taskUrl && import(taskUrl);
+const run = async (input) => (await task).runTask(input);
+let seen, ticks, session, isAsking, results = [];
+setInterval(() => {
+  const count = Atomics.load(counter, 0);
+  if (count === ${String(dying)}) process.kill(process.pid, "SIGKILL");
+  ticks = count === seen && count !== ${String(resting)} ? ticks + 1 : 0;
+  seen = count;
+  if (isAsking) return;
+  if (ticks < ${String(quietTicks)}) {
+    session = session?.disconnect();
+    return;
+  }
+  if (!session) (session = new Session()).connectToMainThread();
+  const probe = "process[Symbol.for(" + JSON.stringify(probeName) + ")]";
+  const expression = probe + "(" + JSON.stringify([count, ticks, results.splice(0)]) + ")";
+  isAsking = true;
+  session.post("Runtime.evaluate", { expression, silent: true }, (_, answer) => {
+    isAsking = false;
+    for (const [id, input] of JSON.parse(answer?.result.value ?? "[]")) {
+      run(input).then((result) => results.push([id, result]), () => results.push([id]));
+    }
+  });
+}, ${String(tickMs)});
+`;
+
+type Numbered = readonly [id: number, value?: unknown];
+
+/** By the URL of their task. A process has one event loop, however many nodes it runs. */
+const monitors = new Map<string | undefined, StallMonitor>();
+
+/**
+ * `undefined` in a worker thread, which the inspector of another cannot reach.
+ * @param taskUrl of a module that exports `runTask`; without one, every task fails
+ */
+export function nodeStallMonitor(taskUrl: string | undefined): StallMonitor | undefined {
+  if (!isMainThread) return undefined;
+  if (!monitors.has(taskUrl)) monitors.set(taskUrl, new NodeStallMonitor(taskUrl));
+  return monitors.get(taskUrl);
+}
+
+class NodeStallMonitor implements StallMonitor {
+  readonly #taskUrl: string | undefined;
+  readonly #watchers = new Set<StallWatcher>();
+  readonly #awaited = new Map<number, (result: unknown) => void>();
+  #taskCount = 0;
+  /** Shared with the thread, which is started once and never keeps the process alive. */
+  #counter: Int32Array | undefined;
+  #heartbeat: NodeJS.Timeout | undefined;
+  #wasStalled = false;
+
+  constructor(taskUrl: string | undefined) {
+    this.#taskUrl = taskUrl;
+  }
+
+  watch(watcher: StallWatcher): () => void {
+    this.#watchers.add(watcher);
+    try {
+      this.#counter ??= this.#startThread();
+    } catch (error) {
+      watcher.failed(error);
+    }
+    this.#heartbeat ??= setInterval(this.#beat, tickMs).unref();
+    this.#beat();
+    return () => {
+      this.#watchers.delete(watcher);
+      if (this.#watchers.size > 0) return;
+      clearInterval(this.#heartbeat);
+      this.#heartbeat = undefined;
+      if (this.#counter !== undefined) Atomics.store(this.#counter, 0, resting);
+    };
+  }
+
+  exit(): void {
+    // From this thread, Node.js would first print that it waits for a debugger.
+    Atomics.store(this.#counter!, 0, dying);
+    Atomics.wait(this.#counter!, 0, dying, dyingMs);
+    // The first process of a container survives its own signal. `process.exit` would run listeners.
+    (process as unknown as { reallyExit(code: number): void }).reallyExit(stuckExitCode);
+  }
+
+  #startThread(): Int32Array {
+    const counter = new Int32Array(new SharedArrayBuffer(4));
+    const probeName = `latticework.stall.${uniqueIds.unique()}`;
+    Object.defineProperty(process, Symbol.for(probeName), { value: this.#probe });
+    const workerData = { counter, probeName, taskUrl: this.#taskUrl };
+    // Without the loaders and agents that the program preloads.
+    const thread = new Worker(threadSource, { eval: true, workerData, execArgv: [], env: {} });
+    thread.on("error", (error) => {
+      for (const watcher of this.#watchers) watcher.failed(error);
+    });
+    thread.unref();
+    return counter;
+  }
+
+  readonly #beat = (): void => {
+    const counter = this.#counter;
+    if (counter === undefined) return;
+    Atomics.store(counter, 0, (Atomics.load(counter, 0) + 1) % 2 ** 30);
+    if (!this.#wasStalled) return;
+    this.#wasStalled = false;
+    this.#awaited.clear();
+    for (const watcher of this.#watchers) watcher.resumed();
+  };
+
+  /** What the thread calls. Returns the tasks to run, as JSON. */
+  readonly #probe = ([count, ticks, results]: [number, number, Numbered[]]): string => {
+    if (count !== Atomics.load(this.#counter!, 0) || isDebugged()) return "[]";
+    this.#wasStalled = true;
+    for (const [id, result] of results) {
+      this.#awaited.get(id)?.(result ?? undefined);
+      this.#awaited.delete(id);
+    }
+    const tasks: Numbered[] = [];
+    const sample: StallSample = {
+      stalledMs: ticks * tickMs,
+      stack: () => stackBelow(this.#probe),
+      runTask: (input, done) => {
+        this.#awaited.set(++this.#taskCount, done);
+        tasks.push([this.#taskCount, input]);
+      },
+    };
+    for (const watcher of this.#watchers) watcher.stalled(sample);
+    return JSON.stringify(tasks);
+  };
+}
+
+/** A breakpoint looks like a loop. Loaded here, because some builds of Node.js have no inspector. */
+function isDebugged(): boolean {
+  const inspector = createRequire(process.execPath)("node:inspector") as { url(): unknown };
+  return inspector.url() !== undefined;
+}
+
+function stackBelow(probe: (...input: never[]) => unknown): readonly string[] {
+  const { stackTraceLimit } = Error;
+  const trace = { stack: "" };
+  Error.stackTraceLimit = framesMax;
+  Error.captureStackTrace(trace, probe);
+  Error.stackTraceLimit = stackTraceLimit;
+  // The first two lines are the heading and the thread's expression.
+  return trace.stack
+    .split("\n")
+    .slice(2)
+    .map((line) => line.trim().replace(/^at /, ""));
+}

@@ -1,0 +1,54 @@
+/** Quarantined calls and missed deadlines in the words of `status`, `doctor` and the console. */
+import type { OverrunView, QuarantinedCallView, QuarantineView, Remark } from "./views.ts";
+import { counted, printable } from "./wording.ts";
+
+type Call = Pick<OverrunView, "function" | "key" | "operation">;
+
+/** Of each kind, so that a fault in many keys does not bury other problems. */
+const remarksMax = 10;
+
+export function quarantineRemarks({ calls, overruns }: QuarantineView): readonly Remark[] {
+  return [
+    ...firstOf(calls.map(quarantineRemark), "other quarantined call"),
+    ...firstOf(overruns.map(overrunRemark), "other missed deadline"),
+  ];
+}
+
+/** What `latticework release` takes to let this call run again. */
+export function releaseTarget({ function: name, key }: Call): string {
+  return key === undefined ? name : `${name}/${key}`;
+}
+
+export function quarantineText(call: QuarantinedCallView): string {
+  const extent = call.isWide ? `, and so is ${call.operation} for all other keys` : "";
+  return `${callText(call)} blocked ${call.node} and is quarantined${extent}`;
+}
+
+function quarantineRemark(call: QuarantinedCallView): Remark {
+  const place = call.stack?.find((frame) => !frame.endsWith("(<anonymous>)"));
+  return {
+    what: quarantineText(call) + (place === undefined ? "" : `; it was in ${printable(place)}`),
+    advice: "deploy a fix; if the call is still quarantined after that, run",
+    command: ["release", releaseTarget(call)],
+  };
+}
+
+function overrunRemark(overrun: OverrunView): Remark {
+  const { kind, deadlineMs, missCount } = overrun;
+  const missed = `has missed its deadline of ${String(deadlineMs)} ms ${counted(missCount, "time")} in a row`;
+  return {
+    what: `the ${kind} ${callText(overrun)} ${missed}, and is retried until it succeeds`,
+    advice: "make the handler faster or raise its deadlineMs; for the latest errors, run",
+    command: ["failures", overrun.function],
+  };
+}
+
+function callText(call: Call): string {
+  return printable(`${releaseTarget(call)} ${call.operation}`);
+}
+
+function firstOf(remarks: readonly Remark[], noun: string): readonly Remark[] {
+  if (remarks.length <= remarksMax) return remarks;
+  const what = counted(remarks.length - remarksMax, noun);
+  return [...remarks.slice(0, remarksMax), { what, advice: "/admin/quarantine lists them all" }];
+}

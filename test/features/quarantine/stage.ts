@@ -1,0 +1,140 @@
+/** A virtual cluster whose handlers can act as if they blocked their node. */
+import { defineFunction } from "../../../src/definition/define-function.ts";
+import { crdt } from "../../../src/definition/kinds.ts";
+import { sendWarning, type Warning } from "../../../src/features/quarantine/warning.ts";
+import {
+  watchdogFeature,
+  type WatchdogWorld,
+} from "../../../src/features/quarantine/watchdog-feature.ts";
+import { allFeatures } from "../../../src/node/features.ts";
+import { checkNodeOptions, type NodeSettings } from "../../../src/node/options.ts";
+import type { StallSample, StallWatcher } from "../../../src/platform/stall-monitor.ts";
+import type { Feature } from "../../../src/runtime/feature.ts";
+import { VirtualCluster } from "../../node/support/virtual-cluster.ts";
+
+const tickMs = 100;
+
+export class Stage {
+  readonly cluster = new VirtualCluster();
+  /** Hosts whose watchdog has ended their process. */
+  readonly exits: string[] = [];
+  /** What the handler `run` does in the place of a loop. */
+  onRun: (key: string) => void = () => undefined;
+  readonly ledger = ledgerWith((key) => {
+    this.onRun(key);
+  });
+  readonly #watchers = new Map<string, StallWatcher>();
+  readonly #files = new Map<string, string>();
+  #threadCount = 0;
+
+  /** Data folders hold nothing but the quarantine. */
+  static async form(hosts: readonly string[], changes: Partial<NodeSettings> = {}): Promise<Stage> {
+    const stage = new Stage();
+    // Each node starts on the host of its id.
+    const watchdog: Feature = (runtime) => {
+      const settings = { ...checkNodeOptions({ functions: {} }), ...changes };
+      return watchdogFeature(settings, stage.#worldOf(runtime.self))(runtime);
+    };
+    stage.cluster.features = [...allFeatures, watchdog];
+    await stage.cluster.form(hosts, { functions: { ledger: stage.ledger }, ...changes });
+    return stage;
+  }
+
+  /** From a node, so that it needs no client. */
+  get(host: string, key: string) {
+    return this.cluster.node(host).get<Stage["ledger"]>("ledger", key);
+  }
+
+  countOn(host: string): number {
+    return this.cluster.node(host).status().quarantinedCalls;
+  }
+
+  watcherOf(host: string): StallWatcher {
+    return this.#watchers.get(host)!;
+  }
+
+  /**
+   * The samples of a stall, on top of the code that calls this.
+   * @param heardBy how many nodes answer each warning at once; without it, warnings are really sent
+   */
+  stall(host: string, { fromMs = 200, toMs = 500, heardBy = -1 } = {}): void {
+    const runTask: StallSample["runTask"] = (warning, done) => {
+      if (heardBy >= 0) done(heardBy);
+      else void this.send(warning as Warning);
+    };
+    const stack = (): string[] => [
+      "Object.run (functions.js:7:3)",
+      "Receiver.getData (node_modules/ws/lib/receiver.js:1:1)",
+      "listOnTimeout (node:internal/timers:1:1)",
+    ];
+    for (let stalledMs = fromMs; stalledMs <= toMs; stalledMs += tickMs) {
+      if (!this.exits.includes(host)) this.watcherOf(host).stalled({ stalledMs, stack, runTask });
+    }
+  }
+
+  /** As the thread does, which outlives a pause of its node. */
+  send(warning: Warning): Promise<number> {
+    const name = `thread-${++this.#threadCount}`;
+    const { timers, input } = this.cluster.time.node(name);
+    return sendWarning(warning, {
+      timers,
+      transport: this.cluster.network.transportFor(name, input),
+    });
+  }
+
+  /** The next run of this key blocks its node, which warns the others and never goes on. */
+  killsOnce(host: string, key: string): void {
+    this.onRun = (running) => {
+      if (running !== key) return;
+      this.onRun = () => undefined;
+      this.stall(host);
+      this.cluster.crash(host);
+    };
+  }
+
+  #worldOf(host: string): WatchdogWorld {
+    return {
+      monitor: {
+        watch: (watcher) => {
+          this.#watchers.set(host, watcher);
+          return () => undefined;
+        },
+        exit: () => void this.exits.push(host),
+      },
+      file: {
+        read: () => this.#files.get(host),
+        write: (text) => void this.#files.set(host, text),
+      },
+    };
+  }
+}
+
+/** Another `version` is other code. */
+export function ledgerWith(onRun: (key: string) => void, version = 1) {
+  const ledger = defineFunction({
+    version,
+    deadlineMs: 8_000,
+    state: { total: crdt.counter() },
+    handlers: {
+      run(ctx): number {
+        onRun(ctx.key);
+        ctx.state.total.add(1);
+        return ctx.state.total.value;
+      },
+      async slowly(ctx): Promise<void> {
+        await ctx.sleep(ctx.state.total.value === 0 ? 60_000 : 1);
+      },
+      add(ctx): void {
+        ctx.state.total.add(1);
+      },
+      plan(ctx, operation: "run" | "slowly"): void {
+        ctx.schedule(operation, { inMs: 100 });
+      },
+      tell(ctx, key: string): void {
+        ctx.send(ledger, key).slowly();
+      },
+    },
+    queries: { total: (ctx) => ctx.state.total.value },
+  });
+  return ledger;
+}

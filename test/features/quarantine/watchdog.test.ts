@@ -1,0 +1,92 @@
+/** When a blocked node blames a call, and when it ends its process. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { Stall } from "../../../src/features/quarantine/stall.ts";
+import type { NodeSettings } from "../../../src/node/options.ts";
+import { Stage } from "./stage.ts";
+
+/** What `onStall` is told while `a` runs one call after the other, each doing one of `runs`. */
+async function phasesOf(changes: Partial<NodeSettings>, ...runs: Parameters<Stage["stall"]>[1][]) {
+  const phases: Stall["phase"][] = [];
+  const onStall = ({ phase }: Stall): void => void phases.push(phase);
+  const stage = await Stage.form(["a", "b", "c"], { watchdog: "exit", onStall, ...changes });
+  const { cluster } = stage;
+  const handle = stage.get("a", cluster.keyLedBy("a")).with({ timeoutMs: 100 });
+  for (const run of runs) {
+    stage.onRun = () => {
+      stage.stall("a", run);
+    };
+    await cluster.settled(handle.run());
+  }
+  assert.equal(stage.exits.length > 0, phases.includes("exit"));
+  await cluster.end();
+  return phases.join(" ");
+}
+
+const overdue = { toMs: 8_000, heardBy: 2 };
+const cases: readonly (readonly [string, string, ...Parameters<typeof phasesOf>])[] = [
+  ["a stall below half a second raises no alarm", "", {}, { toMs: 400 }],
+  ["nor does a quick call after a long collection", "", {}, { fromMs: 9_000, toMs: 9_000 }],
+  [
+    "nor do many calls in a row",
+    "",
+    {},
+    { toMs: 400 },
+    { fromMs: 500, toMs: 700 },
+    { fromMs: 800, toMs: 1_000 },
+  ],
+  [
+    "the function's deadline counts, not the caller's",
+    "began ended",
+    {},
+    { ...overdue, toMs: 7_900 },
+  ],
+  [
+    "each call has its own deadline",
+    "began ended began ended",
+    {},
+    { ...overdue, toMs: 5_000 },
+    { fromMs: 5_100, toMs: 10_000, heardBy: 2 },
+  ],
+  ["after it, the process ends", "began exit ended", {}, overdue],
+  ["but not unless a majority has heard", "began ended", {}, { ...overdue, heardBy: 1 }],
+  ["nor with the only copies", "began ended", { replicas: 1 }, overdue],
+  ["nor if it is only to warn", "began ended", { watchdog: "warn" }, overdue],
+  [
+    "always-exit waits for nobody",
+    "began exit ended",
+    { watchdog: "always-exit" },
+    { ...overdue, heardBy: 0 },
+  ],
+];
+for (const [name, phases, ...given] of cases) {
+  test(name, async () => {
+    assert.equal(await phasesOf(...given), phases);
+  });
+}
+
+test("a program that exits right after a long call leaves no quarantine in its data folder", async () => {
+  const stage = await Stage.form(["a"]);
+  const { cluster } = stage;
+  stage.onRun = () => {
+    stage.stall("a");
+  };
+  await cluster.settled(stage.get("a", "x").run());
+  cluster.crash("a");
+  await cluster.start("a", { functions: { ledger: stage.ledger } });
+  assert.equal(stage.countOn("a"), 0);
+  await cluster.end();
+});
+
+test("code outside of any call is logged once, and nothing is quarantined or ended", async () => {
+  const stage = await Stage.form(["a"], { watchdog: "always-exit" });
+  stage.stall("a", { toMs: 60_000 });
+  const lines = stage.cluster
+    .lines("warn")
+    .map(({ message, fields }) => [message, fields["stack"]]);
+  assert.deepEqual(lines, [
+    ["code outside of any call blocks this node", ["run (functions.js:7:3)"]],
+  ]);
+  assert.deepEqual(stage.exits, []);
+  await stage.cluster.end();
+});
