@@ -23,6 +23,7 @@ const microBenches: Readonly<Record<string, () => Promise<MicroBench>>> = {
   codec: async () => (await import("./micro/codec.bench.ts")).codec,
   route: async () => (await import("./micro/route.bench.ts")).route,
   turn: async () => (await import("./micro/turn.bench.ts")).turn,
+  watchdog: async () => (await import("./micro/watchdog.bench.ts")).watchdog,
   entity: async () => (await import("./micro/entity.bench.ts")).entity,
   merge: async () => (await import("./micro/merge.bench.ts")).merge,
   log: async () => (await import("./micro/log.bench.ts")).log,

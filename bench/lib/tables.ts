@@ -82,12 +82,13 @@ export function summaryTable({ rows }: ClusterReport): Table {
 
 export function microTable(results: readonly MicroResult[]): Table {
   return {
-    head: ["bench", "task", "ns/operation", "samples"],
-    rows: results.map(({ bench, task, nsPerOperation, samples }) => [
+    head: ["bench", "task", "ns/operation", "samples", "ratio"],
+    rows: results.map(({ bench, task, nsPerOperation, samples, ratio }) => [
       bench,
       task,
       Math.round(nsPerOperation).toLocaleString("en-US"),
       samples.toLocaleString("en-US"),
+      ratio?.toFixed(3) ?? "",
     ]),
   };
 }

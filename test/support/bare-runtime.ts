@@ -8,7 +8,11 @@ import { Scheduler } from "../../src/runtime/scheduler/scheduler.ts";
 import { clusterMs, type TurnServices } from "../../src/runtime/turns/turn-services.ts";
 import { Turns } from "../../src/runtime/turns/turns.ts";
 
-export function bareRuntime(services: TurnServices, more: Partial<Runtime> = {}): Runtime {
+export function bareRuntime(
+  services: TurnServices,
+  more: Partial<Runtime> = {},
+  list = allFeatures,
+): Runtime {
   const { clock, timers, logger } = services.platform;
   const hooks = new HookLists();
   const features = new Map<Feature, Hooks>();
@@ -23,7 +27,7 @@ export function bareRuntime(services: TurnServices, more: Partial<Runtime> = {})
     use: (feature: Feature) => features.get(feature),
     ...more,
   } as unknown as Runtime;
-  for (const feature of allFeatures) {
+  for (const feature of list) {
     features.set(feature, feature(runtime));
     hooks.add(features.get(feature)!);
   }
