@@ -28,7 +28,7 @@ export interface Runtime extends TurnServices {
   readonly boot: BootId;
   /** The cluster's time in milliseconds, like `ctx.now`: later primaries agree on it. */
   readonly clusterNow: () => number;
-  /** For everything that happens later. It ends with the node, so a feature needs no `stop`. */
+  /** For everything that happens later. It ends with the node. */
   readonly scheduler: Scheduler;
 
   readonly addresses: Addresses;

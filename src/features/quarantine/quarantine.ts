@@ -175,7 +175,9 @@ export class Quarantine {
 
   #announce(type: "quarantine.began" | "quarantine.ended", stall: StallRecord): void {
     const { node, functionName, key, operation } = stall;
-    this.#runtime.events.tell({ type, node, entity: entityName(functionName, key), operation });
+    const fields = { node, entity: entityName(functionName, key), operation };
+    this.#runtime.platform.logger.warn(type, fields);
+    this.#runtime.events.tell({ type, ...fields });
   }
 
   /**

@@ -11,11 +11,6 @@ const burstMs = 250;
 /** Names in one line; the others are counted. */
 const namesMax = 16;
 const memberPrefix = "member.";
-const warnedAsTheyAre: ReadonlySet<NodeEvent["type"]> = new Set([
-  "clock.skew",
-  "quarantine.began",
-  "quarantine.ended",
-]);
 
 export class EventLog {
   readonly #timers: Pick<Timers, "after">;
@@ -113,7 +108,7 @@ export class EventLog {
       this.#logger.warn("short of memory: this node takes no new keys", fields);
     } else if (type === "memory.free") {
       this.#logger.info("there is memory again: this node takes new keys", fields);
-    } else if (type.endsWith(".failed") || warnedAsTheyAre.has(type)) {
+    } else if (type.endsWith(".failed") || type === "clock.skew") {
       this.#logger.warn(type, fields);
     }
   }
