@@ -210,6 +210,7 @@ exports.featureUses = {
   events: ["migration"],
   expiry: ["timers"],
   search: ["watch", "migration"],
+  tasks: ["timers", "events"],
   watch: ["migration"],
 };
 

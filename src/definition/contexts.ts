@@ -11,6 +11,7 @@ import type { ComputeOptions } from "./compute-options.ts";
 import type { AnyFunction } from "./function-definition.ts";
 import type { Live, Shape, View } from "./kinds.ts";
 import type { Sender } from "./calling/sender.ts";
+import type { TaskView } from "./tasks.ts";
 import type { PresenceOptions, ScheduleOptions, TimerView } from "./timers.ts";
 
 export interface QueryContext<S> {
@@ -41,6 +42,8 @@ export interface QueryContext<S> {
   readonly fail: Fail;
   /** The timers of this entity, the next one first. */
   readonly timers: () => readonly TimerView[];
+  /** The tasks of this entity that have not ended, the oldest first. */
+  readonly tasks: () => readonly TaskView[];
   /**
    * Runs the default export of a module in a thread beside the event loop, and resolves with its
    * result. For work that would block the node for more than a few milliseconds. Input and result
@@ -106,7 +109,7 @@ export interface HandlerContext<S> extends Omit<QueryContext<S>, "state"> {
   /** Cancels a timer. Returns whether there was one with this id. */
   readonly cancelTimer: (id: string) => boolean;
   /**
-   * Deletes this entity: its state becomes empty and its timers are gone. Later changes in the same
+   * Deletes this entity: its state becomes empty and its timers and tasks are gone. Later changes in the same
    * run create it again. A delete wins over changes made meanwhile on the other side of a network
    * partition. Calls are still remembered, so a retry of an earlier call does not bring anything
    * back.

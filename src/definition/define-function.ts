@@ -43,15 +43,16 @@ import type { reservedNames } from "./checks/names.ts";
 import { checkFieldName, checkMemberName } from "./checks/names.ts";
 import type { AnyIndex, Index } from "./search.ts";
 import { checkShape } from "./checks/shape.ts";
+import { checkTasks, type KnownTasks, type Tasks, type TaskStarter } from "./tasks.ts";
 
-/** The `ctx` of handlers with the state `S` and the events `E`. */
-export type ContextOf<S, E> = [keyof E] extends [never]
-  ? HandlerContext<S>
-  : HandlerContext<S> & Emitter<E>;
+/** The `ctx` of handlers with the state `S`, the events `E` and the tasks `T`. */
+export type ContextOf<S, E, T = Nothing> = HandlerContext<S> &
+  ([keyof E] extends [never] ? unknown : Emitter<E>) &
+  ([keyof T] extends [never] ? unknown : TaskStarter<T>);
 
 /** `never` and not `any`: an input without a type then accepts nothing instead of anything. */
-export type Handlers<S, E = Nothing> = Readonly<
-  Record<string, (ctx: ContextOf<S, E>, input: never) => unknown>
+export type Handlers<S, E = Nothing, T = Nothing> = Readonly<
+  Record<string, (ctx: ContextOf<S, E, T>, input: never) => unknown>
 >;
 export type Queries<S> = Readonly<Record<string, (ctx: QueryContext<S>, input: never) => unknown>>;
 export type StatelessHandlers = Readonly<
@@ -88,6 +89,7 @@ export type PublishedBy<S, E, I> = [keyof E | keyof I] extends [never]
 export type Connections = Partial<Published<Readonly<Record<string, EventType>>, AnyIndex>> & {
   readonly follows?: readonly Subscription[];
   readonly documents?: DocumentSettings | undefined;
+  readonly tasks?: Tasks;
 };
 
 export type FunctionParts<S, H, Q, I = Nothing, E = Nothing> = FunctionOptions & {
@@ -140,21 +142,27 @@ export function defineFunction<
   Q extends StatelessQueries = Nothing,
 >(parts: StatelessParts<H, Q>): Definition<Stateless, NoInfer<H>, NoInfer<Q>>;
 /**
- * Defines a function with events. A signature of its own, because `H` depends on `E`, and those who
- * name the types of the one below do so in its order.
+ * Defines a function with events or tasks. A signature of its own, because its handlers depend on them,
+ * and those who name the types of the one below do so in its order. `H` has no constraint, from which
+ * `ctx` would get its type before `T` is inferred.
  * @throws LatticeError `invalid_argument` that names what cannot be used and why.
  */
 export function defineFunction<
   const S extends Shape,
-  E extends EventSchemas,
-  H extends Handlers<S, E> = Handlers<S, E>,
+  E extends EventSchemas = Nothing,
+  H = unknown,
   Q extends Queries<S> = Nothing,
   I extends Index<S> = Nothing,
+  N extends string = never,
+  T extends Tasks<E> = Tasks<E>,
 >(
   parts: FunctionParts<S, H, Q, I, E> & {
     /** What handlers may `ctx.emit`: by name a synchronous Standard Schema, or `event<Data>()`. */
-    readonly events: E;
-  },
+    readonly events?: E;
+    /** Slow work that handlers may `ctx.start`. Put it above them, so that its inputs are typed. */
+    readonly tasks?: T & Record<N, unknown>;
+    readonly handlers: Handlers<S, E, KnownTasks<N, T>>;
+  } & ({ readonly events: unknown } | { readonly tasks: unknown }),
 ): Definition<NoInfer<S>, NoInfer<H>, NoInfer<Q>> & PublishedBy<NoInfer<S>, NoInfer<E>, NoInfer<I>>;
 /**
  * Defines a function: its state, the handlers that change it and the queries that read it.
@@ -180,6 +188,7 @@ export function defineFunction(
     readonly follows?: unknown;
     readonly documents?: unknown;
     readonly onEdit?: unknown;
+    readonly tasks?: unknown;
   },
 ): unknown {
   if (!isPlainObject(parts)) {
@@ -214,6 +223,7 @@ export function defineFunction(
     events: checkEvents(parts, (): AnyFunction => definition as AnyFunction),
     follows: checkFollows(parts.handlers, parts.follows),
     documents: checkDocuments(state as Shape, parts),
+    tasks: checkTasks(parts.tasks),
     settings: Object.freeze(settings),
   };
   return Object.freeze(definition);

@@ -111,6 +111,7 @@ const rules = {
     follows: undefined,
     documents: undefined,
     onEdit: undefined,
+    tasks: undefined,
   },
   acks: acksRule,
   strictAcks: { ...boolean, default: false },
@@ -142,12 +143,13 @@ export type StatefulOption =
   | "eventsKept"
   | "eventsKeptMs"
   | "version";
-type StatefulPart = "onExpire" | "index" | "events" | "follows";
+type StatefulPart = "onExpire" | "index" | "events" | "follows" | "tasks";
 const ofState: readonly (StatefulOption | StatefulPart)[] = [
   "onExpire",
   "index",
   "events",
   "follows",
+  "tasks",
   "eventsKept",
   "eventsKeptMs",
   "acks",

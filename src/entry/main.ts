@@ -133,6 +133,20 @@ export type {
   StandardSchema,
 } from "../definition/checks/standard-schema.ts";
 export type { Acks, ReaderCount, ReadFrom, WhenSplit } from "../model/acks.ts";
+export type {
+  KnownTasks,
+  StartArguments,
+  StartOptions,
+  Step,
+  StepOptions,
+  Task,
+  TaskEnd,
+  TaskError,
+  Tasks,
+  TaskStarter,
+  TaskView,
+  WaitOptions,
+} from "../definition/tasks.ts";
 export type { PresenceOptions, ScheduleOptions, TimerView } from "../definition/timers.ts";
 export type { ErrorCode, ErrorDetails } from "../model/error.ts";
 export type { Value } from "../model/value.ts";

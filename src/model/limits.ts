@@ -71,6 +71,10 @@ export const limits = {
   /** New followers of an entity that its relays do not know yet. */
   enrolmentsMax: 65_536,
 
+  /** Tasks of one entity, and the bytes of all that they have recorded. */
+  tasksMax: 256,
+  journalBytesMax: 8 * 1024 * 1024,
+
   /** Values in the index of one function, and the characters of one that is a text. */
   indexValuesMax: 32,
   indexTextLengthMax: 1_024,

@@ -9,6 +9,7 @@ import { memoryFeature } from "../features/memory/feature.ts";
 import { migrationFeature } from "../features/migration/feature.ts";
 import { quarantineFeature } from "../features/quarantine/feature.ts";
 import { searchFeature } from "../features/search/feature.ts";
+import { tasksFeature } from "../features/tasks/feature.ts";
 import { timersFeature } from "../features/timers/feature.ts";
 import { watchFeature } from "../features/watch/feature.ts";
 import type { Feature } from "../runtime/feature.ts";
@@ -23,6 +24,7 @@ export const allFeatures: readonly Feature[] = [
   expiryFeature,
   memoryFeature,
   eventsFeature,
+  tasksFeature,
   failedSendsFeature,
   computeFeature,
   backupFeature,

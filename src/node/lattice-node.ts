@@ -357,6 +357,7 @@ export class LatticeNode {
     peers.selfLeaving = true;
     cluster.announceLeaving();
     clients.announceLeaving();
+    this.#parts.hooks.tellNode({ type: "leaving" });
     const until = clock.now() + settings.leaveBudgetMs;
     this.#parts.running.leaveBy(until - lastHandoverMs);
     // Without a member that stays, nothing can be handed over.
@@ -383,18 +384,19 @@ export class LatticeNode {
   }
 
   /**
-   * Waits for calls that run here, or elsewhere at this node's request. Only those count that last from
-   * one look to the next: the program around the node may never stop making quick ones.
+   * Waits for the work of features, and for calls that run here, or elsewhere at this node's request. Only
+   * calls count that last from one look to the next: the program around the node may never stop making quick ones.
    */
   async #drain(until: number): Promise<void> {
-    const { clients, turns, attempts, foundation } = this.#parts;
+    const { clients, turns, attempts, hooks, foundation } = this.#parts;
     const { clock } = foundation.platform;
     const clientsUntil = clock.now() + drainMs;
     let before: ReadonlySet<object> | undefined;
     while (clock.now() < until && !this.#isStopped) {
       const calls = [...turns.open, ...attempts.ofHandlers];
       const isAwaited = clients.callsInFlight > 0 && clock.now() < clientsUntil;
-      if (!isAwaited && !calls.some((call) => before?.has(call) ?? true)) return;
+      const isBusy = isAwaited || hooks.hasWork.some((hasWork) => hasWork());
+      if (!isBusy && !calls.some((call) => before?.has(call) ?? true)) return;
       before = new Set(calls);
       await this.#pause(leavePollMs);
     }

@@ -37,7 +37,7 @@ interface Callbacks {
   /** The draft exists. What this throws fails the turn. */
   readonly beforeHandler: (turn: Turn, entity: Entity) => void;
   /** The handler has returned, and the draft can still be changed. Not for queries. */
-  readonly beforeCommit: (turn: Turn) => void;
+  readonly beforeCommit: (turn: Turn, encodedResult: Uint8Array) => void;
   /** The turn has run, or was answered from its record; its answer may still wait for copies. */
   readonly afterTurn: (turn: Turn) => void;
   /** The turn is over, however it ended. Its caller is told next. */
@@ -51,6 +51,8 @@ interface Callbacks {
    */
   readonly onPartition: (partition: PartitionId, leads: boolean) => void;
   readonly onNode: (event: NodeChange) => void;
+  /** Whether a node that is leaving should wait, within its budget, for work of this feature. */
+  readonly hasWork: () => boolean;
 
   /** A client has sent something other than a call. Returns whether it was for this feature. */
   readonly onMessage: (client: ConnectedClient, message: Message) => boolean;
@@ -81,7 +83,7 @@ export type CommitCause =
   | "takeover";
 
 type NodeChange =
-  | { readonly type: "started" | "stopped" }
+  | { readonly type: "started" | "leaving" | "stopped" }
   /** What is sent to that node now arrives before anything about partitions. */
   | { readonly type: "linked"; readonly node: NodeId }
   /** It runs other definitions. */
@@ -95,7 +97,7 @@ type NodeChange =
 
 const callbackNames: readonly (keyof Callbacks)[] = [
   ...(["admit", "beforeHandler", "beforeCommit", "afterTurn", "onSettled"] as const),
-  ...(["onCommit", "onPartition", "onNode", "onMessage", "onConnection"] as const),
+  ...(["onCommit", "onPartition", "onNode", "hasWork", "onMessage", "onConnection"] as const),
 ];
 
 /** The hooks of all features of a node. */
@@ -110,6 +112,7 @@ export class HookLists {
   readonly onCommit: Callbacks["onCommit"][] = [];
   readonly onPartition: Callbacks["onPartition"][] = [];
   readonly onNode: Callbacks["onNode"][] = [];
+  readonly hasWork: Callbacks["hasWork"][] = [];
   readonly onMessage: Callbacks["onMessage"][] = [];
   readonly onConnection: Callbacks["onConnection"][] = [];
   aroundHandler: AroundHandler | undefined = undefined;

@@ -29,9 +29,11 @@ import {
   documentField,
   expiryField,
   followedField,
+  journalField,
   reservedField,
   versionField,
 } from "./crdt/field-tag.ts";
+import { Journal, journalBytes } from "./envelope/journal.ts";
 import type { EndedCall } from "./envelope/call-record.ts";
 import type { EndOperation, Path } from "./operation.ts";
 import { OperationList } from "./drafts/operation-list.ts";
@@ -114,6 +116,7 @@ export class Draft<S extends Shape = Shape> {
   /** See `keepUntil`; 0: no longer than before. */
   #keptUntil = 0;
   #timers: TimersDraft | undefined;
+  #journal: Journal | undefined;
   #followed: ElementsDraft | undefined;
   #authors: ElementsDraft | undefined;
   #whole: WholeState | undefined;
@@ -232,6 +235,12 @@ export class Draft<S extends Shape = Shape> {
     this.#scope.checkReadable();
     this.#timers ??= new TimersDraft(this.#scope);
     return this.#timers;
+  }
+
+  /** The entity's tasks, this turn's changes included. */
+  get journal(): Journal {
+    this.#scope.checkReadable();
+    return (this.#journal ??= new Journal(() => this.#scope.committed(journalField)));
   }
 
   /** The entities that it follows: a token by name. */
@@ -369,6 +378,7 @@ export class Draft<S extends Shape = Shape> {
     this.#expiry = undefined;
     this.#fields?.reset();
     this.#timers?.reset();
+    this.#journal?.reset();
     this.#followed?.reset();
   }
 
@@ -471,6 +481,7 @@ export class Draft<S extends Shape = Shape> {
 
   #collectHidden(): void {
     this.#timers?.collect(gathered);
+    this.#journal?.collect(gathered, this.#scope.writer);
     this.#followed?.collect(gathered);
     this.#authors?.collect(gathered);
     if (this.#expiry !== undefined) this.#write(expiryPath, this.#expiry);
@@ -591,7 +602,7 @@ export class Draft<S extends Shape = Shape> {
     if (isSmall && !isTyped) return;
     const trial = entity.clone();
     trial.apply(commit);
-    const { bytes } = trial.contents;
+    const bytes = trial.contents.bytes - journalBytes(trial.contents);
     if (bytes > scalarBytesMax) throw tooLarge(entity.name, bytes);
   }
 }

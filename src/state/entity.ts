@@ -29,7 +29,7 @@ import type { EntityParts, StoredParts } from "./entity-parts.ts";
 import { expireAtIn, expiryTimerIn, lapsedAtIn } from "./envelope/expiry.ts";
 import { FailedSends } from "./envelope/failed-sends.ts";
 import { Feed } from "./envelope/feed.ts";
-import { expiryField, timersField, versionField } from "./crdt/field-tag.ts";
+import { expiryField, journalField, timersField, versionField } from "./crdt/field-tag.ts";
 import { highHalf, joinHalves, lowHalf } from "./encoding/halves.ts";
 import { performCommit } from "./operation-effects.ts";
 import { Outbox } from "./envelope/outbox.ts";
@@ -264,7 +264,7 @@ export class Entity implements EntityParts {
   get mayBePacked(): boolean {
     if (this.dead || this.retryBytes > 0 || this.contents.bytes > packedBytesMax) return false;
     if (this.contents.get(timersField) !== undefined || this.feedIfAny !== undefined) return false;
-    if ((this.expireAt ?? Infinity) !== Infinity) return false;
+    if (this.hasTasks || (this.expireAt ?? Infinity) !== Infinity) return false;
     if (this.outbox.entries.length > 0 || this.outbox.failures !== FailedSends.none) return false;
     return this.documentsIfAny === undefined && this.postponed === undefined;
   }
@@ -340,6 +340,11 @@ export class Entity implements EntityParts {
   /** Handlers scheduled for later, the next one first. Costs a pass over the timers. */
   get timers(): readonly EntityTimer[] {
     return timersIn(this.contents.get(timersField));
+  }
+
+  /** Whether its journal holds anything. */
+  get hasTasks(): boolean {
+    return this.contents.get(journalField) !== undefined;
   }
 
   /** Read only: changed by commits. */

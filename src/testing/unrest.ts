@@ -4,6 +4,7 @@
  * is pending. Reads the nodes' internals, so it sends no messages and changes nothing.
  */
 import { eventsFeature } from "../features/events/feature.ts";
+import { tasksFeature } from "../features/tasks/feature.ts";
 import { timersFeature } from "../features/timers/feature.ts";
 import { nodeOf } from "../model/ids.ts";
 import type { PartitionId, ProcessId } from "../model/ids.ts";
@@ -132,8 +133,15 @@ function callsUnderWay(parts: readonly NodeParts[]): string | undefined {
     if (turns.inFlightCount > 0) return `${self} has ${String(turns.inFlightCount)} turns`;
     if (outbox.depth > 0) return `${self} has ${String(outbox.depth)} calls in outboxes`;
     if ((node.feature(eventsFeature)?.driver.busyCount ?? 0) > 0) return `${self} passes events on`;
+    if (hasBusyTasks(node)) return `${self} has tasks that are due`;
     const dueCount = node.feature(timersFeature)?.driver.delivery.dueCount(node.clusterNow()) ?? 0;
     if (dueCount > 0) return `${self} has ${String(dueCount)} timers that are due`;
   }
   return undefined;
+}
+
+/** A task that sleeps, waits or is inside a step does not count. */
+function hasBusyTasks(node: NodeParts): boolean {
+  const tasks = node.feature(tasksFeature);
+  return tasks !== undefined && (tasks.driver.isBusy || tasks.runs.isBusy);
 }

@@ -13,8 +13,9 @@ import { checkOptionalValue } from "../../model/value-check.ts";
 import { ask } from "../../runtime/context/ask.ts";
 import { checkEnd, writing } from "../../runtime/context/member-checks.ts";
 import type { ContextMember } from "../../runtime/context/turn-context.ts";
+import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
-import type { TurnServices } from "../../runtime/turns/turn-services.ts";
+import type { TurnServices, ValueCodec } from "../../runtime/turns/turn-services.ts";
 import { eventNamesOf, followersOf, schemaOfEvent } from "./declared.ts";
 import { followCall, followOf, followOperation, type Follow } from "./messages.ts";
 
@@ -41,25 +42,32 @@ export function eventMembers(services: TurnServices): Record<string, ContextMemb
   };
 }
 
-/** @throws DataError `invalid_argument`, `too_large` */
 function emit(turn: Turn, { values }: TurnServices, type: string, given: unknown): void {
-  const registered = turn.operation.function;
+  const data = encodeEvent("ctx.emit", turn.operation.function, values, { type, given });
+  const draft = turn.draft!;
+  const { principal } = turn.request.metadata;
+  draft.emit({ type, data, stamp: draft.hybridTime, principal, trace: turn.trace.traceparent });
+}
+
+/** The data of an event, as its schema lets it through. @throws DataError `invalid_argument`, `too_large` */
+export function encodeEvent(
+  where: string,
+  registered: RegisteredFunction,
+  values: ValueCodec,
+  { type, given }: { readonly type: string; readonly given: unknown },
+): Uint8Array {
   const schema = schemaOfEvent(registered, type);
   if (schema === undefined) {
     const { name } = registered;
     const advice = `${didYouMean(type, eventNamesOf(registered))}; declare it in \`events\``;
-    throw new DataError("invalid_argument", "ctx.emit", `${name} has no ${quote(type)}${advice}`);
+    throw new DataError("invalid_argument", where, `${name} has no ${quote(type)}${advice}`);
   }
   const value = checkOptionalValue(checked(schema, type, given), type);
   // A copy: the encoded bytes are a view into a larger buffer.
   const data = value === undefined ? new Uint8Array(0) : values.encode(value).slice();
-  if (data.length > limits.eventBytesMax) {
-    const problem = `its data is above ${String(limits.eventBytesMax)} bytes; emit it in parts`;
-    throw new DataError("too_large", `the event ${type}`, problem);
-  }
-  const draft = turn.draft!;
-  const { principal } = turn.request.metadata;
-  draft.emit({ type, data, stamp: draft.hybridTime, principal, trace: turn.trace.traceparent });
+  if (data.length <= limits.eventBytesMax) return data;
+  const problem = `its data is above ${String(limits.eventBytesMax)} bytes; emit it in parts`;
+  throw new DataError("too_large", `the event ${type}`, problem);
 }
 
 function checked(schema: StandardSchema, type: string, data: unknown): unknown {

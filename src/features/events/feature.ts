@@ -11,10 +11,11 @@ const eventWindowDefault = 128;
 
 export const eventsFeature = (runtime: Runtime) => {
   const eventWindow = runtime.buggify.eventWindow ?? eventWindowDefault;
-  const services: EventServices = { ...runtime, eventWindow };
+  const services: EventServices = { ...runtime, eventWindow, keepRules: [] };
   const driver = new FeedDriver(runtime, services);
   return {
     driver,
+    keepRules: services.keepRules,
     context: eventMembers(services),
     operations: eventOperations(services),
     beforeHandler: (turn) => {
@@ -26,5 +27,5 @@ export const eventsFeature = (runtime: Runtime) => {
     onCommit: (_, { name, feedIfAny }, cause) => {
       if (feedIfAny !== undefined && cause !== "fork") driver.changed(name);
     },
-  } satisfies Hooks & { driver: FeedDriver };
+  } satisfies Hooks & { driver: FeedDriver } & Pick<EventServices, "keepRules">;
 };

@@ -32,6 +32,8 @@ const unknownFollowerMs = 24 * 3_600_000;
 
 export interface EventServices extends TurnServices {
   readonly eventWindow: number;
+  /** Other features add rules: each gives a stamp from which events stay, whatever `eventsKept` is. */
+  readonly keepRules: ((turn: Turn) => number)[];
 }
 
 /** Ends the work of a turn that has emitted events or used the feed. */
@@ -52,7 +54,7 @@ export function pump(turn: Turn, services: EventServices): void {
   for (const route of routes) new Delivery(turn, services, route, routes.length).run();
   tellSources(turn, services);
   forgetUnknown(draft, routes);
-  trim(turn);
+  trim(turn, Math.min(...services.keepRules.map((rule) => rule(turn))));
 }
 
 /** Whether a commit of its own would bring the feed of this entity further. */
@@ -253,7 +255,7 @@ function forgetUnknown({ feed, hybridTime }: Draft, routes: readonly Route[]): v
   }
 }
 
-function trim({ draft, operation }: Turn): void {
+function trim({ draft, operation }: Turn, heldSince: number): void {
   const { feed, hybridTime } = draft!;
   const { eventsKept = limits.eventsKeptDefault, eventsKeptMs = Infinity } =
     operation.function.settings;
@@ -261,6 +263,8 @@ function trim({ draft, operation }: Turn): void {
   const keptSince = hybridTime - eventsKeptMs * hybridTicksPerMs;
   const { firstAwaited } = feed;
   const isSpare = (number: number): boolean =>
-    number < firstAwaited && (number < keptFrom || feed.stampOf(number)! < keptSince);
+    number < firstAwaited &&
+    feed.stampOf(number)! < heldSince &&
+    (number < keptFrom || feed.stampOf(number)! < keptSince);
   while (feed.bytes > limits.feedBytesMax || isSpare(feed.first)) feed.dropFirst();
 }

@@ -15,6 +15,10 @@ export function stableCallId({ name, operation, request }: Turn): string | undef
   if (operation.isQuery || (trigger === undefined && metadata.caller === "")) return undefined;
   const { principal, caller, number, path } = metadata;
   const origin = trigger?.identity ?? ["call", principal, caller, number, path];
-  const text = JSON.stringify([name, operation.name, ...origin]);
-  return bytesToHex(sha256(utf8ToBytes(text)).subarray(0, idBytes));
+  return idOf([name, operation.name, ...origin]);
+}
+
+/** 32 hexadecimal digits that stand for these parts. */
+export function idOf(parts: readonly (string | number)[]): string {
+  return bytesToHex(sha256(utf8ToBytes(JSON.stringify(parts))).subarray(0, idBytes));
 }

@@ -1,5 +1,6 @@
 /** What members of `ctx` check before they act. Those that take a turn return it. */
 import { losesArguments, tooManyArguments } from "../../definition/calling/one-input.ts";
+import { refusalCodes, type RefusalCode } from "../../definition/contexts.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { Turn } from "../turns/turn.ts";
 
@@ -43,4 +44,11 @@ export function checkEnd(
   advice?: string,
 ): void {
   if (losesArguments(last, extra)) throw tooManyArguments(`ctx.${member}`, advice);
+}
+
+/** @throws LatticeError `invalid_argument` for a code that is reserved for the system */
+export function checkRefusalCode(where: string, code: RefusalCode): void {
+  if (refusalCodes.includes(code)) return;
+  const message = `${where} takes one of ${refusalCodes.join(", ")}, got '${code}'`;
+  throw new LatticeError("invalid_argument", message);
 }

@@ -8,7 +8,6 @@ import type { AskHandle } from "../../definition/calling/ask-handle.ts";
 import { createAskHandle } from "../../definition/calling/ask-handle.ts";
 import type { AskOptions } from "../../definition/calling/call-options.ts";
 import type { Caller, Fail, HandlerContext, Log, Trace } from "../../definition/contexts.ts";
-import { refusalCodes } from "../../definition/contexts.ts";
 import type { AnyFunction } from "../../definition/function-definition.ts";
 import type { Live, Shape } from "../../definition/kinds.ts";
 import type { Sender } from "../../definition/calling/sender.ts";
@@ -25,7 +24,14 @@ import { ask } from "./ask.ts";
 import { entityOf } from "./call-chain.ts";
 import { stableCallId } from "./call-id.ts";
 import { outboxSender } from "../outbox/outbox-caller.ts";
-import { active, checkEnd, ofHandler, withState, writing } from "./member-checks.ts";
+import {
+  active,
+  checkEnd,
+  checkRefusalCode,
+  ofHandler,
+  withState,
+  writing,
+} from "./member-checks.ts";
 import { sleep } from "./sleep.ts";
 import type { Turn } from "../turns/turn.ts";
 import { turnLogger } from "../turns/turn-log.ts";
@@ -176,12 +182,7 @@ export class TurnContext implements Partial<HandlerContext<Shape>> {
   get fail(): Fail {
     return (code, message, data) => {
       const turn = active(this.#turn);
-      if (!refusalCodes.includes(code)) {
-        throw new LatticeError(
-          "invalid_argument",
-          `ctx.fail takes one of ${refusalCodes.join(", ")}, got '${code}'`,
-        );
-      }
+      checkRefusalCode("ctx.fail", code);
       throw turn.refuse(
         new LatticeError(code, message.slice(0, messageLengthMax), {
           function: turn.request.address.functionName,

@@ -244,7 +244,7 @@ export class TurnRunner {
         const kept = turn.request.metadata.outbox ? noBytes : value;
         draft.recordResult(recordOf(turn, okOutcome(kept, turn.seenByAsks)));
       }
-      for (const beforeCommit of this.#hooks.beforeCommit) beforeCommit(turn);
+      for (const beforeCommit of this.#hooks.beforeCommit) beforeCommit(turn, value);
       commit = draft.finish(this.#services.settings);
     } catch (error) {
       throw refusalOf(turn, error);

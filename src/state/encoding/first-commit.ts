@@ -6,7 +6,7 @@ import { ByteReader } from "../../codec/byte-reader.ts";
 import type { CommitLike } from "../commit-like.ts";
 import { beginningVersion, codes, followingVersion } from "./delta-bytes.ts";
 import { entityDigest } from "./digest.ts";
-import { expiryField, feedField, timersField } from "../crdt/field-tag.ts";
+import { expiryField, feedField, journalField, timersField } from "../crdt/field-tag.ts";
 import { readName, readNumber } from "./scalar-bytes.ts";
 import { shortBytesMax } from "./short-bytes.ts";
 
@@ -41,12 +41,14 @@ export function packedDigestOf({
   return entityDigest(entity, incarnation, [writer, sequence]);
 }
 
+const tendedFields = [timersField, expiryField, feedField, journalField];
+
 /** False unless it adds or writes where nothing was, in a field that nobody has to look after. */
 function skipsChange(reader: ByteReader, code: number): boolean {
   if (code !== codes.add && code !== codes.write) return false;
   const stepCount = reader.varint();
   const field = readName(reader);
-  if (field === timersField || field === expiryField || field === feedField) return false;
+  if (tendedFields.includes(field)) return false;
   for (let step = 1; step < stepCount; step++) skipBytes(reader);
   // How long ago the run of a counter began, or how many writes were seen.
   if (reader.varint() !== 0) return false;

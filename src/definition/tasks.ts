@@ -1,0 +1,161 @@
+/** Tasks as users write, start and see them: slow work that holds no key and outlasts crashes. */
+import { isPlainObject } from "../model/any-realm.ts";
+import type { ErrorCode } from "../model/error.ts";
+import type { Value } from "../model/value.ts";
+import type { Arguments } from "./calling/operation-types.ts";
+import { checkFieldName } from "./checks/names.ts";
+import { invalid } from "./checks/options.ts";
+import type { Fail, Log } from "./contexts.ts";
+import type { Emitter, EventSchemas } from "./events.ts";
+
+/** The `tasks` of a function with the events `E`, by name. */
+export type Tasks<E = EventSchemas> = Readonly<
+  Record<string, (task: Task<E>, input: never) => unknown>
+>;
+
+/**
+ * What a task works with. Its code runs again from the top after a crash or a long wait, and finds the
+ * outcomes of steps, sleeps, waits and calls by their names. So each name is used once, and time, chance
+ * and effects belong inside steps.
+ */
+export interface Task<E = EventSchemas> {
+  /** What `ctx.start` returned. */
+  readonly id: string;
+  /** The key that it belongs to. */
+  readonly key: string;
+  readonly log: Log;
+  /**
+   * Runs `run` until it succeeds, and records its result, a value of at most 1 MiB. Rejects with a
+   * `LatticeError` after the last attempt: `indeterminate` if a crash has hidden how that one ended.
+   */
+  readonly step: <R>(
+    name: string,
+    run: (step: Step<E>) => R,
+    options?: StepOptions,
+  ) => Promise<Awaited<R>>;
+  /** Resolves after `ms` milliseconds, 0 … ten years. */
+  readonly sleep: (name: string, ms: number) => Promise<void>;
+  /**
+   * Resolves with the data of `ctx.notify(id, name, data)`, also if that came first; with `undefined`
+   * after `timeoutMs`.
+   */
+  readonly waitFor: <D = Value>(name: string, options?: WaitOptions) => Promise<D | undefined>;
+  /** Runs a handler or query of the key, which takes effect once. Rejects if that refuses or throws. */
+  readonly call: <R = Value | undefined>(
+    name: string,
+    handler: string,
+    input?: Value,
+  ) => Promise<R>;
+  /** Throws an error with this code. In a step, no further attempt follows. */
+  readonly fail: Fail;
+}
+
+/** One attempt of a step. What it emits is committed within 50 ms, even if the attempt then fails. */
+export interface Step<E = EventSchemas> extends Emitter<E> {
+  /** From 1. */
+  readonly attempt: number;
+  /** For outside services: 32 hexadecimal digits, the same in all attempts of this step. */
+  readonly idempotencyKey: string;
+  /** Aborted when the task is cancelled, the attempt times out, or another node has taken over. */
+  readonly signal: AbortSignal;
+}
+
+export interface StepOptions {
+  /** 1 … 1,000; one that a crash cuts short counts. With 1 the step runs at most once. @default 5 */
+  readonly attempts?: number | undefined;
+  /** The longest wait before the second attempt; it doubles five times. @default 1,000 */
+  readonly backoffMs?: number | undefined;
+  /** An attempt that takes longer fails with `deadline_exceeded`. @default no limit */
+  readonly timeoutMs?: number | undefined;
+}
+
+export interface WaitOptions {
+  /** 1 … ten years. @default no limit */
+  readonly timeoutMs?: number | undefined;
+}
+
+/** What the `ctx` of handlers has for the tasks `T`. Each takes effect with the run's change. */
+export interface TaskStarter<T> {
+  /**
+   * Starts a task, unless one with the same `id` is under way.
+   * @returns its id
+   * @throws LatticeError `not_found` for an unknown name, `overloaded` beyond 256 tasks of this key
+   */
+  readonly start: <N extends keyof T & string>(name: N, ...rest: StartArguments<T[N]>) => string;
+  /**
+   * Gives a task what its `waitFor(name)` resolves with; `null` without data.
+   * @returns false if no such task is under way, or it has been notified under this name
+   */
+  readonly notify: (id: string, name: string, data?: Value) => boolean;
+  /** Aborts a task's steps, and undoes nothing. Returns whether it was under way. */
+  readonly cancelTask: (id: string) => boolean;
+}
+
+/** What `ctx.start` takes after the name of the task `F`. */
+export type StartArguments<F> =
+  Arguments<F> extends []
+    ? [input?: null, options?: StartOptions]
+    : [] extends Arguments<F>
+      ? [input?: Arguments<F>[0], options?: StartOptions]
+      : [input: Arguments<F>[0], options?: StartOptions];
+
+/**
+ * The tasks `T`, named `N`, as handlers know them. TypeScript infers from top to bottom: of tasks that
+ * stand below the handlers it knows only the names.
+ */
+export type KnownTasks<N extends string, T> = string extends keyof T
+  ? Record<N, (task: never, input?: Value) => unknown>
+  : T;
+
+export interface StartOptions {
+  /** 1 … 128 characters. @default a unique id */
+  readonly id?: string | undefined;
+  /** The handler that gets the `TaskEnd`, once. */
+  readonly onEnd?: string | undefined;
+}
+
+/** The input of an `onEnd` handler, for a task with the result `R`. */
+export type TaskEnd<R = Value | undefined> = { readonly id: string; readonly name: string } & (
+  | { readonly status: "done"; readonly result: R; readonly error?: undefined }
+  | { readonly status: "failed"; readonly result?: undefined; readonly error: TaskError }
+  | { readonly status: "cancelled"; readonly result?: undefined; readonly error?: undefined }
+);
+
+/** Why a task or an attempt failed; the code is `handler_error` for anything but a `LatticeError`. */
+// eslint-disable-next-line @typescript-eslint/consistent-type-definitions -- an interface is no `Value`
+export type TaskError = {
+  readonly code: ErrorCode;
+  readonly message: string;
+  readonly data?: Value;
+};
+
+/** A task that has not ended. */
+// eslint-disable-next-line @typescript-eslint/consistent-type-definitions -- an interface is no `Value`
+export type TaskView = {
+  readonly id: string;
+  readonly name: string;
+  /** Milliseconds since the epoch. */
+  readonly startedAt: number;
+  /** `pending`: no node runs it yet. `ending`: only its `onEnd` is left. */
+  readonly status: "pending" | "running" | "retrying" | "sleeping" | "waiting" | "ending";
+  /** The step, sleep or wait that it is in; of several, a step. */
+  readonly step?: string;
+  readonly attempt?: number;
+  /** Of that step's last failed attempt. */
+  readonly lastError?: TaskError;
+  /** When the sleep, the wait or the back-off ends. */
+  readonly wakeAt?: number;
+};
+
+/** @throws LatticeError `invalid_argument` */
+export function checkTasks(tasks: unknown = {}): Tasks {
+  if (!isPlainObject(tasks)) {
+    throw invalid("defineFunction", "tasks must be a plain object of functions by name");
+  }
+  for (const [name, run] of Object.entries(tasks)) {
+    checkFieldName(name, "task");
+    if (typeof run !== "function")
+      throw invalid("defineFunction", `task ${name} is not a function`);
+  }
+  return Object.freeze({ ...tasks }) as Tasks;
+}

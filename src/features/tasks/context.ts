@@ -1,0 +1,137 @@
+/** The members of `ctx` for the tasks of the entity that a turn runs on. */
+import { operationNotFound } from "../../definition/calling/handle.ts";
+import { checkKnownNames, didYouMean, quote } from "../../definition/checks/known-names.ts";
+import { isRecord } from "../../definition/checks/options.ts";
+import { tooManyArguments } from "../../definition/calling/one-input.ts";
+import type { StartOptions, Tasks } from "../../definition/tasks.ts";
+import { LatticeError } from "../../model/error.ts";
+import { limits } from "../../model/limits.ts";
+import { checkEnd, withState, writing } from "../../runtime/context/member-checks.ts";
+import type { ContextMember } from "../../runtime/context/turn-context.ts";
+import type { Runtime } from "../../runtime/feature.ts";
+import { draftOperation, type TurnOperation } from "../../runtime/operations.ts";
+import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
+import type { Turn } from "../../runtime/turns/turn.ts";
+import type { Draft } from "../../state/draft.ts";
+import { checkName, decoded, encoded, hasRoom } from "./stored-task.ts";
+import { journalIsFull, StoredTask, viewsOf } from "./stored-task.ts";
+
+/** For operators. Its input is the id of a task, and its result whether there was one. */
+export const cancelTaskOperation = "(cancel-task)";
+
+/** What each turn has added to the journal so far. */
+const addedBytes = new WeakMap<Turn, number>();
+
+export function taskMembers(runtime: Runtime): Record<string, ContextMember> {
+  return {
+    start:
+      (turn) =>
+      (name: string, input: unknown, options: StartOptions = {}, ...extra: unknown[]) => {
+        checkEnd("start", options, extra);
+        return start(writing(turn, "start"), runtime, { name, input, options });
+      },
+    notify:
+      (turn) =>
+      (id: string, name: string, data: unknown = null, ...extra: unknown[]) => {
+        checkEnd("notify", data, extra, "a notification has one value as its data: use an object");
+        return notify(writing(turn, "notify"), id, name, data);
+      },
+    cancelTask: (turn) => (id: string) => cancel(underWay(writing(turn, "cancelTask").draft!, id)),
+    tasks: (turn) => () => viewsOf(withState(turn, "tasks").draft!.journal),
+  };
+}
+
+/** It also takes a task whose end waits for an `onEnd` that the code lacks. */
+export function cancellation({ registry, clusterNow }: Runtime): TurnOperation {
+  return draftOperation(registry, ({ entity, journal }, { request }) => {
+    const id = decoded(request.input);
+    const tasks = entity.hasExpired(clusterNow()) ? [] : StoredTask.all(journal);
+    return cancel(tasks.filter(({ start }) => start.id === id));
+  });
+}
+
+/** The code of a task, if this version has it. */
+export function codeOf(
+  { definition }: RegisteredFunction,
+  name: string,
+): Tasks[string] | undefined {
+  const { tasks = {} } = definition;
+  return Object.hasOwn(tasks, name) ? tasks[name] : undefined;
+}
+
+interface StartRequest {
+  readonly name: string;
+  readonly input: unknown;
+  readonly options: StartOptions;
+}
+
+function start(turn: Turn, runtime: Runtime, request: StartRequest): string {
+  const { name, options } = request;
+  const draft = turn.draft!;
+  try {
+    checkStart(turn.operation.function, request);
+    runtime.format.require("a task");
+  } catch (error) {
+    throw turn.letPass(error);
+  }
+  const token = runtime.platform.ids.unique();
+  const { id = token, onEnd = "" } = options;
+  const input = encoded(request.input, `the input of the task ${name}`);
+  if (options.id !== undefined && underWay(draft, id).length > 0) return id;
+  const tokens = draft.journal.tokens();
+  if (tokens.length >= limits.tasksMax && StoredTask.all(draft.journal).length >= limits.tasksMax)
+    throw overloaded(turn, `a key may have ${String(limits.tasksMax)} tasks`);
+  reserve(turn, input);
+  const { principal } = turn.request.metadata;
+  const at = Math.floor(runtime.clusterNow());
+  StoredTask.add(draft.journal, token, { id, name, input, onEnd, principal, at });
+  return id;
+}
+
+function checkStart(registered: RegisteredFunction, { name, options }: StartRequest): void {
+  if (codeOf(registered, name) === undefined) {
+    const given = String(name as unknown);
+    const similar = didYouMean(given, Object.keys(registered.definition.tasks ?? {}));
+    const what = `${registered.name} has no task ${quote(given)}${similar}`;
+    throw new LatticeError("not_found", `ctx.start: ${what}; declare it in \`tasks\``);
+  }
+  if (!isRecord(options as unknown)) throw tooManyArguments("ctx.start");
+  checkKnownNames("ctx.start", "option", Object.keys(options), ["id", "onEnd"]);
+  const { handlers } = registered;
+  if (options.onEnd === undefined || handlers.includes(options.onEnd)) return;
+  checkName(options.onEnd, "onEnd, the name of a handler");
+  throw operationNotFound(registered.name, options.onEnd, { handlers, queries: [] });
+}
+
+function notify(turn: Turn, id: string, name: string, given: unknown): boolean {
+  checkName(name, "the name of a notification");
+  const data = encoded(given, `the notification ${name}`);
+  const tasks = underWay(turn.draft!, id).filter((task) => !task.hasNote([name]));
+  for (const task of tasks) {
+    reserve(turn, data);
+    task.set(`note:${name}`, data);
+  }
+  return tasks.length > 0;
+}
+
+function cancel(tasks: readonly StoredTask[]): boolean {
+  for (const task of tasks) task.set("cancel", true);
+  return tasks.length > 0;
+}
+
+/** There are two if both sides of a split have started one. */
+function underWay({ journal }: Draft, id: string): StoredTask[] {
+  checkName(id, "the id of a task");
+  return StoredTask.all(journal).filter((task) => task.start.id === id && !task.isEnding);
+}
+
+function reserve(turn: Turn, { length }: Uint8Array): void {
+  const bytes = (addedBytes.get(turn) ?? 0) + length;
+  if (!hasRoom(turn.draft!.entity, bytes)) throw overloaded(turn, journalIsFull);
+  addedBytes.set(turn, bytes);
+}
+
+function overloaded(turn: Turn, limit: string): LatticeError {
+  const advice = "wait until some end, or spread them over more keys";
+  return turn.passOn(new LatticeError("overloaded", `${turn.name}: ${limit}: ${advice}`));
+}

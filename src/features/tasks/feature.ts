@@ -1,0 +1,66 @@
+/** Tasks: `tasks` of a function, `ctx.start`, `ctx.notify`, `ctx.cancelTask` and `ctx.tasks`. */
+import { hybridTicksPerMs } from "../../model/time.ts";
+import type { Runtime } from "../../runtime/feature.ts";
+import type { Hooks } from "../../runtime/hooks.ts";
+import type { InternalOperation } from "../../runtime/operations.ts";
+import type { Turn } from "../../runtime/turns/turn.ts";
+import { eventsFeature } from "../events/feature.ts";
+import { cancellation, cancelTaskOperation, taskMembers } from "./context.ts";
+import type { Requests } from "./messages.ts";
+import { Runs } from "./runs.ts";
+import { StoredTask } from "./stored-task.ts";
+import { TaskDriver } from "./task-driver.ts";
+import { journalOperation, journalTurn, TaskTurns, triggerOf } from "./task-turns.ts";
+
+/** Time for readers to get the last of a task's output. */
+const outputKeptMs = 60_000;
+
+export const tasksFeature = (runtime: Runtime) => {
+  const turns = new TaskTurns(runtime);
+  const runs = new Runs(runtime);
+  const driver = new TaskDriver(runtime, turns, runs);
+  runtime.use(eventsFeature).keepRules.push(outputKeptSince);
+  return {
+    driver,
+    runs,
+    context: taskMembers(runtime),
+    operations: {
+      [cancelTaskOperation]: cancellation(runtime),
+      [journalOperation]: journalTurn(runtime),
+      ...answer("(task-report)", (report) => turns.report(report)),
+      ...answer("(task-call)", (call) => turns.call(call)),
+      ...answer("(task-heartbeat)", (heartbeats) => driver.heard(heartbeats)),
+      ...answer("(task-nudge)", (claim) => {
+        runs.nudge(claim);
+        return null;
+      }),
+    },
+    beforeHandler: (turn) => triggerOf(turn)?.before?.(turn.draft!),
+    beforeCommit: (turn, result) => triggerOf(turn)?.after?.(turn.draft!, result),
+    onCommit: (partition, entity, cause) => {
+      if (cause !== "fork") driver.entityChanged(partition, entity);
+    },
+    onPartition: (partition, leads) => {
+      if (!leads) driver.partitionEnded(partition);
+    },
+    onNode: ({ type }) => {
+      if (type === "leaving") runs.leave();
+      else if (type === "stopped") runs.stop();
+    },
+    hasWork: () => runs.count > 0,
+  } satisfies Hooks & { driver: TaskDriver; runs: Runs };
+};
+
+function answer<N extends keyof Requests>(
+  name: N,
+  respond: (input: Requests[N][0]) => Requests[N][1] | Promise<Requests[N][1]>,
+): Record<string, InternalOperation> {
+  // Only nodes send these.
+  return { [name]: { runsOn: "node", respond: ({ input }) => respond(input as Requests[N][0]) } };
+}
+
+function outputKeptSince({ draft, operation }: Turn): number {
+  if (Object.keys(operation.function.definition.tasks ?? {}).length === 0) return Infinity;
+  const stamps = StoredTask.all(draft!.journal).map((task) => task.get("output") ?? Infinity);
+  return Math.min(draft!.hybridTime - outputKeptMs * hybridTicksPerMs, ...stamps);
+}

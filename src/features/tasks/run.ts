@@ -1,0 +1,259 @@
+/**
+ * One run of a task under one claim: sends what its code does to the primary, in order, and suspends it
+ * when it only waits. A run that is over leaves its promises unsettled, because user code could catch an
+ * exception.
+ */
+import { LatticeError } from "../../model/error.ts";
+import { limits } from "../../model/limits.ts";
+import type { Value } from "../../model/value.ts";
+import type { Timer } from "../../platform/platform.ts";
+import type { Runtime } from "../../runtime/feature.ts";
+import { retryDelayMs } from "../../runtime/outbox/redelivery.ts";
+import { newJob, type Job } from "../../runtime/scheduler/scheduler.ts";
+import { valueBytes } from "../../state/crdt/stored-value.ts";
+import { ask, primaryOf, type Change, type Requests, type RunName } from "./messages.ts";
+import type { Outcome } from "./stored-task.ts";
+
+/** Events wait so long for more: a commit for each token would be costly. */
+const eventDelayMs = 50;
+/** For a shorter wait, a claim and a replay cost more than staying. */
+const suspendMsMin = 1_000;
+/** A report ends with the change that brings it above this. */
+const reportBytes = 1024 * 1024;
+const changeOverheadBytes = 128;
+
+interface Wait {
+  readonly until: number;
+  /** The notification that ends it earlier. */
+  readonly note: string | undefined;
+  readonly job: Job;
+}
+
+export class Run {
+  readonly name: RunName;
+  readonly notes: Map<string, Uint8Array>;
+  /** Of the attempts under way. */
+  readonly attempts = new Set<AbortController>();
+  readonly #runtime: Runtime;
+  readonly #dropped: () => void;
+  readonly #waits = new Set<Wait>();
+  /** What is to be reported, and who waits until all before it has been. */
+  readonly #queue: (Change | (() => void))[] = [];
+  #queuedBytes = 0;
+  #reportCount = 0;
+  /** Steps and calls in progress. */
+  #activeCount = 0;
+  #eventTimer: Timer | undefined;
+  #isSending = false;
+  /** It was asked to send while it did. */
+  #isUrged = false;
+  #isLeaving = false;
+  /** `closing`: its last report is queued. */
+  #phase: "running" | "closing" | "dropped" = "running";
+
+  constructor(runtime: Runtime, name: RunName, notes: Run["notes"], dropped: () => void) {
+    this.#runtime = runtime;
+    this.name = name;
+    this.notes = notes;
+    this.#dropped = dropped;
+  }
+
+  get isOver(): boolean {
+    return this.#phase !== "running";
+  }
+
+  /** Its node is leaving, so the next step belongs to another run. */
+  get isLeaving(): boolean {
+    return this.#isLeaving;
+  }
+
+  get isReporting(): boolean {
+    return this.#isSending;
+  }
+
+  get awaited(): string[] {
+    return [...this.#waits].flatMap(({ note }) => note ?? []);
+  }
+
+  /**
+   * Records a change without waiting for it. That is safe because every later effect waits for `flush`,
+   * and it lets the end of one step share a commit with the beginning of the next.
+   * @throws LatticeError `overloaded` for an event, if too much is waiting
+   */
+  add(change: Change): void {
+    if (this.isOver) return;
+    if (change.type === "event" && this.#queuedBytes > limits.feedBytesMax) {
+      throw new LatticeError("overloaded", "step.emit: too many events wait to be committed");
+    }
+    this.#queue.push(change);
+    this.#queuedBytes += bytesOf(change);
+    if (change.type !== "event") this.#sendSoon();
+    else this.#eventTimer ??= this.#runtime.scheduler.after(eventDelayMs, () => this.#sendSoon());
+  }
+
+  /** Resolves when all changes so far are safe, and `notes` is up to date. */
+  flush(): Promise<void> {
+    return new Promise((resolve) => {
+      if (this.isOver) return;
+      this.#queue.push(resolve);
+      this.#sendSoon();
+    });
+  }
+
+  /** Resolves when `notes` has this notification, if it has been committed. */
+  async fetchNote(name: string): Promise<void> {
+    const report = { ...this.name, number: 0, changes: [], awaited: [name] };
+    for (const [, data] of await this.request(["(task-report)", report]))
+      this.notes.set(name, data);
+  }
+
+  /** The run is not suspended during `work`. */
+  async active<T>(work: () => Promise<T>): Promise<T> {
+    this.#activeCount += 1;
+    try {
+      return await work();
+    } finally {
+      this.#activeCount -= 1;
+      this.#sendSoon();
+    }
+  }
+
+  /** Resolves at a time of the cluster's clock, or with a notification, unless it is suspended first. */
+  wait(until: number, note?: string): Promise<void> {
+    const { scheduler, clusterNow } = this.#runtime;
+    return new Promise((resolve) => {
+      if (this.isOver) return;
+      if (until <= clusterNow() || (note !== undefined && this.notes.has(note))) {
+        resolve();
+        return;
+      }
+      const job = newJob(() => {
+        scheduler.cancel(job);
+        this.#waits.delete(wait);
+        this.#sendSoon();
+        resolve();
+      });
+      const wait = { until, note, job };
+      this.#waits.add(wait);
+      if (until < Infinity) scheduler.at(until, job);
+      this.#sendSoon();
+    });
+  }
+
+  /** Asks the primary until it answers. If the claim is lost, the run is dropped. */
+  request<N extends "(task-report)" | "(task-call)">(
+    request: readonly [N, Requests[N][0]],
+    timeoutMs?: number,
+  ): Promise<NonNullable<Requests[N][1]>> {
+    const runtime = this.#runtime;
+    return new Promise((resolve) => {
+      const attempt = (count: number): void => {
+        if (this.#phase === "dropped") return;
+        ask(runtime, primaryOf(runtime, this.name.entity), request, timeoutMs).then(
+          (answer) => {
+            if (answer === null) this.drop();
+            else if (this.#phase !== "dropped") resolve(answer);
+          },
+          (error: unknown) => {
+            const delayMs = retryDelayMs(count, error as LatticeError, runtime.platform.random);
+            runtime.scheduler.after(Math.min(delayMs, suspendMsMin), () => attempt(count + 1));
+          },
+        );
+      };
+      attempt(1);
+    });
+  }
+
+  end(outcome: Outcome): void {
+    this.#close({ type: "end", outcome });
+  }
+
+  leave(): void {
+    this.#isLeaving = true;
+    this.#sendSoon();
+  }
+
+  /** Ends it without a word: it has lost its claim, or its node has stopped. */
+  drop(): void {
+    this.#phase = "dropped";
+    this.#abandon();
+    this.#dropped();
+  }
+
+  #close(last: Change): void {
+    if (this.isOver) return;
+    this.add(last);
+    this.#phase = "closing";
+    this.#abandon();
+  }
+
+  #abandon(): void {
+    this.#eventTimer?.cancel();
+    for (const { job } of this.#waits) this.#runtime.scheduler.cancel(job);
+    this.#waits.clear();
+    for (const attempt of this.attempts) {
+      attempt.abort(new LatticeError("cancelled", "the task has ended, or runs elsewhere"));
+    }
+  }
+
+  /** After the task's code has gone as far as it can, and without keeping calls from being served. */
+  #sendSoon(): void {
+    this.#isUrged = this.#isSending;
+    if (this.#isSending) return;
+    this.#isSending = true;
+    this.#runtime.scheduler.afterPoll(() => {
+      this.#send().catch((error: unknown) => this.#runtime.defects.note(error));
+    });
+  }
+
+  async #send(): Promise<void> {
+    this.#suspendIfIdle();
+    this.#isUrged = false;
+    this.#eventTimer?.cancel();
+    this.#eventTimer = undefined;
+    if (this.#queue.length > 0) {
+      const batch = this.#takeBatch();
+      this.#isUrged = this.#queue.length > 0;
+      const changes = batch.filter((item) => typeof item !== "function");
+      const report = { ...this.name, number: ++this.#reportCount, changes, awaited: this.awaited };
+      for (const [name, data] of await this.request(["(task-report)", report])) {
+        this.notes.set(name, data);
+      }
+      if (!this.isOver) this.#resume(batch);
+    }
+    this.#isSending = false;
+    if (this.#isUrged) this.#sendSoon();
+  }
+
+  #resume(batch: readonly (Change | (() => void))[]): void {
+    for (const { note, job } of this.#waits)
+      if (note !== undefined && this.notes.has(note)) job.run();
+    for (const item of batch) if (typeof item === "function") item();
+  }
+
+  #takeBatch(): (Change | (() => void))[] {
+    let bytes = 0;
+    let count = 0;
+    for (const item of this.#queue) {
+      if (bytes > reportBytes) break;
+      if (typeof item !== "function") bytes += bytesOf(item);
+      count += 1;
+    }
+    this.#queuedBytes -= bytes;
+    return this.#queue.splice(0, count);
+  }
+
+  #suspendIfIdle(): void {
+    if (this.#activeCount > 0 || (this.#waits.size === 0 && !this.#isLeaving)) return;
+    const now = this.#runtime.clusterNow();
+    let at = this.#isLeaving ? now : Infinity;
+    for (const { until } of this.#waits) at = Math.min(at, until);
+    if (at - now < suspendMsMin && !this.#isLeaving) return;
+    const wake = { at: at === Infinity ? null : Math.floor(at), awaited: this.awaited };
+    this.#close({ type: "suspend", wake });
+  }
+}
+
+function bytesOf(change: Change): number {
+  return changeOverheadBytes + valueBytes(change as unknown as Value);
+}

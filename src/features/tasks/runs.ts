@@ -1,0 +1,93 @@
+/** The tasks that run on this node, wherever their keys are led, and their heartbeats. */
+import { LatticeError } from "../../model/error.ts";
+import { splitEntityName, type NodeId } from "../../model/ids.ts";
+import type { Runtime } from "../../runtime/feature.ts";
+import { codeOf } from "./context.ts";
+import { ask, heartbeatMs, primaryOf, type RunName } from "./messages.ts";
+import { Run } from "./run.ts";
+import { execute } from "./steps.ts";
+import type { StoredTask } from "./stored-task.ts";
+
+export class Runs {
+  readonly #runtime: Runtime;
+  /** By claim. */
+  readonly #runs = new Map<string, Run>();
+  #isLeaving = false;
+  #isBeating = false;
+
+  constructor(runtime: Runtime) {
+    this.#runtime = runtime;
+  }
+
+  get count(): number {
+    return this.#runs.size;
+  }
+
+  get isLeaving(): boolean {
+    return this.#isLeaving;
+  }
+
+  /** Whether one of them has something to record, or is about to have. */
+  get isBusy(): boolean {
+    return [...this.#runs.values()].some((run) => run.isReporting);
+  }
+
+  has(claim: string): boolean {
+    return this.#runs.has(claim);
+  }
+
+  /**
+   * Reads a task in the turn that claims it.
+   * @returns what starts the run, once the claim is committed
+   */
+  prepare(name: RunName, task: StoredTask): () => void {
+    const registered = this.#runtime.registry.find(splitEntityName(name.entity).functionName);
+    const { start } = task;
+    const code = codeOf(registered, start.name);
+    if (code === undefined) throw new LatticeError("unavailable", "the code has been replaced");
+    const [records, notes] = [task.list("step"), task.list("note")];
+    return () => {
+      const run = new Run(this.#runtime, name, notes, () => this.#runs.delete(name.claim));
+      this.#runs.set(name.claim, run);
+      this.#beatLater();
+      if (this.#isLeaving) run.leave();
+      execute(this.#runtime, run, { registered, code, start, records });
+    };
+  }
+
+  /** Lets a run find out whether it still has its claim. */
+  nudge(claim: string): void {
+    void this.#runs.get(claim)?.flush();
+  }
+
+  leave(): void {
+    this.#isLeaving = true;
+    for (const run of this.#runs.values()) run.leave();
+  }
+
+  stop(): void {
+    this.#isLeaving = true;
+    for (const run of this.#runs.values()) run.drop();
+  }
+
+  #beatLater(): void {
+    if (this.#isBeating || this.#runs.size === 0) return;
+    this.#isBeating = true;
+    this.#runtime.scheduler.after(heartbeatMs, () => {
+      this.#isBeating = false;
+      this.#beatLater();
+      const byPrimary = new Map<NodeId, Run[]>();
+      for (const run of this.#runs.values()) {
+        const primary = primaryOf(this.#runtime, run.name.entity);
+        if (byPrimary.get(primary)?.push(run) === undefined) byPrimary.set(primary, [run]);
+      }
+      for (const [primary, runs] of byPrimary) void this.#beat(primary, runs);
+    });
+  }
+
+  async #beat(primary: NodeId, runs: readonly Run[]): Promise<void> {
+    const beats = runs.map(({ name, awaited }) => ({ ...name, awaited }));
+    const news = await ask(this.#runtime, primary, ["(task-heartbeat)", beats]).catch(() => []);
+    for (const [index, hasNews] of news.entries()) if (hasNews) void runs[index]!.flush();
+  }
+}

@@ -1,0 +1,334 @@
+/** Runs the code of a task: its `task` object, whose members replay what is recorded and record the rest. */
+import { checkOptions, integer, milliseconds } from "../../definition/checks/options.ts";
+import type { Fail } from "../../definition/contexts.ts";
+import type { Step, Task, TaskError, Tasks } from "../../definition/tasks.ts";
+import { timerDelayMsMax } from "../../definition/timers.ts";
+import { LatticeError } from "../../model/error.ts";
+import { splitEntityName } from "../../model/ids.ts";
+import { limits } from "../../model/limits.ts";
+import { checkOptionalValue } from "../../model/value-check.ts";
+import type { Logger } from "../../platform/platform.ts";
+import { idOf } from "../../runtime/context/call-id.ts";
+import { checkRefusalCode } from "../../runtime/context/member-checks.ts";
+import type { Runtime } from "../../runtime/feature.ts";
+import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
+import { logThrown, messageOf } from "../../runtime/turns/turn-failures.ts";
+import { encodeEvent } from "../events/context.ts";
+import { requestTimeoutMs } from "./messages.ts";
+import type { Run } from "./run.ts";
+import { checkName, decoded, encoded, isOutcome } from "./stored-task.ts";
+import type { OpenStep, Outcome, Start, StepRecord } from "./stored-task.ts";
+import { errorOf } from "./task-turns.ts";
+
+/** What a run starts from. It keeps this code, whatever is deployed meanwhile. */
+export interface Replay {
+  readonly registered: RegisteredFunction;
+  readonly code: Tasks[string];
+  readonly start: Start;
+  readonly records: ReadonlyMap<string, StepRecord>;
+}
+
+const stepRules = {
+  attempts: { ...integer(1, 1_000), default: 5 },
+  backoffMs: { ...milliseconds(24 * 3_600_000), default: 1_000 },
+  timeoutMs: milliseconds(24 * 3_600_000),
+};
+const waitRules = { timeoutMs: milliseconds(timerDelayMsMax) };
+const doublingsMax = 5;
+
+type Body = (step: Step) => unknown;
+type Attempted = { readonly result: unknown } | { readonly thrown: unknown };
+
+export function execute(runtime: Runtime, run: Run, replay: Replay): void {
+  void new Execution(runtime, run, replay).toEnd();
+}
+
+class Execution {
+  readonly #runtime: Runtime;
+  readonly #run: Run;
+  readonly #replay: Replay;
+  readonly #names = new Set<string>();
+  /** What `task.fail` has thrown. */
+  readonly #refusals = new WeakSet<object>();
+  /** The step whose body is on the stack. */
+  #inside: string | undefined;
+
+  constructor(runtime: Runtime, run: Run, replay: Replay) {
+    this.#runtime = runtime;
+    this.#run = run;
+    this.#replay = replay;
+  }
+
+  async toEnd(): Promise<void> {
+    const { code, start } = this.#replay;
+    try {
+      const result = await code(this.#task(), decoded(start.input) as never);
+      this.#run.end(this.#done(result, undefined));
+    } catch (thrown) {
+      this.#failWith(this.#errorOf(thrown, undefined), thrown);
+    }
+  }
+
+  #task(): Task {
+    const log = (): Logger => this.#log;
+    const members = {
+      step: (name: string, body: Body, options: unknown = {}) =>
+        this.#once(name, (record) => this.#step(name, body, options, record)),
+      sleep: (name: string, ms: number) =>
+        this.#once(name, (record) => this.#sleep(name, ms, record)),
+      waitFor: (name: string, options: unknown = {}) =>
+        this.#once(name, (record) => this.#waitFor(name, options, record)),
+      call: (name: string, handler: string, input: unknown) =>
+        this.#once(name, () => this.#call(name, handler, input)),
+    } as Pick<Task, "step" | "sleep" | "waitFor" | "call">;
+    return {
+      ...members,
+      id: this.#replay.start.id,
+      key: splitEntityName(this.#run.name.entity).key,
+      fail: this.#fail,
+      get log() {
+        return log();
+      },
+    };
+  }
+
+  get #log(): Logger {
+    const { functionName, key } = splitEntityName(this.#run.name.entity);
+    const { name: task, id } = this.#replay.start;
+    return this.#runtime.platform.logger.child({ function: functionName, key, task, id });
+  }
+
+  readonly #fail: Fail = (code, message, data) => {
+    checkRefusalCode("task.fail", code);
+    const details = { data: checkOptionalValue(data, "data") };
+    const refusal = new LatticeError(code, messageOf(message), details);
+    this.#refusals.add(refusal);
+    throw refusal;
+  };
+
+  /**
+   * Settles as the record under a name says, which `perform` makes if there is none. If that throws, the
+   * task has a bug that no retry mends, and ends.
+   */
+  #once(name: string, perform: (record?: OpenStep) => Promise<Outcome>): Promise<unknown> {
+    const outcomeOf = async (): Promise<Outcome> => {
+      this.#take(name);
+      const record = this.#replay.records.get(name);
+      return isOutcome(record) ? record : perform(record);
+    };
+    const promise = new Promise((resolve, reject) => {
+      if (this.#run.isOver) return;
+      outcomeOf().then(
+        (outcome) => {
+          if (this.#run.isOver) return;
+          if (outcome.state === "done") resolve(decoded(outcome.result));
+          else
+            reject(
+              new LatticeError(outcome.error.code, outcome.error.message, detailsOf(outcome.error)),
+            );
+        },
+        (thrown: unknown) => this.#failWith(this.#named(thrown, name), thrown),
+      );
+    });
+    // The task may await it later, or never: that must not end the process.
+    promise.catch(() => undefined);
+    return promise;
+  }
+
+  #take(name: string): void {
+    checkName(name, "its name");
+    if (this.#inside !== undefined)
+      throw misuse(`it is inside the step ${this.#inside}: move it out of there`);
+    if (this.#names.has(name)) throw misuse("its name is used twice: in a loop, add the index");
+    this.#names.add(name);
+  }
+
+  async #step(name: string, body: Body, options: unknown, record?: OpenStep): Promise<Outcome> {
+    if (typeof body !== "function") throw misuse("task.step takes a name and a function");
+    const rules = checkOptions("task.step", options, stepRules, "name, run, { attempts }");
+    let last: StepRecord = record ?? { state: "retrying" };
+    while (!isOutcome(last)) {
+      const { attempt = 0, until = 0, error }: OpenStep = last;
+      if (attempt >= rules.attempts) return this.#record(name, this.#exhausted(name, last));
+      await this.#run.wait(until);
+      if (this.#run.isLeaving) return never();
+      const begun = { state: "running", attempt: attempt + 1, ...(error && { error }) } as const;
+      last = await this.#run.active(async (): Promise<StepRecord> => {
+        this.#record(name, begun);
+        await this.#run.flush();
+        const ended = await this.#attempt(name, body, begun.attempt, rules.timeoutMs);
+        if ("result" in ended) return this.#record(name, this.#done(ended.result, name));
+        return this.#record(name, this.#afterFailure(name, ended.thrown, begun.attempt, rules));
+      });
+    }
+    return last;
+  }
+
+  #attempt(name: string, body: Body, attempt: number, timeoutMs?: number): Promise<Attempted> {
+    const run = this.#run;
+    const abort = new AbortController();
+    return new Promise((resolve) => {
+      if (run.isOver) return;
+      const end = (ended: Attempted): void => {
+        timer?.cancel();
+        run.attempts.delete(abort);
+        if (!run.isOver) resolve(ended);
+      };
+      const expire = (): void => {
+        const message = `${this.#label(name)}: no result in ${String(timeoutMs)} ms`;
+        const thrown = new LatticeError("deadline_exceeded", message);
+        end({ thrown });
+        abort.abort(thrown);
+      };
+      const timer =
+        timeoutMs === undefined ? undefined : this.#runtime.scheduler.after(timeoutMs, expire);
+      run.attempts.add(abort);
+      this.#inside = name;
+      const start = async (): Promise<unknown> => await body(this.#stepOf(name, attempt, abort));
+      start().then(
+        (result) => end({ result }),
+        (thrown: unknown) => end({ thrown }),
+      );
+      this.#inside = undefined;
+    });
+  }
+
+  #stepOf(name: string, attempt: number, abort: AbortController): Step {
+    const run = this.#run;
+    const emit = (type: string, given: unknown): void => {
+      // The output of an attempt that has ended would garble that of the next.
+      if (!run.attempts.has(abort)) return;
+      const { registered } = this.#replay;
+      const data = encodeEvent("step.emit", registered, this.#runtime.values, { type, given });
+      run.add({ type: "event", name: type, data });
+    };
+    return {
+      attempt,
+      emit: emit as Step["emit"],
+      get signal() {
+        return abort.signal;
+      },
+      get idempotencyKey() {
+        return idOf(["step", run.name.entity, run.name.token, name]);
+      },
+    };
+  }
+
+  #afterFailure(
+    name: string,
+    thrown: unknown,
+    attempt: number,
+    { attempts, backoffMs }: { readonly attempts: number; readonly backoffMs: number },
+  ): StepRecord {
+    const error = this.#errorOf(thrown, name);
+    if (this.#refusals.has(thrown as object)) return { state: "failed", error };
+    logThrown(this.#log.child({ step: name, attempt }), "a step failed", thrown);
+    if (attempt >= attempts) return { state: "failed", error };
+    const { clusterNow, platform } = this.#runtime;
+    const ceilingMs = backoffMs * 2 ** Math.min(attempt - 1, doublingsMax);
+    const until = Math.ceil(clusterNow() + (ceilingMs * (1 + platform.random())) / 2);
+    return { state: "retrying", attempt, error, until };
+  }
+
+  /** A crash has cut the last attempt short, or newer code allows fewer. */
+  #exhausted(name: string, { state, error }: OpenStep): Outcome {
+    if (state === "retrying" && error !== undefined) return { state: "failed", error };
+    const message = `${this.#label(name)}: its node was lost during the last attempt, which may have taken effect`;
+    return { state: "failed", error: { code: "indeterminate", message } };
+  }
+
+  async #sleep(name: string, ms: number, record?: OpenStep): Promise<Outcome> {
+    if (typeof ms !== "number" || !(ms >= 0 && ms <= timerDelayMsMax))
+      throw misuse("task.sleep takes a name and milliseconds from 0 to ten years");
+    const until = record?.until ?? Math.ceil(this.#runtime.clusterNow() + ms);
+    if (record?.state !== "sleeping") this.#record(name, { state: "sleeping", until });
+    await this.#run.wait(until);
+    return this.#record(name, this.#done(undefined, name));
+  }
+
+  async #waitFor(name: string, options: unknown, record?: OpenStep): Promise<Outcome> {
+    const run = this.#run;
+    const { timeoutMs = Infinity } = checkOptions(
+      "task.waitFor",
+      options,
+      waitRules,
+      "name, { timeoutMs }",
+    );
+    const until = record?.until ?? Math.ceil(this.#runtime.clusterNow() + timeoutMs);
+    if (record?.state !== "waiting")
+      this.#record(name, { state: "waiting", ...(until < Infinity && { until }) });
+    await run.wait(until, name);
+    // One that came in time may not have reached this node yet.
+    if (!run.notes.has(name)) await run.active(() => run.fetchNote(name));
+    const result = run.notes.get(name) ?? encoded(undefined, name);
+    return this.#record(name, { state: "done", result });
+  }
+
+  async #call(name: string, handler: string, given: unknown): Promise<Outcome> {
+    const run = this.#run;
+    const { handlers, queries, settings } = this.#replay.registered;
+    if (!handlers.includes(handler) && !queries.includes(handler)) {
+      const known = [...handlers, ...queries].join(", ");
+      throw misuse(`task.call takes a name, and then one of ${known}`);
+    }
+    const { principal } = this.#replay.start;
+    const call = { ...run.name, name, handler, principal, input: encoded(given, "input") };
+    if (run.isLeaving) return never();
+    return run.active(async () => {
+      await run.flush();
+      const timeoutMs = Math.min(limits.deadlineMsMax, settings.deadlineMs + requestTimeoutMs);
+      return run.request(["(task-call)", call], timeoutMs);
+    });
+  }
+
+  #record<R extends StepRecord>(name: string, record: R): R {
+    this.#run.add({ type: "step", name, record });
+    return record;
+  }
+
+  /** @throws LatticeError for a result that cannot be recorded */
+  #done(result: unknown, step: string | undefined): Outcome {
+    try {
+      return { state: "done", result: encoded(result, "result") };
+    } catch (thrown) {
+      const { code, message } = this.#named(thrown, step);
+      throw new LatticeError(code, message);
+    }
+  }
+
+  #failWith(error: TaskError, thrown: unknown): void {
+    if (this.#run.isOver) return;
+    if (!this.#refusals.has(thrown as object)) logThrown(this.#log, "a task failed", thrown);
+    this.#run.end({ state: "failed", error });
+  }
+
+  /** A `LatticeError` stays as it is; anything else is told with where it was thrown. */
+  #errorOf(thrown: unknown, step: string | undefined): TaskError {
+    return thrown instanceof LatticeError ? errorOf(thrown) : this.#named(thrown, step);
+  }
+
+  #named(thrown: unknown, step: string | undefined): TaskError {
+    const code = thrown instanceof LatticeError ? thrown.code : "handler_error";
+    const [label, message] = [this.#label(step), messageOf(thrown)];
+    return { code, message: message.startsWith(label) ? message : `${label}: ${message}` };
+  }
+
+  #label(step: unknown): string {
+    const task = `task ${this.#replay.start.name}`;
+    return typeof step === "string" ? `${task}, step ${messageOf(step)}` : task;
+  }
+}
+
+/** A copy, because the record may be the state's own. */
+function detailsOf({ data }: TaskError): { readonly data: unknown } {
+  return { data: decoded(encoded(data, "data")) };
+}
+
+function misuse(problem: string): LatticeError {
+  return new LatticeError("invalid_argument", problem);
+}
+
+/** The run is suspended, and the next one goes on from here. */
+function never(): Promise<never> {
+  return new Promise(() => undefined);
+}

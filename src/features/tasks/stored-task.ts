@@ -1,0 +1,223 @@
+/**
+ * One task in the journal of its entity. Its entries are a stored format: only add to them.
+ *
+ *     start, cancel, note:<name>    requests, which handlers add, also on forks
+ *     claim, wake, end, output      where the task stands: only primaries write these
+ *     step:<name>                   the record of a step, sleep, wait or call: the same
+ *
+ * Requests and records have different names, so no merge overwrites a record.
+ */
+import type { TaskError, TaskView } from "../../definition/tasks.ts";
+import { DataError } from "../../model/data-error.ts";
+import type { BootId, NodeId } from "../../model/ids.ts";
+import { limits } from "../../model/limits.ts";
+import type { HybridTime } from "../../model/time.ts";
+import { checkOptionalValue } from "../../model/value-check.ts";
+import type { Value } from "../../model/value.ts";
+import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
+import type { Entity } from "../../state/entity.ts";
+import { Journal, journalBytes } from "../../state/envelope/journal.ts";
+
+export interface Start {
+  readonly id: string;
+  readonly name: string;
+  readonly input: Uint8Array;
+  /** "" for none, like the principal. */
+  readonly onEnd: string;
+  readonly principal: string;
+  readonly at: number;
+}
+
+/** The right of one run to record. */
+export interface Claim {
+  /** Random: a counter would repeat itself after a restore. */
+  readonly id: string;
+  readonly node: NodeId;
+  readonly boot: BootId;
+  /** The number of its last report. */
+  readonly reportCount: number;
+  /** Claims in a row before this one that were lost without recording anything. */
+  readonly lostCount: number;
+}
+
+/** When a task that no node runs is needed again. */
+export interface Wake {
+  /** `null`: only when it is notified. */
+  readonly at: number | null;
+  readonly awaited: readonly string[];
+}
+
+export type Outcome =
+  | { readonly state: "done"; readonly result: Uint8Array }
+  | { readonly state: "failed"; readonly error: TaskError };
+
+export interface OpenStep {
+  readonly state: "running" | "retrying" | "sleeping" | "waiting";
+  readonly attempt?: number;
+  readonly error?: TaskError;
+  readonly until?: number;
+}
+
+export type StepRecord = Outcome | OpenStep;
+
+interface Entries {
+  start: Start;
+  cancel: true;
+  claim: Claim;
+  wake: Wake;
+  end: Outcome;
+  /** The stamp of its first event. */
+  output: HybridTime;
+  [note: `note:${string}`]: Uint8Array;
+  [step: `step:${string}`]: StepRecord;
+}
+
+export class StoredTask {
+  readonly token: string;
+  readonly start: Start;
+  readonly #journal: Journal;
+
+  private constructor(journal: Journal, token: string, start: Start) {
+    this.#journal = journal;
+    this.token = token;
+    this.start = start;
+  }
+
+  /** `undefined` also for what a fork has asked of a task that had ended on the other side. */
+  static find(journal: Journal, token: string): StoredTask | undefined {
+    const start = journal.get(token, "start") as Start | undefined;
+    return start && new StoredTask(journal, token, start);
+  }
+
+  static all(journal: Journal): StoredTask[] {
+    return journal.tokens().flatMap((token) => StoredTask.find(journal, token) ?? []);
+  }
+
+  static add(journal: Journal, token: string, start: Start): void {
+    new StoredTask(journal, token, start).set("start", start);
+  }
+
+  get<N extends keyof Entries>(entry: N): Entries[N] | undefined {
+    return this.#journal.get(this.token, entry) as Entries[N] | undefined;
+  }
+
+  set<N extends keyof Entries>(entry: N, value: Entries[N] | undefined): void {
+    this.#journal.set(this.token, entry, value as Value | undefined);
+  }
+
+  /** All records or notifications, by name. */
+  list<K extends "step" | "note">(kind: K): Map<string, Entries[`${K}:${string}`]> {
+    const found = new Map<string, Entries[`${K}:${string}`]>();
+    for (const entry of this.#journal.entries(this.token)) {
+      if (!entry.startsWith(`${kind}:`)) continue;
+      found.set(entry.slice(kind.length + 1), this.get(entry as `${K}:${string}`)!);
+    }
+    return found;
+  }
+
+  /** Only its `onEnd` is left. */
+  get isEnding(): boolean {
+    return this.get("end") !== undefined || this.get("cancel") !== undefined;
+  }
+
+  isClaimedBy(claim: string): boolean {
+    return this.get("claim")?.id === claim && !this.isEnding;
+  }
+
+  hasNote(names: readonly string[]): boolean {
+    return names.some((name) => this.get(`note:${name}`) !== undefined);
+  }
+
+  /** When it needs a run, if it has none. */
+  get dueAt(): number {
+    const wake = this.get("wake");
+    return wake === undefined || this.hasNote(wake.awaited) ? 0 : (wake.at ?? Infinity);
+  }
+
+  end(outcome: Outcome): void {
+    this.set("end", outcome);
+    this.set("claim", undefined);
+  }
+
+  remove(): void {
+    this.#journal.remove(this.token);
+  }
+}
+
+export function isOutcome(record: StepRecord | undefined): record is Outcome {
+  return record?.state === "done" || record?.state === "failed";
+}
+
+/** Tasks end with the state. @param now the cluster's time */
+export function journalOf(entity: Entity | undefined, now: number): Journal {
+  const isThere = entity !== undefined && !entity.hasExpired(now);
+  return isThere ? Journal.of(entity.contents) : new Journal(() => undefined);
+}
+
+/** The tasks of an entity as operators see them, the oldest first. @param now the cluster's time */
+export function tasksOf(entity: Entity, now: number): TaskView[] {
+  return viewsOf(journalOf(entity, now));
+}
+
+export function viewsOf(journal: Journal): TaskView[] {
+  const views = StoredTask.all(journal).map(viewOf);
+  return views.sort((a, b) => a.startedAt - b.startedAt || (a.id < b.id ? -1 : 1));
+}
+
+const openStates: readonly string[] = ["running", "retrying", "waiting", "sleeping"];
+
+function viewOf(task: StoredTask): TaskView {
+  const { id, name, at: startedAt } = task.start;
+  if (task.isEnding) return { id, name, startedAt, status: "ending" };
+  const [first] = [...task.list("step")]
+    .filter((entry): entry is [string, OpenStep] => !isOutcome(entry[1]))
+    .sort(([, a], [, b]) => openStates.indexOf(a.state) - openStates.indexOf(b.state));
+  if (first === undefined) {
+    return { id, name, startedAt, status: task.get("claim") === undefined ? "pending" : "running" };
+  }
+  const [step, { state: status, attempt, error, until }] = first;
+  return {
+    ...{ id, name, startedAt, status, step },
+    ...(attempt === undefined ? {} : { attempt }),
+    ...(error === undefined ? {} : { lastError: { code: error.code, message: error.message } }),
+    ...(until === undefined ? {} : { wakeAt: until }),
+  };
+}
+
+/** Whether the journal of an entity can take so many more bytes. */
+export function hasRoom({ contents }: Entity, bytes: number): boolean {
+  const left = limits.journalBytesMax - bytes;
+  return contents.bytes <= left || journalBytes(contents) <= left;
+}
+
+export const journalIsFull = `the tasks of one key may record ${String(limits.journalBytesMax)} bytes`;
+
+const noBytes = new Uint8Array(0);
+
+/** An input or a result as it is stored. @throws LatticeError `invalid_argument`, `too_large` */
+export function encoded(given: unknown, what: string): Uint8Array {
+  const value = checkOptionalValue(given, what);
+  // A copy: the encoded bytes are a view into a larger buffer.
+  const bytes = value === undefined ? noBytes : encodeValue(value).slice();
+  if (bytes.length <= limits.clientPayloadBytesMax) return bytes;
+  const most = String(limits.clientPayloadBytesMax);
+  throw new DataError("too_large", what, `it is above ${most} bytes; store it elsewhere`);
+}
+
+export function decoded(bytes: Uint8Array): Value | undefined {
+  return bytes.length === 0 ? undefined : decodeValue(bytes);
+}
+
+/** Control characters break logs; lone surrogates have no UTF-8, so two names would become one. */
+const printable = /^[^\p{Cc}\p{Cs}]+$/u;
+
+/** The id of a task, or the name of a step. @throws DataError `invalid_argument` */
+export function checkName(name: unknown, what: string): asserts name is string {
+  const most = limits.nameLengthMax;
+  if (typeof name === "string" && name.length <= most && printable.test(name)) return;
+  throw new DataError(
+    "invalid_argument",
+    what,
+    `it needs 1 … ${String(most)} printable characters`,
+  );
+}

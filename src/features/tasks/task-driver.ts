@@ -1,0 +1,319 @@
+/**
+ * Looks after the tasks of the entities that this node leads: claims those that are due, replaces runs
+ * that have fallen silent, and ends tasks. It acts on committed journals alone, so a new primary goes on
+ * from there. Silence is counted in rounds and not in time, so a pause of this node loses no run.
+ */
+import { isLive } from "../../membership/member.ts";
+import type { LatticeError } from "../../model/error.ts";
+import { splitEntityName, type EntityName, type PartitionId } from "../../model/ids.ts";
+import type { Runtime } from "../../runtime/feature.ts";
+import { isFinal, retryDelayMs } from "../../runtime/outbox/redelivery.ts";
+import { notQueued } from "../../runtime/scheduler/due-queue.ts";
+import type { Job } from "../../runtime/scheduler/scheduler.ts";
+import { WorkQueue } from "../../runtime/scheduler/work-queue.ts";
+import type { Entity } from "../../state/entity.ts";
+import type { Journal } from "../../state/envelope/journal.ts";
+import { HeldTimers } from "../timers/held-timers.ts";
+import { LedEntities } from "../timers/led-entities.ts";
+import { codeOf } from "./context.ts";
+import { ask, heartbeatMs, type Heartbeat } from "./messages.ts";
+import type { Runs } from "./runs.ts";
+import { journalOf, StoredTask, type Claim } from "./stored-task.ts";
+import type { TaskTurns } from "./task-turns.ts";
+
+const silentRoundsMax = 5;
+/** A task that takes its node down before it records anything must not do so for ever. */
+const lostClaimsMax = 10;
+/** Claims and ends in progress at once. */
+const actionsMax = 256;
+
+/** An entity with tasks. It is its own job, to save memory where many sleep. */
+class Led implements Job {
+  readonly name: EntityName;
+  readonly #look: (led: Led) => void;
+  dueAt = Infinity;
+  wakeAt = Infinity;
+  queueIndex: number = notQueued;
+  /** Actions in a row that have failed. */
+  failureCount = 0;
+  hasWarned = false;
+
+  constructor(name: EntityName, look: (led: Led) => void) {
+    this.name = name;
+    this.#look = look;
+  }
+
+  run(): void {
+    this.#look(this);
+  }
+}
+
+interface Watched {
+  readonly claim: Claim;
+  silentCount: number;
+}
+
+export class TaskDriver {
+  readonly #runtime: Runtime;
+  readonly #turns: TaskTurns;
+  readonly #runs: Runs;
+  readonly #led = new Map<EntityName, Led>();
+  readonly #byPartition = new LedEntities();
+  /** The claims of each entity that has some, by id. */
+  readonly #watched = new Map<Led, ReadonlyMap<string, Watched>>();
+  /** The entity and the token of each task that an action is under way for. */
+  readonly #busy = new Set<string>();
+  readonly #actions: WorkQueue<() => Promise<void>>;
+  readonly #held: HeldTimers;
+  #isCounting = false;
+
+  constructor(runtime: Runtime, turns: TaskTurns, runs: Runs) {
+    const { scheduler, platform } = runtime;
+    this.#runtime = runtime;
+    this.#turns = turns;
+    this.#runs = runs;
+    this.#actions = new WorkQueue(scheduler, actionsMax, (action) => {
+      void action().then(() => this.#actions.ended());
+    });
+    this.#held = new HeldTimers({ clock: platform.clock, timers: scheduler }, (name) => {
+      this.#lookSoon(this.#led.get(name));
+    });
+  }
+
+  /** Entities with tasks. */
+  get count(): number {
+    return this.#led.size;
+  }
+
+  /** Whether a task is about to be claimed or ended. Costs a pass. */
+  get isBusy(): boolean {
+    const now = this.#runtime.clusterNow();
+    const isUnheard = (claims: ReadonlyMap<string, Watched>): boolean =>
+      [...claims.values()].some(({ silentCount }) => silentCount > 1);
+    return (
+      this.#busy.size > 0 ||
+      [...this.#led.values()].some(({ dueAt }) => dueAt <= now) ||
+      [...this.#watched.values()].some(isUnheard)
+    );
+  }
+
+  /** A restore is about to write this entity: its tasks wait as timers do. */
+  hold(name: EntityName): void {
+    this.#held.add(name);
+  }
+
+  /** The committed state of an entity that this node leads moved on. */
+  entityChanged(partition: PartitionId, entity: Entity): void {
+    const { name, hasTasks } = entity;
+    if (!hasTasks && this.#led.size === 0) return;
+    if (hasTasks && !this.#led.has(name)) {
+      this.#led.set(name, new Led(name, this.#guardedLook));
+      this.#byPartition.add(partition, name);
+    }
+    this.#lookSoon(this.#led.get(name));
+  }
+
+  /** Runs go on where they are, and report to the new primary. */
+  partitionEnded(partition: PartitionId): void {
+    for (const name of this.#byPartition.take(partition)) this.#forget(this.#led.get(name)!);
+  }
+
+  /** Notes that runs are alive, and says for each whether a report would tell it something. */
+  heard(heartbeats: readonly Heartbeat[]): boolean[] {
+    return heartbeats.map((heartbeat) => {
+      const led = this.#led.get(heartbeat.entity);
+      const watched = led && this.#watched.get(led)?.get(heartbeat.claim);
+      if (watched !== undefined) watched.silentCount = 0;
+      const task = StoredTask.find(this.#journalOf(heartbeat.entity), heartbeat.token);
+      return task?.isClaimedBy(heartbeat.claim) !== true || task.hasNote(heartbeat.awaited);
+    });
+  }
+
+  #journalOf(name: EntityName): Journal {
+    const { partitions, clusterNow } = this.#runtime;
+    const entity = partitions.replica(partitions.partitionOf(name))?.committedEntity(name);
+    return journalOf(entity, clusterNow());
+  }
+
+  #lookSoon(led: Led | undefined): void {
+    if (led === undefined || this.#led.get(led.name) !== led) return;
+    this.#runtime.scheduler.at(this.#runtime.clusterNow(), led);
+  }
+
+  #forget(led: Led): void {
+    this.#runtime.scheduler.cancel(led);
+    this.#led.delete(led.name);
+    this.#watched.delete(led);
+  }
+
+  readonly #guardedLook = (led: Led): void => {
+    this.#runtime.defects.run(() => this.#look(led));
+  };
+
+  #look(led: Led): void {
+    if (this.#held.has(led.name)) return;
+    const { scheduler, partitions } = this.#runtime;
+    const journal = this.#journalOf(led.name);
+    const tokens = journal.tokens();
+    this.#watch(led, StoredTask.all(journal));
+    let nextAt = Infinity;
+    for (const token of tokens) {
+      if (this.#busy.has(`${led.name} ${token}`)) continue;
+      const task = StoredTask.find(journal, token);
+      if (task === undefined) this.#act(led, token, () => this.#remove(led, token));
+      else nextAt = Math.min(nextAt, this.#tend(led, task));
+    }
+    if (nextAt < Infinity) scheduler.at(nextAt, led);
+    if (tokens.length === 0) {
+      this.#forget(led);
+      this.#byPartition.delete(partitions.partitionOf(led.name), led.name);
+    }
+    this.#actions.run();
+  }
+
+  /** @returns when to look at the task again, unless something happens before */
+  #tend(led: Led, task: StoredTask): number {
+    const { clusterNow } = this.#runtime;
+    const claim = task.get("claim");
+    if (task.isEnding) {
+      if (this.#canEnd(led, task)) this.#act(led, task.token, () => this.#end(led, task));
+    } else if (claim === undefined && task.dueAt > clusterNow()) {
+      return task.dueAt;
+    } else if (claim === undefined || this.#isLost(this.#watched.get(led)!.get(claim.id)!)) {
+      if (this.#canRun(led, task))
+        this.#act(led, task.token, () => this.#claim(led, task.token, claim?.id));
+    }
+    return Infinity;
+  }
+
+  #canRun(led: Led, { start }: StoredTask): boolean {
+    const { registry } = this.#runtime;
+    const { functionName } = splitEntityName(led.name);
+    if (registry.has(functionName) && codeOf(registry.find(functionName), start.name) !== undefined)
+      return !this.#runs.isLeaving;
+    this.#warnOfMissing(led, { task: start.name });
+    return false;
+  }
+
+  #canEnd(led: Led, task: StoredTask): boolean {
+    const { name, onEnd } = task.start;
+    const { functionName } = splitEntityName(led.name);
+    const isThere = onEnd === "" || this.#runtime.registry.hasOperation(functionName, onEnd);
+    if (isThere || task.get("cancel") !== undefined) return true;
+    this.#warnOfMissing(led, { task: name, onEnd });
+    return false;
+  }
+
+  #warnOfMissing(led: Led, fields: Readonly<Record<string, string>>): void {
+    if (led.hasWarned) return;
+    led.hasWarned = true;
+    const message = "a task waits for code that this node lacks: deploy it, or cancel the task";
+    this.#runtime.platform.logger.warn(message, { entity: led.name, ...fields });
+  }
+
+  /** One action for a task at a time; afterwards the journal says what is left to do. */
+  #act(led: Led, token: string, action: () => Promise<void>): void {
+    const { scheduler, platform } = this.#runtime;
+    const busy = `${led.name} ${token}`;
+    const free = (): void => {
+      this.#busy.delete(busy);
+      this.#lookSoon(this.#led.get(led.name));
+    };
+    this.#busy.add(busy);
+    this.#actions.add(async () => {
+      try {
+        await action();
+        led.failureCount = 0;
+        free();
+      } catch (error) {
+        led.failureCount += 1;
+        scheduler.after(
+          retryDelayMs(led.failureCount, error as LatticeError, platform.random),
+          free,
+        );
+      }
+    });
+  }
+
+  /** @param lost the claim that it replaces */
+  async #claim({ name: entity }: Led, token: string, lost: string | undefined): Promise<void> {
+    const { self: node, boot, platform } = this.#runtime;
+    const id = platform.ids.unique();
+    const start = await this.#turns.change(entity, token, (task) => {
+      const before = task?.get("claim");
+      if (task === undefined || task.isEnding || before?.id !== lost) return undefined;
+      const lostCount = before === undefined ? 0 : before.lostCount + 1;
+      if (lostCount >= lostClaimsMax) {
+        const message = `task ${task.start.name}: its node was lost ${String(lostCount)} times in a row before it recorded anything`;
+        task.end({ state: "failed", error: { code: "aborted", message } });
+        return undefined;
+      }
+      const run = this.#runs.prepare({ entity, token, claim: id }, task);
+      task.set("claim", { id, node, boot, reportCount: 0, lostCount });
+      task.set("wake", undefined);
+      return run;
+    });
+    start?.();
+  }
+
+  async #end(led: Led, task: StoredTask): Promise<void> {
+    const { id, name, onEnd } = task.start;
+    try {
+      if (onEnd !== "") return await this.#turns.runOnEnd(led.name, task);
+    } catch (error) {
+      if (!isFinal(error as LatticeError)) throw error;
+      const fields = { entity: led.name, task: name, id, onEnd, error };
+      this.#runtime.platform.logger.error("onEnd has failed: the task ends without it", fields);
+    }
+    await this.#remove(led, task.token);
+  }
+
+  #remove({ name }: Led, token: string): Promise<void> {
+    return this.#turns.change(name, token, (task, { journal }) => {
+      if (task?.isEnding !== false) journal.remove(token);
+    });
+  }
+
+  /** Keeps track of an entity's claims, and tells the runs of those that have ended. */
+  #watch(led: Led, tasks: readonly StoredTask[]): void {
+    const before = this.#watched.get(led);
+    const claims = new Map<string, Watched>();
+    for (const task of tasks) {
+      const claim = task.isEnding ? undefined : task.get("claim");
+      if (claim) claims.set(claim.id, before?.get(claim.id) ?? { claim, silentCount: 0 });
+    }
+    for (const [id, { claim }] of before ?? []) {
+      // If this is lost, the next heartbeat tells the run.
+      if (!claims.has(id)) ask(this.#runtime, claim.node, ["(task-nudge)", id]).catch(() => null);
+    }
+    if (claims.size === 0) this.#watched.delete(led);
+    else this.#watched.set(led, claims);
+    this.#countRounds();
+  }
+
+  #countRounds(): void {
+    if (this.#isCounting || this.#watched.size === 0) return;
+    this.#isCounting = true;
+    this.#runtime.scheduler.after(heartbeatMs, () => {
+      this.#isCounting = false;
+      for (const [led, claims] of this.#watched) {
+        for (const watched of claims.values()) {
+          watched.silentCount += 1;
+          if (this.#isLost(watched)) this.#lookSoon(led);
+        }
+      }
+      this.#countRounds();
+    });
+  }
+
+  #isLost({ claim, silentCount }: Watched): boolean {
+    const { self, cluster } = this.#runtime;
+    if (claim.node === self) return !this.#runs.has(claim.id);
+    const member = cluster.members.get(claim.node);
+    const isGone =
+      member !== undefined &&
+      member.boot >= claim.boot &&
+      (member.boot > claim.boot || !isLive(member));
+    return isGone || silentCount > silentRoundsMax;
+  }
+}

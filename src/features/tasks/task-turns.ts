@@ -1,0 +1,232 @@
+/** The turns by which a primary changes the journal: for runs, and to end tasks. None runs on a fork. */
+import type { Caller } from "../../definition/contexts.ts";
+import type { TaskEnd, TaskError } from "../../definition/tasks.ts";
+import type { Acks } from "../../model/acks.ts";
+import { plainMetadata } from "../../model/call-metadata.ts";
+import { LatticeError } from "../../model/error.ts";
+import { splitEntityName, type EntityName } from "../../model/ids.ts";
+import type { Value } from "../../model/value.ts";
+import type { Runtime } from "../../runtime/feature.ts";
+import { draftOperation, type TurnOperation } from "../../runtime/operations.ts";
+import { isFinal } from "../../runtime/outbox/redelivery.ts";
+import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
+import { ownTurn, type Trigger } from "../../runtime/turns/turn-request.ts";
+import type { Turn } from "../../runtime/turns/turn.ts";
+import { valueBytes } from "../../state/crdt/stored-value.ts";
+import type { Draft } from "../../state/draft.ts";
+import type { Change, HandlerCall, Notes, Report } from "./messages.ts";
+import { decoded, encoded, hasRoom, isOutcome, journalIsFull, StoredTask } from "./stored-task.ts";
+import type { Outcome } from "./stored-task.ts";
+
+export const journalOperation = "(journal)";
+
+const noBytes = new Uint8Array(0);
+
+/** Starts a turn for a task, and says what that turn does to the journal. */
+export class TaskTrigger implements Trigger {
+  readonly caller: Caller;
+  readonly identity: Trigger["identity"];
+  /** Before the handler. What it throws fails the turn. */
+  before: ((draft: Draft) => void) | undefined;
+  /** After it, in the same commit. */
+  after: ((draft: Draft, result: Uint8Array) => void) | undefined;
+
+  constructor(entity: EntityName, identity: readonly string[]) {
+    this.caller = { type: "function", ...splitEntityName(entity) };
+    this.identity = ["task", ...identity];
+  }
+}
+
+/** A turn without a handler: its trigger does the work. */
+export function journalTurn({ registry }: Runtime): TurnOperation {
+  return draftOperation(registry, () => undefined);
+}
+
+export function triggerOf({ request: { trigger } }: Turn): TaskTrigger | undefined {
+  return trigger instanceof TaskTrigger ? trigger : undefined;
+}
+
+interface TaskTurn {
+  readonly operation: string;
+  readonly input: Uint8Array;
+  readonly principal: string;
+  readonly trigger: TaskTrigger;
+}
+
+export class TaskTurns {
+  readonly #runtime: Runtime;
+
+  constructor(runtime: Runtime) {
+    this.#runtime = runtime;
+  }
+
+  /** Resolves with what `change` returned, once that is safe. An expired entity has no task. */
+  async change<T>(
+    entity: EntityName,
+    token: string,
+    change: (task: StoredTask | undefined, draft: Draft) => T,
+  ): Promise<T> {
+    let result: T | undefined;
+    const trigger = new TaskTrigger(entity, [token]);
+    trigger.before = (draft) => {
+      const hasExpired = draft.entity.hasExpired(this.#runtime.clusterNow());
+      result = change(hasExpired ? undefined : StoredTask.find(draft.journal, token), draft);
+    };
+    await this.#run(entity, {
+      operation: journalOperation,
+      input: noBytes,
+      principal: "",
+      trigger,
+    });
+    return result as T;
+  }
+
+  report(report: Report): Promise<Notes | null> {
+    return this.change(report.entity, report.token, (task, draft) => {
+      if (task?.isClaimedBy(report.claim) !== true) return null;
+      const isNew = report.changes.length > 0 && report.number > task.get("claim")!.reportCount;
+      if (isNew) record(task, draft, report);
+      if (!task.isClaimedBy(report.claim)) return null;
+      const notes = report.awaited.filter((name) => task.hasNote([name]));
+      return notes.map((name) => [name, task.get(`note:${name}`)!] as const);
+    });
+  }
+
+  /** `task.call`: the handler's change and the record are one commit, and the first record stays. */
+  async call(call: HandlerCall): Promise<Outcome | null> {
+    const { entity, token, claim, name, handler, input, principal } = call;
+    const entry = `step:${name}` as const;
+    const trigger = new TaskTrigger(entity, [token, name]);
+    let recorded: Outcome | undefined;
+    trigger.before = ({ journal }) => {
+      const task = StoredTask.find(journal, token);
+      if (task?.isClaimedBy(claim) !== true || isOutcome(task.get(entry))) throw superseded();
+    };
+    trigger.after = ({ journal }, result) => {
+      recorded = { state: "done", result: result.slice() };
+      StoredTask.find(journal, token)?.set(entry, recorded);
+    };
+    let outcome: Outcome | undefined;
+    try {
+      const result = await this.#run(entity, { operation: handler, input, principal, trigger });
+      if (recorded !== undefined) return recorded;
+      outcome = { state: "done", result: result.slice() };
+    } catch (error) {
+      if (isFinal(error as LatticeError))
+        outcome = { state: "failed", error: errorOf(error as LatticeError) };
+    }
+    // Queries and refusals commit nothing, and an earlier attempt may have succeeded.
+    const kept = await this.change(entity, token, (task) => {
+      if (task?.isClaimedBy(claim) !== true) return null;
+      const present = task.get(entry);
+      if (isOutcome(present)) return present;
+      if (outcome !== undefined) task.set(entry, outcome);
+      return outcome;
+    });
+    if (kept === undefined) throw new LatticeError("unavailable", `${handler} has not run`);
+    return kept;
+  }
+
+  /** Runs `onEnd`, whose commit removes the task: so it takes effect once. */
+  async runOnEnd(entity: EntityName, ending: StoredTask): Promise<void> {
+    const { token, start } = ending;
+    const end = endOf(ending);
+    const trigger = new TaskTrigger(entity, [token]);
+    trigger.before = ({ journal }) => {
+      const task = StoredTask.find(journal, token);
+      if (task?.isEnding !== true || endOf(task).status !== end.status) throw superseded();
+      task.remove();
+    };
+    const input = this.#runtime.values.encode(end as unknown as Value);
+    await this.#run(entity, { operation: start.onEnd, input, principal: start.principal, trigger });
+  }
+
+  #run(entity: EntityName, { principal, ...call }: TaskTurn): Promise<Uint8Array> {
+    const { turns, addresses, platform } = this.#runtime;
+    return new Promise((resolve, reject) => {
+      const address = addresses.ofName(entity);
+      const metadata = { ...plainMetadata, principal, acks: this.#acksOf(address) };
+      const times = { arrivedAt: platform.clock.now(), deadlineAt: Infinity };
+      turns.submit(
+        ownTurn({
+          ...{ ...call, ...times, address, metadata },
+          settle: (outcome) => {
+            if (outcome.type === "ok") resolve(outcome.value);
+            else if (outcome.type === "failed") reject(outcome.error);
+            else reject(new LatticeError("unavailable", "no majority of the owners is reachable"));
+          },
+        }),
+      );
+    });
+  }
+
+  /** A step's effect must not outlast its cause: a majority holds that, on disk where there are disks. */
+  #acksOf({ partition, functionName }: EntityAddress): Acks {
+    const { partitions, registry, settings } = this.#runtime;
+    const diskState = partitions.replica(partition)?.diskState;
+    if (diskState === "works" || diskState === "fails") return "durable";
+    const own = registry.has(functionName) ? registry.find(functionName).settings.acks : undefined;
+    const acks = own ?? settings.acksDefault;
+    return acks === 1 || acks === "durable" ? 2 : acks;
+  }
+}
+
+function record(task: StoredTask, draft: Draft, { number, changes }: Report): void {
+  task.set("claim", { ...task.get("claim")!, reportCount: number, lostCount: 0 });
+  let bytes = 0;
+  for (const change of changes) {
+    if (change.type === "step") {
+      bytes += valueBytes(change.record as Value);
+      if (!hasRoom(draft.entity, bytes)) {
+        const message = `task ${task.start.name}, step ${change.name}: ${journalIsFull}; return less, or start a new task`;
+        task.end({ state: "failed", error: { code: "too_large", message } });
+        return;
+      }
+    }
+    apply(task, draft, change);
+  }
+}
+
+function apply(task: StoredTask, draft: Draft, change: Change): void {
+  switch (change.type) {
+    case "step":
+      task.set(`step:${change.name}`, change.record);
+      return;
+    case "event": {
+      const { hybridTime: stamp } = draft;
+      if (task.get("output") === undefined) task.set("output", stamp);
+      const { principal } = task.start;
+      draft.emit({ type: change.name, data: change.data, stamp, principal, trace: "" });
+      return;
+    }
+    case "suspend":
+      task.set("wake", change.wake);
+      task.set("claim", undefined);
+      return;
+    case "end":
+      task.end(change.outcome);
+  }
+}
+
+function endOf(task: StoredTask): TaskEnd {
+  const { id, name } = task.start;
+  const end = task.get("end");
+  if (end === undefined) return { id, name, status: "cancelled" };
+  if (end.state === "failed") return { id, name, status: "failed", error: end.error };
+  const result = decoded(end.result);
+  return { id, name, status: "done", ...(result === undefined ? {} : { result }) } as TaskEnd;
+}
+
+/** As it is recorded. Data that is no value, or too large, is left out. */
+export function errorOf({ code, message, data }: LatticeError): TaskError {
+  try {
+    const copy = decoded(encoded(data, "data"));
+    return copy === undefined ? { code, message } : { code, message, data: copy };
+  } catch {
+    return { code, message };
+  }
+}
+
+function superseded(): LatticeError {
+  return new LatticeError("aborted", "the task has moved on");
+}

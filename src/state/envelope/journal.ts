@@ -1,0 +1,91 @@
+/**
+ * The journal of an entity's tasks: cells by the token of a task and the name of an entry, in an internal
+ * field. So it replicates, merges, ends and is backed up with the contents, but has a size limit of its
+ * own. `features/tasks/stored-task.ts` says what the entries mean.
+ */
+import type { WriterId } from "../../model/ids.ts";
+import type { Value } from "../../model/value.ts";
+import { seenInCell, winner, type CellEntry } from "../crdt/cell-entry.ts";
+import type { Contents } from "../crdt/contents.ts";
+import { asCell, asDict, nodeBytes, type DictNode, type StateNode } from "../crdt/dict-node.ts";
+import { journalField } from "../crdt/field-tag.ts";
+import type { OperationList } from "../drafts/operation-list.ts";
+
+/** A journal as it is stored, with the changes of one turn on top. */
+export class Journal {
+  readonly #stored: () => StateNode | undefined;
+  readonly #changes = new Map<string, Map<string, Value | undefined>>();
+
+  /** @param stored the field, which a merge may replace while a turn awaits something */
+  constructor(stored: () => StateNode | undefined) {
+    this.#stored = stored;
+  }
+
+  /** For reading. */
+  static of(contents: Contents): Journal {
+    return new Journal(() => contents.get(journalField));
+  }
+
+  tokens(): string[] {
+    const stored = asDict(this.#stored())?.children.keys() ?? [];
+    return [...new Set([...stored, ...this.#changes.keys()])];
+  }
+
+  /** The names of a task's entries, in no order. */
+  entries(token: string): string[] {
+    const names = new Set(this.#task(token)?.keys());
+    for (const [name, value] of this.#changes.get(token) ?? []) {
+      if (value === undefined) names.delete(name);
+      else names.add(name);
+    }
+    return [...names];
+  }
+
+  /** The state's own value: not to be changed. */
+  get(token: string, entry: string): Value | undefined {
+    const changes = this.#changes.get(token);
+    if (changes?.has(entry) === true) return changes.get(entry);
+    const cell = this.#cell(token, entry);
+    return cell && winner(cell).value;
+  }
+
+  /** @param value belongs to the state from now on; `undefined` removes the entry */
+  set(token: string, entry: string, value: Value | undefined): void {
+    const changes = this.#changes.get(token) ?? new Map<string, Value | undefined>();
+    this.#changes.set(token, changes.set(entry, value));
+  }
+
+  remove(token: string): void {
+    for (const entry of this.entries(token)) this.set(token, entry, undefined);
+  }
+
+  /** Forgets this turn's changes: the entity is deleted. */
+  reset(): void {
+    this.#changes.clear();
+  }
+
+  collect(operations: OperationList, writer: WriterId): void {
+    for (const [token, changes] of this.#changes) {
+      for (const [entry, value] of changes) {
+        const cell = this.#cell(token, entry);
+        const path = [journalField, token, entry];
+        const seen = seenInCell(cell, writer);
+        if (value !== undefined) operations.push({ type: "write", path, seen, value });
+        else if (cell !== undefined) operations.push({ type: "remove", path, seen, floors: [] });
+      }
+    }
+  }
+
+  #task(token: string): DictNode["children"] | undefined {
+    return asDict(asDict(this.#stored())?.children.get(token))?.children;
+  }
+
+  #cell(token: string, entry: string): CellEntry | undefined {
+    return asCell(this.#task(token)?.get(entry));
+  }
+}
+
+/** Its share of `contents.bytes`. Costs a pass over its entries. */
+export function journalBytes(contents: Contents): number {
+  return nodeBytes(contents.get(journalField));
+}
