@@ -104,7 +104,7 @@ export type StartArguments<F> =
  * stand below the handlers it knows only the names.
  */
 export type KnownTasks<N extends string, T> = string extends keyof T
-  ? Record<N, (task: never, input?: Value) => unknown>
+  ? Record<N, (task: never, input?: unknown) => unknown>
   : T;
 
 export interface StartOptions {

@@ -7,11 +7,12 @@
 import type { Client } from "../client/client.ts";
 import type { ConnectOptions } from "../client/connect-options.ts";
 import { searcherOf } from "../client/searcher.ts";
-import { checkOptions, integer } from "../definition/checks/options.ts";
+import { checkOption, checkOptions, integer, milliseconds } from "../definition/checks/options.ts";
 import type { Functions } from "../definition/function-definition.ts";
 import type { HandleOf } from "../definition/calling/handle.ts";
 import type { Searcher } from "../definition/search.ts";
 import type { Session, SessionOptions } from "../definition/calling/session.ts";
+import { timerDelayMsMax } from "../definition/timers.ts";
 import { LatticeError } from "../model/error.ts";
 import type { FailedSend, FailedSendFilter } from "../features/failed-sends/failed-send.ts";
 import type { NodeEvent } from "../runtime/diagnostics/node-event.ts";
@@ -26,7 +27,7 @@ import type { VirtualTime } from "../platform/virtual/virtual-time.ts";
 import { drivenClient, drivenHandle, drivenIterator, drivenSearcher } from "./driven-client.ts";
 import { SimulatedCluster } from "./simulated-cluster.ts";
 import type { SimulatedNetwork } from "./simulated-network.ts";
-import { unrest } from "./unrest.ts";
+import { idleMs, unrest } from "./unrest.ts";
 
 export interface TestClusterOptions<F extends Functions> {
   /** The functions under test, by name. */
@@ -125,8 +126,13 @@ export interface TestCluster<F extends Functions> extends AsyncDisposable {
   /** Lets this much virtual time pass. */
   advance(ms: number): Promise<void>;
   /**
+   * The same for hours or days: jumps over the time in which the cluster is idle, and stops for each
+   * timer and task that is due. Pending timers of `time.timers` fire late.
+   */
+  skip(ms: number): Promise<void>;
+  /**
    * Resolves when the cluster is idle: all running nodes know each other, every key has all its
-   * copies, and no call, outbox, due timer or change of owners is pending.
+   * copies, and no call, outbox, due timer, due task or change of owners is pending.
    * @throws LatticeError `failed_precondition` with the reason after two virtual minutes
    */
   settled(): Promise<void>;
@@ -138,6 +144,9 @@ const nodesMax = 15;
 const startLimitMs = 60_000;
 /** Generous: a dead node's share is moved to others after ten seconds. */
 const settleLimitMs = 120_000;
+const skipPollMs = 1_000;
+/** A jump ends so much earlier: nodes and clients must hear from each other again. */
+const wakingMs = 5_000;
 const rules = {
   // Nodes check these.
   ...{ functions: undefined, replicas: undefined },
@@ -300,6 +309,17 @@ class RunningCluster<F extends Functions> implements Omit<TestCluster<F>, keyof 
 
   advance(ms: number): Promise<void> {
     return this.time.sleep(ms);
+  }
+
+  async skip(ms: number): Promise<void> {
+    checkOption("skip", "ms", ms, milliseconds(timerDelayMsMax));
+    const { time } = this;
+    const untilAt = time.now + ms;
+    while (time.now < untilAt) {
+      await time.sleep(Math.min(skipPollMs, untilAt - time.now));
+      const jumpMs = Math.min(idleMs(this.#cluster.running()), untilAt - time.now) - wakingMs;
+      if (jumpMs > wakingMs && whyNotAtRest(this.#cluster) === undefined) time.jump(jumpMs);
+    }
   }
 
   settled(): Promise<void> {

@@ -28,13 +28,23 @@ export function unrest(nodes: readonly LatticeNode[]): string | undefined {
   );
 }
 
-/** Pending timers. They do not keep a cluster from being idle, but will cause more changes. */
+/** Pending timers and tasks. They do not keep a cluster from being idle, but will cause more changes. */
 export function timersWaiting(nodes: readonly LatticeNode[]): string | undefined {
   for (const { parts, identity } of nodes) {
     const count = parts.feature(timersFeature)?.driver.delivery.count ?? 0;
     if (count > 0) return `${identity.id} has ${String(count)} timers`;
+    const withTasks = parts.feature(tasksFeature)?.driver.count ?? 0;
+    if (withTasks > 0) return `${identity.id} has ${String(withTasks)} keys with tasks`;
   }
   return undefined;
+}
+
+/** Milliseconds until a timer or a task is due; 0 while a task runs. */
+export function idleMs(nodes: readonly LatticeNode[]): number {
+  const idle = nodes.map(({ parts }) =>
+    parts.hooks.hasWork.some((hasWork) => hasWork()) ? 0 : parts.scheduler.nextAt - parts.clusterNow(),
+  );
+  return Math.min(...idle);
 }
 
 function nodeAlone(parts: readonly NodeParts[]): string | undefined {

@@ -1,3 +1,4 @@
+/** What the compiler knows of tasks. This file has nothing to run: it passes when it compiles. */
 import {
   crdt,
   defineFunction,
@@ -6,7 +7,7 @@ import {
   internal,
   type Handle,
   type TaskEnd,
-} from "../../src/entry/main.ts";
+} from "latticework";
 import * as z from "zod";
 
 export const above = defineFunction({
@@ -47,7 +48,7 @@ export const above = defineFunction({
       if (end.status === "done") ctx.state.answers.set(end.id, end.result);
     }),
   },
-  queries: { open: (ctx) => ctx.tasks() },
+  queries: { underWay: (ctx) => ctx.tasks() },
 });
 
 export const below = defineFunction({

@@ -157,6 +157,11 @@ export class VirtualTime {
     await this.run({ untilAt: this.#now + ms });
   }
 
+  /** Moves all clocks on at once, as if every process had been suspended: what was due runs late. */
+  jump(ms: number): void {
+    this.#now = ceilTicks(this.#now + ms);
+  }
+
   /**
    * Runs until `promise` has settled and returns its result.
    * @throws `failed_precondition` if no event is left, or `limitMs` (default ten minutes) of

@@ -43,6 +43,11 @@ export class Scheduler implements Timers {
     this.#clusterNow = clusterNow;
   }
 
+  /** No job runs before this time. */
+  get nextAt(): number {
+    return this.#jobs.first?.wakeAt ?? Infinity;
+  }
+
   /**
    * Runs a job once at `time`, in place of any time that it had. Postponing a job costs nothing until
    * its first time comes, so it can be done with every commit.
@@ -112,7 +117,7 @@ export class Scheduler implements Timers {
   #rearm(): void {
     this.#alarm?.cancel();
     this.#alarmAt = Infinity;
-    this.#setAlarm(this.#jobs.first?.wakeAt ?? Infinity);
+    this.#setAlarm(this.nextAt);
   }
 
   readonly #runDue = (): void => {
