@@ -73,6 +73,8 @@ export interface Scenario {
   readonly editCount: number;
   /** Backups that are taken while payments are under way, and restored in the end. */
   readonly backupCount: number;
+  /** Tasks that are started. */
+  readonly taskCount: number;
   /** How often a client falls asleep with calls under way. */
   readonly napCount: number;
   /** Calls that ask each other, once everybody is well again. */
@@ -141,11 +143,19 @@ const hostFaults: ReadonlySet<FaultKind> = new Set([
 const aimedShare = 0.5;
 /** Of all runs. */
 const standingShare = 0.05;
+const movingShare = 0.04;
 const diskShare = 0.25;
+
+/** As in a deploy: nodes come and go in order, and nothing fails. */
+const onlyMoves = {
+  ...{ nodeCount: 4, replicas: 3, faults: ["join", "leave"], faultEveryMs: 4_000 },
+  ...{ lostShare: 0, taskCount: 20 },
+} as const;
 
 export function scenarioOf(seed: number): Scenario {
   const hasDisks = seededRandom(seed, "disks")() < diskShare;
   const scenario = drawScenario(seed);
+  if (seededRandom(seed, "moving")() < movingShare) return { ...scenario, ...onlyMoves };
   if (!hasDisks) return scenario;
   const faults: FaultKind[] = [...scenario.faults, "wipe", "storm", ...diskFaults];
   return { ...scenario, hasDisks, faults, acksOneShare: 0, acksAllShare: 0 };
@@ -175,6 +185,7 @@ function drawScenario(seed: number): Scenario {
     motionCallCount: drawMotionCalls(seededRandom(seed, "motion calls")),
     editCount: drawEdits(seededRandom(seed, "edits")),
     backupCount: drawBackups(seededRandom(seed, "backup count")),
+    taskCount: drawTasks(seededRandom(seed, "task calls")),
     napCount: drawNaps(seededRandom(seed, "naps")),
     crossingAskCount: drawCrossingAsks(seededRandom(seed, "crossing ask calls")),
     durationMs: 48_000 + randomBelow(random, 12_000),
@@ -300,6 +311,10 @@ function drawEdits(random: Random): number {
 
 function drawBackups(random: Random): number {
   return random() < 0.75 ? 0 : 2;
+}
+
+function drawTasks(random: Random): number {
+  return random() < 0.5 ? 0 : 8 + randomBelow(random, 8);
 }
 
 function drawEventWindow(random: Random): number | undefined {

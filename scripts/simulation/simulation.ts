@@ -29,9 +29,11 @@ import { LeaseCalls } from "./workload/lease-calls.ts";
 import { Observer } from "./judges/observer.ts";
 import { RelayCalls } from "./workload/relay-calls.ts";
 import { reportOf, virtualMsMin, type RunReport } from "./run-report.ts";
-import { scenarioOf, type Scenario } from "./scenario.ts";
+import { scenarioOf, type FaultKind, type Scenario } from "./scenario.ts";
 import { simulatedFunctions, type Look } from "./workload/simulated-functions.ts";
 import { StormWatch } from "./judges/storm-watch.ts";
+import { TaskCalls } from "./workload/task-calls.ts";
+import { judgeTasks } from "./judges/task-judge.ts";
 import { Transcript } from "./transcript.ts";
 import { Workload, type EntityId, type SimulatedClient } from "./workload/workload.ts";
 
@@ -73,6 +75,7 @@ interface Setting {
   readonly cluster: SimulatedCluster;
   readonly records: LoggedRecords;
   readonly lost: LostBatches;
+  readonly tasks: TaskCalls;
 }
 
 class Simulation {
@@ -82,18 +85,20 @@ class Simulation {
   readonly #transcript: Transcript;
   readonly #records: LoggedRecords;
   readonly #lost: LostBatches;
+  readonly #tasks: TaskCalls;
   #relays: RelayCalls | undefined;
   #leases: LeaseCalls | undefined;
   #motion: MotionCalls | undefined;
   #editors: Editors | undefined;
   readonly #backups: Backups;
 
-  private constructor({ scenario, cluster, records, lost }: Setting, isReadable: boolean) {
+  private constructor({ scenario, cluster, records, lost, tasks }: Setting, isReadable: boolean) {
     this.#scenario = scenario;
     this.#cluster = cluster;
     this.#records = records;
     this.#lost = lost;
     this.#backups = new Backups(cluster, scenario);
+    this.#tasks = tasks;
     this.#transcript = new Transcript(() => cluster.time.now, isReadable);
     const storms = new StormWatch(() => cluster.time.now, this.#violations);
     cluster.network.listen((from, to, frame, connection) => {
@@ -106,12 +111,14 @@ class Simulation {
     const { seed, replicas, partitionCount, latencyMs } = scenario;
     const lost = new LostBatches(seed, scenario.lostShare);
     const records: LoggedRecords = { defects: [], verdicts: [] };
+    const tasks = new TaskCalls(scenario);
     const cluster = await SimulatedCluster.create({
       functions: {
         ...simulatedFunctions(),
         ...(scenario.motionCallCount > 0 && motionFunctions),
         ...(scenario.editCount > 0 && editedFunctions),
         ...(scenario.backupCount > 0 && bankFunctions),
+        ...tasks.functions,
       },
       seed,
       replicas,
@@ -122,7 +129,7 @@ class Simulation {
       verifyFrames: seed % 8 === 0,
       link: jitteryLink(latencyMs, 0.3),
     });
-    return new Simulation({ scenario, cluster, records, lost }, isReadable);
+    return new Simulation({ scenario, cluster, records, lost, tasks }, isReadable);
   }
 
   async perform(): Promise<SimulationResult> {
@@ -167,6 +174,7 @@ class Simulation {
       this.#relays.start(clients);
       this.#leases.start(clients);
       this.#backups.start(clients);
+      this.#tasks.start(this.#cluster, workload.protectedClient);
       this.#lost.begin();
       faults.start();
       observer.start();
@@ -231,6 +239,7 @@ class Simulation {
       untilAt: time.now + successLimitMs,
       condition: () =>
         workload.unansweredCount === 0 &&
+        this.#tasks.unansweredCount === 0 &&
         this.#relays?.unansweredCount === 0 &&
         this.#leases?.unansweredCount === 0,
     });
@@ -241,6 +250,7 @@ class Simulation {
     await this.#judgeRest(healedAt);
     const motion = await this.#motion?.finish(() => this.#judgeRest(healedAt));
     await this.#editors?.finish(() => this.#judgeRest(healedAt));
+    const tasks = await this.#tasks.finish(workload.protectedClient);
     const final = await this.#readAll(workload);
     // Meanwhile a partition may be handed over to its preferred primary.
     await this.#judgeRest(healedAt);
@@ -258,6 +268,8 @@ class Simulation {
     const history = this.#history(workload, faults);
     judge(history, final, this.#violations);
     if (motion !== undefined) judgeMotion(motion, history, this.#violations);
+    const isCalm = this.#scenario.lostShare === 0 && this.#scenario.faults.every(isPlannedMove);
+    judgeTasks(tasks, { ...history, isCalm }, this.#violations);
     this.#editors?.judge(history, this.#violations);
     await this.#judgeWatchers(workload, final);
     await this.#judgeBackups(history);
@@ -427,6 +439,10 @@ class Simulation {
       handedOnAt: workload.handedOnAt,
     };
   }
+}
+
+function isPlannedMove(fault: FaultKind): boolean {
+  return fault === "join" || fault === "leave";
 }
 
 /** What a watcher should have been shown by now. */
