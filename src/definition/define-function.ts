@@ -113,7 +113,8 @@ export type FunctionParts<S, H, Q, I = Nothing, E = Nothing> = FunctionOptions &
   /** Values by which keys are found and added up (`client.find`, `client.total`), 32 at most. */
   readonly index?: (I & Index<NoInfer<S>>) | undefined;
   /** Events of other functions that its handlers get: a list of `on(…)`. */
-  readonly follows?: readonly NoInfer<SubscriptionOf<H>>[] | undefined;
+  readonly follows?:
+    readonly NoInfer<unknown extends H ? Subscription : SubscriptionOf<H>>[] | undefined;
   /** Lets clients open its texts, lists and documents: `client.open`, or `y-websocket`. */
   readonly documents?: DocumentOptions<NoInfer<S>> | undefined;
   /** Sees each edit of theirs before it takes effect, and can refuse it. */

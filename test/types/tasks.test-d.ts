@@ -5,6 +5,7 @@ import {
   event,
   handler,
   internal,
+  on,
   type Handle,
   type TaskEnd,
 } from "latticework";
@@ -80,3 +81,10 @@ export async function calls(
   await other.checked(await chat.checked(""));
   return other.ask(await chat.ask(""));
 }
+
+export const follower = defineFunction({
+  state: {},
+  tasks: { echo: (task, text: string) => task.step("echo", () => text) },
+  follows: [on(above.events.part, "hear")],
+  handlers: { hear: (ctx, text: string) => ctx.start("echo", text) },
+});
