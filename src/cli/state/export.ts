@@ -32,7 +32,7 @@ export const run: RunVerb = async (invocation, terminal) => {
 };
 
 const lacking =
-  "An export has each key at another moment, and no sends or events; state backup saves one consistent state.";
+  "An export has each key at another moment, and no sends, events or tasks; state backup saves one consistent state.";
 
 interface Task {
   readonly invocation: Invocation;

@@ -44,8 +44,9 @@ function holdsSomething({ stateBytes, outbox, feedIfAny }: Entity): boolean {
 }
 
 /** Whether it may call other keys without being called. */
-export function isActive({ outbox, contents, expireAt = Infinity, feedIfAny }: Entity): boolean {
-  if (outbox.entries.length > 0 || expireAt < Infinity) return true;
+export function isActive(entity: Entity): boolean {
+  const { outbox, contents, expireAt = Infinity, feedIfAny, hasTasks } = entity;
+  if (outbox.entries.length > 0 || expireAt < Infinity || hasTasks) return true;
   return contents.get(timersField) !== undefined || new Feed(feedIfAny).isNeeded;
 }
 

@@ -13,7 +13,6 @@ import type { Job } from "../../runtime/scheduler/scheduler.ts";
 import { WorkQueue } from "../../runtime/scheduler/work-queue.ts";
 import type { Entity } from "../../state/entity.ts";
 import type { Journal } from "../../state/envelope/journal.ts";
-import { HeldTimers } from "../timers/held-timers.ts";
 import { LedEntities } from "../timers/led-entities.ts";
 import { codeOf } from "./context.ts";
 import { ask, heartbeatMs, type Heartbeat } from "./messages.ts";
@@ -64,19 +63,14 @@ export class TaskDriver {
   /** The entity and the token of each task that an action is under way for. */
   readonly #busy = new Set<string>();
   readonly #actions: WorkQueue<() => Promise<void>>;
-  readonly #held: HeldTimers;
   #isCounting = false;
 
   constructor(runtime: Runtime, turns: TaskTurns, runs: Runs) {
-    const { scheduler, platform } = runtime;
     this.#runtime = runtime;
     this.#turns = turns;
     this.#runs = runs;
-    this.#actions = new WorkQueue(scheduler, actionsMax, (action) => {
+    this.#actions = new WorkQueue(runtime.scheduler, actionsMax, (action) => {
       void action().then(() => this.#actions.ended());
-    });
-    this.#held = new HeldTimers({ clock: platform.clock, timers: scheduler }, (name) => {
-      this.#lookSoon(this.#led.get(name));
     });
   }
 
@@ -95,11 +89,6 @@ export class TaskDriver {
       [...this.#led.values()].some(({ dueAt }) => dueAt <= now) ||
       [...this.#watched.values()].some(isUnheard)
     );
-  }
-
-  /** A restore is about to write this entity: its tasks wait as timers do. */
-  hold(name: EntityName): void {
-    this.#held.add(name);
   }
 
   /** The committed state of an entity that this node leads moved on. */
@@ -151,7 +140,6 @@ export class TaskDriver {
   };
 
   #look(led: Led): void {
-    if (this.#held.has(led.name)) return;
     const { scheduler, partitions } = this.#runtime;
     const journal = this.#journalOf(led.name);
     const tokens = journal.tokens();
@@ -258,6 +246,7 @@ export class TaskDriver {
 
   async #end(led: Led, task: StoredTask): Promise<void> {
     const { id, name, onEnd } = task.start;
+    const end = task.get("end");
     try {
       if (onEnd !== "") return await this.#turns.runOnEnd(led.name, task);
     } catch (error) {
@@ -266,6 +255,9 @@ export class TaskDriver {
       this.#runtime.platform.logger.error("onEnd has failed: the task ends without it", fields);
     }
     await this.#remove(led, task.token);
+    if (onEnd !== "" || end?.state !== "failed") return;
+    const fields = { entity: led.name, task: name, id, error: end.error };
+    this.#runtime.platform.logger.warn("a task without onEnd has failed", fields);
   }
 
   #remove({ name }: Led, token: string): Promise<void> {

@@ -66,7 +66,25 @@ const auditor = defineFunction({
   },
   queries: { seen: (ctx) => ctx.state.seen.value },
 });
-const functions = { account, auditor };
+/** Name and idempotency key of each run of a step, in all clusters. */
+const stepRuns: string[] = [];
+const order = defineFunction({
+  state: {},
+  tasks: {
+    async fulfil(task) {
+      const run = (name: string) =>
+        task.step(name, ({ idempotencyKey }) => void stepRuns.push(`${name} ${idempotencyKey}`));
+      await run("pay");
+      await task.sleep("pack", 10_000);
+      await run("ship");
+    },
+  },
+  handlers: {
+    place: (ctx) => ctx.start("fulfil", null, { onEnd: "book" }),
+    book: (ctx) => ctx.send(account, "shop").add(1),
+  },
+});
+const functions = { account, auditor, order };
 const partitionCount = 8;
 const keys = Array.from({ length: 24 }, (_, at) => `k${String(at)}`);
 
@@ -412,4 +430,21 @@ test("a restore that stops halfway refuses calls to what is missing, and can be 
   assert.deepEqual(await anew.restore("ask", [ofAnn]), ["same"]);
   assert.deepEqual(await anew.restore("fill", lines), ["same", "same"]);
   assert.deepEqual(await anew.balances(["ann", "bob", "eve"]), [0, 1, 1]);
+});
+
+test("a restored task goes on once all keys are there, and repeats only later steps", async () => {
+  const bank = await Bank.start(["a"]);
+  await bank.done(bank.account("shop").add(10));
+  await bank.done(bank.node().get<typeof order>("order", "o").place());
+  await bank.sleep(1_000);
+  const lines = await bank.backUp();
+  await bank.sleep(10_000);
+  const [pay, ship] = stepRuns;
+  const restored = await Bank.start(["a"], dayMs);
+  await restored.restore("reserve", lines);
+  await restored.sleep(1_000);
+  assert.deepEqual(stepRuns, [pay, ship]);
+  await restored.restore("fill", lines);
+  await restored.sleep(1_000);
+  assert.deepEqual([stepRuns, await restored.balances(["shop"])], [[pay, ship, ship], [11]]);
 });

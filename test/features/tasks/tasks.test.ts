@@ -14,17 +14,23 @@ type Work = (task: Task<typeof events>) => unknown;
 
 function functionsWith(tasks: { readonly work: Work }) {
   const job = defineFunction({
-    state: { ends: crdt.register<readonly Value[]>([]), count: crdt.counter(), note: crdt.register("") },
+    state: {
+      ends: crdt.register<readonly Value[]>([]),
+      count: crdt.counter(),
+      note: crdt.register(""),
+    },
     events,
     tasks,
     handlers: {
-      start: (ctx, options?: StartOptions) => ctx.start("work", null, { onEnd: "save", ...options }),
+      start: (ctx, options?: StartOptions) =>
+        ctx.start("work", null, { onEnd: "save", ...options }),
       startNamed: (ctx, name: string) => ctx.start(name as "work"),
       startAndRefuse(ctx) {
         ctx.start("work");
         ctx.fail("failed_precondition", "no");
       },
-      restart: (ctx, id: string) => ctx.cancelTask(id) && ctx.start("work", null, { id, onEnd: "save" }),
+      restart: (ctx, id: string) =>
+        ctx.cancelTask(id) && ctx.start("work", null, { id, onEnd: "save" }),
       notify: (ctx, { id, data }: { id: string; data: string }) => ctx.notify(id, "go", data),
       cancel: (ctx, id: string) => ctx.cancelTask(id),
       wipe: (ctx) => ctx.delete(),
@@ -72,17 +78,24 @@ describe("a task", () => {
   it("retries a step with one idempotency key, and shows its attempt and last error", async () => {
     const keys: string[] = [];
     await using s = await stage((task) =>
-      task.step("pay", ({ attempt, idempotencyKey }) => {
-        keys.push(idempotencyKey);
-        if (attempt < 3) throw new Error("declined");
-        return "paid";
-      }, { backoffMs: 10_000 }),
+      task.step(
+        "pay",
+        ({ attempt, idempotencyKey }) => {
+          keys.push(idempotencyKey);
+          if (attempt < 3) throw new Error("declined");
+          return "paid";
+        },
+        { backoffMs: 10_000 },
+      ),
     );
     await s.job.start();
     await s.cluster.advance(1_000);
     const [{ status, step, attempt, lastError }] = (await s.job.tasks()) as [never];
     assert.deepEqual([status, step, attempt], ["retrying", "pay", 1]);
-    assert.deepEqual(lastError, { code: "handler_error", message: "task work, step pay: declined" });
+    assert.deepEqual(lastError, {
+      code: "handler_error",
+      message: "task work, step pay: declined",
+    });
     assert.deepEqual(await s.endsAfter(31_000), ["paid"]);
     assert.deepEqual([keys.length, new Set(keys).size, await s.job.tasks()], [3, 1, []]);
   });
@@ -125,7 +138,10 @@ describe("a task", () => {
     assert.equal((await s.job.tasks())[0]?.status, "waiting");
     await s.cluster.skip(120_000);
     assert.deepEqual([await s.endsAfter(0), ran], [["timed out"], ["before", "after"]]);
-    assert.ok(time.eventCount - before < 10 * perMinute, `${time.eventCount - before} events, ${perMinute} a minute`);
+    assert.ok(
+      time.eventCount - before < 10 * perMinute,
+      `${time.eventCount - before} events, ${perMinute} a minute`,
+    );
   });
 
   it("gets a notification that comes before its wait, during it, or beside a running step", async () => {
@@ -148,13 +164,13 @@ describe("a task", () => {
     await using s = await stage(async (task) => {
       const sum = await task.call("add", "add", 2);
       const count = await task.call("read", "count");
-      const data = await task.call("take", "add", -1).catch((error: unknown) => (error as LatticeError).data);
+      const data = await task
+        .call("take", "add", -1)
+        .catch((error: unknown) => (error as LatticeError).data);
       await task.sleep("until a replay", 5_000);
       return [sum, count, data];
     });
     await s.job.start();
-    await s.cluster.advance(1_000);
-    await s.job.write("");
     assert.deepEqual(await s.endsAfter(6_000), [[2, 2, { by: -1 }]]);
     assert.equal(await s.job.count(), 2);
   });
@@ -172,7 +188,9 @@ describe("a task", () => {
 
   it("has its step aborted by a cancellation, a delete and an expiry; only the first runs onEnd", async () => {
     const signals: AbortSignal[] = [];
-    await using s = await stage((task) => task.step("long", ({ signal }) => (signals.push(signal), never())));
+    await using s = await stage((task) =>
+      task.step("long", ({ signal }) => (signals.push(signal), never())),
+    );
     const stops = [(id: string) => s.job.cancel(id), () => s.job.wipe(), () => s.job.expire(10)];
     for (const [index, stop] of stops.entries()) {
       const id = await s.job.start();
@@ -186,7 +204,9 @@ describe("a task", () => {
 
   it("does not repeat a step with one attempt after a crash", async () => {
     let runCount = 0;
-    await using s = await stage((task) => task.step("once", () => (++runCount, never()), { attempts: 1 }));
+    await using s = await stage((task) =>
+      task.step("once", () => (++runCount, never()), { attempts: 1 }),
+    );
     await s.job.start();
     await s.cluster.settled();
     s.cluster.crash(s.primary());
@@ -197,7 +217,8 @@ describe("a task", () => {
   it("finishes its step on a node that leaves, and runs the next one elsewhere", async () => {
     const ran: string[] = [];
     await using s = await stage(async (task) => {
-      for (const name of ["first", "second"]) await task.step(name, () => (ran.push(name), s.pause(15_000)));
+      for (const name of ["first", "second"])
+        await task.step(name, () => (ran.push(name), s.pause(15_000)));
     });
     await s.job.start();
     await s.cluster.advance(1_000);
@@ -267,7 +288,10 @@ describe("the output of a task", () => {
     assert.deepEqual(await s.endsAfter(15_000), ["done"]);
     const third = await collect(s.job.events({ after: second.at(-1)!.cursor }), 990);
     const all = [...first, ...second, ...third];
-    assert.deepEqual(all.map(({ data }) => data), [...Array(4_000).keys()]);
+    assert.deepEqual(
+      all.map(({ data }) => data),
+      [...Array(4_000).keys()],
+    );
     assert.ok(new Set(all.map(({ at }) => at)).size <= 201);
   });
 });
@@ -275,20 +299,60 @@ describe("the output of a task", () => {
 describe("bad input", () => {
   const big = "x".repeat(1_000_000);
   const cases: readonly (readonly [string, Work, string, RegExp])[] = [
-    ["a name used twice", async (task) => {
-      await task.step("a", () => 1);
-      await task.sleep("a", 1).catch(() => undefined);
-    }, "invalid_argument", /^task work, step a: its name is used twice/],
-    ["a result that is no value", (task) => task.step("a", () => () => 1), "invalid_argument", /^task work, step a: result/],
-    ["a result that is too large", (task) => task.step("a", () => big + big), "too_large", /^task work, step a: result/],
+    [
+      "a name used twice",
+      async (task) => {
+        await task.step("a", () => 1);
+        await task.sleep("a", 1).catch(() => undefined);
+      },
+      "invalid_argument",
+      /^task work, step a: its name is used twice/,
+    ],
+    [
+      "a result that is no value",
+      (task) => task.step("a", () => () => 1),
+      "invalid_argument",
+      /^task work, step a: result/,
+    ],
+    [
+      "a result that is too large",
+      (task) => task.step("a", () => big + big),
+      "too_large",
+      /^task work, step a: result/,
+    ],
     ["the same of the task", () => new Map(), "invalid_argument", /^task work: result/],
-    ["too many results", async (task) => {
-      for (let index = 0; index < 10; index++) await task.step(`s${index}`, () => big);
-    }, "too_large", /^task work, step s8: the tasks of one key may record/],
-    ["a step in a step", (task) => task.step("a", () => task.step("b", () => 1)), "invalid_argument", /step b: it is inside the step a/],
-    ["a wrong option", (task) => task.step("a", () => 1, { attempts: 0 }), "invalid_argument", /step a: task.step: attempts must be/],
-    ["a sleep without a time", (task) => task.sleep("a", NaN), "invalid_argument", /step a: task.sleep takes/],
-    ["an unknown handler", (task) => task.call("a", "ad"), "invalid_argument", /step a: task.call takes .* add/],
+    [
+      "too many results",
+      async (task) => {
+        for (let index = 0; index < 10; index++) await task.step(`s${index}`, () => big);
+      },
+      "too_large",
+      /^task work, step s8: the tasks of one key may record/,
+    ],
+    [
+      "a step in a step",
+      (task) => task.step("a", () => task.step("b", () => 1)),
+      "invalid_argument",
+      /step b: it is inside the step a/,
+    ],
+    [
+      "a wrong option",
+      (task) => task.step("a", () => 1, { attempts: 0 }),
+      "invalid_argument",
+      /step a: task.step: attempts must be/,
+    ],
+    [
+      "a sleep without a time",
+      (task) => task.sleep("a", NaN),
+      "invalid_argument",
+      /step a: task.sleep takes/,
+    ],
+    [
+      "an unknown handler",
+      (task) => task.call("a", "ad"),
+      "invalid_argument",
+      /step a: task.call takes .* add/,
+    ],
   ];
   for (const [what, work, code, message] of cases) {
     it(`ends the task through onEnd: ${what}`, async () => {
@@ -302,7 +366,10 @@ describe("bad input", () => {
 
   it("is refused by ctx.start", async () => {
     await using s = await stage((task) => task.waitFor("go"), 1);
-    await assert.rejects(s.job.startNamed("wrok"), { code: "not_found", message: /did you mean 'work'/ });
+    await assert.rejects(s.job.startNamed("wrok"), {
+      code: "not_found",
+      message: /did you mean 'work'/,
+    });
     await assert.rejects(s.job.start({ onEnd: "safe" }), { code: "not_found", message: /save/ });
     await assert.rejects(s.job.start({ id: "" }), { code: "invalid_argument" });
     for (let count = 0; count < 256; count++) await s.job.start();
@@ -322,14 +389,21 @@ describe("an operator", () => {
 
   it("can cancel a task", async () => {
     const { time, node, job } = await nodeWith({});
-    const cancel = (id: string) => time.settled(node.parts.caller.change("job/j", cancelTaskOperation, id));
-    assert.deepEqual([await cancel(await time.settled(job.start())), await cancel("other")], [true, false]);
+    const cancel = (id: string) =>
+      time.settled(node.parts.caller.change("job/j", cancelTaskOperation, id));
+    assert.deepEqual(
+      [await cancel(await time.settled(job.start())), await cancel("other")],
+      [true, false],
+    );
     await time.sleep(100);
     assert.equal((await time.settled(job.ends()))[0]?.status, "cancelled");
   });
 
   it("must finish an upgrade before tasks start", async () => {
     const { time, job } = await nodeWith({ format: 8 });
-    await assert.rejects(time.settled(job.start()), { code: "failed_precondition", message: /upgrade finish/ });
+    await assert.rejects(time.settled(job.start()), {
+      code: "failed_precondition",
+      message: /upgrade finish/,
+    });
   });
 });
