@@ -14,6 +14,7 @@ import { collect } from "../../support/collect.ts";
 import { hasFreshDocument } from "./events-and-texts/fill.ts";
 import * as events from "./events-and-texts/functions.ts";
 import { functionsThat, partitionCount } from "./functions.ts";
+import * as tasks from "./tasks/functions.ts";
 
 const formats = (await readdir(import.meta.dirname)).filter((name) => name.startsWith("format-"));
 
@@ -63,6 +64,23 @@ for (const format of formats) {
       assert.deepEqual(states.get(`page/${key}`), { title: "abc", body: "before after again" });
       assert.deepEqual(states.get(`page/copy of ${key}`), { title: "kurz", body: "größer" });
     }
+  });
+}
+
+for (const format of formats.filter((name) => name !== "format-1")) {
+  test(`tasks go on from data folders of ${format}`, async (t) => {
+    const [node] = await open(t, `tasks/${format}`, tasks.functionsThat({ isOpen: true }));
+    const job = (id: string) =>
+      node!.get<tasks.Known["job"]>("job", id).with({ timeoutMs: patienceMs });
+    assert.equal(await job("waiting").notify(), true);
+    const ends: Record<string, string> = {};
+    for (const id of tasks.ids)
+      await until(`${id} ends`, patienceMs, async () => (ends[id] = await job(id).end()) !== "");
+    assert.deepEqual(ends, {
+      ...{ cancelled: "cancelled", ended: "größer once 1", notified: "größer once 2 go" },
+      ...{ retrying: "größer once 2", running: "größer once 2", sleeping: "größer once 1" },
+      waiting: "größer once 1 go",
+    });
   });
 }
 

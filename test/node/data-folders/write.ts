@@ -1,7 +1,7 @@
 /**
  * Writes what the disks of a cluster of two hold after a power cut:
  * `node --import tsx test/node/data-folders/write.ts format-2`, and the same with
- * `events-and-texts/format-2`. Every format that was released has its folders.
+ * `events-and-texts/format-2` and `tasks/format-2`. Every format that was released has its folders.
  */
 import { cpSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -14,9 +14,16 @@ import { finishUpgrade } from "../../../src/runtime/cluster/finish-upgrade.ts";
 import { fill } from "./events-and-texts/fill.ts";
 import { functionsThat as eventFunctionsThat } from "./events-and-texts/functions.ts";
 import { functionsThat, partitionCount, type Known } from "./functions.ts";
+import { fill as fillTasks } from "./tasks/fill.ts";
+import { functionsThat as taskFunctionsThat } from "./tasks/functions.ts";
 
 const [format = "format-1"] = process.argv.slice(2);
-const isOfEvents = path.dirname(format) === "events-and-texts";
+const samples = {
+  ".": { functionsThat, fill: fillKinds },
+  "events-and-texts": { functionsThat: eventFunctionsThat, fill },
+  tasks: { functionsThat: taskFunctionsThat, fill: fillTasks },
+};
+const sample = samples[path.dirname(format) as keyof typeof samples];
 const folder = mkdtempSync(path.join(tmpdir(), "data-folders-"));
 const ids = ["a", "b"];
 const ports = await freePorts(ids.length, 20_000);
@@ -28,7 +35,7 @@ const nodes: LatticeNode[] = [];
 for (const [index, nodeId] of ids.entries()) {
   const place = { listen: { port: ports[index]! }, advertise: addresses[index]! };
   const dataDir = path.join(folder, nodeId);
-  const functions = (isOfEvents ? eventFunctionsThat : functionsThat)({ isOpen: false });
+  const functions = sample.functionsThat({ isOpen: false });
   const join = addresses.slice(0, index);
   const options = { ...place, functions, nodeId, dataDir, join, acks: "durable" } as const;
   nodes.push(await launchInspectable(options, { ways, partitionCount }));
@@ -38,7 +45,7 @@ await until("both have all copies", 30_000, () =>
 );
 // From the second format on, the last release must not open them.
 if (!format.endsWith("-1")) await finishUpgrade(nodes[0]!.parts);
-await (isOfEvents ? fill(nodes) : fillKinds(nodes[0]!));
+await sample.fill(nodes);
 for (const id of ids) {
   const filter = (file: string): boolean => path.basename(file) !== "lock";
   const target = path.join(import.meta.dirname, format, id);
@@ -47,7 +54,8 @@ for (const id of ids) {
 await Promise.all(nodes.map((node) => node.leave()));
 rmSync(folder, { recursive: true });
 
-async function fillKinds(node: LatticeNode): Promise<void> {
+async function fillKinds(all: readonly LatticeNode[]): Promise<void> {
+  const node = all[0]!;
   for (const number of [1, 2, 3]) {
     await node.get<Known["thing"]>("thing", `key-${String(number)}`).fill(number);
   }
