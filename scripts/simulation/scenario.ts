@@ -147,10 +147,14 @@ const movingShare = 0.04;
 const diskShare = 0.25;
 
 /** As in a deploy: nodes come and go in order, and nothing fails. */
-const onlyMoves = {
-  ...{ nodeCount: 4, replicas: 3, faults: ["join", "leave"], faultEveryMs: 4_000 },
-  ...{ lostShare: 0, taskCount: 20 },
-} as const;
+const onlyMoves: Partial<Scenario> = {
+  nodeCount: 4,
+  replicas: 3,
+  faults: ["join", "leave"],
+  faultEveryMs: 4_000,
+  lostShare: 0,
+  taskCount: 20,
+};
 
 export function scenarioOf(seed: number): Scenario {
   const hasDisks = seededRandom(seed, "disks")() < diskShare;

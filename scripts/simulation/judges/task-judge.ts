@@ -48,28 +48,51 @@ export function judgeTasks(
   }
 }
 
-function endsOnce({ id, answer, mayBeCancelled }: StartedTask, { effects, runs }: TaskRecord): boolean {
+function endsOnce(
+  { id, answer, mayBeCancelled }: StartedTask,
+  { effects, runs }: TaskRecord,
+): boolean {
   const count = (what: string): number => effects.get(`${id} ${what}`) ?? 0;
   const started = count("started");
-  const isTrue = { ok: started === 1, failed: started === 0, unknown: started <= 1 }[answer ?? "ok"];
+  const isTrue = { ok: started === 1, failed: started === 0, unknown: started <= 1 }[
+    answer ?? "ok"
+  ];
   const cancelled = mayBeCancelled ? count("cancelled") : 0;
   const isCalled = count("called") <= started && count("called") >= count("done");
   const hasCause = started > 0 || runs.every((run) => run.id !== id);
-  return isTrue && count("ended") === started && count("done") + cancelled === started && isCalled && hasCause;
+  return (
+    isTrue &&
+    count("ended") === started &&
+    count("done") + cancelled === started &&
+    isCalled &&
+    hasCause
+  );
 }
 
 /**
  * A step begins only when the one before it is recorded, and an attempt only when it is counted. A node
  * that was paused may begin an attempt late, after newer ones.
  */
-function keepsRecords({ id }: StartedTask, own: readonly StepRun[], { runs, effects }: TaskRecord): boolean {
+function keepsRecords(
+  { id }: StartedTask,
+  own: readonly StepRun[],
+  { runs, effects }: TaskRecord,
+): boolean {
   const attempts = new Set(own.map(({ index, attempt }) => `${String(index)}.${String(attempt)}`));
   const keys = new Set(own.map(({ idempotencyKey }) => idempotencyKey));
   const steps = new Set(own.map(({ index }) => index));
   const recorded = runs[(effects.get(`${id} result`) ?? 0) - 1];
-  const isLast = own.every(({ index, attempt }) => index > 0 || attempt <= (recorded?.attempt ?? Infinity));
+  const isLast = own.every(
+    ({ index, attempt }) => index > 0 || attempt <= (recorded?.attempt ?? Infinity),
+  );
   const isAtMostOnce = own.every(({ index, attempt }) => index !== 1 || attempt === 1);
-  return attempts.size === own.length && keys.size === steps.size && isLast && isAtMostOnce && followsRecords(own);
+  return (
+    attempts.size === own.length &&
+    keys.size === steps.size &&
+    isLast &&
+    isAtMostOnce &&
+    followsRecords(own)
+  );
 }
 
 /** Once a later step has begun, an earlier one gets no attempt beyond one that may have begun late. */
@@ -77,13 +100,16 @@ function followsRecords(own: readonly StepRun[]): boolean {
   return own.every((run, at) => {
     const before = own.slice(0, at);
     const isBehind = before.some(({ index }) => index > run.index);
-    const isLate = run.index === 1 || before.some(({ index, attempt }) => index === run.index && attempt > run.attempt);
+    const isLate =
+      run.index === 1 ||
+      before.some(({ index, attempt }) => index === run.index && attempt > run.attempt);
     return !isBehind || isLate;
   });
 }
 
 function repeatsOnlyFailures(own: readonly StepRun[]): boolean {
   return own.every(
-    ({ index, attempt }, at) => attempt === 1 || (own[at - 1]?.index === index && own[at - 1]!.isFailing),
+    ({ index, attempt }, at) =>
+      attempt === 1 || (own[at - 1]?.index === index && own[at - 1]!.isFailing),
   );
 }

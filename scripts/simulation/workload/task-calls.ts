@@ -74,7 +74,12 @@ export class TaskCalls {
     const task: StartedTask = { id, key, answer: undefined, mayBeCancelled: random() < 0.15 };
     this.#started.push(task);
     const errand = this.#handle(who, key, { timeoutMs: this.#scenario.callTimeoutMs });
-    const plan = { id, stepMs: random() ** 2 * stepMsMax, sleepMs: random() * 2_500, waitMs: 1 + random() * 3_000 };
+    const plan = {
+      id,
+      stepMs: random() ** 2 * stepMsMax,
+      sleepMs: random() * 2_500,
+      waitMs: 1 + random() * 3_000,
+    };
     try {
       await errand.begin(plan);
       task.answer = "ok";
@@ -88,7 +93,11 @@ export class TaskCalls {
 
   #handle({ client }: SimulatedClient, key: string, options: Pick<CallOptions, "timeoutMs">) {
     type Errand = Handle<NonNullable<TaskCalls["functions"]["errand"]>>;
-    return (client as { get(f: string, k: string): unknown } as { get(f: string, k: string): Errand }).get("errand", key).with(options);
+    return (
+      client as { get(f: string, k: string): unknown } as { get(f: string, k: string): Errand }
+    )
+      .get("errand", key)
+      .with(options);
   }
 
   #pause(ms: number): Promise<void> {
@@ -103,16 +112,24 @@ export class TaskCalls {
       tasks: {
         run: async (task, { id, stepMs, sleepMs, waitMs }: Plan) => {
           const step = (index: number, attempts: number, ms: number): Promise<number> =>
-            task.step(`step ${String(index)}`, async ({ attempt, idempotencyKey }) => {
-              const isFailing = attempts > 1 && this.#random() < 0.15;
-              const number = this.#runs.push({ id, index, attempt, idempotencyKey, isFailing }) - 1;
-              await this.#pause(ms);
-              if (isFailing) throw new Error("it fails");
-              return number;
-            }, { attempts, backoffMs: 300 });
+            task.step(
+              `step ${String(index)}`,
+              async ({ attempt, idempotencyKey }) => {
+                const isFailing = attempts > 1 && this.#random() < 0.15;
+                const number =
+                  this.#runs.push({ id, index, attempt, idempotencyKey, isFailing }) - 1;
+                await this.#pause(ms);
+                if (isFailing) throw new Error("it fails");
+                return number;
+              },
+              { attempts, backoffMs: 300 },
+            );
           const first = await step(0, 100, stepMs);
           await task.call("count", "count", `${id} called`);
-          await Promise.all([task.sleep("sleep", sleepMs), task.waitFor("go", { timeoutMs: waitMs })]);
+          await Promise.all([
+            task.sleep("sleep", sleepMs),
+            task.waitFor("go", { timeoutMs: waitMs }),
+          ]);
           await step(1, 1, stepMs / 4).catch(() => undefined);
           await step(2, 100, 0);
           return first;
