@@ -54,6 +54,8 @@ export const statedLimits: Readonly<Record<string, string>> = {
   "total size of undelivered sent calls": bytes(outboxBytesMax),
   "pending timers": count(timersMax),
   "total size of timer inputs": bytes(timerInputBytesMax),
+  "[tasks](tasks.md) that have not ended": count(limits.tasksMax),
+  "total size of their inputs and records": bytes(limits.journalBytesMax),
   "refused sends kept": count(failedSendsMax),
   "`afterCommit` callbacks per handler run": count(afterCommitMax),
   "values in an index": count(limits.indexValuesMax),

@@ -56,6 +56,7 @@ test("the tests of README and docs pass", async (t) => {
     "functions/functions",
     "calls/calls",
     "across-keys/across-keys",
+    "tasks/desk",
     "operations/operations",
     "testing/faults",
   ]) {
