@@ -122,7 +122,6 @@ export type TaskEnd<R = Value | undefined> = { readonly id: string; readonly nam
 );
 
 /** Why a task or an attempt failed; the code is `handler_error` for anything but a `LatticeError`. */
-// eslint-disable-next-line @typescript-eslint/consistent-type-definitions -- an interface is no `Value`
 export type TaskError = {
   readonly code: ErrorCode;
   readonly message: string;
@@ -130,7 +129,6 @@ export type TaskError = {
 };
 
 /** A task that has not ended. */
-// eslint-disable-next-line @typescript-eslint/consistent-type-definitions -- an interface is no `Value`
 export type TaskView = {
   readonly id: string;
   readonly name: string;

@@ -11,6 +11,7 @@ import type { ContextMember } from "../../runtime/context/turn-context.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import { draftOperation, type TurnOperation } from "../../runtime/operations.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
+import { messageOf } from "../../runtime/turns/turn-failures.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import type { Draft } from "../../state/draft.ts";
 import { checkName, decoded, encoded, hasRoom } from "./stored-task.ts";
@@ -90,12 +91,12 @@ function start(turn: Turn, runtime: Runtime, request: StartRequest): string {
 
 function checkStart(registered: RegisteredFunction, { name, options }: StartRequest): void {
   if (codeOf(registered, name) === undefined) {
-    const given = String(name as unknown);
+    const given = messageOf(name);
     const similar = didYouMean(given, Object.keys(registered.definition.tasks ?? {}));
     const what = `${registered.name} has no task ${quote(given)}${similar}`;
     throw new LatticeError("not_found", `ctx.start: ${what}; declare it in \`tasks\``);
   }
-  if (!isRecord(options as unknown)) throw tooManyArguments("ctx.start");
+  if (!isRecord(options)) throw tooManyArguments("ctx.start");
   checkKnownNames("ctx.start", "option", Object.keys(options), ["id", "onEnd"]);
   const { handlers } = registered;
   if (options.onEnd === undefined || handlers.includes(options.onEnd)) return;

@@ -204,7 +204,7 @@ class Execution {
     };
     return {
       attempt,
-      emit: emit as Step["emit"],
+      emit,
       get signal() {
         return abort.signal;
       },

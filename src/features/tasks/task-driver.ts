@@ -248,7 +248,10 @@ export class TaskDriver {
     const { id, name, onEnd } = task.start;
     const end = task.get("end");
     try {
-      if (onEnd !== "") return await this.#turns.runOnEnd(led.name, task);
+      if (onEnd !== "") {
+        await this.#turns.runOnEnd(led.name, task);
+        return;
+      }
     } catch (error) {
       if (!isFinal(error as LatticeError)) throw error;
       const fields = { entity: led.name, task: name, id, onEnd, error };

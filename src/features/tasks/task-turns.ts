@@ -214,7 +214,7 @@ function endOf(task: StoredTask): TaskEnd {
   if (end === undefined) return { id, name, status: "cancelled" };
   if (end.state === "failed") return { id, name, status: "failed", error: end.error };
   const result = decoded(end.result);
-  return { id, name, status: "done", ...(result === undefined ? {} : { result }) } as TaskEnd;
+  return { id, name, status: "done", ...(result === undefined ? {} : { result }) };
 }
 
 /** As it is recorded. Data that is no value, or too large, is left out. */
