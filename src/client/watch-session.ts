@@ -22,6 +22,7 @@ export interface WatchTarget {
   readonly input: Uint8Array;
   /** For whom a node watches. */
   readonly principal: string | undefined;
+  readonly maxUpdatesPerSecond: number | undefined;
 }
 
 export class WatchSession {

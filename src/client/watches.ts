@@ -110,7 +110,7 @@ export class Watches {
     return ++this.#lastId;
   }
 
-  #targetOf({ functionName, key, query, input, principal }: HandleWatch): WatchTarget {
+  #targetOf({ functionName, key, query, input, principal, options }: HandleWatch): WatchTarget {
     const entry = catalogueEntry(this.#options.table, functionName);
     if (entry.stateless) {
       throw new LatticeError("invalid_argument", `${functionName} has no state to watch`);
@@ -124,6 +124,7 @@ export class Watches {
       query: query !== undefined,
       input: encodeInput(entry, query ?? "watch", input),
       principal,
+      maxUpdatesPerSecond: options.maxUpdatesPerSecond,
     };
   }
 

@@ -43,7 +43,8 @@ export function callOptionsOf(headers: HttpHeaders): CallOptions | undefined {
   return options;
 }
 
-function numberOr(text: string): string | number {
+/** A whole number if the text is one; anything else is left for the option's rule to refuse. */
+export function numberOr(text: string): string | number {
   return /^\d+$/.test(text) ? Number(text) : text;
 }
 

@@ -4,10 +4,12 @@
  * gets nothing that he has.
  */
 import {
+  callRules,
   mergeCallOptions,
   noCallOptions,
   type CallOptions,
 } from "../definition/calling/call-options.ts";
+import { checkOption } from "../definition/checks/options.ts";
 import { LatticeError } from "../model/error.ts";
 import { limits } from "../model/limits.ts";
 import type { Principal } from "../model/principal.ts";
@@ -16,7 +18,7 @@ import type { LatticeNode } from "../node/lattice-node.ts";
 import type { Clock, Platform, Timer, Timers } from "../platform/platform.ts";
 import type { HttpAnswer } from "../transport/http.ts";
 import { demand, type AdmittedRequest } from "./admission.ts";
-import { callOptionsOf } from "./call-headers.ts";
+import { callOptionsOf, numberOr } from "./call-headers.ts";
 import { eventOf, EventStream, refusedId, streamHeaders } from "./event-stream.ts";
 import { inputOfQuery, jsonAnswer } from "./json.ts";
 import { checkMethod } from "./router.ts";
@@ -28,6 +30,7 @@ interface Watchable {
 }
 
 const timerMsMax = 2 ** 31 - 1;
+const rateParameter = "maxUpdatesPerSecond";
 
 export class WatchRoute {
   readonly #clock: Clock;
@@ -44,14 +47,22 @@ export class WatchRoute {
     const { path, query, http, principal } = request;
     const [, , operation] = path;
     const handle = watchableOf(node, request);
-    const input = operation === undefined ? undefined : inputOfQuery(query);
-    checkWatchOptions(request);
+    const parameters = new URLSearchParams(query);
+    const options = rateOf(parameters, checkWatchOptions(request));
+    parameters.delete(rateParameter);
+    const input = operation === undefined ? undefined : inputOfQuery(parameters.toString());
     const seenId = String(http.headers["last-event-id"] ?? "");
     if (seenId === refusedId) return { status: 204, headers: {}, body: "" };
     const stream = new EventStream(this.#timers, seenId);
     // A query may look at who asks.
-    const name = JSON.stringify([path, query, operation === undefined ? "" : principal.id]);
-    const leave = this.#watches.follow(name, () => handle.watch(operation, input), stream);
+    const name = JSON.stringify([
+      path,
+      query,
+      options,
+      operation === undefined ? "" : principal.id,
+    ]);
+    const watch = (): AsyncIterable<unknown> => handle.with(options).watch(operation, input);
+    const leave = this.#watches.follow(name, watch, stream);
     const expiry = this.#endWith(principal, stream);
     stream.onEnd = () => {
       expiry?.cancel();
@@ -112,6 +123,19 @@ function watchableOf(node: LatticeNode, request: AdmittedRequest): Watchable {
   }
   demand(request, "watch", functionName, key);
   return node.get(functionName, key, { principal: request.principal.id });
+}
+
+/**
+ * The limit on updates: a header like every option, or a parameter, since an `EventSource` cannot set
+ * headers.
+ * @throws LatticeError `invalid_argument`
+ */
+function rateOf(parameters: URLSearchParams, headers: CallOptions): CallOptions {
+  const text = parameters.get(rateParameter);
+  const given = text === null ? headers.maxUpdatesPerSecond : numberOr(text);
+  return {
+    maxUpdatesPerSecond: checkOption("watch", rateParameter, given, callRules[rateParameter]),
+  };
 }
 
 /**

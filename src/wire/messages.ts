@@ -336,6 +336,8 @@ export interface WatchMessage {
   readonly resume: string;
   /** The id of the principal for whom a node watches. Of clients it is ignored. */
   readonly principal?: string | undefined;
+  /** Absent, or 0: no limit. */
+  readonly maxUpdatesPerSecond?: number | undefined;
 }
 
 export interface UnwatchMessage {

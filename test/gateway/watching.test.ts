@@ -86,3 +86,34 @@ test("what cannot be followed is a problem, not a stream", async () => {
     assert.equal(answer.headers.get("content-type"), "application/problem+json");
   }
 });
+
+test("followers with a limit on updates share a watch with that limit, and get the last state", async () => {
+  const cart = node.get("cart", "paced");
+  await until("earlier watches end", patienceMs, () => node.status().watches === 0);
+  const followers = [
+    eventsOf("paced"),
+    eventsOf("paced?maxUpdatesPerSecond=2"),
+    eventsOf("paced?maxUpdatesPerSecond=2"),
+  ];
+  await Promise.all(followers.map((events) => events.next()));
+  assert.equal(node.status().watches, 2);
+  const beganAt = performance.now();
+  for (let count = 0; count < 30; count += 1) await cart.add({ sku: "tea" });
+  let text = "";
+  while (!text.includes('"tea":30')) text += String((await followers[1]!.next()).value);
+  // A slow machine only raises this bound.
+  const allowed = 1 + (2 * (performance.now() - beganAt)) / 1_000;
+  assert.ok(text.match(/^data:/gm)!.length <= Math.ceil(allowed), text);
+  await Promise.all(followers.map((events) => events.return(undefined)));
+});
+
+test("a limit on updates that makes no sense is refused, as a parameter and as a header", async () => {
+  const url = `${origin}/fn/cart/paced`;
+  for (const answer of [
+    await fetch(`${url}?maxUpdatesPerSecond=often`, { headers: stream }),
+    await fetch(url, { headers: { ...stream, "lattice-max-updates-per-second": "0" } }),
+  ]) {
+    assert.equal(answer.status, 400);
+    assert.match(await answer.text(), /maxUpdatesPerSecond must be an integer from 1 to 1000/);
+  }
+});

@@ -349,7 +349,7 @@ const fields: Fields = {
       input: bytes,
       resume: text,
     },
-    { principal: text },
+    { principal: text, maxUpdatesPerSecond: count },
   ),
   unwatch: plain({ id: count }),
   snapshot: plain({ id: count, version: text, degraded: flag, value: bytes }),

@@ -5,7 +5,13 @@ import { limits } from "../../model/limits.ts";
 import { shownForNumber } from "../../model/shown.ts";
 import { readTraceparent } from "../../model/traceparent.ts";
 import { acksRule, whenSplitRule } from "../function-options.ts";
-import { boolean, checkOptions, milliseconds, type OptionRules } from "../checks/options.ts";
+import {
+  boolean,
+  checkOptions,
+  integer,
+  milliseconds,
+  type OptionRules,
+} from "../checks/options.ts";
 
 export interface CallOptions {
   /**
@@ -52,6 +58,12 @@ export interface CallOptions {
    * @default none is sent
    */
   readonly traceparent?: string | null | undefined;
+  /**
+   * For `watch`: the node sends at most so many updates a second, 1 … 1,000. The first value comes
+   * at once, and the last one always comes.
+   * @default no limit
+   */
+  readonly maxUpdatesPerSecond?: number | undefined;
 }
 
 /** The options of calls from inside a turn. */
@@ -87,6 +99,7 @@ export const callRules = {
     wanted: "a string",
     accepts: (value: unknown) => value === null || typeof value === "string",
   },
+  maxUpdatesPerSecond: integer(1, 1_000),
 };
 
 /**

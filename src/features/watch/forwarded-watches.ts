@@ -4,7 +4,6 @@
  * many of its clients do, and passes on whole values.
  */
 import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
-import { noCallOptions } from "../../definition/calling/call-options.ts";
 import type { HandleCallee } from "../../definition/calling/handle.ts";
 import type { LinkId } from "./subscriptions/watcher.ts";
 import { LatticeError } from "../../model/error.ts";
@@ -55,9 +54,10 @@ export class ForwardedWatches {
       this.#forget(link, id);
     });
     const asked = query ? [field, input.join(), principal] : [];
-    const name = JSON.stringify([functionName, key, ...asked]);
+    const options = { maxUpdatesPerSecond: message.maxUpdatesPerSecond };
+    const name = JSON.stringify([functionName, key, options, ...asked]);
     const request = {
-      ...{ functionName, key, query: query ? field : undefined, principal, options: noCallOptions },
+      ...{ functionName, key, query: query ? field : undefined, principal, options },
       input: input.length === 0 ? undefined : decodeValue(input),
     };
     on.watches.set(id, follower);

@@ -246,11 +246,14 @@ export class WatchServer {
     throw new LatticeError("not_found", `${functionName} has no field ${field}; it has ${fields}`);
   }
 
-  #minIntervalMs(functionName: string, { field, query }: WatchMessage): number {
-    if (query) return 0;
+  #minIntervalMs(functionName: string, message: WatchMessage): number {
+    const { field, query, maxUpdatesPerSecond = 0 } = message;
+    const wantedMs = maxUpdatesPerSecond === 0 ? 0 : Math.ceil(1_000 / maxUpdatesPerSecond);
+    if (query) return wantedMs;
     const { shape } = this.#runtime.registry.find(functionName);
     const kinds = field === "" ? Object.values(shape) : [shape[field]];
-    return kinds.some((kind) => isSharedKind(kind?.kind ?? "")) ? textIntervalMs : 0;
+    const hasText = kinds.some((kind) => isSharedKind(kind?.kind ?? ""));
+    return Math.max(wantedMs, hasText ? textIntervalMs : 0);
   }
 
   #read(name: EntityName, field: string): { value: Value; degraded: boolean } {

@@ -100,6 +100,7 @@ export const watchFields: FieldsOf<Omit<WatchMessage, "type">> = {
   input: view,
   resume: version,
   principal: { absent: since(8, optional(text(principalBytesMax)), undefined) },
+  maxUpdatesPerSecond: { absent: since(9, optional(varint), undefined) },
 };
 
 export const unwatchFields: FieldsOf<Omit<UnwatchMessage, "type">> = { id: varint };

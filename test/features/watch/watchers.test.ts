@@ -282,7 +282,7 @@ test("a change while the query runs makes it run again", () => {
   watchers.answered(first.selection, { type: "value", reading: { value: 1, degraded: false } }, 1);
   assert.deepEqual(
     watchers.flush(2).map((effect) => effect.type),
-    ["query", "send"],
+    ["send", "query"],
   );
 });
 

@@ -29,10 +29,15 @@ export interface Reading {
   readonly degraded: boolean;
 }
 
-/** Tells the selections of one entity apart. */
-export function selectionKey({ field, query, input, principal }: SelectionTarget): string {
-  if (!query) return field;
-  const shared = `${field}?${input.join()}`;
+/**
+ * Tells the selections of one entity apart. Each interval has its own, so that a slow watcher gets
+ * one difference however many changes it has skipped, and a query runs no more often than needed.
+ */
+export function selectionKey(target: SelectionTarget): string {
+  const { field, query, input, principal, minIntervalMs } = target;
+  const paced = `${String(minIntervalMs)}:${field}`;
+  if (!query) return paced;
+  const shared = `${paced}?${input.join()}`;
   return principal === undefined ? shared : `${shared}@${principal}`;
 }
 
@@ -57,8 +62,12 @@ export class Selection {
   /** How often computing `value` was begun, and which time gave the present one. */
   runCount = 0;
   shownRun = 0;
-  /** The next update is not sent before; milliseconds of the injected clock. */
-  notBeforeAt = 0;
+  /** A query that could not run is not run again before; milliseconds of the injected clock. */
+  retryAt = 0;
+  /** The next update is not sent before. A watcher's first value does not wait for that. */
+  nextUpdateAt = 0;
+  /** Some watcher waits for its first value. */
+  hasNewWatcher = false;
   /** Kept without watchers until then; 0 while it has some. */
   lingersUntil = 0;
   #version = "";
@@ -78,6 +87,11 @@ export class Selection {
   /** "" until the value was computed for the first time. */
   get version(): string {
     return this.#version;
+  }
+
+  /** Nothing is computed or sent before. */
+  get notBeforeAt(): number {
+    return this.hasNewWatcher ? this.retryAt : Math.max(this.retryAt, this.nextUpdateAt);
   }
 
   /** Takes the newly computed value; `newVersion` is called only if it differs from the last one. */

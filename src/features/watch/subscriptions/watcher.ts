@@ -11,6 +11,8 @@ export interface Watcher {
   readonly principal: string;
   /** "" until the first message. */
   version: string;
+  /** It waits for its first value. */
+  isNew: boolean;
   /**
    * Nothing computed before is shown to it (`Selection.shownRun`), because it may have seen a later
    * change: its own, for instance.

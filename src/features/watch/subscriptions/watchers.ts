@@ -141,13 +141,19 @@ export class Watchers {
     return replaced;
   }
 
-  #enter(entity: WatchedEntity, target: SelectionTarget, watcher: Omit<Watcher, "fromRun">): void {
+  #enter(
+    entity: WatchedEntity,
+    target: SelectionTarget,
+    watcher: Omit<Watcher, "fromRun" | "isNew">,
+  ): void {
     const selection = this.#selectionOf(entity, target);
     const { runCount, isStale } = selection;
-    const watch = { ...watcher, selection, fromRun: isStale ? runCount + 1 : runCount };
+    const fromRun = isStale ? runCount + 1 : runCount;
+    const watch = { ...watcher, selection, fromRun, isNew: true };
     this.#watchesOf(watch.link).set(watch.id, watch);
     selection.watchers.add(watch);
     selection.behind.add(watch);
+    selection.hasNewWatcher = true;
     selection.lingersUntil = 0;
     this.#lingering.delete(selection);
     entity.watcherCount += 1;
@@ -230,7 +236,7 @@ export class Watchers {
     }
     if (outcome.type === "later") {
       selection.isStale = true;
-      selection.notBeforeAt = now + queryAgainMs;
+      selection.retryAt = now + queryAgainMs;
     } else {
       const changedMeanwhile = selection.isStale;
       selection.shownRun = selection.runCount;
@@ -280,8 +286,12 @@ export class Watchers {
    */
   #show(selection: Selection, now: number, effects: LiveEffect[]): void {
     try {
-      if (selection.isStale) this.#compute(selection, effects);
+      if (selection.isStale && !selection.target.query) this.#compute(selection, effects);
       if (selection.version !== "") this.#deliver(selection, now, effects);
+      // A query runs again when its result may be sent: run now, it would be old by then.
+      if (selection.notBeforeAt > now) {
+        if (hasWork(selection)) this.#due.add(selection);
+      } else if (selection.isStale) this.#compute(selection, effects);
     } catch (error) {
       this.#options.failed(error);
       this.#endSelection(selection, unpresentable, effects);
@@ -303,16 +313,23 @@ export class Watchers {
   }
 
   #deliver(selection: Selection, now: number, effects: LiveEffect[]): void {
-    let sent = false;
+    const isEarly = now < selection.nextUpdateAt;
+    const countBefore = effects.length;
+    selection.hasNewWatcher = false;
     for (const watcher of selection.behind) {
-      if (this.#blocked.has(watcher.link) || watcher.fromRun > selection.shownRun) continue;
+      if (this.#blocked.has(watcher.link) || (isEarly && !watcher.isNew)) continue;
+      if (watcher.fromRun > selection.shownRun) {
+        selection.hasNewWatcher = true;
+        continue;
+      }
       selection.behind.delete(watcher);
+      watcher.isNew = false;
       if (watcher.version === selection.version) continue;
       effects.push({ type: "send", link: watcher.link, message: selection.messageFor(watcher) });
       watcher.version = selection.version;
-      sent = true;
     }
-    if (sent) selection.notBeforeAt = now + selection.target.minIntervalMs;
+    if (isEarly || effects.length === countBefore) return;
+    selection.nextUpdateAt = now + selection.target.minIntervalMs;
   }
 
   readonly #newVersion = (): string => `${this.#options.tag}.${(++this.#versions).toString(36)}`;
