@@ -206,6 +206,7 @@ exports.layers = {
 /** The features that a feature may import; those without a row import none. Keep it free of cycles. */
 exports.featureUses = {
   backup: ["timers", "events"],
+  broadcast: ["watch"],
   documents: ["migration"],
   events: ["migration"],
   expiry: ["timers"],

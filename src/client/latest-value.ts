@@ -1,8 +1,11 @@
 /**
  * An async iterator over a changing value: a slow reader gets the newest value, never a backlog.
- * Holds one value at most.
+ * Holds one value at most, unless it is given room for more.
  */
 import { isError } from "../model/any-realm.ts";
+
+/** What an unread value counts beside its size. */
+const overheadBytes = 256;
 
 export class LatestValue<T> implements AsyncIterableIterator<T> {
   readonly #stop: () => void;
@@ -10,24 +13,42 @@ export class LatestValue<T> implements AsyncIterableIterator<T> {
     readonly resolve: (result: IteratorResult<T>) => void;
     readonly reject: (error: unknown) => void;
   }[] = [];
-  #latest: { readonly value: T } | undefined;
+  readonly #roomBytes: number;
+  /** The oldest first. */
+  readonly #unread: { readonly value: T; readonly bytes: number }[] = [];
+  #unreadBytes = 0;
   #failure: { readonly error: unknown } | undefined;
   #isOver = false;
 
-  /** @param stop called once, when the reader leaves or the source ends */
-  constructor(stop: () => void) {
+  /**
+   * @param stop called once, when the reader leaves or the source ends
+   * @param roomBytes for unread values; the newest is always kept
+   */
+  constructor(stop: () => void, roomBytes = 0) {
     this.#stop = stop;
+    this.#roomBytes = roomBytes;
   }
 
-  /** Replaces a value that was not read yet. */
-  push(value: T): void {
+  /** Drops the oldest unread values for which there is no room. */
+  push(value: T, bytes = 0): void {
     if (this.#isOver) return;
     const reader = this.#readers.shift();
-    if (reader === undefined) this.#latest = { value };
-    else reader.resolve({ value, done: false });
+    if (reader !== undefined) {
+      reader.resolve({ value, done: false });
+      return;
+    }
+    this.#unread.push({ value, bytes: bytes + overheadBytes });
+    this.#unreadBytes += bytes + overheadBytes;
+    while (this.#unread.length > 1 && this.#unreadBytes > this.#roomBytes) this.#takeOldest();
   }
 
-  /** The source ended. A value that was not read yet is still delivered, then the error, if any. */
+  #takeOldest(): T {
+    const { value, bytes } = this.#unread.shift()!;
+    this.#unreadBytes -= bytes;
+    return value;
+  }
+
+  /** The source ended. What was not read yet is still delivered, then the error, if any. */
   end(failure?: { readonly error: unknown }): void {
     if (this.#isOver) return;
     this.#isOver = true;
@@ -39,11 +60,7 @@ export class LatestValue<T> implements AsyncIterableIterator<T> {
   }
 
   next(): Promise<IteratorResult<T>> {
-    const latest = this.#latest;
-    if (latest !== undefined) {
-      this.#latest = undefined;
-      return Promise.resolve({ value: latest.value, done: false });
-    }
+    if (this.#unread.length > 0) return Promise.resolve({ value: this.#takeOldest(), done: false });
     const failure = this.#failure;
     if (failure !== undefined) {
       this.#failure = undefined;
@@ -54,7 +71,7 @@ export class LatestValue<T> implements AsyncIterableIterator<T> {
   }
 
   return(): Promise<IteratorResult<T>> {
-    this.#latest = undefined;
+    this.#unread.length = 0;
     this.end();
     this.#failure = undefined;
     return Promise.resolve({ value: undefined, done: true });

@@ -106,6 +106,11 @@ export class NodeLink {
     return this.#node;
   }
 
+  /** The version agreed with the node; 0 without a connection. */
+  get protocol(): number {
+    return this.#channel?.protocol ?? 0;
+  }
+
   get isReady(): boolean {
     return this.#state === "ready";
   }

@@ -4,6 +4,7 @@
  */
 import { decodeValue } from "../codec/value-bytes.ts";
 import { LatticeError } from "../model/error.ts";
+import { broadcastsOperation } from "../model/readings.ts";
 import { maxStateDepth, type Value } from "../model/value.ts";
 import type { Timer } from "../platform/platform.ts";
 import { applyDifference, differenceOf } from "../wire/difference.ts";
@@ -72,6 +73,11 @@ export class WatchSession {
     this.#version = message.version;
     this.failures = 0;
     this.tried = [];
+    if (message.type === "snapshot" && this.target.field === broadcastsOperation) {
+      // An empty one only says that the node has taken the watch.
+      if (this.#value !== undefined) this.values.push(this.#value, message.value.length);
+      return true;
+    }
     // Another node has versions of its own, and sends a result that this side may have already.
     const isNews = !this.#isShown || !this.target.query || differs(before, this.#value);
     this.#isShown = true;

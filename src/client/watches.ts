@@ -5,6 +5,8 @@
  */
 import type { HandleWatch } from "../definition/calling/handle.ts";
 import { LatticeError } from "../model/error.ts";
+import { limits } from "../model/limits.ts";
+import { broadcastsOperation } from "../model/readings.ts";
 import type { AbortListeners } from "../platform/abort-listeners.ts";
 import type { Platform, Timer } from "../platform/platform.ts";
 import { fullJitterMs, type BackOff } from "../model/back-off.ts";
@@ -74,10 +76,11 @@ export class Watches {
     const { signal } = request.options;
     let session: WatchSession | undefined;
     let stopListening: (() => void) | undefined;
+    const roomBytes = request.query === broadcastsOperation ? limits.broadcastBacklogBytes : 0;
     const values = new LatestValue<unknown>(() => {
       stopListening?.();
       if (session !== undefined) this.#forget(session);
-    });
+    }, roomBytes);
     try {
       const target = this.#targetOf(request);
       if (signal?.aborted === true) throw cancelled(request, signal.reason);
@@ -115,7 +118,7 @@ export class Watches {
     if (entry.stateless) {
       throw new LatticeError("invalid_argument", `${functionName} has no state to watch`);
     }
-    if (query !== undefined) checkQuery(entry, query);
+    if (query !== undefined && query !== broadcastsOperation) checkQuery(entry, query);
     return {
       functionName,
       key,
@@ -198,12 +201,9 @@ export class Watches {
     const session = this.#sessions.get(end.id);
     if (session?.link !== link) return;
     session.link = undefined;
-    const { partition, functionName, key, field } = session.target;
+    const { partition } = session.target;
     if (!isPassing(end)) {
-      const what = field === "" ? "watch" : `watch of ${field}`;
-      const message = `${functionName}/${key} ${what}: ${end.message}`;
-      const error = new LatticeError(end.code, message, { function: functionName, key });
-      session.values.end({ error });
+      session.values.end({ error: refusal(session.target, end, link) });
       return;
     }
     const { table, links } = this.#options;
@@ -254,6 +254,17 @@ function checkQuery(entry: CatalogueEntry, query: unknown): void {
     "invalid_argument",
     `${entry.name}: ${what}; only queries and whole states can be watched`,
   );
+}
+
+function refusal(target: WatchTarget, end: WatchEndMessage, link: NodeLink): LatticeError {
+  const { functionName, key, field } = target;
+  const details = { function: functionName, key };
+  const what = `${functionName}/${key} ${field === "" ? "watch" : `watch of ${field}`}`;
+  if (field === broadcastsOperation && link.protocol < 9) {
+    const message = `${what}: ${link.node} runs a release without broadcasts; upgrade it`;
+    return new LatticeError("incompatible", message, details);
+  }
+  return new LatticeError(end.code, `${what}: ${end.message}`, details);
 }
 
 /** Whether another node, or the same one later, might accept the watch. */

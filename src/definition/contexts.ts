@@ -124,6 +124,12 @@ export interface HandlerContext<S> extends Omit<QueryContext<S>, "state"> {
   /** Resolves after `ms` (≥ 0) milliseconds. Meanwhile the entity stays locked. */
   readonly sleep: (ms: number) => Promise<void>;
   /**
+   * Sends a value to those who are reading this key's `broadcasts()`, once the run has taken effect.
+   * It is neither stored nor copied, so each gets it at most once. A run that throws sends nothing.
+   * @throws LatticeError `too_large` above 64 KiB, or beyond 256 in one run
+   */
+  readonly broadcast: (data: Value) => void;
+  /**
    * Runs `run` once the change is committed and answered, for side effects. Not retried: it is lost
    * if the node crashes. It cannot use `ctx.state`: read what it needs beforehand.
    */

@@ -75,6 +75,12 @@ export const limits = {
   tasksMax: 256,
   journalBytesMax: 8 * 1024 * 1024,
 
+  /** Encoded data of one broadcast, and the broadcasts of one run. */
+  broadcastBytesMax: 64 * 1024,
+  broadcastsPerRunMax: 256,
+  /** Broadcasts that wait in a client for one loop; beyond it the oldest are dropped. */
+  broadcastBacklogBytes: 4 * 1024 * 1024,
+
   /** Values in the index of one function, and the characters of one that is a text. */
   indexValuesMax: 32,
   indexTextLengthMax: 1_024,

@@ -9,6 +9,8 @@ export const searchOperation = "(search)";
 export const eventsOperation = "(events)";
 /** All that the editors of a key's document ask (`documents.ts`). It is repeated like a query. */
 export const documentOperation = "(document)";
+/** The broadcasts of one key. It can only be watched, and each `snapshot` is one of them. */
+export const broadcastsOperation = "(broadcasts)";
 
 export function isReading(operation: unknown): boolean {
   return (

@@ -1,5 +1,6 @@
 /** What a node can do besides plain calls. Hooks run in this order; a feature comes after those it uses. */
 import { backupFeature } from "../features/backup/feature.ts";
+import { broadcastFeature } from "../features/broadcast/feature.ts";
 import { computeFeature } from "../features/compute/feature.ts";
 import { documentsFeature } from "../features/documents/feature.ts";
 import { eventsFeature } from "../features/events/feature.ts";
@@ -17,6 +18,7 @@ import type { Feature } from "../runtime/feature.ts";
 export const allFeatures: readonly Feature[] = [
   quarantineFeature,
   migrationFeature,
+  broadcastFeature,
   watchFeature,
   documentsFeature,
   searchFeature,

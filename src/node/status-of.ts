@@ -2,6 +2,7 @@
 import { memoryFeature } from "../features/memory/feature.ts";
 import { quarantineFeature } from "../features/quarantine/feature.ts";
 import { timersFeature } from "../features/timers/feature.ts";
+import { broadcastFeature } from "../features/broadcast/feature.ts";
 import { watchFeature } from "../features/watch/feature.ts";
 import type { NodeId, PartitionId } from "../model/ids.ts";
 import { version } from "../model/version.ts";
@@ -43,7 +44,7 @@ export function statusOf(
     memory: parts.memory.share,
     full: parts.memory.level === "full",
     clients: parts.clients.count,
-    watches: parts.feature(watchFeature)?.server.count ?? 0,
+    watches: watchCount(parts),
     callsInFlight: parts.turns.inFlightCount,
     counters: {
       served: parts.calls.servedCount,
@@ -123,4 +124,9 @@ function partitionStatus(
     forkedCommits,
     entities,
   };
+}
+
+function watchCount(parts: NodeParts): number {
+  const watchers = parts.feature(watchFeature)?.server.count ?? 0;
+  return watchers + (parts.feature(broadcastFeature)?.listeners.count ?? 0);
 }

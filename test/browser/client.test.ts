@@ -81,6 +81,13 @@ test("a page sees what others change", needs, async () => {
   await until("the watch ends with its loop", patienceMs, () => node.status().watches === 0);
 });
 
+test("a page hears broadcasts", needs, async () => {
+  const heard = tell("listen", node.address, 3);
+  await until("the page listens", patienceMs, () => node.status().watches === 1);
+  for (const x of [1, 1, 2]) await node.get("room", "board").point([x]);
+  assert.deepEqual(await heard, [[1], [1], [2]]);
+});
+
 test("every failure reaches a page as an error with a code", needs, async () => {
   assert.deepEqual(await tell("errors", node.address), {
     unknownFunction: { code: "not_found" },

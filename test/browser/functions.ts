@@ -11,6 +11,7 @@ const room = defineFunction({
         ctx.fail("failed_precondition", "say something", { from: message.from });
       }
     },
+    point: (ctx, at: readonly number[]) => ctx.broadcast(at),
     crash(ctx) {
       ctx.state.said.add(1);
       throw new Error("a fault of the handler");

@@ -40,6 +40,15 @@ async function watch(address: string, last: string): Promise<number[]> {
   return [];
 }
 
+async function listen(address: string, count: number): Promise<unknown[]> {
+  await using client = await connect<Functions>({ nodes: [address] });
+  const heard: unknown[] = [];
+  for await (const at of client.get("room", "board").broadcasts()) {
+    if (heard.push(at) === count) break;
+  }
+  return heard;
+}
+
 /** The code and data of every error that a page can provoke. */
 async function errors(address: string): Promise<Record<string, unknown>> {
   await using client = await connect<Functions>({ nodes: [address] });
@@ -95,5 +104,5 @@ async function codeOf(run: () => unknown): Promise<unknown> {
 const progress = { said: 0 };
 
 export type Stories = typeof stories;
-const stories = { calls, many, watch, errors, steadily, refusal };
+const stories = { calls, many, watch, listen, errors, steadily, refusal };
 Object.assign(globalThis, { stories, progress });

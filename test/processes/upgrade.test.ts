@@ -14,6 +14,7 @@ import { bundle } from "../../scripts/programs/bundle.ts";
 import type { Overview } from "../../src/views/views.ts";
 import { CliProcess, program, runCli, type Ended } from "../cli/cli-process.ts";
 import { buildLastRelease } from "../support/last-release.ts";
+import { nextOf } from "../support/next-of.ts";
 import { pickPorts } from "../support/pick-ports.ts";
 import { requires } from "../support/requires.ts";
 import type { Functions } from "./functions/upgraded.ts";
@@ -166,6 +167,17 @@ async function load(t: TestContext, site: Site): Promise<() => Promise<void>> {
   };
 }
 
+/** Old nodes ignore a limit on updates, and a loop over their broadcasts says what is missing. */
+async function checkNewClient(site: Site): Promise<void> {
+  await using client = await connect<Functions>({ nodes: [site.address(0)] });
+  const total = client.get("total", "kept").with({ maxUpdatesPerSecond: 5 });
+  assert.equal(await nextOf(total.watch("count"))(), 1);
+  await assert.rejects(nextOf(total.broadcasts())(), {
+    code: "incompatible",
+    message: /runs a release without broadcasts; upgrade it/,
+  });
+}
+
 describe("with the last release", { ...requires("history"), concurrency: true }, () => {
   test("a cluster with disks goes up, back and up under load, and then shuts old nodes out", async (t) => {
     const site = await Site.open(t);
@@ -216,6 +228,7 @@ describe("with the last release", { ...requires("history"), concurrency: true },
     for (const at of all) site.start("old", at, [...site.joining(...all), "--min-nodes", "3"]);
     await site.whole(0);
     assert.equal((await site.run("old", 0, "call", "total/kept", "add")).how, 0);
+    await checkNewClient(site);
 
     await site.stop(2, "SIGKILL");
     site.start("new", 2, ["--replicas", "2"]);

@@ -9,6 +9,8 @@
  * nothing: see `lazy-objects.ts`.
  */
 import { LatticeError } from "../../model/error.ts";
+import { broadcastsOperation } from "../../model/readings.ts";
+import type { Value } from "../../model/value.ts";
 import type { CallOptions } from "./call-options.ts";
 import { mergeCallOptions, noCallOptions } from "./call-options.ts";
 import type { EventOf, EventsOptions } from "../events.ts";
@@ -31,7 +33,8 @@ export type Handle<F, D = false, I = false> =
         HandleCalls<Q, D, I> &
         HandleMembers<F, D, I> &
         HandleWatching<S, Q> &
-        HandleEvents<EventOf<F>>
+        HandleEvents<EventOf<F>> &
+        HandleBroadcasts<S, keyof H | keyof Q>
     : never;
 
 /** The handle of the function named `N` among the functions `F`. */
@@ -75,6 +78,21 @@ type HandleEvents<E> = [E] extends [never]
        */
       events(options?: EventsOptions): AsyncIterable<E>;
     };
+
+/** Members of handles for functions with state, unless one of their operations `N` has the name. */
+type HandleBroadcasts<S, N> =
+  IsStateless<S> extends true
+    ? unknown
+    : "broadcasts" extends N
+      ? unknown
+      : {
+          /**
+           * Yields what this key's handlers pass to `ctx.broadcast` from now on, each at most once.
+           * It goes on through lost connections and nodes, and misses what was sent meanwhile. A
+           * slow reader misses the oldest. Nothing checks that the values are of the type `T`.
+           */
+          broadcasts<T = Value>(): AsyncIterable<T>;
+        };
 
 type PublicName<M> = { [K in keyof M]: M[K] extends InternalMark ? never : K }[keyof M];
 
@@ -129,6 +147,12 @@ export interface HandleWatch {
 
 /** As the `query` of a watch: all events, and not the newest value of something. */
 export const eventStream = "(event stream)";
+
+/** The `query` that a method of this name watches, unless the function has taken the name. */
+function streamOf(method: string): string | undefined {
+  if (method === "events") return eventStream;
+  return method === "broadcasts" ? broadcastsOperation : undefined;
+}
 
 export interface OperationNames {
   readonly handlers: readonly string[];
@@ -201,10 +225,10 @@ const makeHandle = lazyObjects<HandleState>({
   method: (handle, operation) => {
     const { operations, lacks } = handle.source;
     const isUnknown = operations !== undefined && !knows(operations, operation);
-    // No member of every handle: functions without events may use the name.
-    if (operation === "events" && (lacks?.(handle.functionName, operation) ?? isUnknown)) {
+    const query = streamOf(operation);
+    if (query !== undefined && (lacks?.(handle.functionName, operation) ?? isUnknown)) {
       const { source, ...watch } = handle;
-      return (input) => source.watch({ ...watch, query: eventStream, input });
+      return (input) => source.watch({ ...watch, query, input });
     }
     if (isUnknown) return asMethod(refusal(handle.functionName, operation, operations));
     // The closure holds only the handle and the name, because almost every call makes one.

@@ -1,9 +1,24 @@
 /** The bounds of the live room. Beyond them a watch is refused with `overloaded`. */
 
-export const maxWatchersPerNode = 100_000;
-export const maxWatchersPerEntity = 10_000;
+const maxWatchersPerNode = 100_000;
+const maxWatchersPerEntity = 10_000;
 /** Watches of one link; a client multiplexes all of its watches on one link per node. */
 export const maxWatchersPerLink = 1_024;
+
+/** Why one more watch of this entity is refused, given how many there are; `undefined` if it is not. */
+export function crowding(
+  name: string,
+  counts: Readonly<Record<"node" | "entity" | "link", number>>,
+): string | undefined {
+  const bounds: readonly (readonly [number, number, string])[] = [
+    [counts.node, maxWatchersPerNode, "this node"],
+    [counts.entity, maxWatchersPerEntity, name],
+    [counts.link, maxWatchersPerLink, "this connection"],
+  ];
+  const full = bounds.find(([count, max]) => count >= max);
+  if (full === undefined) return undefined;
+  return `${full[2]} has ${String(full[1])} watches already: watch less, or use more nodes`;
+}
 
 /**
  * Past versions kept per selection, for watchers that fell behind or reconnect. They share

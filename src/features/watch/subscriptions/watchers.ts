@@ -15,14 +15,7 @@ import type { ErrorCode } from "../../../model/error.ts";
 import type { EntityName, NodeId, PartitionId } from "../../../model/ids.ts";
 import type { Value } from "../../../model/value.ts";
 import type { ChangeMessage, SnapshotMessage, WatchEndMessage } from "../../../wire/messages.ts";
-import {
-  lingerMs,
-  maxLingering,
-  maxWatchersPerEntity,
-  maxWatchersPerLink,
-  maxWatchersPerNode,
-  queryAgainMs,
-} from "./limits.ts";
+import { crowding, lingerMs, maxLingering, queryAgainMs } from "./limits.ts";
 import { Selection, selectionKey, type Reading, type SelectionTarget } from "./selection.ts";
 import type { LinkId, Watcher } from "./watcher.ts";
 
@@ -362,13 +355,11 @@ export class Watchers {
   }
 
   #refusal(link: LinkId, name: EntityName): string | undefined {
-    const bounds: readonly (readonly [number, number, string])[] = [
-      [this.#count, maxWatchersPerNode, "this node"],
-      [this.#entities.get(name)?.watcherCount ?? 0, maxWatchersPerEntity, name],
-      [this.#links.get(link)?.size ?? 0, maxWatchersPerLink, "this connection"],
-    ];
-    const full = bounds.find(([count, max]) => count >= max);
-    return full === undefined ? undefined : `${full[2]} has ${String(full[1])} watches already`;
+    return crowding(name, {
+      node: this.#count,
+      entity: this.#entities.get(name)?.watcherCount ?? 0,
+      link: this.#links.get(link)?.size ?? 0,
+    });
   }
 
   #watchesOf(link: LinkId): Map<number, Watch> {
@@ -437,12 +428,8 @@ const unpresentable: WatchEnd = {
   primary: "",
 };
 
-function overloaded(what: string): WatchEnd {
-  return {
-    code: "overloaded",
-    message: `${what}: watch less, or use more nodes`,
-    primary: "",
-  };
+function overloaded(message: string): WatchEnd {
+  return { code: "overloaded", message, primary: "" };
 }
 
 function endOf(link: LinkId, id: number, { code, message, primary }: WatchEnd): LiveEffect {

@@ -1,0 +1,43 @@
+/** `ctx.broadcast`. What a run broadcasts waits until its answer is safe, like `ctx.afterCommit`. */
+import { DataError } from "../../model/data-error.ts";
+import { LatticeError } from "../../model/error.ts";
+import { limits } from "../../model/limits.ts";
+import { checkValue } from "../../model/value-check.ts";
+import { checkEnd, writing } from "../../runtime/context/member-checks.ts";
+import type { ContextMember } from "../../runtime/context/turn-context.ts";
+import type { ValueCodec } from "../../runtime/turns/turn-services.ts";
+import type { Turn } from "../../runtime/turns/turn.ts";
+import type { Listeners } from "./listeners.ts";
+
+/** Values are encoded at once, so that a handler may go on changing what it has passed. */
+export function broadcastMember(values: ValueCodec, listeners: Listeners): ContextMember {
+  const unsent = new WeakMap<Turn, Uint8Array[]>();
+
+  function unsentOf(turn: Turn): Uint8Array[] {
+    const known = unsent.get(turn);
+    if (known !== undefined) return known;
+    const broadcasts: Uint8Array[] = [];
+    turn.addAfterCommit(() => listeners.send(turn.request.address.name, broadcasts));
+    unsent.set(turn, broadcasts);
+    return broadcasts;
+  }
+
+  return (turn) =>
+    (data: unknown, ...extra: unknown[]) => {
+      checkEnd("broadcast", data, extra, "a broadcast is one value: use an object");
+      const broadcasts = unsentOf(writing(turn, "broadcast"));
+      if (broadcasts.length >= limits.broadcastsPerRunMax) throw turn.letPass(tooMany(turn));
+      const bytes = values.encode(checkValue(data, "data"));
+      if (bytes.length > limits.broadcastBytesMax) {
+        const problem = `its data is above ${String(limits.broadcastBytesMax)} bytes; send it in parts`;
+        throw new DataError("too_large", "ctx.broadcast", problem);
+      }
+      // A copy: the encoded bytes are a view into a larger buffer.
+      broadcasts.push(bytes.slice());
+    };
+}
+
+function tooMany({ label }: Turn): LatticeError {
+  const most = `at most ${String(limits.broadcastsPerRunMax)} calls of ctx.broadcast in one run`;
+  return new LatticeError("too_large", `${label}: ${most}; broadcast one array instead`);
+}

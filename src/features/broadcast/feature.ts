@@ -1,0 +1,25 @@
+/** Broadcasts: `ctx.broadcast`, and the listeners of `handle.broadcasts()`. Nothing is stored. */
+import { broadcastsOperation } from "../../model/readings.ts";
+import type { Runtime } from "../../runtime/feature.ts";
+import type { Hooks } from "../../runtime/hooks.ts";
+import { broadcastMember } from "./context.ts";
+import { Listeners } from "./listeners.ts";
+
+export const broadcastFeature = (runtime: Runtime) => {
+  const listeners = new Listeners(runtime);
+  return {
+    listeners,
+    context: { broadcast: broadcastMember(runtime.values, listeners) },
+    // Listening travels as a watch, so this feature comes before `watch`, which takes all others.
+    onMessage: (client, message) => {
+      if (message.type === "unwatch") listeners.remove(client.link, message.id);
+      if (message.type !== "watch" || message.field !== broadcastsOperation) return false;
+      listeners.add(client, message);
+      return true;
+    },
+    onConnection: ({ link }, event) => {
+      if (event === "closed") listeners.linkClosed(link);
+    },
+    onPartition: (partition) => listeners.partitionChanged(partition),
+  } satisfies Hooks & { listeners: Listeners };
+};

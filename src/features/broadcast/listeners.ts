@@ -1,0 +1,197 @@
+/**
+ * Who listens to which key on this node. Listeners come to the key's primary. For clients that stay
+ * with this node, it listens there itself, once for each key, and relays what it hears.
+ *
+ * Nothing is kept for a listener: while its connection takes no more, it misses broadcasts.
+ */
+import { encodeValue } from "../../codec/value-bytes.ts";
+import { noCallOptions } from "../../definition/calling/call-options.ts";
+import { LatticeError } from "../../model/error.ts";
+import type { EntityName, PartitionId } from "../../model/ids.ts";
+import { checkKey } from "../../model/names.ts";
+import { denial, isGranted } from "../../model/principal.ts";
+import { broadcastsOperation } from "../../model/readings.ts";
+import type { Value } from "../../model/value.ts";
+import { noBytes } from "../../runtime/calls/served-call.ts";
+import type { ConnectedClient } from "../../runtime/clients/connected-client.ts";
+import type { Runtime } from "../../runtime/feature.ts";
+import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
+import type { WatchMessage } from "../../wire/messages.ts";
+import { crowding } from "../watch/subscriptions/limits.ts";
+import type { LinkId } from "../watch/subscriptions/watcher.ts";
+
+/** One watch of one connection. */
+interface ListenerId {
+  readonly link: LinkId;
+  readonly id: number;
+}
+
+interface Listener extends ListenerId {
+  readonly audience: Audience;
+}
+
+/** The listeners of one key. */
+interface Audience {
+  readonly address: EntityAddress;
+  readonly listeners: Set<Listener>;
+  /** What this node hears from the primary; `undefined` if it serves the key itself. */
+  readonly source: AsyncIterator<unknown> | undefined;
+}
+
+export class Listeners {
+  readonly #runtime: Runtime;
+  /** A key is in both after it has moved here: this node then relays to itself. */
+  readonly #served = new Map<EntityName, Audience>();
+  readonly #relayed = new Map<EntityName, Audience>();
+  readonly #links = new Map<LinkId, Map<number, Listener>>();
+  #count = 0;
+
+  constructor(runtime: Runtime) {
+    this.#runtime = runtime;
+  }
+
+  get count(): number {
+    return this.#count;
+  }
+
+  /** Confirms with an empty snapshot, or refuses with the end of the watch. */
+  add(client: ConnectedClient, message: WatchMessage): void {
+    const { link } = client;
+    const { id } = message;
+    this.remove(link, id);
+    let audience: Audience;
+    try {
+      audience = this.#admit(client, message);
+    } catch (error) {
+      if (!(error instanceof LatticeError)) throw error;
+      this.#tellEnd({ link, id }, error, message);
+      return;
+    }
+    const listener = { link, id, audience };
+    audience.listeners.add(listener);
+    this.#links.set(link, (this.#links.get(link) ?? new Map<number, Listener>()).set(id, listener));
+    this.#count += 1;
+    this.#push(listener, noBytes);
+  }
+
+  /** Unknown ids are ignored. */
+  remove(link: LinkId, id: number): void {
+    const ofLink = this.#links.get(link);
+    const listener = ofLink?.get(id);
+    if (ofLink === undefined || listener === undefined) return;
+    ofLink.delete(id);
+    if (ofLink.size === 0) this.#links.delete(link);
+    this.#count -= 1;
+    const { address, listeners, source } = listener.audience;
+    listeners.delete(listener);
+    if (listeners.size > 0) return;
+    (source === undefined ? this.#served : this.#relayed).delete(address.name);
+    void source?.return?.();
+  }
+
+  linkClosed(link: LinkId): void {
+    for (const id of this.#links.get(link)?.keys() ?? []) this.remove(link, id);
+  }
+
+  /** If this node serves it no longer, its listeners come back wherever it is served now. */
+  partitionChanged(partition: PartitionId): void {
+    if (this.#served.size === 0 || this.#runtime.partitions.isServing(partition)) return;
+    for (const audience of this.#served.values()) {
+      if (audience.address.partition === partition)
+        this.#end(audience, elsewhere(audience.address));
+    }
+  }
+
+  /** Sends encoded values to those who listen to a key that is served here. */
+  send(name: EntityName, broadcasts: readonly Uint8Array[]): void {
+    const audience = this.#served.get(name);
+    if (audience !== undefined) for (const value of broadcasts) this.#sendAll(audience, value);
+  }
+
+  /** @throws LatticeError that the watch ends with */
+  #admit(client: ConnectedClient, { functionName, key }: WatchMessage): Audience {
+    const { registry, addresses, partitions } = this.#runtime;
+    checkKey(key);
+    if (!isGranted(client.principal, "watch", functionName, key)) {
+      throw denial(client.principal, "watch", functionName, key);
+    }
+    if (registry.find(functionName).isStateless) {
+      throw new LatticeError("invalid_argument", `${functionName} has no state, and no broadcasts`);
+    }
+    const address = addresses.of(functionName, key);
+    const isServed = partitions.isServing(address.partition);
+    if (!isServed && !client.isStaying) throw elsewhere(address);
+    const known = (isServed ? this.#served : this.#relayed).get(address.name);
+    this.#checkRoom(client.link, address.name, known);
+    return known ?? (isServed ? this.#beginServing(address) : this.#beginRelaying(address));
+  }
+
+  #checkRoom(link: LinkId, name: EntityName, audience: Audience | undefined): void {
+    const why = crowding(name, {
+      node: this.#count,
+      entity: audience?.listeners.size ?? 0,
+      link: this.#links.get(link)?.size ?? 0,
+    });
+    if (why !== undefined) throw new LatticeError("overloaded", why);
+  }
+
+  #beginServing(address: EntityAddress): Audience {
+    const audience: Audience = { address, listeners: new Set(), source: undefined };
+    this.#served.set(address.name, audience);
+    return audience;
+  }
+
+  #beginRelaying(address: EntityAddress): Audience {
+    const { functionName, key } = address;
+    const watch = { query: broadcastsOperation, input: undefined, options: noCallOptions };
+    const source = this.#runtime.follow({ functionName, key, ...watch })[Symbol.asyncIterator]();
+    const audience: Audience = { address, listeners: new Set(), source };
+    this.#relayed.set(address.name, audience);
+    void this.#relay(audience, source);
+    return audience;
+  }
+
+  async #relay(audience: Audience, source: AsyncIterator<unknown>): Promise<void> {
+    let reason = new LatticeError("unavailable", "this node cannot relay them now");
+    try {
+      for await (const value of { [Symbol.asyncIterator]: () => source }) {
+        this.#sendAll(audience, encodeValue(value as Value));
+      }
+    } catch (error) {
+      if (error instanceof LatticeError) reason = error;
+    }
+    this.#end(audience, reason);
+  }
+
+  #sendAll({ listeners }: Audience, value: Uint8Array): void {
+    const { clients } = this.#runtime;
+    for (const listener of listeners)
+      if (clients.hasRoom(listener.link)) this.#push(listener, value);
+  }
+
+  #push({ link, id }: ListenerId, value: Uint8Array): void {
+    this.#runtime.clients.push(link, { type: "snapshot", id, version: "", degraded: false, value });
+  }
+
+  #end({ listeners, address }: Audience, reason: LatticeError): void {
+    for (const listener of listeners) {
+      this.remove(listener.link, listener.id);
+      this.#tellEnd(listener, reason, address);
+    }
+  }
+
+  #tellEnd(
+    { link, id }: ListenerId,
+    { code, message }: LatticeError,
+    { functionName, key }: Pick<EntityAddress, "functionName" | "key">,
+  ): void {
+    const { clients, routes, addresses } = this.#runtime;
+    const primary =
+      code === "not_owner" ? routes.primaryOf(addresses.of(functionName, key).partition) : "";
+    clients.push(link, { type: "watch-end", id, code, message, primary });
+  }
+}
+
+function elsewhere({ name }: EntityAddress): LatticeError {
+  return new LatticeError("not_owner", `${name} is served elsewhere`);
+}
