@@ -326,10 +326,23 @@ export const verbs: readonly Verb[] = [
   {
     usage: "inspect <function/key>",
     group: "Operate",
-    summary: "Show a key's expiry, timers, and pending and refused sends",
+    summary: "Show a key's expiry, tasks, timers, and pending and refused sends",
     options: [anyNode],
     examples: [["inspect cart/alice", "the pending work of one key"]],
     load: () => import("./operate/inspect.ts"),
+  },
+  {
+    usage: "cancel <function/key>",
+    group: "Operate",
+    summary: "Cancel one of a key's tasks",
+    details: "Its running steps are aborted and its onEnd handler runs. Nothing is undone.",
+    options: [
+      anyNode,
+      { flags: "--task <id>", says: "the task to cancel" },
+      { flags: "--yes", says: "do not ask for confirmation" },
+    ],
+    examples: [["cancel chat/alice --task answer-7", "use the id from `latticework inspect`"]],
+    load: () => import("./operate/cancel.ts"),
   },
   {
     usage: "drain <node>",

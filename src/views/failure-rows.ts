@@ -5,6 +5,7 @@ import type {
   FailureView,
   HandlerView,
   InspectionView,
+  PendingTaskView,
   PendingWork,
   RefusedSendView,
   RefusedView,
@@ -76,6 +77,23 @@ export function timerRow(timer: TimerView, timeText: TimeText): Row {
   };
 }
 
+export function taskRow(task: PendingTaskView, timeText: TimeText): Row {
+  const { id, name, startedAt, status, step = "", attempt = "", lastError, wakeAt } = task;
+  const label = `task ${name}, step ${step}`;
+  const error =
+    lastError && `${lastError.code}: ${withoutLabel(lastError.message ?? hidden, label)}`;
+  return {
+    ...{ id: printable(id), task: printable(name), started: timeText(startedAt), status },
+    ...{ step: printable(step), attempt, until: wakeAt === undefined ? "" : timeText(wakeAt) },
+    "last error": printable(error ?? ""),
+  };
+}
+
+/** What an operator confirms before a task is canceled. */
+export function cancelWarning(id: string, key: string): string {
+  return printable(`Task ${id} of ${key} will stop. Steps that it has run are not undone.`);
+}
+
 export function expiryText({ expireAt }: PendingWork, timeText: TimeText): string {
   return expireAt === undefined ? "No expiry is set." : `Expires at ${timeText(expireAt)}.`;
 }
@@ -117,7 +135,7 @@ export function hiddenNotes(rows: readonly Row[]): readonly string[] {
   );
   const note =
     "To see keys, you need the list or operate grant; for messages, operate or both list and watch; " +
-    "for inputs, watch. The watch grant applies only to functions with watchState.";
+    "for inputs, watch; for the errors of tasks, operate. The watch grant applies only to functions with watchState.";
   return isHiding ? [note] : [];
 }
 

@@ -295,6 +295,21 @@ export interface PendingWork {
   /** The oldest hundred that have no answer yet. */
   readonly sends: readonly SendView[];
   readonly refused: readonly RefusedSendView[];
+  /** All that have not ended, the oldest first. Absent from nodes of the last release. */
+  readonly tasks?: readonly PendingTaskView[];
+}
+
+export interface PendingTaskView {
+  readonly id: string;
+  readonly name: string;
+  readonly startedAt: number;
+  /** As in `ctx.tasks()`, like the rest. */
+  readonly status: string;
+  readonly step?: string | undefined;
+  readonly attempt?: number | undefined;
+  /** Without a message if the reader's grants do not show it. */
+  readonly lastError?: { readonly code: string; readonly message?: string | undefined } | undefined;
+  readonly wakeAt?: number | undefined;
 }
 
 export interface TimerView {

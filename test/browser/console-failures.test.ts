@@ -1,4 +1,4 @@
-/** The console shows what fails as text, and its buttons deal with refused sends. */
+/** The console shows what fails as text, and its buttons deal with refused sends and tasks. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { startNode } from "latticework/node";
@@ -44,3 +44,23 @@ test(
     assert.deepEqual(complaints, []);
   },
 );
+
+test("a stuck task is found and canceled in the console", requires("chromium"), async (t) => {
+  const node = await startNode({ functions: bank, logger: "silent", listen: { port: 0 } });
+  t.after(() => node.leave());
+  const payout = node.get("payout", "ann");
+  await payout.begin();
+
+  const origin = node.address.replace("ws:", "http:");
+  await using browser = await visitPage(`${origin}/console#state?function=payout&key=ann`);
+  const { page, complaints } = browser;
+  page.setDefaultTimeout(patienceMs);
+  const row = page.getByRole("row", { name: /retrying connect 1 .*cannot reach .*<img src=x>/ });
+  await row.waitFor();
+  assert.equal(await page.locator("img").count(), 0);
+  page.once("dialog", (dialog) => void dialog.accept());
+  await row.getByRole("button", { name: "Cancel task -w&1" }).click();
+  await page.getByRole("heading", { name: "1 task", exact: true }).waitFor();
+  assert.deepEqual(await payout.ends(), ["-w&1 cancelled"]);
+  assert.deepEqual(complaints, []);
+});

@@ -68,3 +68,22 @@ test("more than a page is listed and discarded, but only with --yes", async () =
   assert.equal((await cli("discard", "account", "--all", "--yes")).how, 0);
   assert.deepEqual(node.failedSends(), []);
 });
+
+test("a stuck task is found, and canceled only with --yes", async () => {
+  const payout = node.get("payout", "ann");
+  await payout.begin();
+  await until("both tasks are stuck", patienceMs, () => payout.isStuck());
+  const { stdout } = await cli("inspect", "payout/ann");
+  assert.match(stdout, /2 tasks\n/);
+  assert.match(
+    stdout,
+    /-w&1 +wire .* retrying +connect +1 .* handler_error: cannot reach .*\\nsecond line/,
+  );
+  assert.equal((await cli("cancel", "payout/ann", "--yes")).how, 2);
+  assert.equal((await cli("cancel", "payout/ann", "--task", "-w&1")).how, 2);
+  const unknown = await cli("cancel", "payout/ann", "--task", "other", "--yes");
+  assert.match(unknown.stderr, /payout\/ann has no task .other./);
+  assert.equal((await cli("cancel", "payout/ann", "--task", "-w&1", "--yes")).how, 0);
+  await until("its onEnd has run", patienceMs, async () => (await payout.ends()).length > 0);
+  assert.deepEqual(await payout.ends(), ["-w&1 cancelled"]);
+});

@@ -113,7 +113,7 @@ test("a key shows its expiry, timers and sends", async () => {
     [...work.sends, ...work.refused].map(({ target, input }) => `${target} ${input}`),
     ["vault/main 42", "account/bob 300"],
   );
-  const nothing = { timerCount: 0, timers: [], sendCount: 0, sends: [], refused: [] };
+  const nothing = { timerCount: 0, timers: [], sendCount: 0, sends: [], refused: [], tasks: [] };
   assert.deepEqual((await view("inspect", "/account/nobody")).work, nothing);
 });
 
@@ -134,6 +134,12 @@ test("requests without the grant, or with a wrong name, are refused", async () =
     ["POST redeliver/account/ann?id=1-1", "ops", 404],
     ["POST redeliver/account/ann", "ops", 400],
     ["POST discard/account?id=1-1", "ops", 400],
+    ["GET cancel/payout/ann?task=a2", "ops", 405],
+    ["POST cancel/payout/ann?task=a2", "reader", 403],
+    ["POST cancel/payout/nobody?task=a2", "ops", 404],
+    ["POST cancel/payot/ann?task=a2", "ops", 404],
+    ["POST cancel/payout/ann", "ops", 400],
+    ["POST cancel/payout?task=a2", "ops", 400],
   ] as const) {
     const [method, path = ""] = request.split(" ");
     assert.equal((await ask(path, who, method)).status, status, `${who}: ${request}`);
@@ -151,4 +157,30 @@ test("a refused send is sent again once, or dropped", async () => {
   const dropped = await ask(`discard/account/eve/%3F?id=${eve!.id}`, "ops", "POST");
   assert.deepEqual(await dropped.json(), { discarded: eve!.id });
   await refusedCountIs(0);
+});
+
+test("a key shows its tasks, their errors only to operators, and one is canceled", async () => {
+  const payout = node.get("payout", "ann");
+  await payout.begin();
+  await until("both tasks are stuck", patienceMs, () => payout.isStuck());
+  const tasksFor = async (who: string) => (await view("inspect", "/payout/ann", who)).work!.tasks!;
+  const tasks = await tasksFor("ops");
+  const wire = tasks.find(({ name }) => name === "wire")!;
+  assert.deepEqual(
+    tasks.map(({ id, status, step, attempt }) => [id, status, step, attempt]).sort(),
+    [
+      ["-w&1", "retrying", "connect", 1],
+      ["a2", "waiting", "approval", undefined],
+    ],
+  );
+  assert.match(wire.lastError!.message!, /cannot reach postgres:\/\/\[redacted\]@db/);
+  const shown = (await tasksFor("reader")).find(({ name }) => name === "wire");
+  assert.deepEqual(shown?.lastError, { code: "handler_error" });
+
+  const cancel = () => ask(`cancel/payout/ann?task=${encodeURIComponent(wire.id)}`, "ops", "POST");
+  assert.deepEqual(await (await cancel()).json(), { cancelled: wire.id });
+  await until("its onEnd has run", patienceMs, async () => (await payout.ends()).length > 0);
+  assert.deepEqual(await payout.ends(), ["-w&1 cancelled"]);
+  assert.equal((await tasksFor("ops")).length, 1);
+  assert.equal((await cancel()).status, 404);
 });

@@ -1,5 +1,5 @@
 /** Functions that fail in every way that an operator has to find. */
-import { crdt, defineFunction } from "latticework";
+import { crdt, defineFunction, internal, type TaskEnd } from "latticework";
 
 /** Looks like markup to a page, and like an order to a terminal. */
 export const hostileText = "<img src=x>\u001B[2J\nsecond line";
@@ -45,4 +45,33 @@ const vault = defineFunction({
   },
 });
 
-export const bank = { account, vault };
+/** Its tasks never finish by themselves. */
+const payout = defineFunction({
+  watchState: true,
+  state: { ends: crdt.set<string>() },
+  tasks: {
+    async wire(task) {
+      const connect = (): void => {
+        throw new TypeError(`cannot reach postgres://ann:hunter2@db/wire ${hostileText}`);
+      };
+      await task.step("connect", connect, { attempts: 1_000, backoffMs: 86_400_000 });
+    },
+    approve: (task) => task.waitFor("approval"),
+  },
+  handlers: {
+    begin(ctx): void {
+      ctx.start("wire", null, { id: "-w&1", onEnd: "ended" });
+      ctx.start("approve", null, { id: "a2", onEnd: "ended" });
+    },
+    ended: internal((ctx, { id, status }: TaskEnd) => ctx.state.ends.add(`${id} ${status}`)),
+  },
+  queries: {
+    ends: ({ state }) => [...state.ends.values()],
+    isStuck: (ctx) => {
+      const statuses = ctx.tasks().map(({ status }) => status);
+      return statuses.includes("retrying") && statuses.includes("waiting");
+    },
+  },
+});
+
+export const bank = { account, vault, payout };

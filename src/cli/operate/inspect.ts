@@ -1,4 +1,4 @@
-/** `latticework inspect cart/alice`: the expiry, timers and sends of a key. */
+/** `latticework inspect cart/alice`: the expiry, tasks, timers and sends of a key. */
 import {
   expiryText,
   hiddenNotes,
@@ -6,6 +6,7 @@ import {
   notInspectedText,
   pendingSendRow,
   refusedSendRow,
+  taskRow,
   timerRow,
 } from "../../views/failure-rows.ts";
 import { givenNode } from "../given-node.ts";
@@ -27,8 +28,9 @@ export const run: RunVerb = async (invocation, terminal) => {
     terminal.next(["status", ...givenNode(invocation)]);
     return;
   }
-  const { timers, sends, refused } = work;
+  const { tasks = [], timers, sends, refused } = work;
   const lists = [
+    ["task", tasks.length, tasks.map((task) => taskRow(task, timeText))],
     ["timer", work.timerCount, timers.map((timer) => timerRow(timer, timeText))],
     ["pending send", work.sendCount, sends.map((send) => pendingSendRow(send, timeText))],
     ["refused send", refused.length, refused.map((send) => refusedSendRow(send, timeText))],

@@ -1,4 +1,4 @@
-/** What a key has yet to do: its expiry, timers and sends. */
+/** What a key has yet to do: its expiry, tasks, timers and sends. */
 import {
   expiryText,
   hiddenNotes,
@@ -6,6 +6,7 @@ import {
   notInspectedText,
   pendingSendRow,
   refusedSendRow,
+  taskRow,
   timerRow,
 } from "../../views/failure-rows.ts";
 import type { PendingWork } from "../../views/views.ts";
@@ -18,6 +19,7 @@ import { Notes } from "./notes.tsx";
 import { RefusedSends } from "./refused-sends.tsx";
 import { Shown } from "./shown.tsx";
 import { Table } from "./table.tsx";
+import { Tasks } from "./tasks.tsx";
 
 interface PendingWorkProps {
   readonly target: { readonly function: string; readonly key: string };
@@ -27,13 +29,13 @@ interface PendingWorkProps {
 export function PendingWorkCard({ target: { function: name, key }, mayOperate }: PendingWorkProps) {
   return (
     <>
-      <Card title="Expiry, timers and sends">
+      <Card title="Expiry, tasks, timers and sends">
         <Shown asked={useView("inspect", `${name}/${key}`)}>
           {(view) =>
             view.work === undefined ? (
               <Notes notes={[notInspectedText(view)]} />
             ) : (
-              <Lists work={view.work} mayOperate={mayOperate} />
+              <Lists name={`${name}/${key}`} work={view.work} mayOperate={mayOperate} />
             )
           }
         </Shown>
@@ -46,20 +48,30 @@ export function PendingWorkCard({ target: { function: name, key }, mayOperate }:
   );
 }
 
-function Lists({ work, mayOperate }: { readonly work: PendingWork; readonly mayOperate: boolean }) {
+interface ListsProps {
+  readonly name: string;
+  readonly work: PendingWork;
+  readonly mayOperate: boolean;
+}
+
+function Lists({ name, work, mayOperate }: ListsProps) {
+  const { tasks: views = [] } = work;
+  const tasks = views.map((task) => taskRow(task, timeText));
   const timers = work.timers.map((timer) => timerRow(timer, timeText));
   const sends = work.sends.map((send) => pendingSendRow(send, timeText));
   const refused = work.refused.map((send) => refusedSendRow(send, timeText));
   return (
     <>
       <p>{expiryText(work, timeText)}</p>
+      <h3 class="subtitle">{listTitle("task", tasks.length, tasks.length)}</h3>
+      <Tasks name={name} tasks={views} rows={tasks} mayOperate={mayOperate} />
       <h3 class="subtitle">{listTitle("timer", work.timerCount, timers.length)}</h3>
       <Table label="Timers" rows={timers} />
       <h3 class="subtitle">{listTitle("pending send", work.sendCount, sends.length)}</h3>
       <Table label="Pending sends" rows={sends} />
       <h3 class="subtitle">{listTitle("refused send", refused.length, refused.length)}</h3>
       <RefusedSends sends={work.refused} mayOperate={mayOperate} />
-      <Notes notes={hiddenNotes([...timers, ...sends, ...refused])} />
+      <Notes notes={hiddenNotes([...tasks, ...timers, ...sends, ...refused])} />
     </>
   );
 }

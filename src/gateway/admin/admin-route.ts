@@ -12,6 +12,7 @@
  *   POST /admin/redeliver/cart/alice?id=ID   sends one of them again
  *   POST /admin/discard/cart/alice?id=ID     drops it
  *   POST /admin/release/cart/alice    ends the quarantine of a key; also `/cart`
+ *   POST /admin/cancel/chat/alice?task=ID    cancels a task
  *   POST /admin/drain                 begins to hand over, then stops
  *   POST /admin/drain/NODE            tells another node to
  *   POST /admin/forget/NODE           the process known as this node will not return
@@ -43,6 +44,7 @@ import { survey } from "../views/survey.ts";
 import { timelineOf } from "../views/timeline.ts";
 import { topOf } from "../views/top.ts";
 import { answerCut, restoreLines } from "./backup-route.ts";
+import { cancelTask } from "./cancel-task.ts";
 import { eventLines } from "./event-lines.ts";
 import { exportPartition, importLines } from "./transfer-route.ts";
 
@@ -106,6 +108,8 @@ const orders: Readonly<Record<string, Page>> = {
     json({
       released: await parts.feature(quarantineFeature)!.quarantine.release(target.join("/")),
     }),
+  cancel: async (node, { query }, name) =>
+    json({ cancelled: await cancelTask(node, name.join("/"), query) }),
   import: async (node, request) => json(await importLines(node, request)),
   cut: async (node, request, [id = ""]) => json(await answerCut(node, request, id)),
   restore: async (node, request) => json(await restoreLines(node, request)),

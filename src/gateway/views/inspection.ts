@@ -33,6 +33,7 @@ export async function inspectionOf(
       timers: work.timers.map((timer) => (seesInputs ? timer : { ...timer, input: undefined })),
       sends: work.sends.map((send) => sight.send(name, send)),
       refused: work.refused.map((send) => sight.refusedSend(send)),
+      tasks: (work.tasks ?? []).map((task) => sight.task(task)),
     },
   };
 }

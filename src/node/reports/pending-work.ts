@@ -1,13 +1,17 @@
-/** What a key has yet to do, as its primary reports it: timers, expiry and sends. */
+/** What a key has yet to do, as its primary reports it: tasks, timers, expiry and sends. */
+import type { TaskView } from "../../definition/tasks.ts";
+import { tasksOf } from "../../features/tasks/stored-task.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { EntityName } from "../../model/ids.ts";
+import { readableText } from "../../platform/readable-fields.ts";
 import { Entity } from "../../state/entity.ts";
-import type { PendingWork } from "../../views/views.ts";
+import type { PendingTaskView, PendingWork } from "../../views/views.ts";
 import type { NodeParts } from "../node-parts.ts";
 import { inputText, refusedSendOf, sendOf, showsState } from "./sends.ts";
 
 /** Of timers, and of sends; the rest is only counted. */
 const listedMax = 100;
+const messageLengthMax = 500;
 
 /** @throws LatticeError `unavailable` if this node does not lead the key */
 export function pendingWorkOf(parts: NodeParts, name: EntityName): PendingWork {
@@ -32,5 +36,14 @@ export function pendingWorkOf(parts: NodeParts, name: EntityName): PendingWork {
     sendCount: outbox.entries.length,
     sends: outbox.entries.slice(0, listedMax).map((send) => sendOf(send, withInput)),
     refused: outbox.failed.map((send) => refusedSendOf(name, send, withInput)),
+    tasks: tasksOf(entity, parts.clusterNow()).map(reportedTask),
   };
+}
+
+/** What a step throws may quote the address of a database: it is redacted as in the log. */
+function reportedTask(task: TaskView): PendingTaskView {
+  if (task.lastError === undefined) return task;
+  const text = readableText(task.lastError.message);
+  const message = text.length > messageLengthMax ? `${text.slice(0, messageLengthMax)}…` : text;
+  return { ...task, lastError: { code: task.lastError.code, message } };
 }

@@ -6,7 +6,7 @@
 import type { Registry } from "../../runtime/registry/registry.ts";
 import { splitEntityName, type EntityName } from "../../model/ids.ts";
 import { isGranted, type Permission, type Principal } from "../../model/principal.ts";
-import type { RefusedSendView, SendView } from "../../views/views.ts";
+import type { PendingTaskView, RefusedSendView, SendView } from "../../views/views.ts";
 import { showsState } from "./sends.ts";
 
 export class Sight {
@@ -52,6 +52,13 @@ export class Sight {
     const { sender, target, code } = send;
     const message = this.seesMessages(target) ? send.message : undefined;
     return { sender, ...this.send(sender, send), code, message };
+  }
+
+  /** A task without what must stay hidden: a step is retried after an exception, so its error is one. */
+  task(task: PendingTaskView): PendingTaskView {
+    const { lastError } = task;
+    if (lastError === undefined || this.mayOperate) return task;
+    return { ...task, lastError: { code: lastError.code } };
   }
 
   #may(permission: Permission, entity: EntityName): boolean {
