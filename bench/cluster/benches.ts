@@ -15,6 +15,8 @@ const fewKeys = closed(64, { keys: 10 });
 const millionKeys = closed(64, { keys: 1_000_000 });
 /** Servers keep calls until their deadlines, and idle keys as they are for half a minute. */
 const weighed = closed(256, { keys: "new", weighedAfterMs: 45_000 });
+const counted = closed(256, { callCount: 51_200 });
+const sleepers = [10_000, 100_000].map((callCount) => ({ ...weighed, callCount }));
 const firstSecond = closed(256, { ageMs: 0 });
 const laterSecond = closed(256, { ageMs: 20_000 });
 const throughKill = closed(1, { keys: 1, kills: true });
@@ -390,6 +392,37 @@ export const clusterBenches: readonly ClusterBench[] = [
         atMost: 400,
       },
     ],
+  },
+  {
+    name: "task-steps",
+    title: "Steps of tasks that have 20 each, beside W1, 3 nodes",
+    subjects: ["latticework-stepping", "latticework-replicated"],
+    references: ["latticework-replicated"],
+    loads: [counted],
+    targets: [
+      {
+        name: "task-steps",
+        says: "steps/s beside plain calls",
+        measured: "callsPerS",
+        of: ["latticework-stepping", counted],
+        to: ["latticework-replicated", counted],
+        atLeast: 0.33,
+      },
+    ],
+  },
+  {
+    name: "task-memory",
+    title: "What a key with one sleeping task takes, 1 node",
+    subjects: ["latticework-sleeping"],
+    references: [],
+    loads: sleepers,
+    targets: sleepers.map((load) => ({
+      name: "task-memory",
+      says: `bytes of a key with a sleeping task, among ${load.callCount.toLocaleString("en-US")}`,
+      measured: "bytesPerKey",
+      of: ["latticework-sleeping", load],
+      atMost: 2_048,
+    })),
   },
   {
     name: "processes",

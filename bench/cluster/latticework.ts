@@ -169,7 +169,7 @@ async function eachKey(run: (key: string) => Promise<unknown>): Promise<void> {
 }
 
 /** Resolves when all nodes know each other and every partition has its owners. */
-async function settled(node: Node<Functions>, count: number): Promise<void> {
+export async function settled(node: Pick<Node<Functions>, "status">, count: number): Promise<void> {
   for (let waitedMs = 0; waitedMs < settleTimeoutMs; waitedMs += settlePollMs) {
     const { members, primaries, underReplicated } = node.status();
     if (members.length === count && primaries.length > 0 && underReplicated.length === 0) return;

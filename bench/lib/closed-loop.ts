@@ -31,3 +31,29 @@ export async function closedLoop(
   const callsPerS = (latencies.count / measureMs) * 1_000;
   return { callsPerS, callsInAll, ...latencies.summary() };
 }
+
+/** The same for a number of calls instead of a time: for calls too long to count in a short window. */
+export async function countedLoop(
+  caller: Caller,
+  load: ClosedLoad,
+  callCount: number,
+  latencies: Latencies,
+): Promise<LoadResult> {
+  const { weight = 1 } = caller;
+  const keys = drawFrom(load.keys);
+  latencies.clear();
+  const begunAt = performance.now();
+  let callsInAll = 0;
+
+  const work = async (): Promise<void> => {
+    while (callsInAll < callCount) {
+      callsInAll += weight;
+      const startedAt = performance.now();
+      await caller.call(keys.next());
+      latencies.record((performance.now() - startedAt) / weight);
+    }
+  };
+  await Promise.all(Array.from({ length: load.concurrency }, work));
+  const callsPerS = (callsInAll / (performance.now() - begunAt)) * 1_000;
+  return { callsPerS, callsInAll, ...latencies.summary() };
+}

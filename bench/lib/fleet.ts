@@ -17,6 +17,7 @@ export interface FleetOptions {
 const answerTimeoutMs = 10_000;
 /** Beyond its time, for what the last calls take. */
 const runSlackMs = 60_000;
+const countedTimeoutMs = 300_000;
 /** A million keys are called once. */
 const prepareTimeoutMs = 300_000;
 
@@ -94,7 +95,10 @@ export class Fleet {
   async #runOn(servers: readonly HostProcess[], load: Load, timing: Timing): Promise<Measurement> {
     const serverBefore = await timeUs(servers);
     const clientBefore = await timeUs([this.#caller]);
-    const timeoutMs = timing.warmUpMs + timing.measureMs + runSlackMs;
+    const isCounted = load.type === "closed" && load.callCount !== undefined;
+    const timeoutMs = isCounted
+      ? countedTimeoutMs
+      : timing.warmUpMs + timing.measureMs + runSlackMs;
     const { result } = await this.#caller.ask({ type: "run", load, timing }, "result", timeoutMs);
     const clientUs = (await timeUs([this.#caller])) - clientBefore;
     const serverUs = (await timeUs(servers)) - serverBefore;

@@ -4,7 +4,7 @@
  */
 import { setTimeout as pause } from "node:timers/promises";
 import { liveBytes } from "../../scripts/cluster/reports/live-bytes.ts";
-import { closedLoop } from "./closed-loop.ts";
+import { closedLoop, countedLoop } from "./closed-loop.ts";
 import type { HostArguments, HostReport, HostRequest } from "./host-messages.ts";
 import { keyCount, keyOf, type Load, type LoadResult } from "./load.ts";
 import { Latencies } from "./latencies.ts";
@@ -99,8 +99,9 @@ async function run(
 ): Promise<LoadResult> {
   latencies ??= new Latencies();
   if (load.type === "open") return openLoop(client, load, timing, latencies);
-  const { operation, keys } = load;
+  const { operation, keys, callCount } = load;
   const used = operation === undefined ? client : client.of!(operation);
+  if (callCount !== undefined) return countedLoop(used, load, callCount, latencies);
   if (keys !== 1 || used.count === undefined) return closedLoop(used, load, timing, latencies);
   const before = await used.count(keyOf(0));
   const result = await closedLoop(used, load, timing, latencies);

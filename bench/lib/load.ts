@@ -24,6 +24,8 @@ export interface ClosedLoad {
   readonly ageMs?: number;
   /** The server that leads the key is killed while it is measured, and then all are started anew. */
   readonly kills?: true;
+  /** So many calls are made and measured, however long they take; on new servers if they are weighed. */
+  readonly callCount?: number;
   /** Also measures what the servers keep of every call in memory, so long after the last. */
   readonly weighedAfterMs?: number;
 }
@@ -72,16 +74,19 @@ export function keyOf(index: number): string {
 }
 
 const smallKeysMax = 20_000;
+/** A share and no maximum, so that loads of different counts stay apart. */
+const smallCountShare = 0.1;
 const smallWaitMsMax = 500;
 
 /** The same load for a run that only shows that it works. */
 export function smallLoad(load: Load): Load {
   if (load.type === "open") return load;
-  const { keys, ageMs, weighedAfterMs } = load;
+  const { keys, ageMs, callCount, weighedAfterMs } = load;
   return {
     ...load,
     ...(typeof keys === "number" && { keys: Math.min(keys, smallKeysMax) }),
     ...(ageMs !== undefined && { ageMs: Math.min(ageMs, smallWaitMsMax) }),
+    ...(callCount !== undefined && { callCount: Math.ceil(callCount * smallCountShare) }),
     ...(weighedAfterMs !== undefined && { weighedAfterMs: smallWaitMsMax }),
   };
 }
@@ -93,11 +98,12 @@ export function isSameLoad(a: Load, b: Load): boolean {
 /** `c = 256`, or `10,000/s`, with what is special. */
 export function loadName(load: Load): string {
   if (load.type === "open") return `${load.callsPerS.toLocaleString("en-US")}/s`;
-  const { concurrency, keys, operation, ageMs, kills } = load;
+  const { concurrency, keys, operation, ageMs, kills, callCount } = load;
   const parts = [
     operation,
     `c = ${String(concurrency)}`,
     keys === undefined ? undefined : keysName(keys),
+    callCount === undefined ? undefined : `${callCount.toLocaleString("en-US")} in all`,
     ageMs === undefined ? undefined : `after ${String(ageMs / 1_000)} s`,
     kills === true ? "one killed" : undefined,
   ];

@@ -81,7 +81,7 @@ export async function warmUp(fleet: Fleet, measureMs: number): Promise<void> {
 
 async function measureOnce(fleet: Fleet, load: Load, timing: Timing): Promise<Measurement> {
   const { ageMs, kills = false } = load.type === "closed" ? load : {};
-  if (kills || ageMs === 0) await fleet.renewServers();
+  if (needsNewServers(load)) await fleet.renewServers();
   if (kills) return fleet.runWithKill(load, killTiming);
   if (ageMs === undefined) {
     await fleet.prepare(load);
@@ -89,4 +89,10 @@ async function measureOnce(fleet: Fleet, load: Load, timing: Timing): Promise<Me
   }
   const warmUpMs = Math.max(0, ageMs - fleet.ageMs);
   return fleet.run(load, { warmUpMs, measureMs: agedMeasureMs });
+}
+
+function needsNewServers(load: Load): boolean {
+  if (load.type !== "closed") return false;
+  const { kills, ageMs, callCount, weighedAfterMs } = load;
+  return kills === true || ageMs === 0 || (callCount !== undefined && weighedAfterMs !== undefined);
 }

@@ -22,6 +22,8 @@ export interface Subject {
 export interface Caller {
   /** One call of the workload on one key; rejects when it fails. */
   call(key: string): Promise<unknown>;
+  /** In a load with a `callCount`, a call counts as so many: the steps of a task. @default 1 */
+  readonly weight?: number;
   /** Called before every measurement, which does not count it. */
   prepare?(): Promise<void>;
   /** What the calls on a key have counted up to; where it exists, lost calls are counted. */

@@ -2,6 +2,7 @@
 import type { Subject } from "./subject.ts";
 
 const product = () => import("../cluster/latticework.ts");
+const tasks = () => import("../cluster/tasks.ts");
 const redis = () => import("../peers/redis.ts");
 
 /** How many server processes each has: none where all runs inside the load generator. */
@@ -21,6 +22,8 @@ const subjects = {
   "latticework-logged": [3, async () => (await product()).logged],
   "latticework-durable": [3, async () => (await product()).durable],
   "latticework-replicated-composing": [3, async () => (await product()).replicatedComposing],
+  "latticework-stepping": [3, async () => (await tasks()).stepping],
+  "latticework-sleeping": [1, async () => (await tasks()).sleeping],
   "latticework-in-process": [0, async () => (await product()).inOneProcess],
   tree: [1, async () => (await product()).ofVersion("tree", 1)],
   "tree-replicated": [3, async () => (await product()).ofVersion("tree", 3)],
