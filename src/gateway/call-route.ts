@@ -5,6 +5,7 @@
 import type { CallOptions } from "../definition/calling/call-options.ts";
 import { limits } from "../model/limits.ts";
 import type { LatticeNode } from "../node/lattice-node.ts";
+import { bodyText } from "../transport/http-body.ts";
 import type { HttpAnswer } from "../transport/http.ts";
 import { demand, type AdmittedRequest } from "./admission.ts";
 import { callOptionsOf } from "./call-headers.ts";
@@ -27,7 +28,7 @@ export async function answerCall(node: LatticeNode, request: AdmittedRequest): P
   const { http, principal } = request;
   const input =
     http.method === "POST"
-      ? inputOf(await http.readText(limits.clientPayloadBytesMax))
+      ? inputOf(bodyText(await http.readBody(limits.clientPayloadBytesMax)))
       : inputOfQuery(request.query);
   const handle = node.get(functionName, key, {
     isUnconnected: true,

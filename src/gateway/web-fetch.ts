@@ -1,5 +1,6 @@
 /** Lets an `HttpHandler` answer a `Request` of the Fetch API, as frameworks pass it on. */
-import { bodyText, bodyTooLarge } from "../transport/http-body.ts";
+import { LatticeError } from "../model/error.ts";
+import { bodyTooLarge, joined } from "../transport/http-body.ts";
 import type { HttpHandler, HttpHeaders } from "../transport/http.ts";
 import { foreignPageText, isTrustedPage, type AllowedOrigins } from "../transport/origins.ts";
 import { answeringPages } from "./cross-origin.ts";
@@ -37,7 +38,7 @@ export async function answerFetch(
     target: routed(pathname) + search,
     headers: { host, ...Object.fromEntries(request.headers) },
     remoteAddress: "",
-    readText: (bytesMax) => readText(request, bytesMax),
+    readBody: (bytesMax, onChunk) => readBody(request, bytesMax, onChunk),
   });
   if (typeof body === "string" || ArrayBuffer.isView(body)) {
     const hasBody = body !== "" && method !== "HEAD";
@@ -51,14 +52,23 @@ export async function answerFetch(
   return new Response(bytes, { status, headers });
 }
 
-async function readText(request: Request, bytesMax: number): Promise<string> {
+async function readBody(
+  request: Request,
+  bytesMax: number,
+  onChunk?: (byteCount: number) => void,
+): Promise<Uint8Array> {
+  if (request.bodyUsed) {
+    const advice = "pass node.fetch the request before anything reads it, or a clone";
+    throw new LatticeError("internal", `the application has read the body already: ${advice}`);
+  }
   const chunks: Uint8Array[] = [];
   let length = 0;
   if (Number(request.headers.get("content-length") ?? 0) > bytesMax) throw bodyTooLarge(bytesMax);
   for await (const chunk of (request.body ?? []) as AsyncIterable<Uint8Array>) {
     length += chunk.length;
     if (length > bytesMax) throw bodyTooLarge(bytesMax);
+    onChunk?.(chunk.length);
     chunks.push(chunk);
   }
-  return bodyText(chunks);
+  return joined(chunks);
 }

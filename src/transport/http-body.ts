@@ -4,10 +4,9 @@ import { LatticeError } from "../model/error.ts";
 const decoder = new TextDecoder("utf-8", { fatal: true });
 
 /** @throws LatticeError `invalid_argument` unless it is UTF-8 */
-export function bodyText(chunks: readonly Uint8Array[]): string {
-  const [first, second] = chunks;
+export function bodyText(body: Uint8Array): string {
   try {
-    return decoder.decode(second === undefined ? first : joined(chunks));
+    return decoder.decode(body);
   } catch (error) {
     throw new LatticeError("invalid_argument", "the body is not UTF-8", { cause: error });
   }
@@ -17,7 +16,9 @@ export function bodyTooLarge(bytesMax: number): LatticeError {
   return new LatticeError("too_large", `the body has more than ${String(bytesMax)} bytes`);
 }
 
-function joined(chunks: readonly Uint8Array[]): Uint8Array {
+/** The chunks as one; a single chunk is not copied. */
+export function joined(chunks: readonly Uint8Array[]): Uint8Array {
+  if (chunks.length === 1) return chunks[0]!;
   const whole = new Uint8Array(chunks.reduce((length, chunk) => length + chunk.length, 0));
   let at = 0;
   for (const chunk of chunks) {

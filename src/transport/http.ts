@@ -16,11 +16,12 @@ export interface HttpRequest {
   /** `host:port`, or "" if an application has passed it on, and knows who sent it. */
   readonly remoteAddress: string;
   /**
-   * The body as text; to be called once.
-   * @throws LatticeError `too_large` as soon as it is known to exceed `bytesMax`,
-   *   `invalid_argument` unless it is UTF-8, `cancelled` if it breaks off
+   * The body; to be called once.
+   * @param onChunk is told the size of each piece before it is kept, and can refuse it by throwing
+   * @throws LatticeError `too_large` as soon as it is known to exceed `bytesMax`, `cancelled` if it
+   *   breaks off
    */
-  readText(bytesMax: number): Promise<string>;
+  readBody(bytesMax: number, onChunk?: (byteCount: number) => void): Promise<Uint8Array>;
 }
 
 export interface HttpAnswer {

@@ -18,6 +18,7 @@ import type { ReadOptions } from "../../features/backup/read-partition.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { PartitionId } from "../../model/ids.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
+import { bodyText } from "../../transport/http-body.ts";
 import type { HttpAnswer } from "../../transport/http.ts";
 import { isoTime, parseIsoTime } from "../../platform/iso-time.ts";
 import type { Adoption } from "../../state/whole-state.ts";
@@ -123,7 +124,7 @@ export async function writeLines(
   const { clusterClock, foundation } = node.parts;
   const { clock, timers } = foundation.platform;
   const time = isoTime(clusterClock.read(clock.now()));
-  const lines = (await http.readText(bodyBytesMax)).split("\n");
+  const lines = bodyText(await http.readBody(bodyBytesMax)).split("\n");
   const ends: (Adoption | FailedLine | undefined)[] = [];
   for (let from = 0; from < lines.length; from += atOnce) {
     const some = lines.slice(from, from + atOnce);

@@ -3,7 +3,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { LatticeError } from "../../model/error.ts";
-import { bodyText, bodyTooLarge } from "../http-body.ts";
+import { bodyTooLarge, joined } from "../http-body.ts";
 import type { HttpHandler, HttpHeaders, HttpRequest } from "../http.ts";
 import { stuckMsDefault, streamSilenceMsMax } from "../limits.ts";
 
@@ -68,11 +68,7 @@ class IncomingRequest implements HttpRequest {
     return `${remoteAddress}:${String(remotePort)}`;
   }
 
-  async readText(bytesMax: number): Promise<string> {
-    return bodyText(await this.#read(bytesMax));
-  }
-
-  #read(bytesMax: number): Promise<readonly Uint8Array[]> {
+  readBody(bytesMax: number, onChunk?: (byteCount: number) => void): Promise<Uint8Array> {
     const request = this.#request;
     return new Promise((resolve, reject) => {
       const chunks: Uint8Array[] = [];
@@ -81,16 +77,25 @@ class IncomingRequest implements HttpRequest {
         reject(bodyTooLarge(bytesMax));
         return;
       }
-      // What comes after an answer is read and dropped, so that the peer can finish and read the
-      // answer; the server limits how long that may take.
-      request.on("data", (chunk: Uint8Array) => {
-        length += chunk.length;
-        if (length <= bytesMax) chunks.push(chunk);
-        else reject(bodyTooLarge(bytesMax));
-      });
-      request.on("end", () => {
-        resolve(chunks);
-      });
+      const finish = (): void => {
+        resolve(joined(chunks));
+      };
+      const keep = (chunk: Uint8Array): void => {
+        try {
+          length += chunk.length;
+          if (length > bytesMax) throw bodyTooLarge(bytesMax);
+          onChunk?.(chunk.length);
+          chunks.push(chunk);
+        } catch (error) {
+          // The rest is read and dropped, so that the peer can finish and read the answer; the
+          // server limits how long that may take.
+          request.off("data", keep).off("end", finish);
+          chunks.length = 0;
+          // eslint-disable-next-line @typescript-eslint/prefer-promise-reject-errors -- passed on
+          reject(error);
+        }
+      };
+      request.on("data", keep).on("end", finish);
       request.on("close", () => {
         if (!request.complete) reject(new LatticeError("cancelled", "the request broke off"));
       });
