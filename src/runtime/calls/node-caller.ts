@@ -299,11 +299,11 @@ export class NodeCaller implements Calls, NodeCallOwner {
       const input = checkOptionalValue(call.input, "input");
       if (isStateless) checkStatelessCall(functionName, options);
       const isProtected = !operation.isQuery && !isStateless;
-      const { session, principal, isUnconnected } = behalf;
+      const { session, principal, isUnconnected, repeatsForMs } = behalf;
       this.#make(
         call,
         operation,
-        { input, isProtected, session, principal, isUnconnected },
+        { input, isProtected, session, principal, isUnconnected, repeatsForMs },
         (end) => {
           if (end.type === "failed") reject(end.error);
           else resolve(options.reply === "full" ? this.#replyOf(end) : valueOf(end.value));
@@ -321,7 +321,7 @@ export class NodeCaller implements Calls, NodeCallOwner {
   #make(
     call: HandleCall,
     { name: operation, isQuery, function: { settings } }: RegisteredOperation,
-    { input, isProtected, session, principal = "", isUnconnected }: CallParts,
+    { input, isProtected, session, principal = "", isUnconnected, repeatsForMs = 0 }: CallParts,
     done: (end: NodeCallEnd) => void,
   ): void {
     const { functionName, key, options } = call;
@@ -332,7 +332,7 @@ export class NodeCaller implements Calls, NodeCallOwner {
     const bytes = input === undefined ? noBytes : encodeValue(input);
     const name = isNumbered
       ? this.#nextName(timeoutMs, isUnconnected)
-      : this.#keyed(idempotencyKey, timeoutMs);
+      : this.#keyed(idempotencyKey, timeoutMs + repeatsForMs);
     this.callUntil(options.signal, done, {
       functionName,
       key,
@@ -403,6 +403,8 @@ export interface Behalf {
   readonly principal?: string | undefined;
   /** They came by HTTP: nobody can tell when their caller has gone. */
   readonly isUnconnected?: boolean | undefined;
+  /** Calls with an idempotency key are remembered for so much longer than usual. @default 0 */
+  readonly repeatsForMs?: number | undefined;
 }
 
 interface CallParts extends Behalf {

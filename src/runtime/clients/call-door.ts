@@ -10,6 +10,7 @@ import { limits } from "../../model/limits.ts";
 import { noSlot } from "../../codec/key-table.ts";
 import { isInternalName } from "../registry/internal-name.ts";
 import type { EntityAddress } from "../turns/entity-address.ts";
+import { endsAheadMsMax } from "../turns/retention.ts";
 import type { CallMessage, FailureMessage, ReplyMessage } from "../../wire/messages.ts";
 import { TransientMap } from "../../platform/transient-map.ts";
 import type { Principal } from "../../model/principal.ts";
@@ -36,11 +37,6 @@ interface HeldCall {
   readonly call: CallMessage;
   readonly arrivedAt: number;
 }
-/**
- * Latest end of a client's call, because it has to be remembered until then. A client that states a
- * later one is told the time.
- */
-const endsAheadMsMax = 60 * 60 * 1_000;
 
 export class CallDoor implements Origin {
   readonly node: NodeId;

@@ -21,3 +21,18 @@ export function comesUntil({ caller, number, path, endsAt, outbox }: CallMetadat
   const isLasting = number === 0 || (path !== "" && outboxSender(caller) !== undefined);
   return isLasting ? endsAt + idempotencyKeyMs : endsAt;
 }
+
+/**
+ * Latest end of a client's call, because it has to be remembered until then. A client that states a
+ * later one is told the time.
+ */
+export const endsAheadMsMax = 60 * 60 * 1_000;
+
+/**
+ * Until when the failure of a call is remembered. It only has to stop attempts that are under way:
+ * a webhook's idempotency key lasts for days, and its provider's later retries must run.
+ */
+export function failsUntil(metadata: CallMetadata, now: number): number {
+  const until = comesUntil(metadata);
+  return metadata.number === 0 ? Math.min(until, now + endsAheadMsMax + idempotencyKeyMs) : until;
+}

@@ -24,7 +24,7 @@ import type { Outcome } from "../../state/envelope/outcome.ts";
 import type { HookLists, Prelude } from "../hooks.ts";
 import type { OpenEntity } from "./entity-address.ts";
 import type { Release, TurnOutcome } from "./ports.ts";
-import { comesUntil } from "./retention.ts";
+import { comesUntil, failsUntil } from "./retention.ts";
 import { mustBeFresh, noteStanding, seenBy } from "./session-turn.ts";
 import type { Turn, TurnPhase } from "./turn.ts";
 import type { TurnContext } from "../context/turn-context.ts";
@@ -298,11 +298,13 @@ export class TurnRunner {
       return;
     }
     if (open !== undefined && turn.isProtected && turn.request.retry && !turn.operation.isQuery) {
-      const draft = draftOf(turn, open, store.hybridTime(platform.clock.now()));
+      const now = store.hybridTime(platform.clock.now());
+      const draft = draftOf(turn, open, now);
       const { code, message } = error;
       const data =
         error.data === undefined ? noBytes : this.#services.values.encode(error.data as Value);
-      draft.recordResult(recordOf(turn, { type: "failed", code, message, data }));
+      const until = failsUntil(turn.request.metadata, hybridTimeToMs(now));
+      draft.recordResult({ ...recordOf(turn, { type: "failed", code, message, data }), until });
       commit = draft.finish(this.#services.settings);
     }
     this.#releaseFailure(turn, error, commit);
