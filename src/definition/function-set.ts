@@ -5,12 +5,14 @@ import type { Connections } from "./define-function.ts";
 import { expireOperation } from "./expiry.ts";
 import { isFunctionDefinition } from "./function-definition.ts";
 import type { AnyFunction, Functions, Operation } from "./function-definition.ts";
+import { webhookOf } from "./webhook.ts";
 
 export const functionsMax = 1_024;
 
 /**
  * @throws LatticeError `invalid_argument` for a name that cannot be used, a value that did not come from
- *   `defineFunction`, one definition under two names, or a follower without its source
+ *   `defineFunction`, one definition under two names, a follower without its source, or a webhook
+ *   without a function that it calls
  */
 export function checkFunctionSet(functions: Functions): void {
   const entries = Object.entries(functions);
@@ -35,7 +37,22 @@ export function checkFunctionSet(functions: Functions): void {
     }
     names.set(definition, name);
   }
-  for (const [name, definition] of entries) checkSources(name, definition, names);
+  for (const [name, definition] of entries) {
+    checkSources(name, definition, names);
+    checkTargets(name, definition, names);
+  }
+}
+
+function checkTargets(
+  name: string,
+  definition: AnyFunction,
+  names: ReadonlyMap<unknown, string>,
+): void {
+  for (const [target, handlers] of webhookOf(definition)?.calls ?? []) {
+    if (names.has(target)) continue;
+    const what = `the webhook ${name} calls ${handlers.join(", ")} of a function`;
+    throw refusal(`${what} that the node is started without: add it to \`functions\``);
+  }
 }
 
 function checkSources(

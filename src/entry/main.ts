@@ -3,6 +3,7 @@
  * itself, so clients, nodes and tests import the same small file.
  */
 export { defineFunction } from "../definition/define-function.ts";
+export { defineWebhook } from "../definition/webhook.ts";
 export { event, on } from "../definition/events.ts";
 export { handler } from "../definition/handler.ts";
 export { internal } from "../definition/internal.ts";
@@ -148,5 +149,13 @@ export type {
   WaitOptions,
 } from "../definition/tasks.ts";
 export type { PresenceOptions, ScheduleOptions, TimerView } from "../definition/timers.ts";
+export type {
+  WebhookCalls,
+  WebhookContext,
+  WebhookDefinition,
+  WebhookHandle,
+  WebhookParts,
+  WebhookRequest,
+} from "../definition/webhook.ts";
 export type { ErrorCode, ErrorDetails } from "../model/error.ts";
 export type { Value } from "../model/value.ts";

@@ -24,6 +24,7 @@ import { answerOpenApi } from "./openapi.ts";
 import { checkMethod, Router, type Route } from "./router.ts";
 import { WatchRoute } from "./watch-route.ts";
 import { answerFetch, guardingCookies } from "./web-fetch.ts";
+import { WebhookRoute } from "./webhooks/webhook-route.ts";
 import { YjsRoute } from "./yjs/yjs-route.ts";
 
 export class Gateway {
@@ -32,6 +33,7 @@ export class Gateway {
   readonly #answerPages: HttpHandler;
   #answerPassedOn: HttpHandler;
   readonly #yjs: YjsRoute;
+  readonly #webhooks = new WebhookRoute();
   #node: LatticeNode | undefined;
 
   constructor(platform: Platform) {
@@ -54,6 +56,7 @@ export class Gateway {
       if (acceptsEvents(request.http)) return watches.follow(node, request);
       return length === 3 ? answerCall(node, request) : watches.state(node, request);
     });
+    this.router.add("webhooks", (request) => this.#webhooks.answer(this.#started, request));
     this.router.add("healthz", (request) => {
       checkMethod(request, "GET");
       return answerHealth(this.#node, request.path.join("/"));
@@ -82,6 +85,7 @@ export class Gateway {
     this.#node = node;
     this.#answerPassedOn = this.#guarded(node.parts.settings.allowedOrigins);
     this.#yjs.open(node);
+    this.#webhooks.open(node);
     answerExports(node);
   }
 

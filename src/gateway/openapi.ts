@@ -4,11 +4,13 @@
  * (https://standardschema.dev/json-schema); anything else is free.
  */
 import type { RegisteredFunction, RegisteredOperation } from "../runtime/registry/registry.ts";
+import { webhookOf } from "../definition/webhook.ts";
 import { isThenable } from "../model/any-realm.ts";
 import { errorCodes } from "../model/error.ts";
 import type { LatticeNode } from "../node/lattice-node.ts";
 import type { HttpAnswer } from "../transport/http.ts";
 import { SharedSchemas, type Json } from "./openapi-schemas.ts";
+import { webhookPaths } from "./webhooks/webhook-paths.ts";
 
 /** The version that OpenAPI 3.1 uses. */
 const dialect = "draft-2020-12";
@@ -24,7 +26,9 @@ export function answerOpenApi(node: LatticeNode): HttpAnswer {
   const functions = registry.names.map((name) => registry.find(name));
   const shared = new SharedSchemas(Object.keys(components.schemas));
   const paths = functions.map((one) =>
-    pathsOf(one, !one.isStateless && registry.showsState(one.name), shared),
+    webhookOf(one.definition) === undefined
+      ? pathsOf(one, !one.isStateless && registry.showsState(one.name), shared)
+      : webhookPaths(one.name, problem),
   );
   const { isOpen } = node.access;
   const document = {

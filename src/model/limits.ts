@@ -32,6 +32,8 @@ export const limits = {
   /** Calls in flight per connection, and per node. */
   callsPerConnectionMax: 1_024,
   callsPerNodeMax: 16_384,
+  /** Bodies of requests to webhooks, which anybody can send, that a node holds at one time. */
+  webhookBodiesBytesMax: 64 * 1024 * 1024,
   /** Calls waiting for one entity. */
   entityQueueMax: 12_288,
   /** Partitions that one answer in a session can report as seen; those of its own call first. */

@@ -218,3 +218,17 @@ test("a file that cannot be loaded: which line, and no node is left", async () =
   assert.equal(how, 2);
   assert.match(stderr, /functions\.ts cannot be loaded: .*\n? ?.*functions\.ts:3:/);
 });
+
+test("a webhook of the file is served, and reloaded with it", async (t) => {
+  const webhook = `
+import { defineWebhook } from "latticework";
+export const hook = defineWebhook({ verify: () => true, calls: [], handle: () => new Response("first") });`;
+  writeFileSync(file, webhook);
+  const dev = startDev(t, "--nodes", "1");
+  const url = `${(await listed(dev, 0)).address.replace(/^ws/, "http")}/webhooks/hook`;
+  const answer = async (): Promise<string> => (await fetch(url, { method: "POST" })).text();
+  assert.equal(await answer(), "first");
+  change("first", "second");
+  await dev.said(/reloaded/i);
+  assert.equal(await answer(), "second");
+});

@@ -87,6 +87,8 @@ export const statedLimits: Readonly<Record<string, string>> = {
   "time to send the hello": seconds(limits.helloDeadlineMs),
   "size of the hello (the first frame)": bytes(limits.helloFrameBytesMax),
   "HTTP request headers": bytes(maxHeaderBytes),
+  "body of a request to a webhook": bytes(limits.clientPayloadBytesMax),
+  "bodies of all unanswered requests to webhooks": bytes(limits.webhookBodiesBytesMax),
   "calls in flight, per connection": count(limits.callsPerConnectionMax),
   "calls in flight": count(limits.callsPerNodeMax),
   "results kept for retries": `${count(limits.retryHeapShare * 100)} % of its heap`,

@@ -40,6 +40,10 @@ export class TurnPromise<T> extends Promise<T> {
     }
   }
 
+  get isAwaited(): boolean {
+    return this.#isAwaited;
+  }
+
   override then<A = T, B = never>(
     fulfilled?: ((value: T) => A | PromiseLike<A>) | null,
     rejected?: ((error: unknown) => B | PromiseLike<B>) | null,

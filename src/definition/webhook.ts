@@ -1,0 +1,149 @@
+/**
+ * `defineWebhook`: a function without state that HTTP requests of an outside service start. It is
+ * given to a node among its `functions`, so it is loaded, reloaded and metered as they are.
+ */
+import type { Handle } from "./calling/handle.ts";
+import { didYouMean, quote } from "./checks/known-names.ts";
+import { checkOptions, hidden, invalid, isRecord, milliseconds } from "./checks/options.ts";
+import type { StatelessContext } from "./contexts.ts";
+import { defineFunction } from "./define-function.ts";
+import { isFunctionDefinition } from "./function-definition.ts";
+import type { AnyFunction, FunctionDefinition, Stateless } from "./function-definition.ts";
+import type { FunctionOptions } from "./function-options.ts";
+
+/** A request to `/webhooks/{name}`, as it arrived. */
+export interface WebhookRequest {
+  /** `POST`, or `GET`, with which some providers test an address. */
+  readonly method: "GET" | "POST";
+  /** By names in lower case. */
+  readonly headers: Readonly<Record<string, string>>;
+  readonly query: URLSearchParams;
+  /** The bytes that were sent, 1 MiB at most: compute signatures from these. */
+  readonly body: Uint8Array;
+  /** The body, read as UTF-8. */
+  readonly text: string;
+}
+
+/** What a webhook may call of one function: the names of handlers and queries, internal ones too. */
+export interface WebhookCalls<F extends AnyFunction = AnyFunction> {
+  readonly function: F;
+  readonly handlers: readonly (keyof F["handlers"] | keyof F["queries"])[];
+}
+
+/** A handle for the function `F` that has only the operations `N`. */
+export type WebhookHandle<F, N> = Pick<Handle<F, false, true>, N & keyof Handle<F, false, true>> & {
+  /** Calls of one key with the same idempotency key take effect once, within `idempotencyKeyMs`. */
+  with(options: { readonly idempotencyKey: string }): WebhookHandle<F, N>;
+};
+
+/** The `ctx` of a webhook that has declared the calls `C`. */
+export interface WebhookContext<C extends WebhookCalls = WebhookCalls> extends Pick<
+  StatelessContext,
+  "signal" | "log" | "trace" | "now" | "fail"
+> {
+  /** A handle whose calls have the principal `webhook:{name}`. */
+  readonly get: <F extends C["function"]>(
+    target: F,
+    key: string,
+  ) => WebhookHandle<F, NamesFor<C, F>>;
+}
+
+type NamesFor<C extends WebhookCalls, F> = C extends unknown
+  ? F extends C["function"]
+    ? C["handlers"][number]
+    : never
+  : never;
+
+export interface WebhookParts<C extends readonly WebhookCalls[]> extends Pick<
+  FunctionOptions,
+  "deadlineMs" | "description"
+> {
+  /**
+   * Checks the signature. Anybody can send a request, so it is refused with status 403 unless this
+   * returns `true`.
+   */
+  readonly verify: (request: WebhookRequest) => boolean | Promise<boolean>;
+  /** All that `handle` may call. */
+  readonly calls: C & { readonly [I in keyof C]: WebhookCalls<C[I]["function"]> };
+  /** Runs for verified requests. Without a `Response`, the status is 200. */
+  readonly handle: (
+    ctx: WebhookContext<NoInfer<C>[number]>,
+    request: WebhookRequest,
+  ) => Response | void | Promise<Response | void>;
+  /**
+   * For how many milliseconds the idempotency keys of its calls are remembered, 1 … 30 days. Cover
+   * the time for which the provider retries; each key takes memory until then.
+   * @default 4 days
+   */
+  readonly idempotencyKeyMs?: number | undefined;
+}
+
+/** A function that has no handlers, and is reached at `/webhooks/{name}`. */
+export type WebhookDefinition = FunctionDefinition<Stateless, NoOperations, NoOperations>;
+
+// eslint-disable-next-line @typescript-eslint/no-generated-empty-object-type -- no members, on purpose
+type NoOperations = Record<never, never>;
+
+/** What a node needs of a webhook. */
+export interface Webhook {
+  readonly verify: (request: WebhookRequest) => unknown;
+  readonly handle: (ctx: unknown, request: WebhookRequest) => unknown;
+  readonly calls: ReadonlyMap<AnyFunction, readonly string[]>;
+  readonly idempotencyKeyMs: number;
+}
+
+const dayMs = 24 * 60 * 60 * 1_000;
+
+const where = "defineWebhook";
+const callsExample = '[{ function: order, handlers: ["paid"] }]';
+const isFunction = (value: unknown): value is (...args: unknown[]) => unknown =>
+  typeof value === "function";
+// The default makes a missing part an error.
+const required = { default: null, got: hidden };
+const rules = {
+  verify: { ...required, wanted: "a function that checks the signature", accepts: isFunction },
+  calls: { ...required, wanted: `a list like ${callsExample}`, accepts: Array.isArray },
+  handle: { ...required, wanted: "a function (ctx, request) => …", accepts: isFunction },
+  // The common providers retry for up to three days.
+  idempotencyKeyMs: { ...milliseconds(30 * dayMs), default: 4 * dayMs },
+  deadlineMs: undefined,
+  description: undefined,
+};
+
+/**
+ * Defines a webhook: it needs no token, gets the raw request, and calls the handlers that it names.
+ * @throws LatticeError `invalid_argument` that names what cannot be used and why.
+ */
+export function defineWebhook<const C extends readonly WebhookCalls[]>(
+  parts: WebhookParts<C>,
+): WebhookDefinition {
+  const checked = checkOptions(where, parts, rules, "{ verify, calls, handle }");
+  const webhook: Webhook = { ...checked, calls: checkCalls(checked.calls) };
+  const { deadlineMs, description } = parts;
+  return Object.freeze({ ...defineFunction({ handlers: {}, deadlineMs, description }), webhook });
+}
+
+/** Of a definition that `defineWebhook` has made, in this copy of the package or another. */
+export function webhookOf(definition: Partial<AnyFunction>): Webhook | undefined {
+  return (definition as { readonly webhook?: Webhook }).webhook;
+}
+
+function checkCalls(calls: readonly unknown[]): Webhook["calls"] {
+  const declared = new Map<AnyFunction, readonly string[]>();
+  for (const [index, entry] of calls.entries()) {
+    const { function: target, handlers } = isRecord(entry) ? entry : ({} as never);
+    if (!isFunctionDefinition(target) || !Array.isArray(handlers)) {
+      const what = `calls[${String(index)}] must have a definition and names of its handlers`;
+      throw invalid(where, `${what}, as in ${callsExample}`);
+    }
+    const names = handlers.map(String);
+    const known = Object.keys({ ...target.handlers, ...target.queries });
+    const unknown = names.find((name) => !known.includes(name));
+    if (unknown !== undefined) {
+      const what = `calls[${String(index)}] names ${quote(unknown)}${didYouMean(unknown, known)}`;
+      throw invalid(where, `${what}, but its function has ${known.join(", ") || "no handlers"}`);
+    }
+    declared.set(target, [...(declared.get(target) ?? []), ...names]);
+  }
+  return declared;
+}

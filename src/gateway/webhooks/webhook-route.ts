@@ -1,0 +1,91 @@
+/**
+ * `/webhooks/{name}`: the one way to users' code that needs no token. It reads the request and
+ * submits it as a turn on this node (`webhook-turn.ts`), which gives it the deadline, limits, metrics
+ * and trace of any call.
+ */
+import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
+import { quote } from "../../definition/checks/known-names.ts";
+import { webhookOf } from "../../definition/webhook.ts";
+import { plainMetadata } from "../../model/call-metadata.ts";
+import { LatticeError } from "../../model/error.ts";
+import { limits } from "../../model/limits.ts";
+import { readTraceparent } from "../../model/traceparent.ts";
+import type { LatticeNode } from "../../node/lattice-node.ts";
+import type { TurnOutcome } from "../../runtime/turns/ports.ts";
+import { ownTurn } from "../../runtime/turns/turn-request.ts";
+import type { HttpAnswer, HttpHeaders } from "../../transport/http.ts";
+import { checkMethod, type RoutedRequest } from "../router.ts";
+import { webhookOperation, webhookTurn, type Delivery } from "./webhook-turn.ts";
+
+/** A turn has a key, though a webhook keeps nothing under it. */
+const key = "webhook";
+
+export class WebhookRoute {
+  /** Of the bodies of all requests that are not answered yet. */
+  #heldBytes = 0;
+
+  open(node: LatticeNode): void {
+    node.parts.hooks.operations.add(webhookOperation, webhookTurn(node));
+  }
+
+  async answer(node: LatticeNode, request: RoutedRequest): Promise<HttpAnswer> {
+    const name = webhookNameIn(node, request.path);
+    checkMethod(request, "GET", "POST");
+    const { http, query } = request;
+    let ownBytes = 0;
+    try {
+      // Counted as they arrive: a stated length costs a stranger nothing.
+      const body = await http.readBody(limits.clientPayloadBytesMax, (byteCount) => {
+        if (this.#heldBytes + byteCount > limits.webhookBodiesBytesMax) throw tooManyBodies();
+        this.#heldBytes += byteCount;
+        ownBytes += byteCount;
+      });
+      const method = http.method === "POST" ? "POST" : "GET";
+      const headers = joinedHeaders(http.headers);
+      return answerOf(await submit(node, name, { method, headers, query, body }));
+    } finally {
+      this.#heldBytes -= ownBytes;
+    }
+  }
+}
+
+/** @throws LatticeError `not_found`, which tells a stranger nothing about the functions */
+function webhookNameIn({ registry }: LatticeNode, path: readonly string[]): string {
+  const name = path.join("/").replace(/\/$/, "");
+  if (registry.has(name) && webhookOf(registry.find(name).definition) !== undefined) return name;
+  const advice = "add the result of defineWebhook({ … }) to `functions` under that name";
+  throw new LatticeError("not_found", `there is no webhook ${quote(name)}: ${advice}`);
+}
+
+function submit({ parts }: LatticeNode, name: string, delivery: Delivery): Promise<TurnOutcome> {
+  const traceparent = delivery.headers.find(([header]) => header === "traceparent")?.[1];
+  const trace = readTraceparent(traceparent ?? "") ?? "";
+  return new Promise((settle) => {
+    parts.turns.submit(
+      ownTurn({
+        address: parts.addresses.of(name, key),
+        operation: webhookOperation,
+        input: encodeValue({ ...delivery }),
+        metadata: { ...plainMetadata, principal: `webhook:${name}`, trace },
+        arrivedAt: parts.foundation.platform.clock.now(),
+        deadlineAt: Infinity,
+        settle,
+      }),
+    );
+  });
+}
+
+function answerOf(outcome: TurnOutcome): HttpAnswer {
+  if (outcome.type === "ok") return decodeValue(outcome.value) as unknown as HttpAnswer;
+  if (outcome.type === "failed") throw outcome.error;
+  throw new LatticeError("unavailable", "this node cannot run the webhook now: try again");
+}
+
+function joinedHeaders(headers: HttpHeaders): Delivery["headers"] {
+  return Object.entries(headers).map(([name, value = ""]) => [name, [value].flat().join(", ")]);
+}
+
+function tooManyBodies(): LatticeError {
+  const held = `${String(limits.webhookBodiesBytesMax)} bytes of requests to webhooks`;
+  return new LatticeError("overloaded", `this node holds ${held} already: try again`);
+}

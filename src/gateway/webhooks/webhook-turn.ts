@@ -1,0 +1,111 @@
+/** One request to a webhook, as a turn without state: `verify`, then `handle`, then the answer. */
+import { webhookOf, type Webhook, type WebhookRequest } from "../../definition/webhook.ts";
+import { LatticeError } from "../../model/error.ts";
+import { shown } from "../../model/shown.ts";
+import type { LatticeNode } from "../../node/lattice-node.ts";
+import { TurnContext } from "../../runtime/context/turn-context.ts";
+import { RefusalLog } from "../../runtime/links/refusal-log.ts";
+import type { TurnOperation } from "../../runtime/operations.ts";
+import { messageOf } from "../../runtime/turns/turn-failures.ts";
+import type { HttpAnswer } from "../../transport/http.ts";
+import { WebhookCaller } from "./webhook-caller.ts";
+
+export const webhookOperation = "(webhook)";
+
+/** A request as a value: the input of the turn. */
+export interface Delivery extends Pick<WebhookRequest, "method" | "body"> {
+  /** Pairs, because a stranger chooses the names. */
+  readonly headers: readonly (readonly [string, string])[];
+  readonly query: string;
+}
+
+const decoder = new TextDecoder();
+/** They describe how a `Response` travelled, if it was fetched, and not how the answer will. */
+const ofTransfer = ["connection", "content-encoding", "content-length", "transfer-encoding"];
+
+export function webhookTurn(node: LatticeNode): TurnOperation {
+  const { clock, logger } = node.parts.foundation.platform;
+  const refusals = new RefusalLog(clock, logger);
+  const run = async (webhook: Webhook, context: TurnContext, delivery: Delivery) => {
+    const turn = TurnContext.turnOf(context);
+    const name = turn.request.address.functionName;
+    const request = requestOf(delivery);
+    const reason = await reasonToRefuse(webhook, request);
+    if (reason !== undefined) {
+      refusals.warn("a webhook refused a request", `${name} ${reason.slice(0, 16)}`, {
+        function: name,
+        reason,
+      });
+      const message = `the webhook ${name} could not verify this request; the node's log says why`;
+      throw turn.refuse(new LatticeError("permission_denied", message));
+    }
+    const caller = new WebhookCaller(node, turn, webhook);
+    const { signal, log, trace, now, fail } = context;
+    const result = await webhook.handle(
+      { signal, log, trace, now, fail, get: caller.get },
+      request,
+    );
+    await caller.finish();
+    return answerOf(result);
+  };
+  return {
+    runsOn: "turn",
+    resolve: ({ address: { functionName } }) => {
+      const registered = node.registry.find(functionName);
+      const webhook = webhookOf(registered.definition);
+      // It may have been reloaded while the body arrived.
+      if (webhook === undefined) throw new LatticeError("not_found", "the webhook was removed");
+      return {
+        ...{ function: registered, name: webhookOperation, schema: undefined, quickRuns: 0 },
+        ...{ isQuery: false, isInternal: false, isForClients: false, mayCreate: false },
+        run: (context, input) => run(webhook, context as TurnContext, input as Delivery),
+      };
+    },
+  };
+}
+
+function requestOf({ method, headers, query, body }: Delivery): WebhookRequest {
+  return {
+    method,
+    headers: Object.fromEntries(headers),
+    query: new URLSearchParams(query),
+    body,
+    text: decoder.decode(body),
+  };
+}
+
+/** What `verify` throws refuses too, as the libraries of providers throw for a bad signature. */
+async function reasonToRefuse(
+  { verify }: Webhook,
+  request: WebhookRequest,
+): Promise<string | undefined> {
+  try {
+    const verdict = await verify(request);
+    if (verdict === true) return undefined;
+    if (verdict === false) return "verify returned false";
+    return `verify must return true or false, but its result has the type ${typeof verdict}`;
+  } catch (error) {
+    return `verify threw: ${messageOf(error)}`;
+  }
+}
+
+async function answerOf(result: unknown): Promise<HttpAnswer> {
+  if (result === undefined) return { status: 200, headers: {}, body: "" };
+  if (!isResponse(result)) {
+    const advice = "return nothing, new Response(text, { status }) or Response.json(value)";
+    throw new TypeError(`handle returned ${shown(result)}: ${advice}`);
+  }
+  const headers = [...result.headers].filter(([name]) => !ofTransfer.includes(name));
+  const body = new Uint8Array(await result.arrayBuffer());
+  return {
+    status: result.status,
+    headers: Object.fromEntries(headers),
+    body: body.length === 0 ? "" : body,
+  };
+}
+
+/** By shape: some frameworks replace the global class. */
+function isResponse(value: unknown): value is Response {
+  const { status = 0, arrayBuffer } = (value ?? {}) as Partial<Response>;
+  return typeof arrayBuffer === "function" && status >= 200;
+}
