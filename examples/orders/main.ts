@@ -1,7 +1,9 @@
-/** `npx tsx examples/orders/main.ts`: places orders, adds them up, and ships the open ones. */
+/** `npx tsx examples/orders/main.ts`: places orders, adds them up, ships them, and pays for one. */
+import { randomUUID } from "node:crypto";
 import { connect } from "latticework/client";
 import { startNode } from "latticework/node";
 import { functions, type Functions } from "./functions.ts";
+import { startStandIn } from "./stand-in.ts";
 
 const settings = { functions, cluster: "orders", listen: { port: 0 }, logger: "error" } as const;
 await using first = await startNode(settings);
@@ -33,5 +35,17 @@ for await (const { type } of client.get("order", "1").events()) {
 for await (const points of client.get("customer", "ann").watch("points")) {
   if (points < 12) continue;
   console.log(`ann has ${points} points`);
+  break;
+}
+
+process.env["PAYMENT_SECRET"] = randomUUID();
+await using service = await startStandIn(
+  `${first.address.replace("ws", "http")}/webhooks/payments`,
+);
+process.env["PAYMENT_URL"] = service.url;
+await client.get("order", "2").pay();
+for await (const { payment } of client.get("order", "2").watch()) {
+  if (payment === "none" || payment === "pending") continue;
+  console.log(`order 2 is ${payment} (${service.summary()})`);
   break;
 }

@@ -15,8 +15,9 @@ test("an order earns its points once, also when its node dies and it is placed a
   assert.equal(await cluster.client.get("customer", "ann").points(), 4);
 });
 
-test("the program of the orders adds them up, and ships the largest first", async () => {
+test("the program of the orders adds them up, ships the largest first, and charges once", async () => {
   const output = await runExample("orders");
   assert.match(output, /^pot: 1 for 2500 cents\ntea: 2 for 1200 cents\nopen: 2, 3, 1\n/);
   assert.match(output, /open: 1\norder 1 was placed\norder 1 was shipped\nann has 12 points/);
+  assert.match(output, /order 2 is paid \(requests: 2, charges: 1\)/);
 });
