@@ -17,9 +17,12 @@ const types: Record<string, string> = {
   ".json": "application/json",
 };
 
-/** @param sources of the example at `main`, besides `index.html` */
+/**
+ * @param node or the addresses of nodes in other processes, which the page gets as `/nodes.json`
+ * @param sources of the example at `main`, besides `index.html`
+ */
 export async function servePage(
-  node: { attach(server: HttpServer): void },
+  node: { attach(server: HttpServer): void } | readonly string[],
   main: string,
   sources = ["page.ts"],
 ): Promise<void> {
@@ -43,7 +46,8 @@ export async function servePage(
     response.writeHead(files.has(url) ? 200 : 404, { "content-type": `${type}; charset=utf-8` });
     response.end(files.get(url));
   });
-  node.attach(server);
+  if ("attach" in node) node.attach(server);
+  else files.set("/nodes.json", JSON.stringify(node));
   await once(server.listen(Number(process.env["PORT"] ?? 8080), "127.0.0.1"), "listening");
   console.log(
     `Open http://127.0.0.1:${String((server.address() as AddressInfo).port)}/ (Ctrl-C stops it)`,

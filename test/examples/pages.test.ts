@@ -1,13 +1,15 @@
 /** The examples that have a page, started as their READMEs say and used in Chromium. */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
-import { once } from "node:events";
+import { EventEmitter, once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
+import type { ServerResponse } from "node:http";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { createInterface } from "node:readline";
 import { test } from "node:test";
 import type { Page } from "playwright-core";
+import { startStandIn, words } from "../../examples/chat/stand-in.ts";
 import { repositoryRoot } from "../../scripts/checks/source-files.ts";
 import { patienceMs } from "../../scripts/cluster/patience.ts";
 import { until } from "../../scripts/cluster/until.ts";
@@ -103,4 +105,74 @@ test("field-notes: the page is used and reloaded while its server is down", chro
   await using other = await visitPage(again.url);
   await shows(other.page, "li", "1. heron,2. snipe");
   await shows(other.page, "textarea", "Fog at dawn");
+});
+
+/** The chat's stand-in, which sends as many words of each answer as the test allows. */
+async function startPacedModel() {
+  const responses: ServerResponse[] = [];
+  const allowed: number[] = [];
+  const changes = new EventEmitter();
+  const standIn = await startStandIn(async (index, response) => {
+    if (index === 0) responses.push(response);
+    while (index >= (allowed[responses.indexOf(response)] ?? 0)) await once(changes, "change");
+  });
+  /** Returns the text that the request with this index will then have got. */
+  const allow = (request: number, count: number): string => {
+    allowed[request] = count;
+    changes.emit("change");
+    return words.slice(0, count).join("");
+  };
+  return { ...standIn, responses, allow };
+}
+
+async function askChat(page: Page, prompt: string): Promise<void> {
+  await page.fill("input", prompt);
+  await page.click("#ask");
+}
+
+test(
+  "chat: an answer outlasts a reload and a kill, and Stop aborts the next",
+  chromium,
+  async () => {
+    using model = await startPacedModel();
+    await using server = await serve("chat", {
+      PORT: "0",
+      MODEL_URL: model.url,
+      MODEL_API_KEY: "",
+    });
+    await using browser = await visitPage(server.url);
+    const { page } = browser;
+    await askChat(page, "<b>Who</b> are you?");
+    await shows(page, "dd", model.allow(0, 30));
+    await page.reload();
+    await shows(page, "dd", model.allow(0, 30));
+    await shows(page, "dd", model.allow(0, 40));
+
+    const [, pid] = /^Process (\d+) is/.exec((await page.textContent("#status"))!)!;
+    process.kill(Number(pid), "SIGKILL");
+    await shows(page, "dd", model.allow(1, 5));
+    const whole = model.allow(1, words.length);
+    await page.locator("#stop:disabled").waitFor({ timeout: patienceMs });
+    await shows(page, "dt, dd", `<b>Who</b> are you?,${whole}`);
+
+    await askChat(page, "Again");
+    await shows(page, "dd", `${whole},${model.allow(2, 5)}`);
+    await page.click("#stop");
+    await until("the request is aborted", patienceMs, () => model.responses[2]!.destroyed);
+    await page.reload();
+    await shows(page, "dd", `${whole},(stopped)`);
+    assert.equal(model.responses.length, 3);
+    // The browser reports its attempts to reach the node that was killed.
+    assert.deepEqual(
+      browser.complaints.filter((complaint) => !complaint.startsWith("WebSocket connection to")),
+      [],
+    );
+  },
+);
+
+test("chat: without MODEL_URL a stand-in answers, and says so", chromium, async () => {
+  await using server = await serve("chat", { PORT: "0", MODEL_URL: "" });
+  await using browser = await visitPage(server.url);
+  await askChat(browser.page, "Hello");
+  await browser.page.getByText("I am a stand-in").waitFor({ timeout: patienceMs });
 });
