@@ -16,7 +16,7 @@ import { Project } from "./project.ts";
 import { placeOnFreePorts, writePage } from "./write-pages.ts";
 
 test(
-  "a React page shows a cart, what others add to it, and that it is offline",
+  "a React page shows a cart, what others add to it, a streamed answer, and that it is offline",
   requires("chromium"),
   async () => {
     const project = await Project.create();
@@ -50,6 +50,20 @@ test(
       await using other = await visitPage(url);
       await other.page.getByRole("button").click();
       await shown("2 × tea");
+      const answer = Array.from({ length: 4_000 }, (_, index) => `${String(index + 1)},`).join("");
+      const reads = (text: string, buttonCount: number): Promise<void> =>
+        until(`the answer reads ${text.slice(0, 20)}`, patienceMs, async () => {
+          const [paragraph] = await other.page.locator("p").allTextContents();
+          return paragraph === text && (await other.page.locator("button").count()) === buttonCount;
+        });
+      await other.page.goto(`${url}/?ask=wait`);
+      await reads(answer, 1);
+      await other.page.reload();
+      await reads(answer, 1);
+      await other.page.getByRole("button").click();
+      await reads("(cancelled)", 0);
+      await other.page.goto(`${url}/?ask=count`);
+      await reads(answer, 0);
       server.kill("SIGKILL");
       await shown("Offline");
     } finally {
