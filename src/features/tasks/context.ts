@@ -96,7 +96,8 @@ function checkStart(registered: RegisteredFunction, { name, options }: StartRequ
     const what = `${registered.name} has no task ${quote(given)}${similar}`;
     throw new LatticeError("not_found", `ctx.start: ${what}; declare it in \`tasks\``);
   }
-  if (!isRecord(options)) throw tooManyArguments("ctx.start");
+  const unchecked: unknown = options;
+  if (!isRecord(unchecked)) throw tooManyArguments("ctx.start");
   checkKnownNames("ctx.start", "option", Object.keys(options), ["id", "onEnd"]);
   const { handlers } = registered;
   if (options.onEnd === undefined || handlers.includes(options.onEnd)) return;
