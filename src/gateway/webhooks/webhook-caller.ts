@@ -87,16 +87,13 @@ export class WebhookCaller {
     if (!this.#node.registry.isQuery(functionName, operation)) turn.countChangingAsk(1);
     const { platform } = this.#node.parts.foundation;
     const what = `the call of ${functionName}/${key} ${operation}`;
-    const call = new TurnPromise<unknown>(
-      { turn, platform, what },
-      (resolve, reject) => {
-        called[operation]!(input)
-          .finally(() => this.#ended.add(call))
-          .then(resolve, (error: unknown) => {
-            reject(turn.passOn(error));
-          });
-      },
-    );
+    const call = new TurnPromise<unknown>({ turn, platform, what }, (resolve, reject) => {
+      called[operation]!(input)
+        .finally(() => this.#ended.add(call))
+        .then(resolve, (error: unknown) => {
+          reject(turn.passOn(error));
+        });
+    });
     this.#calls.push(call);
     return call;
   };
