@@ -150,10 +150,10 @@ const diskShare = 0.25;
 const onlyMoves: Partial<Scenario> = {
   nodeCount: 4,
   replicas: 3,
-  faults: ["join", "leave"],
+  faults: ["join", "leave", "leave", "leave"],
   faultEveryMs: 4_000,
   lostShare: 0,
-  taskCount: 20,
+  taskCount: 60,
 };
 
 export function scenarioOf(seed: number): Scenario {
