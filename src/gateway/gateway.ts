@@ -24,7 +24,7 @@ import { answerOpenApi } from "./openapi.ts";
 import { checkMethod, Router, type Route } from "./router.ts";
 import { WatchRoute } from "./watch-route.ts";
 import { answerFetch, guardingCookies } from "./web-fetch.ts";
-import { WebhookRoute } from "./webhooks/webhook-route.ts";
+import { hasWebhook, WebhookRoute } from "./webhooks/webhook-route.ts";
 import { YjsRoute } from "./yjs/yjs-route.ts";
 
 export class Gateway {
@@ -99,7 +99,16 @@ export class Gateway {
 
   /** Answers at any path: frameworks may or may not take away the one where they have it. */
   readonly fetch = (request: Request): Promise<Response> =>
-    answerFetch(this.#answerPassedOn, request, (path) => this.router.routed(path));
+    answerFetch(this.#answerPassedOn, request, (path) => this.#routed(path));
+
+  /** The last release had no webhooks, so an application may have mounted the node below that name. */
+  #routed(path: string): string {
+    const routed = this.router.routed(path) ?? path;
+    const name = /^\/webhooks\/(.*?)\/?$/.exec(routed)?.[1];
+    if (name === undefined || (this.#node !== undefined && hasWebhook(this.#node, name)))
+      return routed;
+    return this.router.routed(routed.slice("/webhooks".length)) ?? routed;
+  }
 
   #guarded(allowedOrigins: readonly string[]): HttpHandler {
     const allowed = new AllowedOrigins(allowedOrigins);

@@ -38,12 +38,12 @@ export class Router {
     this.#routes.set(name, route);
   }
 
-  /** The part of a path that begins with a route, or all of it if there is none. */
-  routed(path: string): string {
+  /** The part of a path that begins with a route. */
+  routed(path: string): string | undefined {
     for (let at = 0; at >= 0; at = path.indexOf("/", at + 1)) {
       if (this.#routes.has(firstPart(path.slice(at)))) return path.slice(at);
     }
-    return path;
+    return undefined;
   }
 
   readonly answer: HttpHandler = async (http: HttpRequest): Promise<HttpAnswer> => {

@@ -211,6 +211,17 @@ test("mistakes in a webhook fail the request, and only the log says why", async 
   assert.equal((await shared.post("endless")).status, 504);
 });
 
+test("node.fetch still serves other routes below a mount path named webhooks", async () => {
+  await using own = await start({ metrics: open(() => new Response("the webhook")) });
+  const text = async (path: string): Promise<string> => {
+    const headers = { authorization: "Bearer ann" };
+    return (await own.node.fetch(new Request(`http://app/webhooks/${path}`, { headers }))).text();
+  };
+  assert.equal(await text("grid/fn/order/1/read"), '[0,""]');
+  assert.equal(await text("metrics"), "the webhook");
+  assert.match(await text("missing"), /there is no webhook/);
+});
+
 test("node.fetch says so if the application has read the body", async () => {
   const request = new Request("http://app/webhooks/payments", { method: "POST", body: "{}" });
   await request.json();

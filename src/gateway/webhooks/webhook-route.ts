@@ -49,10 +49,14 @@ export class WebhookRoute {
   }
 }
 
+export function hasWebhook({ registry }: LatticeNode, name: string): boolean {
+  return registry.has(name) && webhookOf(registry.find(name).definition) !== undefined;
+}
+
 /** @throws LatticeError `not_found`, which tells a stranger nothing about the functions */
-function webhookNameIn({ registry }: LatticeNode, path: readonly string[]): string {
+function webhookNameIn(node: LatticeNode, path: readonly string[]): string {
   const name = path.join("/").replace(/\/$/, "");
-  if (registry.has(name) && webhookOf(registry.find(name).definition) !== undefined) return name;
+  if (hasWebhook(node, name)) return name;
   const advice = "add the result of defineWebhook({ … }) to `functions` under that name";
   throw new LatticeError("not_found", `there is no webhook ${quote(name)}: ${advice}`);
 }
