@@ -95,7 +95,7 @@ exports.layers = {
       ...["membership/member", "replication/replica"],
       ...["runtime/feature", "runtime/hooks", "runtime/operations", "runtime/scheduler"],
       ...["runtime/turns", "runtime/context", "runtime/registry", "runtime/calls"],
-      ...["runtime/outbox/outbox-caller", "runtime/outbox/redelivery"],
+      ...["runtime/context/call-id", "runtime/outbox/outbox-caller", "runtime/outbox/redelivery"],
       ...["runtime/clients/access", "runtime/clients/connected-client"],
     ],
     globals: ["Buffer"],

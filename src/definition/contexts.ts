@@ -11,7 +11,7 @@ import type { ComputeOptions } from "./compute-options.ts";
 import type { AnyFunction } from "./function-definition.ts";
 import type { Live, Shape, View } from "./kinds.ts";
 import type { Sender } from "./calling/sender.ts";
-import type { TaskView } from "./tasks.ts";
+import type { TaskView } from "./task-view.ts";
 import type { PresenceOptions, ScheduleOptions, TimerView } from "./timers.ts";
 
 export interface QueryContext<S> {

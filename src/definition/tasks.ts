@@ -1,12 +1,12 @@
 /** Tasks as users write, start and see them: slow work that holds no key and outlasts crashes. */
 import { isPlainObject } from "../model/any-realm.ts";
-import type { ErrorCode } from "../model/error.ts";
 import type { Value } from "../model/value.ts";
 import type { Arguments } from "./calling/operation-types.ts";
 import { checkFieldName } from "./checks/names.ts";
 import { invalid } from "./checks/options.ts";
 import type { Fail, Log } from "./contexts.ts";
 import type { Emitter, EventSchemas } from "./events.ts";
+import type { TaskError } from "./task-view.ts";
 
 /** The `tasks` of a function with the events `E`, by name. */
 export type Tasks<E = EventSchemas> = Readonly<
@@ -120,30 +120,6 @@ export type TaskEnd<R = Value | undefined> = { readonly id: string; readonly nam
   | { readonly status: "failed"; readonly result?: undefined; readonly error: TaskError }
   | { readonly status: "cancelled"; readonly result?: undefined; readonly error?: undefined }
 );
-
-/** Why a task or an attempt failed; the code is `handler_error` for anything but a `LatticeError`. */
-export type TaskError = {
-  readonly code: ErrorCode;
-  readonly message: string;
-  readonly data?: Value;
-};
-
-/** A task that has not ended. */
-export type TaskView = {
-  readonly id: string;
-  readonly name: string;
-  /** Milliseconds since the epoch. */
-  readonly startedAt: number;
-  /** `pending`: no node runs it yet. `ending`: only its `onEnd` is left. */
-  readonly status: "pending" | "running" | "retrying" | "sleeping" | "waiting" | "ending";
-  /** The step, sleep or wait that it is in; of several, a step. */
-  readonly step?: string;
-  readonly attempt?: number;
-  /** Of that step's last failed attempt. */
-  readonly lastError?: TaskError;
-  /** When the sleep, the wait or the back-off ends. */
-  readonly wakeAt?: number;
-};
 
 /** @throws LatticeError `invalid_argument` */
 export function checkTasks(tasks: unknown = {}): Tasks {

@@ -142,12 +142,11 @@ export type {
   StepOptions,
   Task,
   TaskEnd,
-  TaskError,
   Tasks,
   TaskStarter,
-  TaskView,
   WaitOptions,
 } from "../definition/tasks.ts";
+export type { TaskError, TaskView } from "../definition/task-view.ts";
 export type { PresenceOptions, ScheduleOptions, TimerView } from "../definition/timers.ts";
 export type {
   WebhookCalls,

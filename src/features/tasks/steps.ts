@@ -1,7 +1,8 @@
 /** Runs the code of a task: its `task` object, whose members replay what is recorded and record the rest. */
 import { checkOptions, integer, milliseconds } from "../../definition/checks/options.ts";
 import type { Fail } from "../../definition/contexts.ts";
-import type { Step, Task, TaskError, Tasks } from "../../definition/tasks.ts";
+import type { TaskError } from "../../definition/task-view.ts";
+import type { Step, Task, Tasks } from "../../definition/tasks.ts";
 import { timerDelayMsMax } from "../../definition/timers.ts";
 import { LatticeError } from "../../model/error.ts";
 import { splitEntityName } from "../../model/ids.ts";

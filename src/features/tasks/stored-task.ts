@@ -7,7 +7,7 @@
  *
  * Requests and records have different names, so no merge overwrites a record.
  */
-import type { TaskError, TaskView } from "../../definition/tasks.ts";
+import type { TaskError, TaskView } from "../../definition/task-view.ts";
 import { DataError } from "../../model/data-error.ts";
 import type { BootId, NodeId } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";

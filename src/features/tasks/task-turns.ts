@@ -1,6 +1,7 @@
 /** The turns by which a primary changes the journal: for runs, and to end tasks. None runs on a fork. */
 import type { Caller } from "../../definition/contexts.ts";
-import type { TaskEnd, TaskError } from "../../definition/tasks.ts";
+import type { TaskError } from "../../definition/task-view.ts";
+import type { TaskEnd } from "../../definition/tasks.ts";
 import type { Acks } from "../../model/acks.ts";
 import { plainMetadata } from "../../model/call-metadata.ts";
 import { LatticeError } from "../../model/error.ts";

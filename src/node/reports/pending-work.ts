@@ -1,5 +1,5 @@
 /** What a key has yet to do, as its primary reports it: tasks, timers, expiry and sends. */
-import type { TaskView } from "../../definition/tasks.ts";
+import type { TaskView } from "../../definition/task-view.ts";
 import { tasksOf } from "../../features/tasks/stored-task.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { EntityName } from "../../model/ids.ts";

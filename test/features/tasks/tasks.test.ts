@@ -5,6 +5,8 @@ import { crdt, defineFunction, event, internal } from "../../../src/entry/main.t
 import type { LatticeError, StartOptions, Task, TaskEnd, Value } from "../../../src/entry/main.ts";
 import { createTestCluster } from "../../../src/entry/testing.ts";
 import { cancelTaskOperation } from "../../../src/features/tasks/context.ts";
+import { tasksFeature } from "../../../src/features/tasks/feature.ts";
+import type { LatticeNode } from "../../../src/node/lattice-node.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 import { collect } from "../../support/collect.ts";
 
@@ -212,6 +214,41 @@ describe("a task", () => {
     s.cluster.crash(s.primary());
     const [error] = await s.endsAfter(20_000);
     assert.deepEqual([(error as LatticeError).code, runCount], ["indeterminate", 1]);
+  });
+
+  it("ignores the result of a run that another has replaced", async () => {
+    await using s = await stage((task) =>
+      task.step("slow", async ({ attempt }) => (await s.pause(30_000), attempt)),
+    );
+    await s.job.start();
+    await s.cluster.advance(1_000);
+    const first = s.primary();
+    s.cluster.pause(first);
+    await s.cluster.advance(30_000);
+    s.cluster.resume(first);
+    assert.deepEqual(await s.endsAfter(60_000), [2]);
+  });
+
+  it("fails once it has lost ten nodes in a row without recording anything", async () => {
+    let runCount = 0;
+    await using s = await stage(() => (++runCount, never()));
+    await s.job.start();
+    for (let count = 0; count < 11; count++) {
+      await s.cluster.settled();
+      const nodes = s.cluster.nodes as unknown as readonly LatticeNode[];
+      const runner = nodes.find(({ parts }) => parts.feature(tasksFeature)!.runs.count > 0);
+      if (runner === undefined) break;
+      s.cluster.crash(runner.id);
+      await s.cluster.restart(runner.id);
+    }
+    const [error] = (await s.endsAfter(1_000)) as LatticeError[];
+    assert.deepEqual([error?.code, runCount], ["aborted", 10]);
+  });
+
+  it("ends without an onEnd that throws", async () => {
+    await using s = await stage(() => "done", 1);
+    await s.job.start({ onEnd: "startAndRefuse" });
+    assert.deepEqual([await s.endsAfter(1_000), await s.job.tasks()], [[], []]);
   });
 
   it("finishes its step on a node that leaves, and runs the next one elsewhere", async () => {
