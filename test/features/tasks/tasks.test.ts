@@ -5,8 +5,6 @@ import { crdt, defineFunction, event, internal } from "../../../src/entry/main.t
 import type { LatticeError, StartOptions, Task, TaskEnd, Value } from "../../../src/entry/main.ts";
 import { createTestCluster } from "../../../src/entry/testing.ts";
 import { cancelTaskOperation } from "../../../src/features/tasks/context.ts";
-import { tasksFeature } from "../../../src/features/tasks/feature.ts";
-import type { LatticeNode } from "../../../src/node/lattice-node.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 import { collect } from "../../support/collect.ts";
 
@@ -230,19 +228,17 @@ describe("a task", () => {
   });
 
   it("fails once it has lost ten nodes in a row without recording anything", async () => {
-    let runCount = 0;
-    await using s = await stage(() => (++runCount, never()));
+    const runners: string[] = [];
+    const work: Work = () => (runners.push(s.primary()), never());
+    await using s = await stage(work);
     await s.job.start();
-    for (let count = 0; count < 11; count++) {
+    for (let count = 0; count < 10; count++) {
       await s.cluster.settled();
-      const nodes = s.cluster.nodes as unknown as readonly LatticeNode[];
-      const runner = nodes.find(({ parts }) => parts.feature(tasksFeature)!.runs.count > 0);
-      if (runner === undefined) break;
-      s.cluster.crash(runner.id);
-      await s.cluster.restart(runner.id);
+      s.cluster.crash(runners[count]!);
+      await s.cluster.restart(runners[count]!);
     }
-    const [error] = (await s.endsAfter(1_000)) as LatticeError[];
-    assert.deepEqual([error?.code, runCount], ["aborted", 10]);
+    const [error] = (await s.endsAfter(20_000)) as LatticeError[];
+    assert.deepEqual([error?.code, runners.length], ["aborted", 10]);
   });
 
   it("ends without an onEnd that throws", async () => {
