@@ -74,8 +74,8 @@ export function keyOf(index: number): string {
 }
 
 const smallKeysMax = 20_000;
-/** A share and no maximum, so that loads of different counts stay apart. */
-const smallCountShare = 0.1;
+/** Targets find loads by name, so no small count may equal another count, small or full. */
+const smallCountShare = 0.05;
 const smallWaitMsMax = 500;
 
 /** The same load for a run that only shows that it works. */
