@@ -158,7 +158,7 @@ export class Fleet {
   async #bytes(): Promise<number> {
     let sum = 0;
     for (const server of this.#servers) {
-      sum += (await server.ask({ type: "memory" }, "memory", answerTimeoutMs)).bytes;
+      sum += (await server.ask({ type: "memory" }, "memory", runSlackMs)).bytes;
     }
     return sum;
   }
