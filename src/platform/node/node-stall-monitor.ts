@@ -20,6 +20,8 @@ const resting = -1;
 /** The counter that tells the thread to kill the process, and how long that is waited for. */
 const dying = -2;
 const dyingMs = 1_000;
+/** Index of the flag, beside the counter, that the thread is connected to the inspector. */
+const connected = 1;
 /** `EX_SOFTWARE` of sysexits.h. */
 const stuckExitCode = 70;
 
@@ -39,8 +41,10 @@ setInterval(() => {
   if (isAsking) return;
   if (ticks < ${String(quietTicks)}) {
     session = session?.disconnect();
+    Atomics.store(counter, ${String(connected)}, 0);
     return;
   }
+  Atomics.store(counter, ${String(connected)}, 1);
   if (!session) (session = new Session()).connectToMainThread();
   const probe = "process[Symbol.for(" + JSON.stringify(probeName) + ")]";
   const expression = probe + "(" + JSON.stringify([count, ticks, results.splice(0)]) + ")";
@@ -110,7 +114,7 @@ class NodeStallMonitor implements StallMonitor {
   }
 
   #startThread(): Int32Array {
-    const counter = new Int32Array(new SharedArrayBuffer(4));
+    const counter = new Int32Array(new SharedArrayBuffer(8));
     const probeName = `latticework.stall.${uniqueIds.unique()}`;
     Object.defineProperty(process, Symbol.for(probeName), { value: this.#probe });
     const workerData = { counter, probeName, taskUrl: this.#taskUrl };
@@ -120,6 +124,9 @@ class NodeStallMonitor implements StallMonitor {
       for (const watcher of this.#watchers) watcher.failed(error);
     });
     thread.unref();
+    process.on("exit", () => {
+      awaitDisconnect(counter);
+    });
     return counter;
   }
 
@@ -153,6 +160,17 @@ class NodeStallMonitor implements StallMonitor {
     for (const watcher of this.#watchers) watcher.stalled(sample);
     return JSON.stringify(tasks);
   };
+}
+
+/** A process that exits right after a stall would print that it waits for a debugger. */
+function awaitDisconnect(counter: Int32Array): void {
+  Atomics.store(counter, 0, resting);
+  for (
+    let waitedMs = 0;
+    Atomics.load(counter, connected) === 1 && waitedMs < dyingMs;
+    waitedMs += 10
+  )
+    Atomics.wait(counter, 0, resting, 10);
 }
 
 /** A breakpoint looks like a loop. Loaded here, because some builds of Node.js have no inspector. */
