@@ -40,7 +40,7 @@ interface Case {
 }
 
 const leaked = /a handler left a rejected promise behind/g;
-const wentOn = /a handler went on after its turn/g;
+const wentOn = /a handler used its context after it had finished/g;
 const late = "cancelled";
 
 const cases: readonly Case[] = [

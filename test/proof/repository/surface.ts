@@ -84,7 +84,7 @@ function typeFigures(complaints: number, files: readonly string[]): readonly Fig
 }
 
 function loosen(project: Project): void {
-  const types = "node_modules/latticework/dist/definition/operation-types.d.ts";
+  const types = "node_modules/latticework/dist/definition/calling/operation-types.d.ts";
   const file = path.join(project.folder, types);
   const text = readFileSync(file, "utf8");
   const loose = text.replace(/type Declared<F> = [^;]*;/, "type Declared<F> = any[];");

@@ -90,10 +90,18 @@ async function run({ control, smoke: isSmoke, say }: ProofOptions): Promise<Verd
 function faultyPlant(): Plant {
   const plant = Plant.create();
   const room = "src/membership";
-  plant.change(`${room}/hard-evidence.ts`, "witnessesWanted = 2", "witnessesWanted = 1e6");
-  plant.change(`${room}/suspicions.ts`, "longestFactor = 6", "longestFactor = 1");
-  plant.change(`${room}/push-pull.ts`, "pushPullIntervalMs = 30_000", "pushPullIntervalMs = 100");
-  plant.change(`${room}/verdicts.ts`, "latenessMsMax = 50", "latenessMsMax = Infinity");
+  plant.change(
+    `${room}/detection/hard-evidence.ts`,
+    "witnessesWanted = 2",
+    "witnessesWanted = 1e6",
+  );
+  plant.change(`${room}/detection/suspicions.ts`, "longestFactor = 6", "longestFactor = 1");
+  plant.change(
+    `${room}/dissemination/push-pull.ts`,
+    "pushPullIntervalMs = 30_000",
+    "pushPullIntervalMs = 100",
+  );
+  plant.change(`${room}/detection/verdicts.ts`, "latenessMsMax = 50", "latenessMsMax = Infinity");
   plant.change(
     `${room}/prober.ts`,
     "} else if (!probe.askedHelpers) {",
