@@ -59,7 +59,7 @@ test("benches of every kind run in their smoke size, and write what they found",
     assert.equal(targets.find(({ says }) => says === "updates lost")?.value, 0);
     assert.equal(new Set(report.micro.map((result) => result.bench)).size, micro.length);
     for (const { nsPerOperation } of report.micro) assert.ok(nsPerOperation > 0);
-    assert.ok(report.parts.some(({ part, serverUs }) => part === "src/functions" && serverUs > 0));
+    assert.ok(report.parts.some(({ part, serverUs }) => part === "src/runtime" && serverUs > 0));
     assert.match(run.stdout, /latticework +c = 10, 1 key/);
     assert.doesNotMatch(readFileSync(html, "utf8"), /NaN|undefined/);
   } finally {
