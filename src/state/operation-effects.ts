@@ -24,12 +24,10 @@ import type {
   WriteOperation,
 } from "./operation.ts";
 import { Outbox, sendsPerCommitMax, sequenceOfSend } from "./envelope/outbox.ts";
-import type { OutboxEntry } from "./envelope/outbox.ts";
 import { Postponed } from "./postponed.ts";
 import type { DeferrableOperation } from "./postponed.ts";
 import { floorKey, seenPart } from "./crdt/seen.ts";
 import type { Removal, Seen } from "./crdt/seen.ts";
-import { requestOf } from "./envelope/send.ts";
 import { valueBytes } from "./crdt/stored-value.ts";
 
 /** Applies the next commit of its writer. */
@@ -145,7 +143,18 @@ function performOnEnvelope(
       return;
     case "send": {
       const number = sequence * sendsPerCommitMax + operation.index;
-      const entry: OutboxEntry = { writer, number, ...requestOf(operation), hybridTime };
+      const { functionName, key, operation: name, input, trace, principal } = operation;
+      const entry = {
+        writer,
+        number,
+        functionName,
+        key,
+        operation: name,
+        input,
+        trace,
+        principal,
+        hybridTime,
+      };
       parts.outboxIfAny ??= new Outbox();
       parts.outboxIfAny.add(entry);
       return;

@@ -49,10 +49,13 @@ export class LayeredMap<V extends object> {
   }
 
   set(key: string, value: V): void {
-    if (!this.has(key)) this.#size += 1;
     this.#changeCount += 1;
-    if (this.#changes === undefined) this.#base.set(key, value);
-    else this.#change(this.#changes, key, value);
+    if (this.#changes === undefined) {
+      this.#size = this.#base.set(key, value).size;
+      return;
+    }
+    if (!this.has(key)) this.#size += 1;
+    this.#change(this.#changes, key, value);
   }
 
   delete(key: string): void {

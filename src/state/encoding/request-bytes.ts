@@ -7,7 +7,7 @@ import type { ByteWriter } from "../../codec/byte-writer.ts";
 import { readTraceparent, writeTraceparent } from "../../codec/traceparent-bytes.ts";
 import { malformed } from "./damage.ts";
 import * as scalars from "./scalar-bytes.ts";
-import { requestOf, type SendRequest } from "../envelope/send.ts";
+import type { SendRequest } from "../envelope/send.ts";
 
 const parts = { trace: 1, principal: 2 } as const;
 const allParts = 3;
@@ -26,13 +26,13 @@ export function writeRequest(writer: ByteWriter, request: SendRequest): void {
 }
 
 export function readRequest(reader: ByteReader): SendRequest {
-  const functionName = scalars.readString(reader);
+  const functionName = scalars.readName(reader);
   const key = scalars.readString(reader);
-  const operation = scalars.readString(reader);
+  const operation = scalars.readName(reader);
   const input = scalars.readBytes(reader);
   const present = reader.u8();
   if (present > allParts) malformed("has an unknown form of a sent call");
   const trace = (present & parts.trace) === 0 ? undefined : readTraceparent(reader);
   const principal = (present & parts.principal) === 0 ? undefined : scalars.readString(reader);
-  return requestOf({ functionName, key, operation, input, trace, principal });
+  return { functionName, key, operation, input, trace, principal };
 }

@@ -1,5 +1,5 @@
 /** The encoding of the basic parts of deltas and images. Integers are varints. */
-import type { ByteReader } from "../../codec/byte-reader.ts";
+import { emptyBytes, type ByteReader } from "../../codec/byte-reader.ts";
 import type { ByteWriter } from "../../codec/byte-writer.ts";
 import { KeyCache } from "../../codec/key-cache.ts";
 import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
@@ -56,6 +56,7 @@ export function readString(reader: ByteReader): string {
 }
 
 const names = new KeyCache();
+const fewBytes = 16;
 
 /** Of a caller or a field: many entities keep the same few, and so share one string. */
 export function readName(reader: ByteReader): string {
@@ -64,7 +65,13 @@ export function readName(reader: ByteReader): string {
 
 /** A copy, so that stored bytes do not keep a whole frame alive. */
 export function readBytes(reader: ByteReader): Uint8Array {
-  return reader.bytes().slice();
+  const length = reader.varint();
+  if (length === 0) return emptyBytes;
+  if (length > fewBytes) return reader.raw(length).slice();
+  // Cheaper than a view and its copy, as for most results.
+  const bytes = new Uint8Array(length);
+  for (let index = 0; index < length; index += 1) bytes[index] = reader.u8();
+  return bytes;
 }
 
 export function writePairs(writer: ByteWriter, pairs: Seen): void {

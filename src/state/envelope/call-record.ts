@@ -40,8 +40,8 @@ export interface CallRecord extends EndedCall {
 }
 
 /** A record with its own copy of the bytes, to be kept. */
-export function recordOf(call: EndedCall, hybridTime: HybridTime): CallRecord {
-  const { caller, number, path, received, settled, until, digest } = call;
+export function recordOf(call: EndedCall, hybridTime: HybridTime, until = call.until): CallRecord {
+  const { caller, number, path, received, settled, digest } = call;
   const outcome = ownOutcome(call.outcome);
   return { caller, number, path, received, settled, until, digest, outcome, hybridTime };
 }

@@ -103,7 +103,7 @@ export class DedupeTable {
   record(call: EndedCall, hybridTime: HybridTime): void {
     const until = Math.max(call.until, this.#knownUntil(call.caller));
     if (this.#isReplacedBy(call)) this.#become(call, until, hybridTime);
-    else this.#add({ ...recordOf(call, hybridTime), until });
+    else this.#add(recordOf(call, hybridTime, until));
   }
 
   /** The calls of `caller` below a number cannot be repeated after `until`. */

@@ -34,6 +34,9 @@ export function outcomeBytes(outcome: Outcome): number {
     : outcome.message.length + outcome.data.length + outcome.code.length;
 }
 
+/** Of every sent call, among others. */
+const noResult: Outcome = { type: "ok", value: emptyBytes };
+
 /** Longer outcomes make up most of the buffer that they are in, and are not worth copying. */
 const copiedBytesMax = 1_024;
 
@@ -44,6 +47,7 @@ const copiedBytesMax = 1_024;
 export function ownOutcome(outcome: Outcome): Outcome {
   const bytes = outcome.type === "ok" ? outcome.value : outcome.data;
   if (bytes.length > copiedBytesMax) return outcome;
+  if (outcome.type === "ok" && bytes.length === 0 && outcome.seen === undefined) return noResult;
   if (outcome.type === "failed") return { ...outcome, data: ownBytes(bytes) };
   return okOutcome(ownBytes(bytes), outcome.seen);
 }
