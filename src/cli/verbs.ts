@@ -182,6 +182,12 @@ export const verbs: readonly Verb[] = [
         default: "3",
       },
       {
+        flags: "--partitions <count>",
+        says:
+          "slices of the key space, the same on all nodes: 1024 unless the data folder has another " +
+          "number; a new cluster of up to 16 nodes is faster with 128",
+      },
+      {
         flags: "--data-dir <folder>",
         says: "persist data in this folder (default: memory only)",
       },

@@ -71,17 +71,17 @@ export async function launchNode(settings: NodeSettings, world: NodeWorld): Prom
 
 /** Like `launchNode`, but returns at once; `failed` resolves if the node cannot go on. */
 export async function beginNode(
-  settings: NodeSettings,
+  given: NodeSettings,
   world: NodeWorld,
 ): Promise<{ readonly node: LatticeNode; readonly failed: Promise<LatticeError> }> {
   // Importing costs turns of the real event loop even if it is cached, and a simulated start must
   // not take any.
-  if (lacksYjs(settings.functions)) await loadYjs();
+  if (lacksYjs(given.functions)) await loadYjs();
   const defects = new Defects(world.platform.clock, world.platform.logger);
   const platform = { ...world.platform, timers: defects.timers(world.platform.timers) };
   const transport = defects.transport(world.transport);
   let node: LatticeNode | undefined;
-  const { host, port } = settings;
+  const { host, port } = given;
   const listener = await transport.listen(
     { host, port, maxFirstFrameBytes: limits.helloFrameBytesMax },
     (incoming) => (node?.isStarted === true ? node.accept(incoming) : refuseEarly(incoming)),
@@ -91,6 +91,8 @@ export async function beginNode(
   let disk: NodeDisk | undefined;
   try {
     if (world.folder !== undefined) disk = await NodeDisk.open({ folder: world.folder, platform });
+    const storedCount = given.takesStoredCount ? disk?.owner?.partitionCount : undefined;
+    const settings = { ...given, partitionCount: storedCount ?? given.partitionCount };
     const access = new Access(settings.auth, platform);
     const identity = identityOf(settings, listener.address, platform, disk?.owner);
     checkOwner(settings, identity, disk?.owner, world.folder);
@@ -155,7 +157,15 @@ function checkOwner(
         "with a folder of its own",
     );
   }
-  if (owner.cluster !== cluster || owner.partitionCount !== partitionCount) {
+  if (owner.partitionCount !== partitionCount) {
+    throw new LatticeError(
+      "failed_precondition",
+      `${belongsTo} a cluster with ${String(owner.partitionCount)} partitions, not ` +
+        `${String(partitionCount)}: leave out partitions (--partitions). To change the number, restore ` +
+        "a backup into a new cluster",
+    );
+  }
+  if (owner.cluster !== cluster) {
     throw new LatticeError(
       "failed_precondition",
       `${belongsTo} the cluster ${owner.cluster}, and this node is to join ${cluster}: name that ` +

@@ -19,7 +19,7 @@ import type { Acks } from "../model/acks.ts";
 import { checkClusterName, checkFunctionName } from "../model/names.ts";
 import { shown, shownForNumber } from "../model/shown.ts";
 import type { Logger, LogLevel } from "../platform/platform.ts";
-import { defaultPartitionCount } from "../ring/partition.ts";
+import { defaultPartitionCount, isPartitionCount } from "../ring/partition.ts";
 import {
   checkNetworkOptions,
   networkRules,
@@ -48,6 +48,13 @@ export interface NodeOptions<F extends Functions = Functions> extends NetworkOpt
   readonly weight?: number | undefined;
   /** Copies of every partition, 1 … 7; must be the same on all nodes. @default 3 */
   readonly replicas?: number | undefined;
+  /**
+   * Slices of the key space: a power of two, 16 … 4096, fixed for the life of a cluster and the same on
+   * all nodes. Fewer make replicated calls cheaper and starts faster; more spread the load more evenly.
+   * 128 suits up to 16 nodes.
+   * @default that of `dataDir`, else 1024
+   */
+  readonly partitions?: number | undefined;
   /** For functions that do not set `acks`. @default a majority of the owners */
   readonly acks?: Acks | undefined;
   /**
@@ -108,6 +115,8 @@ export interface NodeSettings extends NetworkSettings {
   readonly signal: AbortSignal | undefined;
   /** A power of two, fixed for the cluster's life. */
   readonly partitionCount: number;
+  /** Nobody has asked for that number, so a data folder keeps its own. */
+  readonly takesStoredCount: boolean;
   /** How long a node with join addresses looks for others before it creates a cluster. */
   readonly joinWaitMs: number;
   /** How long `leave` may take before the node goes anyway. */
@@ -119,6 +128,8 @@ export interface NodeSettings extends NetworkSettings {
 const defaultJoinWaitMs = 3_000;
 const defaultLeaveBudgetMs = 30_000;
 const replicasMax = 7;
+const partitionsMin = 16;
+const partitionsMax = 4_096;
 const computeThreadsMax = 256;
 const zoneLengthMax = 128;
 
@@ -145,6 +156,12 @@ const rules = {
     default: 1,
   },
   replicas: { ...integer(1, replicasMax), default: 3 },
+  partitions: {
+    wanted: `a power of two from ${String(partitionsMin)} to ${String(partitionsMax)}`,
+    accepts: (value: unknown): value is number =>
+      integer(partitionsMin, partitionsMax).accepts(value) && isPartitionCount(value),
+    got: shownForNumber,
+  },
   acks: {
     ...integer(1, replicasMax),
     accepts: (value: unknown): value is Acks =>
@@ -191,7 +208,8 @@ export function checkNodeOptions(options: NodeOptions): NodeSettings {
     ...{ functions, cluster, auth, minNodes, zone, replicas, acks, dataDir },
     ...{ exposeErrors, computeThreads, traceShare, watchdog, onStall, signal },
     weight: tenthsOf(weight) / 10,
-    partitionCount: defaultPartitionCount,
+    partitionCount: checked.partitions ?? defaultPartitionCount,
+    takesStoredCount: checked.partitions === undefined,
     joinWaitMs: defaultJoinWaitMs,
     leaveBudgetMs: defaultLeaveBudgetMs,
     buggify: undefined,

@@ -80,9 +80,9 @@ export const limits = {
    * all are compared in 16 minutes.
    */
   contentShares: 64,
-  /** Deleted entities that one partition forgets at once. */
+  /** Deleted entities that one partition forgets at once; a quarter of a larger one. */
   reaped: 256,
-  /** Entities that one partition packs at once: up to a millisecond. */
+  /** Entities that one partition packs at once, in about a millisecond; an eighth of a larger one. */
   passivated: 128,
   /** Owner sets whose replacement is not committed yet; the wire carries as many. */
   previousOwners: 8,

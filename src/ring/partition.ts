@@ -7,7 +7,10 @@ import { murmur3, murmur3Pair } from "../codec/murmur3.ts";
 import { assert } from "../model/assert.ts";
 import type { PartitionId } from "../model/ids.ts";
 
-/** Q, fixed for the life of a cluster. */
+/**
+ * Q, fixed for the life of a cluster. Fewer are faster on a few nodes, but the default must stay: a
+ * running client refuses a node that has come back with another number.
+ */
 export const defaultPartitionCount = 1024;
 
 /** Whether `count` is a valid number of partitions: a power of two. */

@@ -92,6 +92,7 @@ test("what is not said has its default", () => {
     onStall: undefined,
     signal: undefined,
     partitionCount: 1024,
+    takesStoredCount: true,
     joinWaitMs: 3_000,
     leaveBudgetMs: 30_000,
     buggify: undefined,

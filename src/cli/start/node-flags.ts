@@ -17,6 +17,7 @@ export interface NodeFlags {
   readonly weight?: string | undefined;
   readonly advertise?: string | undefined;
   readonly replicas?: string | undefined;
+  readonly partitions?: string | undefined;
   readonly dataDir?: string | undefined;
   readonly tlsKey?: string | undefined;
   readonly tlsCert?: string | undefined;
@@ -39,6 +40,7 @@ export function nodeOptionsOf({ functions, auth }: NodeProgram, flags: NodeFlags
     weight: numberOf(flags.weight),
     advertise: flags.advertise,
     replicas: numberOf(flags.replicas),
+    partitions: numberOf(flags.partitions),
     dataDir: flags.dataDir,
     tls: certificateOf(flags),
     insecure: flags.insecure,

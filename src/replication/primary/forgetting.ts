@@ -21,7 +21,7 @@ export interface Forgetting {
   readonly isBusy: (name: EntityName) => boolean;
 }
 
-/** Forgets deleted entities, `limits.reaped` at most: one commit each. Costs one pass. */
+/** Forgets deleted entities, some at a time: one commit each. Costs one pass. */
 export function reap(
   { leadership, copy, outlet }: PartitionState,
   { deletedBefore, isBusy }: Omit<Forgetting, "endedBefore">,
@@ -30,8 +30,9 @@ export function reap(
   if (leadership === undefined || copy === undefined) return;
   const { writer } = leadership;
   const old: EntityName[] = [];
+  const countMax = Math.max(limits.reaped, copy.entityCount / 4);
   for (const [name, slot] of copy.slots()) {
-    if (old.length === limits.reaped) break;
+    if (old.length >= countMax) break;
     const entity = deletedIn(slot, deletedBefore);
     if (entity === undefined || isBusy(name)) continue;
     if (entity.mayComeAgain(copy.calls.committed)) {

@@ -17,7 +17,8 @@ export const roundMs = 15_000;
 /** Length of a quick round, after a reconnection or a takeover. */
 const quickRoundMs = 1_500;
 const slicesMin = 15;
-const partitionsPerSlice = 8;
+/** The same share of the keys in a slice, however large the partitions are. */
+const slicesMax = 128;
 
 export interface CopyRoundsOptions {
   readonly timers: Timers;
@@ -45,7 +46,7 @@ export class CopyRounds {
       throw new LatticeError("invalid_argument", "there is at least one partition");
     }
     this.#options = options;
-    this.#sliceCount = Math.max(slicesMin, Math.ceil(options.partitionCount / partitionsPerSlice));
+    this.#sliceCount = Math.max(slicesMin, Math.min(slicesMax, options.partitionCount));
   }
 
   start(): void {

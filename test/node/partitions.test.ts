@@ -1,0 +1,50 @@
+/** The number of partitions: an option of a new cluster, and a fact of its data folders. */
+import assert from "node:assert/strict";
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import path from "node:path";
+import { test } from "node:test";
+import { crdt, defineFunction } from "latticework";
+import { startNode } from "latticework/node";
+import { patienceMs } from "../../scripts/cluster/patience.ts";
+
+const counter = defineFunction({
+  state: { count: crdt.counter() },
+  handlers: {
+    add(ctx) {
+      ctx.state.count.add(1);
+      return ctx.state.count.value;
+    },
+  },
+});
+const options = { functions: { counter }, listen: { port: 0 }, logger: "silent" } as const;
+
+test("a data folder keeps its number of partitions, and refuses another", async (t) => {
+  const dataDir = await mkdtemp(path.join(tmpdir(), "partitions-"));
+  t.after(() => rm(dataDir, { recursive: true }));
+  for (const [count, partitions] of [16, undefined, 16].entries()) {
+    await using node = await startNode({ ...options, dataDir, partitions });
+    const handle = node.get("counter", "a").with({ acks: "durable", timeoutMs: patienceMs });
+    assert.equal(await handle.add(), count + 1);
+    assert.equal(node.status().partitionCount, 16);
+  }
+  await assert.rejects(startNode({ ...options, dataDir, partitions: 32 }), {
+    code: "failed_precondition",
+    message: /16 partitions, not 32: leave out partitions/,
+  });
+});
+
+test("a node with another number is told both, and which option to change", async () => {
+  await using first = await startNode({ ...options, partitions: 16 });
+  await assert.rejects(startNode({ ...options, join: [first.address] }), {
+    code: "incompatible",
+    message: /partitions is 1024 here and 16 in the cluster/,
+  });
+});
+
+test("the number is a power of two", async () => {
+  await assert.rejects(startNode({ ...options, partitions: 100 }), {
+    code: "invalid_argument",
+    message: /partitions must be a power of two from 16 to 4096/,
+  });
+});
