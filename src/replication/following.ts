@@ -119,23 +119,6 @@ export function noteFollowing(s: PartitionState): void {
     s.degraded === undefined;
 }
 
-/** Rule 3 while `isSteady`: false, and nothing done, if this is not the next commit of the stream. */
-export function followSteadily(
-  s: PartitionState,
-  from: ProcessId,
-  { term, position, commit, sync }: Message<"delta">,
-): boolean {
-  const { copy } = s;
-  if (copy === undefined || commit === undefined || from !== s.primary) return false;
-  if (position !== copy.position + 1 || !sameTerm(copy.synced, term)) return false;
-  copy.appendCommitted(commit);
-  if (sync) s.disk.ask(copy.at);
-  s.isFollowing = true;
-  s.outlet.emit({ type: "committed", entities: [commit.entity] });
-  s.outlet.send(from, { type: "ack", term, position });
-  return true;
-}
-
 function extend(
   s: PartitionState,
   copy: Copy,

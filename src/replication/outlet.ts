@@ -13,6 +13,12 @@ export class Outlet {
   #second: ReplicationEffect | undefined;
   #others: ReplicationEffect[] | undefined;
 
+  /** Effects that wait to be taken. */
+  get count(): number {
+    if (this.#first === undefined) return 0;
+    return this.#second === undefined ? 1 : 2 + (this.#others?.length ?? 0);
+  }
+
   send(to: ProcessId, message: PartitionMessage): void {
     this.emit({ type: "send", to, message });
   }

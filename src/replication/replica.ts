@@ -36,6 +36,7 @@ import { PartitionState } from "./partition-state.ts";
 import * as reading from "./reading.ts";
 import type { ReplicatedEntity } from "./replicated-entity.ts";
 import type { Slot } from "./copy/slot.ts";
+import * as steady from "./steady.ts";
 import * as takeover from "./election/taking-over.ts";
 import { limits, timing } from "./timing.ts";
 import type { Waiter } from "./primary/waiters.ts";
@@ -234,6 +235,7 @@ export class Replica<E extends ReplicatedEntity<E>> {
   /** When `tick` must be called next; `Infinity` while idle. */
   get nextTickAt(): number {
     const s = this.#state;
+    if (s.isSteady && s.leadership !== undefined) return leading.primaryTickAt(s);
     return Math.min(leading.primaryTickAt(s), takeover.watchAt(s), s.forkAt, s.askAt, s.dropAt);
   }
 
@@ -353,10 +355,42 @@ export class Replica<E extends ReplicatedEntity<E>> {
   receive(from: ProcessId, message: PartitionMessage, now: number): Effects {
     const s = this.#state;
     if (from === s.self) return noEffects;
+    if (message.type === "ack") return this.acknowledged(from, message, now);
     if (s.isSteady && this.#streams(from, message, now)) return s.outlet.take();
     this.#dispatch(from, message, now);
     takeover.watchPrimary(s, now);
     return this.#effects();
+  }
+
+  /**
+   * Takes the next commit of a steady stream without any effect: the driver acknowledges it, and treats
+   * it as `committed`. Returns false, with nothing done, for a delta that has to go to `receive`.
+   */
+  follow(from: ProcessId, delta: steady.Delta): boolean {
+    return steady.follow(this.#state, from, delta);
+  }
+
+  /** An `ack`, or its share of a receipt. Without effects, `nextTickAt` has not come closer. */
+  acknowledged(from: ProcessId, held: LogPosition, now: number): Effects {
+    const s = this.#state;
+    const isNews = steady.acknowledge(s, from, held, now);
+    if (s.isSteady) {
+      if (isNews) steady.advance(s, held.position, now);
+      return s.outlet.take();
+    }
+    if (isNews) leading.lead(s, now);
+    takeover.watchPrimary(s, now);
+    return this.#effects();
+  }
+
+  /** Brings what the steady state needs into the cache. The number has no meaning. */
+  fetch(): number {
+    return steady.fetch(this.#state);
+  }
+
+  /** The slot of an entity that is not packed, to bring it into the cache. */
+  peek(name: EntityName): Slot<E> | undefined {
+    return this.#state.copy?.peek(name);
   }
 
   /** All that the journal wrote up to this mark is on disk. */
@@ -475,22 +509,23 @@ export class Replica<E extends ReplicatedEntity<E>> {
   /** The usual messages while `isSteady`, which stays true; false for all others. */
   #streams(from: ProcessId, message: PartitionMessage, now: number): boolean {
     const s = this.#state;
-    if (message.type === "delta") {
-      return s.leadership === undefined && following.followSteadily(s, from, message);
-    }
-    if (message.type === "ack") leading.onAck(s, from, message, now);
-    else if (message.type === "synced") leading.onSynced(s, from, message, now);
-    else return false;
+    if (message.type === "synced") leading.onSynced(s, from, message, now);
+    else if (message.type === "delta" && steady.follow(s, from, message)) {
+      s.outlet.emit({ type: "committed", entities: [message.commit!.entity] });
+      s.outlet.send(from, { type: "ack", term: message.term, position: message.position });
+    } else return false;
     return true;
   }
 
-  #dispatch(from: ProcessId, message: PartitionMessage, now: number): void {
+  #dispatch(
+    from: ProcessId,
+    message: Exclude<PartitionMessage, { type: "ack" }>,
+    now: number,
+  ): void {
     const s = this.#state;
     switch (message.type) {
       case "delta":
         return following.onDelta(s, from, message, now);
-      case "ack":
-        return leading.onAck(s, from, message, now);
       case "synced":
         return leading.onSynced(s, from, message, now);
       case "settled":

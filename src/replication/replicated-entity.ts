@@ -41,6 +41,8 @@ export interface ReplicatedEntity<Self> {
   mayBeReaped(time: HybridTime): boolean;
   /** Whether a call that ran on it may come again, where none runs that ended before `watermark`. */
   mayComeAgain(watermark: number): boolean;
+  /** A clone costs less than applying a commit. */
+  readonly isCheapToClone: boolean;
   clone(): Self;
   encode(): Uint8Array;
 }

@@ -44,6 +44,8 @@ const noDedupe = new DedupeTable();
 const envelopeBytes = 64;
 /** Larger entities gain little from being kept as bytes, and take longer to read again. */
 const packedBytesMax = 512;
+/** A few fields, or a map of a few keys. */
+const cheapBytesMax = 256;
 
 /** The part of an entity that is kept as bytes, and parsed while it is in use. */
 export type Parsed = Pick<DocumentSection, "keep" | "passivate">;
@@ -114,6 +116,12 @@ export class Entity implements EntityParts {
   fetch(): number {
     const parts = this.contents.fetch() + this.context.get(0) + (this.dedupeIfAny?.fetch() ?? 0);
     return parts + this.name.length + (this.#timeLow & 1);
+  }
+
+  /** Whether `clone` and the next change cost less than applying a commit a second time. */
+  get isCheapToClone(): boolean {
+    if (this.contents.bytes > cheapBytesMax || this.retryBytes > 0) return false;
+    return this.feedIfAny === undefined && this.documentsIfAny === undefined;
   }
 
   /** An independent copy. Cheap, because both sides copy only what they change. */

@@ -67,7 +67,7 @@ export function agree(mine: LocalSide, theirs: RemoteSide): RefusedMessage | und
 }
 
 const optionNames: { readonly [K in keyof ClusterSettings]: string } = {
-  partitionCount: "partitionCount",
+  partitionCount: "partitions",
   replicas: "replicas",
   placementVersion: "placementVersion (the version of latticework)",
 };

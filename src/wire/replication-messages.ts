@@ -216,4 +216,14 @@ export interface ReplicationMessage {
     readonly partition: PartitionId;
     readonly message: PartitionMessage | ImagePiece;
   }[];
+  /** Asks for a receipt. Rises with each message of a process that does. Since protocol 9. */
+  readonly batch?: number;
+  readonly receipt?: Receipt;
+}
+
+/** Stands for an `ack` of each `delta` in a batch, with that delta's term and position. */
+export interface Receipt {
+  readonly batch: number;
+  /** Indexes of the deltas that it does not acknowledge, ascending. They are answered one by one. */
+  readonly except: readonly number[];
 }

@@ -14,6 +14,7 @@ class Named implements ReplicatedEntity<Named> {
   }
   readonly retryBytes = 0;
   readonly mayBePacked = true;
+  readonly isCheapToClone = true;
   readonly stateBytes = 0;
   expireCalls(): void {
     return;

@@ -63,7 +63,7 @@ test("a client may leave the cluster open, a node may not", () => {
 
 test("a setting that differs is named with both values", () => {
   for (const [setting, name] of [
-    ["partitionCount", "partitionCount is 256 here and 1024 in the cluster"],
+    ["partitionCount", "partitions is 256 here and 1024 in the cluster"],
     ["replicas", "replicas is 256 here and 3 in the cluster"],
     ["placementVersion", "placementVersion"],
   ] as const) {

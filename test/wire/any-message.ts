@@ -365,9 +365,10 @@ const fields: Fields = {
   replication: plain({
     from: name,
     to: name,
-    message: plain({
-      entries: listOf(plain({ partition: count, message: partitionMessage })),
-    }),
+    message: record<MessageOf<"replication">["message"]>(
+      { entries: listOf(plain({ partition: count, message: partitionMessage })) },
+      { batch: count, receipt: plain({ batch: count, except: listOf(count) }) },
+    ),
   }),
 };
 

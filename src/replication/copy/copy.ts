@@ -156,6 +156,10 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   slot(name: EntityName): Slot<E> | undefined {
     return this.#slots.get(name);
   }
+  /** The same, unless it is packed. */
+  peek(name: EntityName): Slot<E> | undefined {
+    return this.#slots.peek(name);
+  }
   /** The same, made for an entity that has none. */
   place(name: EntityName): Slot<E> {
     let slot = this.#slots.get(name);
@@ -239,7 +243,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   }
 
   /**
-   * Packs the entities that were not touched since the last call, `limits.passivated` at most.
+   * Packs the entities that were not touched since the last call, some at a time.
    * Costs one pass.
    * @param isBusy whether somebody works on this entity
    * @param unite see `Tips`
@@ -248,9 +252,10 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     this.readPacked();
     const since = this.#idleSince;
     this.#idleSince = this.at;
+    const countMax = Math.max(limits.passivated, this.#slots.size / 8);
     let count = 0;
     for (const [name, slot] of this.#slots) {
-      if (since === undefined || count === limits.passivated) break;
+      if (since === undefined || count >= countMax) break;
       if (slot.pending > 0 || touchedAfter(slot, since)) continue;
       if (slot.committed?.mayBePacked !== true || isBusy(name)) continue;
       unite(name);
@@ -561,14 +566,14 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     for (; end < log.length; end++) {
       const { position, commit, slot } = log[end]!;
       if (position >= count) break;
+      const isInTip = slot.isTipBrief && slot.pending === 1;
       if (commit.kind === "reap") this.#reap(commit.entity, slot, position);
-      else if (!this.#stacks(commit, slot)) this.#applyTo(slot, commit);
+      else if (!isInTip && !this.#stacks(commit, slot)) this.#applyTo(slot, commit);
       touched.push(commit.entity);
     }
     for (; this.#logHead < end; this.#logHead++) {
       const { commit, slot } = log[this.#logHead]!;
-      slot.pending--;
-      if (isEmpty(slot)) this.#slots.delete(commit.entity);
+      this.#leaveLog(commit.entity, slot);
     }
     if (end === log.length) {
       log.length = 0;
@@ -584,6 +589,20 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     slot.committed ??= this.#factory.create(commit.entity);
     addCommit(slot.committed, commit);
     this.calls.note(commit.entity, slot);
+  }
+
+  #leaveLog(name: EntityName, slot: Slot<E>): void {
+    slot.pending--;
+    if (slot.isTipBrief && slot.pending === 0) this.#adoptTip(name, slot);
+    if (isEmpty(slot)) this.#slots.delete(name);
+  }
+
+  #adoptTip(name: EntityName, slot: Slot<E>): void {
+    this.#preserve(name);
+    slot.committed = slot.tip;
+    slot.tip = undefined;
+    slot.isTipBrief = false;
+    this.calls.note(name, slot);
   }
 
   /**

@@ -38,6 +38,8 @@ export class Slot<E> {
   committed: E | undefined = undefined;
   /** The newest form, where it is ahead of the committed one (`tips.ts`). */
   tip: E | undefined = undefined;
+  /** The tip becomes the committed form as soon as nothing is pending. */
+  isTipBrief = false;
   /** Its commits in the log. */
   pending = 0;
   /** What the committed form remembers for retries, as last counted (`../primary/call-memory.ts`). */

@@ -3,7 +3,8 @@
  * it. Most entities have nothing in the log, and one form serves as both.
  *
  * The form that handlers were given keeps its identity when it moves ahead; the *committed* side
- * gets a clone. An entity in use keeps both forms, because cloning costs more than applying twice.
+ * gets a clone. For a small entity that clone is dropped once the tip is committed, so each commit is
+ * applied once. A larger one keeps both forms, because cloning it costs more than applying twice.
  * A tip stands in the slot of its entity, so that finding the one is finding the other; it belongs
  * to the leadership that made it, and goes with it.
  */
@@ -18,10 +19,12 @@ import { limits } from "../timing.ts";
 export class Tips<E extends ReplicatedEntity<E>> {
   readonly #factory: EntityFactory<E>;
   readonly #copy: Copy<E>;
-  /** The slots that have a tip, in the order in which they got it. */
+  /** The slots that have a tip which is not brief, in the order in which they got it. */
   readonly #ahead = new Map<EntityName, Slot<E>>();
   /** Those of them whose entity is being reaped. */
   readonly #buried = new Map<EntityName, Slot<E>>();
+  /** The size of `#ahead`, which is mostly empty and then not worth a look into memory. */
+  #aheadCount = 0;
   readonly #nascent = new Map<EntityName, E>();
   /** See `CopyImage.newIncarnation`; of reapings that are in the log. */
   #newIncarnation = 0;
@@ -35,7 +38,7 @@ export class Tips<E extends ReplicatedEntity<E>> {
 
   /** Entities whose newest form is not their committed one, or was not lately. */
   get aheadCount(): number {
-    return this.#ahead.size;
+    return this.#aheadCount;
   }
 
   /** The newest state; with `create` an empty one that is kept once it has a commit. */
@@ -78,7 +81,8 @@ export class Tips<E extends ReplicatedEntity<E>> {
       this.#bury(commit.entity, slot);
       return;
     }
-    addCommit(slot.tip ?? this.#moveAhead(commit, slot), commit);
+    const tip = slot.tip ?? this.#moveAhead(commit, slot);
+    addCommit(tip, commit);
   }
 
   /** Makes the newest form the committed one, as a single owner has it. */
@@ -93,6 +97,7 @@ export class Tips<E extends ReplicatedEntity<E>> {
 
   /** Commits have left the log. */
   settle(): void {
+    if (this.#aheadCount === 0) return;
     for (const [name, slot] of this.#buried) {
       if (slot.pending > 0) continue;
       this.#buried.delete(name);
@@ -104,6 +109,7 @@ export class Tips<E extends ReplicatedEntity<E>> {
   /** The leadership is over, and the fate of the log is open. */
   close(): void {
     for (const [name, slot] of this.#ahead) this.#drop(name, slot);
+    for (const { commit, slot } of this.#copy.log()) this.#drop(commit.entity, slot);
     this.#nascent.clear();
   }
 
@@ -115,28 +121,36 @@ export class Tips<E extends ReplicatedEntity<E>> {
   #bury(name: EntityName, slot: Slot<E>): void {
     this.#newIncarnation = Math.max(this.#newIncarnation, (slot.newest?.incarnation ?? 0) + 1);
     slot.tip = undefined;
+    slot.isTipBrief = false;
     slot.isGone = true;
     slot.endService();
-    this.#ahead.set(name, slot);
+    this.#aheadCount = this.#ahead.set(name, slot).size;
     this.#buried.set(name, slot);
   }
 
   #moveAhead({ entity: name, kind }: Commit, slot: Slot<E>): E {
     const committed = slot.newest;
-    // An entity that a fork created keeps the incarnation that the fork gave it.
-    const nascent = kind === "begin" ? undefined : this.#nascent.get(name);
-    const tip = committed ?? nascent ?? this.#factory.create(name);
+    const tip = committed ?? this.#takeNascent(name, kind) ?? this.#factory.create(name);
     if (committed !== undefined) slot.committed = committed.clone();
-    this.#nascent.delete(name);
     slot.tip = tip;
-    this.#ahead.set(name, slot);
+    slot.isTipBrief = !slot.isGone && tip.isCheapToClone;
+    if (!slot.isTipBrief) this.#aheadCount = this.#ahead.set(name, slot).size;
     return tip;
+  }
+
+  #takeNascent(name: EntityName, kind: Commit["kind"]): E | undefined {
+    const nascent = this.#nascent.get(name);
+    this.#nascent.delete(name);
+    // An entity that a fork created keeps the incarnation that the fork gave it.
+    return kind === "begin" ? undefined : nascent;
   }
 
   #drop(name: EntityName, slot: Slot<E>): void {
     slot.tip = undefined;
+    slot.isTipBrief = false;
     slot.isGone = false;
     this.#ahead.delete(name);
+    this.#aheadCount = this.#ahead.size;
   }
 
   /** Halves the idle ones, oldest first. */

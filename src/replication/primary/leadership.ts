@@ -288,7 +288,15 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
 
   /** See `Slot.fetch`. */
   fetch(): number {
-    return this.writer + this.watermark + this.#copy.fetch();
+    const ofStream = this.canCommitLocally ? 0 : this.fetchStream();
+    return this.writer + this.watermark + this.#copy.fetch() + ofStream;
+  }
+
+  /** The same for what a commit with followers needs besides. */
+  fetchStream(): number {
+    let sum = this.waiters.size + this.tips.aheadCount + this.#ownerLinks.length;
+    for (const link of this.#links) sum += link.acked;
+    return sum + this.#copy.owners.processes.length + this.#copy.logLength;
   }
 
   /** Rule 4: gives a change of the owner set the next position. */

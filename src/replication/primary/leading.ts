@@ -227,22 +227,6 @@ export function primaryTickAt(s: PartitionState): number {
     : leadership.nextTickAt;
 }
 
-/** A process holds everything up to this position. While `isSteady` nothing else follows from it. */
-export function onAck(
-  s: PartitionState,
-  from: ProcessId,
-  { term, position }: Extract<PartitionMessage, { type: "ack" }>,
-  now: number,
-): void {
-  const { leadership, copy } = s;
-  if (copy === undefined || !sameTerm(leadership?.term, term)) return;
-  const link = leadership?.link(from);
-  if (leadership === undefined || link?.ack(position, now) !== true) return;
-  if (link.needsSnapshot(copy.position)) leadership.sendSnapshotByAck(link, now);
-  if (s.isSteady) leadership.advance(now);
-  else lead(s, now);
-}
-
 /** Its disk holds everything up to this position. */
 export function onSynced(
   s: PartitionState,

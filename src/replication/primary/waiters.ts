@@ -46,6 +46,8 @@ export interface Progress {
 export class Waiters {
   #front: Entry[] = [];
   #head = 0;
+  /** The other lists are mostly empty, and then not worth a look into memory. */
+  #hasOthers = false;
   #greedy: Entry[] = [];
   #durable: Entry[] = [];
   /** Those whose position is not taken yet. */
@@ -53,12 +55,15 @@ export class Waiters {
   #earliestDeadlineAt = Infinity;
 
   get size(): number {
-    const others = this.#greedy.length + this.#durable.length + this.#held.length;
-    return this.#front.length - this.#head + others;
+    return this.#front.length - this.#head + (this.#hasOthers ? this.#otherCount : 0);
+  }
+
+  get #otherCount(): number {
+    return this.#greedy.length + this.#durable.length + this.#held.length;
   }
 
   get holdsSome(): boolean {
-    return this.#held.length > 0;
+    return this.#hasOthers && this.#held.length > 0;
   }
 
   get holdsDurable(): boolean {
@@ -79,12 +84,14 @@ export class Waiters {
   add(position: number, { acks, token, deadlineAt }: Waiter): void {
     const line = acks === "durable" ? this.#durable : this.#front;
     line.push({ position, acks, token, deadlineAt });
+    if (acks === "durable") this.#hasOthers = true;
     if (deadlineAt < this.#earliestDeadlineAt) this.#earliestDeadlineAt = deadlineAt;
   }
 
   /** Keeps an answer whose position is yet to be taken. */
   hold(waiter: Waiter): void {
     this.#held.push(waiter);
+    this.#hasOthers = true;
     this.#earliestDeadlineAt = Math.min(this.#earliestDeadlineAt, waiter.deadlineAt);
   }
 
@@ -101,7 +108,9 @@ export class Waiters {
       const entry = front[this.#head]!;
       if (entry.position >= progress.committed) break;
       this.#head++;
-      if (!releaseOne(entry, entry.position, progress, outlet)) this.#greedy.push(entry);
+      if (releaseOne(entry, entry.position, progress, outlet)) continue;
+      this.#greedy.push(entry);
+      this.#hasOthers = true;
     }
     if (this.#head === front.length) {
       front.length = 0;
@@ -110,13 +119,18 @@ export class Waiters {
       front.splice(0, this.#head);
       this.#head = 0;
     }
+    if (this.#hasOthers) this.#releaseOthers(progress, outlet);
+    if (this.size === 0) this.#earliestDeadlineAt = Infinity;
+  }
+
+  #releaseOthers(progress: Progress, outlet: Outlet): void {
     if (this.#greedy.length > 0) {
       this.#greedy = this.#greedy.filter(
         (entry) => !releaseOne(entry, entry.position, progress, outlet),
       );
     }
     if (this.#durable.length > 0) this.#releaseDurable(progress, outlet);
-    if (this.size === 0) this.#earliestDeadlineAt = Infinity;
+    this.#hasOthers = this.#otherCount > 0;
   }
 
   #releaseDurable(progress: Progress, outlet: Outlet): void {

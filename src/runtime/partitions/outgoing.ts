@@ -173,7 +173,7 @@ function takeUrgent(line: Line): readonly OutgoingEntry[] {
 
 /** Queues an entry; in `bulk`, if earlier ones of its partition are there. */
 function pushOne(line: Line, entry: OutgoingEntry, isBulk: boolean): void {
-  const held = line.held.get(entry.partition) ?? 0;
+  const held = line.held.size === 0 ? 0 : (line.held.get(entry.partition) ?? 0);
   if (held === 0 && !isBulk) {
     line.urgent.push(entry);
     return;

@@ -4,6 +4,7 @@
  */
 import type { Confirmed } from "../turns/ports.ts";
 import type { Acks } from "../../model/acks.ts";
+import type { LatticeError } from "../../model/error.ts";
 import {
   nodeOf,
   splitEntityName,
@@ -13,7 +14,7 @@ import {
   type ProcessId,
 } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
-import { hybridTicksPerMs, type HybridTime } from "../../model/time.ts";
+import { hybridTicksPerMs } from "../../model/time.ts";
 import type { Platform, Timer, Timers } from "../../platform/platform.ts";
 import type { ReplicationEffect } from "../../replication/effect.ts";
 import type { Peers } from "../../replication/peers.ts";
@@ -22,7 +23,6 @@ import { Replica } from "../../replication/replica.ts";
 import { timing } from "../../replication/timing.ts";
 import { partitionOf } from "../../ring/partition.ts";
 import type { Placement } from "../../ring/placement.ts";
-import { stampOf } from "../../state/encoding/delta-stamp.ts";
 import { Entity } from "../../state/entity.ts";
 import type { PartitionMessage, ReplicationMessage } from "../../wire/replication-messages.ts";
 import type { Buggify } from "../buggify.ts";
@@ -33,9 +33,10 @@ import type { NodeDisk } from "../disk/node-disk.ts";
 import { SnapshotFlow } from "./snapshot-flow.ts";
 import { CopyRounds } from "./copy-rounds.ts";
 import { ParsedState } from "./parsed-state.ts";
-import { ImageAssembly } from "./image-pieces.ts";
+import { Incoming } from "./incoming.ts";
 import { Outgoing } from "./outgoing.ts";
 import type { PartitionEvents } from "./partition-events.ts";
+import { OpenBatches, receiptsSince } from "./receipts.ts";
 import { ReplicaTicks } from "./replica-ticks.ts";
 import { Sweep } from "./sweep.ts";
 
@@ -79,6 +80,8 @@ const failedActPauseMs = 1_000;
 /** What waits for a comeback asks again so often. */
 const recoveryPollMs = 100;
 const noNodes: readonly NodeId[] = Object.freeze([]);
+/** Nothing but a primary tells features of entities. */
+const noNames: readonly EntityName[] = Object.freeze([]);
 
 export class Partitions implements Serving {
   readonly parsed: ParsedState;
@@ -86,7 +89,8 @@ export class Partitions implements Serving {
   readonly #replicas: (Replica<Entity> | undefined)[];
   readonly #ticks: ReplicaTicks;
   readonly #outgoing: Outgoing;
-  readonly #images = new ImageAssembly();
+  readonly #incoming: Incoming;
+  readonly #batches = new OpenBatches();
   readonly #rounds: CopyRounds;
   readonly #snapshots: SnapshotFlow;
   readonly #sweep: Sweep;
@@ -117,13 +121,16 @@ export class Partitions implements Serving {
       imagePieceBytes: buggify?.imagePieceBytes,
       roomFor: (to) => events.roomFor(to),
       protocolOf: (to) => events.protocolOf(to),
-      send: (to, message) =>
-        buggify?.losesBatch?.(message, to) === true ? undefined : events.send(to, message),
+      send: (to, { entries }) => {
+        const hasReceipts = events.protocolOf(to) >= receiptsSince;
+        return this.#send(to, hasReceipts ? this.#batches.open(to, entries) : { entries });
+      },
       refused: (to, { partition, message }, error) => {
         const why = { partition, to, message: message.type, why: error.message };
         platform.logger.error("a copy cannot be sent: it is too large for one message", why);
       },
     });
+    this.#incoming = this.#makeIncoming();
     this.#told = new Array<Placement | undefined>(partitionCount).fill(undefined);
     this.#retryBytes = new Float64Array(partitionCount);
     this.#snapshots = new SnapshotFlow({
@@ -278,22 +285,7 @@ export class Partitions implements Serving {
   }
 
   receive(from: ProcessId, message: ReplicationMessage): void {
-    const now = this.#now();
-    let latest: HybridTime = 0;
-    for (const entry of message.entries) {
-      const { partition } = entry;
-      if (partition >= this.#options.partitionCount) continue;
-      const whole = this.#images.take(from, entry);
-      if (whole === undefined) continue;
-      this.#replicas[partition] ??= Replica.absent(this.#replicaOptions(partition));
-      this.#act(partition, (replica) => replica.receive(from, whole, now), now);
-      if (answers.has(whole.type)) this.#snapshots.answered(from, partition);
-      // The stamps of a whole entity are history.
-      if (whole.type === "delta" && whole.commit !== undefined && whole.commit.kind !== "whole") {
-        latest = Math.max(latest, stampOf(whole.commit.delta));
-      }
-    }
-    if (latest > 0) this.#options.events.stamped(from, latest);
+    this.#incoming.receive(from, message, this.#now());
   }
 
   placementChanged(placement: Placement): void {
@@ -311,7 +303,8 @@ export class Partitions implements Serving {
 
   linkDown(process: ProcessId): void {
     this.#outgoing.drop(process);
-    this.#images.drop(process);
+    this.#incoming.drop(process);
+    this.#batches.drop(process);
     this.#snapshots.drop(process);
     this.peersChanged();
   }
@@ -359,9 +352,13 @@ export class Partitions implements Serving {
     try {
       this.perform(partition, act(replica, now));
     } catch (error) {
-      this.#options.defects.note(error);
-      this.#ticks.note(partition, now + failedActPauseMs);
+      this.#failed(partition, error);
     }
+  }
+
+  #failed(partition: PartitionId, error: unknown): void {
+    this.#options.defects.note(error);
+    this.#ticks.note(partition, this.#now() + failedActPauseMs);
   }
 
   /**
@@ -500,6 +497,34 @@ export class Partitions implements Serving {
     }
     this.#act(partition, (replica, now) => replica.peersChanged(now));
     return true;
+  }
+
+  #send(to: ProcessId, message: ReplicationMessage): LatticeError | undefined {
+    const { buggify, events } = this.#options;
+    return buggify?.losesBatch?.(message, to) === true ? undefined : events.send(to, message);
+  }
+
+  #makeIncoming(): Incoming {
+    const { events } = this.#options;
+    return new Incoming({
+      replicas: this.#replicas,
+      batches: this.#batches,
+      deliver: (from, partition, message, now) => {
+        this.#replicas[partition] ??= Replica.absent(this.#replicaOptions(partition));
+        this.#act(partition, (replica) => replica.receive(from, message, now), now);
+        if (answers.has(message.type)) this.#snapshots.answered(from, partition);
+      },
+      perform: (partition, effects) => this.perform(partition, effects),
+      followed: (partition) => {
+        this.#noteRetries(partition, this.#replicas[partition]!.retryBytes);
+        events.committed(partition, noNames);
+      },
+      failed: (partition, error) => this.#failed(partition, error),
+      send: (to, message) => {
+        if (!this.#stopped) this.#send(to, message);
+      },
+      stamped: (from, time) => events.stamped(from, time),
+    });
   }
 
   #replicaOptions(partition: PartitionId): ReplicaOptions<Entity> {

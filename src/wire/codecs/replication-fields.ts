@@ -2,7 +2,19 @@
 import { MalformedBytes } from "../../codec/malformed.ts";
 import type { Term } from "../../model/term.ts";
 import { entityBytesMax } from "./call-codec.ts";
-import { bool, float, list, name, optional, struct, text, union, varint, view } from "./field.ts";
+import {
+  bool,
+  float,
+  list,
+  name,
+  optional,
+  since,
+  struct,
+  text,
+  union,
+  varint,
+  view,
+} from "./field.ts";
 import type { Field } from "./field.ts";
 import type {
   Commit,
@@ -16,6 +28,7 @@ import type {
   Owners,
   PartitionMessage,
   PreviousOwners,
+  Receipt,
   ReplicationMessage,
   Standing,
   StreamPosition,
@@ -202,6 +215,8 @@ const partitionMessage = union<PartitionMessage | ImagePiece>({
   },
 });
 
+const receipt = struct<Receipt>({ batch: varint, except: list(varint, itemsMax) });
+
 const entry: Field<ReplicationMessage["entries"][number]> = {
   bytesMin: 2,
   write(to, value) {
@@ -213,4 +228,6 @@ const entry: Field<ReplicationMessage["entries"][number]> = {
 
 export const replicationField: Field<ReplicationMessage> = struct<ReplicationMessage>({
   entries: list(entry, itemsMax),
+  batch: { absent: since(9, optional(varint), undefined) },
+  receipt: { absent: since(9, optional(receipt), undefined) },
 });

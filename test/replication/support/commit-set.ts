@@ -56,6 +56,11 @@ export class CommitSet implements ReplicatedEntity<CommitSet> {
   readonly mayBePacked = true;
   readonly stateBytes = 0;
 
+  /** Changes as it grows, so that both kinds of tips are tested. */
+  get isCheapToClone(): boolean {
+    return this.digest % 4 !== 0;
+  }
+
   /** It remembers no calls. */
   readonly retryBytes = 0;
 

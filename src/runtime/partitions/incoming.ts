@@ -1,0 +1,140 @@
+/**
+ * The messages from replicas of other processes. Nearly all are the two steps of the steady state
+ * (`replication/steady.ts`): a batch of deltas, which gets one receipt (`receipts.ts`), and the receipt
+ * for a batch of this process. Everything else goes to its replica one by one.
+ *
+ * Each entry concerns another partition and entity, so most of its time would be spent waiting for
+ * memory. Entries are therefore taken in groups, and fetched first, as calls are (`calls/prefetch.ts`).
+ */
+import type { PartitionId, ProcessId } from "../../model/ids.ts";
+import type { HybridTime } from "../../model/time.ts";
+import type { Slot } from "../../replication/copy/slot.ts";
+import type { ReplicationEffect } from "../../replication/effect.ts";
+import type { Replica } from "../../replication/replica.ts";
+import type { Delta } from "../../replication/steady.ts";
+import { stampOf } from "../../state/encoding/delta-stamp.ts";
+import type { Entity } from "../../state/entity.ts";
+import type {
+  PartitionMessage,
+  Receipt,
+  ReplicationMessage,
+} from "../../wire/replication-messages.ts";
+import { ImageAssembly } from "./image-pieces.ts";
+import type { OpenBatches } from "./receipts.ts";
+
+const groupSize = 16;
+
+type Entries = ReplicationMessage["entries"];
+
+export interface IncomingOptions {
+  readonly replicas: readonly (Replica<Entity> | undefined)[];
+  readonly batches: Pick<OpenBatches, "close">;
+  /** Gives a message to its replica, which may not exist yet, and performs the effects. */
+  deliver(from: ProcessId, partition: PartitionId, message: PartitionMessage, now: number): void;
+  perform(partition: PartitionId, effects: readonly ReplicationEffect[]): void;
+  /** A follower's committed state moved on. */
+  followed(partition: PartitionId): void;
+  failed(partition: PartitionId, error: unknown): void;
+  send(to: ProcessId, message: ReplicationMessage): void;
+  /** The newest stamp among the commits of a message. */
+  stamped(from: ProcessId, time: HybridTime): void;
+}
+
+export class Incoming {
+  readonly #options: IncomingOptions;
+  readonly #images = new ImageAssembly();
+  readonly #slots: (Slot<Entity> | undefined)[] = new Array<undefined>(groupSize).fill(undefined);
+  /** Meaningless: the compiler might drop reads whose result is never used. */
+  sum = 0;
+
+  constructor(options: IncomingOptions) {
+    this.#options = options;
+  }
+
+  receive(from: ProcessId, { entries, batch, receipt }: ReplicationMessage, now: number): void {
+    if (receipt !== undefined) this.#takeReceipt(from, receipt, now);
+    const except: number[] = [];
+    let latest: HybridTime = 0;
+    for (let index = 0; index < entries.length; index++) {
+      if (index % groupSize === 0) this.#fetchEntities(entries, index);
+      const entry = entries[index]!;
+      const { partition, message } = entry;
+      if (message.type === "delta") {
+        latest = Math.max(latest, timeOf(message));
+        if (batch !== undefined && this.#follow(from, partition, message)) continue;
+        except.push(index);
+      }
+      if (partition >= this.#options.replicas.length) continue;
+      const whole = this.#images.take(from, entry);
+      if (whole !== undefined) this.#options.deliver(from, partition, whole, now);
+    }
+    if (batch !== undefined) this.#options.send(from, { entries: [], receipt: { batch, except } });
+    if (latest > 0) this.#options.stamped(from, latest);
+  }
+
+  /** The link to this process is gone. */
+  drop(process: ProcessId): void {
+    this.#images.drop(process);
+  }
+
+  #follow(from: ProcessId, partition: PartitionId, delta: Delta): boolean {
+    try {
+      if (this.#options.replicas[partition]?.follow(from, delta) !== true) return false;
+    } catch {
+      // Nothing has changed. It fails again on the ordinary path, which reports it.
+      return false;
+    }
+    this.#options.followed(partition);
+    return true;
+  }
+
+  #takeReceipt(from: ProcessId, { batch, except }: Receipt, now: number): void {
+    const { replicas, batches } = this.#options;
+    const entries = batches.close(from, batch);
+    let skipped = 0;
+    for (let index = 0; index < entries.length; index++) {
+      if (index % groupSize === 0) this.#fetchPartitions(entries, index);
+      const { partition, message } = entries[index]!;
+      if (skipped < except.length && except[skipped] === index) skipped += 1;
+      else if (message.type === "delta") {
+        try {
+          const effects = replicas[partition]!.acknowledged(from, message, now);
+          if (effects.length > 0) this.#options.perform(partition, effects);
+        } catch (error) {
+          this.#options.failed(partition, error);
+        }
+      }
+    }
+  }
+
+  #fetchPartitions(entries: Entries, start: number): void {
+    const { replicas } = this.#options;
+    const end = Math.min(entries.length, start + groupSize);
+    let sum = 0;
+    for (let at = start; at < end; at++) sum += replicas[entries[at]!.partition]?.fetch() ?? 0;
+    this.sum = sum;
+  }
+
+  #fetchEntities(entries: Entries, start: number): void {
+    const count = Math.min(entries.length - start, groupSize);
+    if (count === 1) return;
+    this.#fetchPartitions(entries, start);
+    const slots = this.#slots;
+    for (let at = 0; at < count; at++) slots[at] = this.#slotOf(entries[start + at]!);
+    let sum = 0;
+    for (let at = 0; at < count; at++) sum += slots[at]?.committed?.incarnation ?? 0;
+    for (let at = 0; at < count; at++) sum += slots[at]?.committed?.fetch() ?? 0;
+    slots.fill(undefined);
+    this.sum = sum;
+  }
+
+  #slotOf({ partition, message }: Entries[number]): Slot<Entity> | undefined {
+    const name = message.type === "delta" ? message.commit?.entity : undefined;
+    return name === undefined ? undefined : this.#options.replicas[partition]?.peek(name);
+  }
+}
+
+function timeOf({ commit }: Delta): HybridTime {
+  // The stamps of a whole entity are history.
+  return commit === undefined || commit.kind === "whole" ? 0 : stampOf(commit.delta);
+}

@@ -1,0 +1,79 @@
+/** A batch of deltas is acknowledged by one receipt, which says no more than their `ack`s would. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { Replica } from "../../../src/replication/replica.ts";
+import { Incoming } from "../../../src/runtime/partitions/incoming.ts";
+import { OpenBatches } from "../../../src/runtime/partitions/receipts.ts";
+import type { Entity } from "../../../src/state/entity.ts";
+import type { ReplicationMessage } from "../../../src/wire/replication-messages.ts";
+
+const term = { number: 1, process: "a#1" };
+
+function delta(partition: number): ReplicationMessage["entries"][number] {
+  const commit = { entity: "cart/ann", writer: 1, sequence: 1, delta: new Uint8Array(0) };
+  const rest = { owners: undefined, watermark: undefined, sync: false };
+  const position = 10 + partition;
+  return { partition, message: { type: "delta", term, position, committed: 0, commit, ...rest } };
+}
+
+const handover = { partition: 0, message: { type: "handover", term } } as const;
+
+/** One process. Its replica of partition 1 is not steady, and that of 2 cannot apply commits. */
+function stage() {
+  const log: string[] = [];
+  const sent: ReplicationMessage[] = [];
+  const batches = new OpenBatches();
+  const replicas = [0, 1, 2, 3].map((partition) => ({
+    ...{ fetch: () => 0, peek: () => undefined },
+    follow: () => (partition === 2 ? assert.fail("unreadable") : partition !== 1),
+    acknowledged: (from: string, { position }: { position: number }) => {
+      log.push(`${from} holds ${String(position)}`);
+      return [];
+    },
+  }));
+  const incoming = new Incoming({
+    ...{ replicas: replicas as unknown as Replica<Entity>[], batches },
+    deliver: (_from, partition, { type }) => log.push(`${type} ${String(partition)}`),
+    followed: (partition) => log.push(`followed ${String(partition)}`),
+    send: (_to, message) => sent.push(message),
+    perform: () => assert.fail("there are no effects"),
+    failed: (_partition, error) => assert.ifError(error),
+    stamped: () => undefined,
+  });
+  return { log, sent, batches, incoming };
+}
+
+test("a receipt acknowledges the deltas that were followed, and leaves the others to their replicas", () => {
+  const [primary, follower] = [stage(), stage()];
+  const entries = [delta(0), delta(1), handover, delta(2), delta(3)];
+  follower.incoming.receive("a#1", primary.batches.open("b#1", entries), 0);
+  assert.deepEqual(follower.log, ["followed 0", "delta 1", "handover 0", "delta 2", "followed 3"]);
+  assert.equal(follower.sent.length, 1);
+  primary.incoming.receive("b#1", follower.sent[0]!, 0);
+  assert.deepEqual(primary.log, ["b#1 holds 10", "b#1 holds 13"]);
+});
+
+test("a receipt says nothing of a batch that was lost, of another process, or of an earlier link", () => {
+  const { batches, incoming, log } = stage();
+  const receiptFor = ({ batch = 0 }: ReplicationMessage) => ({
+    entries: [],
+    receipt: { batch, except: [] },
+  });
+  const lost = batches.open("b#1", [delta(0)]);
+  const arrived = batches.open("b#1", [delta(3)]);
+  incoming.receive("c#1", receiptFor(arrived), 0);
+  incoming.receive("b#1", receiptFor(arrived), 0);
+  incoming.receive("b#1", receiptFor(lost), 0);
+  const cut = batches.open("b#1", [delta(1)]);
+  batches.drop("b#1");
+  batches.open("b#1", [delta(2)]);
+  incoming.receive("b#1", receiptFor(cut), 0);
+  assert.deepEqual(log, ["b#1 holds 13"]);
+});
+
+test("a primary of the last release asks for no receipt, and gets an answer for each delta", () => {
+  const { incoming, log, sent } = stage();
+  incoming.receive("a#1", { entries: [delta(0), delta(3)] }, 0);
+  assert.deepEqual(log, ["delta 0", "delta 3"]);
+  assert.deepEqual(sent, []);
+});
