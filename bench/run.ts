@@ -5,6 +5,7 @@
  */
 import { writeFileSync } from "node:fs";
 import { benchesAgainst, clusterBenches, profiledWorks, w1 } from "./cluster/benches.ts";
+import { copiesBench } from "./cluster/copies-bench.ts";
 import { parseBenchArguments, usage, type BenchArguments } from "./lib/arguments.ts";
 import type { ClusterBench } from "./lib/cluster-bench.ts";
 import { loadName, smallLoad } from "./lib/load.ts";
@@ -87,7 +88,7 @@ async function wantedBenches(options: BenchArguments): Promise<readonly ClusterB
   const { functionsFile, against } = options;
   if (against !== undefined) {
     await (await import("./cluster/baseline.ts")).buildBaseline(against);
-    return benchesAgainst(against);
+    return options.names.length > 0 ? [copiesBench(against)] : benchesAgainst(against);
   }
   if (functionsFile === undefined) {
     return clusterBenches.filter(({ name }) => isWanted(name, options));

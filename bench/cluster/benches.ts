@@ -4,6 +4,7 @@
  */
 import type { ClusterBench } from "../lib/cluster-bench.ts";
 import { closed, open } from "../lib/load.ts";
+import { copiesBench } from "./copies-bench.ts";
 import type { Work } from "../lib/parts.ts";
 
 const one = closed(1);
@@ -128,6 +129,7 @@ export const clusterBenches: readonly ClusterBench[] = [
     title: "W1 on 3 nodes, acks: 2",
     subjects: [
       "latticework-replicated",
+      "latticework-replicated-128",
       "relay",
       "redis-replicated",
       "latticework-replicated-composing",
@@ -141,6 +143,14 @@ export const clusterBenches: readonly ClusterBench[] = [
         says: "calls/s beside INCR and WAIT 1 of Redis with 2 replicas",
         measured: "callsPerS",
         of: ["latticework-replicated", saturating],
+        to: ["redis-replicated", saturating],
+        atLeast: 2,
+      },
+      {
+        name: "majority",
+        says: "the same with 128 partitions",
+        measured: "callsPerS",
+        of: ["latticework-replicated-128", saturating],
         to: ["redis-replicated", saturating],
         atLeast: 2,
       },
@@ -162,6 +172,7 @@ export const clusterBenches: readonly ClusterBench[] = [
       },
     ],
   },
+  copiesBench(),
   {
     name: "disks",
     title: "W1 on 3 nodes that write down what they hold",

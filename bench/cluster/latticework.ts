@@ -22,6 +22,7 @@ interface Cluster {
   readonly acks: number | "durable";
   /** Copies of every key. */
   readonly replicas: number;
+  readonly partitions?: number;
   readonly auth?: Authenticate;
   /** Each node writes down what it holds. */
   readonly hasDisks?: boolean;
@@ -58,6 +59,7 @@ export const sending = subject(oneNode, send);
 export const pricing = subject(oneNode, price);
 export const pricingOnTwo = subject(twoNodes, price);
 export const replicated = subject(threeNodes, increment);
+export const replicated128 = subject({ ...threeNodes, partitions: 128 }, increment);
 export const logged = subject(threeDisks, increment);
 export const durable = subject({ ...threeDisks, acks: "durable" }, increment);
 export const replicatedComposing = subject(threeNodes, compose);
@@ -134,18 +136,19 @@ function subject(cluster: Cluster, call: Call): Subject {
     },
     connect: async (nodes) => callerOf(await product.connect<Functions>({ nodes }), call),
     leads(key) {
-      const partition = partitionOf("counter", key, defaultPartitionCount);
+      const partition = partitionOf("counter", key, cluster.partitions ?? defaultPartitionCount);
       return node?.status().primaries.some((led) => led.partition === partition) ?? false;
     },
   };
 }
 
 function start(cluster: Cluster, join: readonly string[]): Promise<Node<Functions>> {
-  const { acks, replicas, auth, hasDisks = false, product = own } = cluster;
+  const { acks, replicas, partitions, auth, hasDisks = false, product = own } = cluster;
   return product.startNode({
     ...{ functions: functionsWith(acks), replicas, listen: { port: 0 }, join, logger: "silent" },
     // Earlier versions do not know these.
     ...(auth && { auth }),
+    ...(partitions && { partitions }),
     ...(hasDisks && { dataDir: ownFolder() }),
   });
 }

@@ -40,7 +40,14 @@ export type Place = readonly [subject: SubjectName, load: Load];
 /** What can be judged of a measurement. */
 export type Measured = keyof Pick<
   Measurement,
-  "callsPerS" | "p50Us" | "maxUs" | "serverUsPerCall" | "lost" | "bytesPerKey" | "startMs"
+  | "callsPerS"
+  | "p50Us"
+  | "maxUs"
+  | "serverUsPerCall"
+  | "lost"
+  | "bytesPerKey"
+  | "startMs"
+  | "startCpuMs"
 >;
 
 /** The median ratio of the throughput of two subjects under a load; `undefined` when not measured. */

@@ -28,6 +28,7 @@ export class Fleet {
   #client: HostProcess | undefined;
   #readyAt = 0;
   #startMs = 0;
+  #startCpuMs = 0;
 
   private constructor(subject: SubjectName, options: FleetOptions) {
     this.#subject = subject;
@@ -100,6 +101,7 @@ export class Fleet {
       ? countedTimeoutMs
       : timing.warmUpMs + timing.measureMs + runSlackMs;
     const { result } = await this.#caller.ask({ type: "run", load, timing }, "result", timeoutMs);
+    for (const server of servers) await server.ask({ type: "finish" }, "done", runSlackMs);
     const clientUs = (await timeUs([this.#caller])) - clientBefore;
     const serverUs = (await timeUs(servers)) - serverBefore;
     const calls = Math.max(1, result.callsInAll);
@@ -108,6 +110,7 @@ export class Fleet {
       clientUsPerCall: clientUs / calls,
       serverUsPerCall: serverUs / calls,
       startMs: this.#startMs,
+      startCpuMs: this.#startCpuMs,
     };
   }
 
@@ -129,6 +132,7 @@ export class Fleet {
     }
     this.#readyAt = performance.now();
     this.#startMs = this.#readyAt - begunAt;
+    this.#startCpuMs = (await timeUs(this.#servers)) / 1_000;
   }
 
   async #endServers(): Promise<void> {

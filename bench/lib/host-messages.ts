@@ -22,6 +22,7 @@ export type HostRequest =
   /** Of a client: does what has to be done before this load is measured. */
   | { readonly type: "prepare"; readonly load: Load }
   | { readonly type: "run"; readonly load: Load; readonly timing: Timing }
+  | { readonly type: "finish" }
   | { readonly type: "end" };
 
 export type HostReport =

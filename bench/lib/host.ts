@@ -54,6 +54,9 @@ async function answer(request: HostRequest): Promise<HostReport> {
       const programUs = role === "server" ? await subject.programTimeUs?.() : undefined;
       return { type: "processor-time", us: user + system + (programUs ?? 0) };
     }
+    case "finish":
+      await subject.finish?.();
+      return { type: "done" };
     case "memory":
       // Finalizers run after a collection, and free more for the next.
       liveBytes();

@@ -52,6 +52,11 @@ export async function measure(bench: ClusterBench, options: MeasureOptions): Pro
     }
     for (const fleet of fleets.values()) {
       await warmUp(fleet, measureMs);
+      // Each operation runs code of its own.
+      for (const load of loads) {
+        const hasOperation = load.type === "closed" && load.operation !== undefined;
+        if (hasOperation) await fleet.run(load, { warmUpMs: 0, measureMs: 4 * measureMs });
+      }
     }
     const timing = { warmUpMs: measureMs * warmUpShare, measureMs };
     const cells = loads.flatMap((load) =>

@@ -8,6 +8,8 @@ export interface Measurement extends LoadResult {
   readonly serverUsPerCall: number;
   /** From the start of the first server's process until the last was ready. */
   readonly startMs?: number;
+  /** Processor time of all servers until then. */
+  readonly startCpuMs?: number;
   /** What all servers together keep for every new key, beyond key and value, if that was weighed. */
   readonly bytesPerKey?: number;
 }

@@ -15,6 +15,8 @@ export interface Subject {
   connect(addresses: readonly string[]): Promise<Caller>;
   /** Whether the server in this process leads the key; of subjects whose servers get killed. */
   readonly leads?: (key: string) => boolean;
+  /** Resolves when the server in this process has done what answered calls have left, such as sends. */
+  finish?(): Promise<void>;
   /** Processor time of programs that the server in this process started, microseconds so far. */
   programTimeUs?(): Promise<number>;
 }

@@ -1,8 +1,10 @@
 /** Every subject by its name; loaded only in the processes that run it. */
+import type { Copies } from "../cluster/copies.ts";
 import type { Subject } from "./subject.ts";
 
 const product = () => import("../cluster/latticework.ts");
 const tasks = () => import("../cluster/tasks.ts");
+const copies = async (options: Copies) => (await import("../cluster/copies.ts")).copies(options);
 const redis = () => import("../peers/redis.ts");
 
 /** How many server processes each has: none where all runs inside the load generator. */
@@ -25,6 +27,12 @@ const subjects = {
   "latticework-stepping": [3, async () => (await tasks()).stepping],
   "latticework-sleeping": [1, async () => (await tasks()).sleeping],
   "latticework-in-process": [0, async () => (await product()).inOneProcess],
+  "one-node": [1, () => copies({ nodeCount: 1 })],
+  "three-nodes": [3, () => copies({ nodeCount: 3 })],
+  "three-nodes-128": [3, () => copies({ nodeCount: 3, partitions: 128 })],
+  "three-nodes-baseline": [3, () => copies({ nodeCount: 3, version: "baseline" })],
+  "one-node-baseline": [1, () => copies({ nodeCount: 1, version: "baseline" })],
+  "latticework-replicated-128": [3, async () => (await product()).replicated128],
   tree: [1, async () => (await product()).ofVersion("tree", 1)],
   "tree-replicated": [3, async () => (await product()).ofVersion("tree", 3)],
   baseline: [1, async () => (await product()).ofVersion("baseline", 1)],

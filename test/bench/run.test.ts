@@ -85,7 +85,7 @@ test("a wrong argument ends with one line that says what is right", () => {
   assert.throws(() => parse("--smok"), /--smok/);
   assert.throws(() => parse("--repetitions", "0"), /--repetitions takes a whole number, 1 … 100/);
   assert.throws(() => parse("w1", "--functions", "cart.ts"), /without any bench beside them/);
-  assert.throws(() => parse("w1", "--against", "HEAD"), /without anything beside that/);
+  assert.throws(() => parse("w1", "--against", "HEAD"), /and no other/);
 });
 
 test("--help tells options and benches", () => {
