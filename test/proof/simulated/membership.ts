@@ -103,7 +103,7 @@ function faultyPlant(): Plant {
   );
   plant.change(`${room}/detection/verdicts.ts`, "latenessMsMax = 50", "latenessMsMax = Infinity");
   plant.change(
-    `${room}/prober.ts`,
+    `${room}/detection/prober.ts`,
     "} else if (!probe.askedHelpers) {",
     "} else if (!probe.askedHelpers && now - this.verdictDueAt < 50) {",
   );

@@ -196,7 +196,7 @@ void test("a node that speaks of another number of partitions is told which sett
   const peer = await dialNode(cluster, identity({ settings }), "a", "control");
   const answer = peer.received[0];
   assert.equal(answer?.type === "refused" && answer.code, "settings_mismatch");
-  assert.match(answer?.type === "refused" ? answer.message : "", /partitionCount is 128/);
+  assert.match(answer?.type === "refused" ? answer.message : "", /partitions is 128/);
   await cluster.end();
 });
 
