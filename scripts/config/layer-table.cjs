@@ -34,7 +34,10 @@ const belowRuntime = [
   "storage",
 ];
 
-const allFeatures = ["features", "features/compute", "features/quarantine"];
+const allFeatures = [
+  "features",
+  ...["compute", "deploy", "quarantine", "usage"].map((name) => `features/${name}`),
+];
 const allBelowNode = [...belowRuntime, "runtime", ...allFeatures, "views"];
 
 const timeAndChance = [
@@ -101,6 +104,8 @@ exports.layers = {
     globals: ["Buffer"],
   },
   "features/compute": { imports: ["platform/node"], builtins: ["*"], libraries: ["piscina"] },
+  "features/deploy": { imports: ["platform/node"], builtins: ["*"] },
+  "features/usage": { imports: [], builtins: ["*"] },
   /** The watchdog's thread opens connections of its own. */
   "features/quarantine": {
     imports: ["platform/node", "transport", "transport/node"],
@@ -148,7 +153,9 @@ exports.layers = {
       "transport/node",
       "runtime",
       "features",
+      "features/deploy",
       "features/quarantine",
+      "features/usage",
       "views",
       "node",
       "client/documents/document-link",
@@ -166,6 +173,7 @@ exports.layers = {
     imports: [
       "model",
       "platform",
+      "platform/node/processors",
       "codec",
       "definition",
       "views",
@@ -177,7 +185,7 @@ exports.layers = {
     globals: ["process", "Buffer", "fetch", ...timeAndChance],
     // `net` only to pick free ports for the nodes of `dev`.
     builtins: ["*", "crypto", "net", "timers/promises"],
-    libraries: ["commander", "jiti"],
+    libraries: ["commander", "esbuild", "jiti"],
   },
   /** Runs in browsers, and knows a node only by HTTP. */
   console: {
@@ -205,7 +213,7 @@ exports.layers = {
 
 /** The features that a feature may import; those without a row import none. Keep it free of cycles. */
 exports.featureUses = {
-  backup: ["timers", "events"],
+  backup: ["timers", "events", "deploy"],
   broadcast: ["watch"],
   documents: ["migration"],
   events: ["migration"],

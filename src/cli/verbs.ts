@@ -207,13 +207,93 @@ export const verbs: readonly Verb[] = [
         says: "when a handler blocks the node: off, warn, exit (if other nodes can take over) or always-exit",
         default: "exit",
       },
+      { flags: "--accept-deploys", says: "run the code that `latticework deploy` brings" },
+      { flags: "--usage-file <file>", says: "append usage events to this file every minute" },
+      {
+        flags: "--scale <range>",
+        says: "run this many nodes on this machine, by their load, such as 1..8",
+      },
+      {
+        flags: "--scale-down-after <time>",
+        says: "how long the load must stay low before --scale removes a node",
+        default: "5m",
+      },
+      {
+        flags: "--idle-exit <time>",
+        says: "exit when unused for this long, such as 5m; for a single node with --data-dir",
+      },
+      {
+        flags: "--wake-file <file>",
+        says: "before an idle exit, write to this file when the next timer is due",
+      },
       { ...logLevel, default: "info" },
     ]),
     examples: [
       ["start dist/functions.js", "the first node"],
       ["start dist/functions.js --port 7401 --join ws://127.0.0.1:7400", "a second node"],
+      ["start dist/functions.js --scale 1..8", "as many nodes as the load needs"],
     ],
     load: () => import("./start/start.ts"),
+  },
+  {
+    usage: "scale-node <file> <flags>",
+    group: "Operate",
+    summary: "One node of start --scale",
+    isInternal: true,
+    examples: [],
+    load: () => import("./scale/scale-node.ts"),
+  },
+  {
+    usage: "deploy <file>",
+    group: "Operate",
+    summary: "Run new code on all nodes, without a restart",
+    details:
+      "FILE is a TypeScript or JavaScript module, as for dev. It is bundled with esbuild, and every node loads it before any switches. The nodes must run with --accept-deploys, and keep the auth of their start file. Exits with code 5 if a node does not run the code yet.",
+    options: [
+      anyNode,
+      {
+        flags: "--external <package>",
+        says: "leave out this package, which is installed on the nodes; repeatable",
+        isList: true,
+      },
+    ],
+    examples: [
+      ["deploy functions.ts", "with all that it imports"],
+      ["deploy functions.ts --external sharp", "with a native addon"],
+    ],
+    load: () => import("./deploy/deploy.ts"),
+  },
+  {
+    usage: "rollback [release]",
+    group: "Operate",
+    summary: "Go back to earlier code",
+    details: "State is not rolled back. Release 0 is the code that the nodes were started with.",
+    options: [anyNode],
+    examples: [
+      ["rollback", "undo the last deploy; again for the one before"],
+      ["rollback 7", "use the number from `latticework status`"],
+    ],
+    load: () => import("./deploy/rollback.ts"),
+  },
+  {
+    usage: "usage [files...]",
+    group: "Operate",
+    summary: "Show who has used what, and what it costs",
+    details:
+      "FILES are those that nodes write with --usage-file. They may be compressed and may overlap: each event counts once. Use - for standard input. Without FILES, it shows the usage since the nodes started. Exits with code 1 if a line cannot be read.",
+    options: [
+      anyNode,
+      { flags: "--by <name>", says: "function or principal (default: both)", isList: true },
+      { flags: "--from <time>", says: "from this month, day (UTC) or time" },
+      { flags: "--to <time>", says: "up to this one, which is not included" },
+      { flags: "--prices <file>", says: "add costs from this JSON price list" },
+      { flags: "--csv", says: "print CSV for a spreadsheet" },
+    ],
+    examples: [
+      ["usage usage.ndjson --by principal --prices prices.json", "the cost per customer"],
+      ["usage *.ndjson --from 2026-12 --to 2027-01 --csv", "one month of all nodes"],
+    ],
+    load: () => import("./usage/usage.ts"),
   },
   {
     usage: "status",
@@ -467,7 +547,11 @@ export const verbs: readonly Verb[] = [
     summary: "Restore a backup into a new cluster",
     details:
       "The backup is verified before anything is written. Pending sends are delivered, and overdue timers fire. Keep clients out until the restore has finished. Use - for standard input.",
-    options: [anyNode, { flags: "--resume", says: "resume an interrupted restore" }],
+    options: [
+      anyNode,
+      { flags: "--resume", says: "resume an interrupted restore" },
+      { flags: "--no-code", says: "leave out deployed code, which takes the grant deploy" },
+    ],
     examples: [
       ["state restore /backups/monday", "from a folder"],
       ["state restore - < monday.ndjson", "from standard input"],
@@ -499,7 +583,7 @@ export const verbs: readonly Verb[] = [
     options: [
       {
         flags: "--may <permission>",
-        says: "call, query, watch, list, observe or operate; repeatable",
+        says: "call, query, watch, list, observe, operate or deploy; repeatable",
         isList: true,
       },
       {

@@ -12,6 +12,7 @@ import { PlaygroundPage } from "./pages/playground.tsx";
 import { RingPage } from "./pages/ring.tsx";
 import { StatePage } from "./pages/state.tsx";
 import { TimelinePage } from "./pages/timeline.tsx";
+import { UsagePage } from "./pages/usage.tsx";
 import { usePlace } from "./place.ts";
 import { switchToken, token } from "./requests.ts";
 import { seldomMs, usePolled } from "./use-polled.ts";
@@ -22,6 +23,7 @@ const pages = [
   { title: "Nodes", Page: NodesPage },
   { title: "Timeline", Page: TimelinePage },
   { title: "Functions", Page: FunctionsPage },
+  { title: "Usage", Page: UsagePage },
   { title: "Failures", Page: FailuresPage },
   { title: "State", Page: StatePage, isForAll: true },
   { title: "Playground", Page: PlaygroundPage, isForAll: true },

@@ -43,6 +43,13 @@ export function checkFunctionSet(functions: Functions): void {
   }
 }
 
+/** Of a user's module: its export `functions`, or else every exported definition by its name. */
+export function functionsIn(exported: Readonly<Record<string, unknown>>): Functions | undefined {
+  if (exported["functions"] !== undefined) return exported["functions"] as Functions;
+  const definitions = Object.entries(exported).filter(([, value]) => isFunctionDefinition(value));
+  return definitions.length === 0 ? undefined : (Object.fromEntries(definitions) as Functions);
+}
+
 function checkTargets(
   name: string,
   definition: AnyFunction,

@@ -7,28 +7,27 @@ import type { Searcher } from "../definition/search.ts";
 import type { Session, SessionOptions } from "../definition/calling/session.ts";
 import type { Functions } from "../definition/function-definition.ts";
 import { checkAttachOptions, type AttachOptions } from "../gateway/attach-options.ts";
+import { jwtAuth } from "../gateway/auth/jwt-auth.ts";
+import { tokenAuth } from "../gateway/auth/token-auth.ts";
 import { Gateway } from "../gateway/gateway.ts";
+import { demandOf } from "../gateway/views/demand.ts";
 import type { LatticeError } from "../model/error.ts";
-import { ThreadPool } from "../features/compute/thread-pool.ts";
-import { realWatchdog } from "../features/quarantine/real-watchdog.ts";
-import { watchdogFeature } from "../features/quarantine/watchdog-feature.ts";
-import { allFeatures } from "../node/features.ts";
-import { launchNode, type NodeWorld } from "../node/launch.ts";
-import { nodeTransport } from "../node/node-transport.ts";
 import { checkNodeOptions, type NodeOptions } from "../node/options.ts";
+import { launchRealNode } from "../node/real-world.ts";
 import type { FailedSend, FailedSendFilter } from "../features/failed-sends/failed-send.ts";
 import type { NodeEvent } from "../runtime/diagnostics/node-event.ts";
 import type { NodeStats, StatsOptions } from "../node/stats.ts";
 import type { NodeStatus } from "../node/status.ts";
 import type { StateEntry } from "../features/backup/state-entry.ts";
 import { asyncDisposable } from "../platform/async-disposable.ts";
-import { nodeFolder } from "../platform/node/node-folder.ts";
 import { nodePlatform } from "../platform/node/node-platform.ts";
 import { programTracer } from "../platform/node/program-tracer.ts";
 import type { HttpServer } from "../transport/node/shared-server.ts";
+import type { Demand } from "../views/nodes-wanted.ts";
 
-export { jwtAuth, type JwtClaims, type JwtOptions } from "../gateway/auth/jwt-auth.ts";
-export { tokenAuth, type KnownToken } from "../gateway/auth/token-auth.ts";
+export { jwtAuth, tokenAuth };
+export type { JwtClaims, JwtOptions } from "../gateway/auth/jwt-auth.ts";
+export type { KnownToken } from "../gateway/auth/token-auth.ts";
 export type { Authenticate, Credentials } from "../runtime/clients/access.ts";
 export type { HttpHeaders } from "../transport/http.ts";
 export type { CertificateSource } from "../transport/node/certificate.ts";
@@ -45,12 +44,17 @@ export type { FailedSend, FailedSendFilter } from "../features/failed-sends/fail
 export type { Stall, WatchdogMode } from "../features/quarantine/stall.ts";
 export type { NodeOptions } from "../node/options.ts";
 export type { FunctionStats, NodeStats, StatsOptions } from "../node/stats.ts";
+export type { IdleOptions } from "../node/serverless-options.ts";
+export type { UsageData, UsageEvent, UsageOptions } from "../features/usage/usage-event.ts";
+export type { Demand, NodeDemand } from "../views/nodes-wanted.ts";
 export type {
+  CodeStatus,
   DiskStatus,
   MemberState,
   NodeCounters,
   NodeStatus,
   UndefinedFunction,
+  UsageStatus,
 } from "../node/status.ts";
 export type { StateEntry, StateTimer } from "../features/backup/state-entry.ts";
 export type { Logger, LogLevel } from "../platform/platform.ts";
@@ -101,6 +105,8 @@ export interface Node<F extends Functions> extends Searcher<F>, AsyncDisposable 
    * @throws LatticeError `not_found` for a function that it does not have, `invalid_argument`
    */
   stats(options?: StatsOptions): NodeStats;
+  /** How busy all nodes have been in the last seconds, for whoever adds and removes nodes. */
+  demand(): Promise<Demand>;
   /**
    * Events of the node and its cluster from this call on: `for await (const event of
    * node.events())`. Ends when the node has stopped; leaving the loop unsubscribes. For a slow
@@ -153,12 +159,19 @@ export interface Node<F extends Functions> extends Searcher<F>, AsyncDisposable 
    * Replaces the definitions of its functions while it runs: calls that have begun end in the old
    * code, later ones run the new code on the same state. Do so on all nodes, because each runs what
    * it has. Handles that you hold keep the operations that they were made with.
-   * @throws LatticeError `failed_precondition` if a field of a state has become another kind,
-   *   `invalid_argument` as `startNode` does; the node then keeps its present definitions
+   * @throws LatticeError `failed_precondition` if a field of a state has become another kind, or with
+   *   `acceptDeploys`; `invalid_argument` as `startNode` does. The node then keeps its definitions
    */
   reload(functions: F): Promise<void>;
   /** Hands everything over to other nodes, then stops; takes at most 30 s. */
   leave(): Promise<void>;
+  /**
+   * Leaves for good: waits until other nodes hold its copies, however long that takes, then stops, and
+   * the others forget it. Delete its data folder once they report no `underReplicated` partition.
+   * @returns false if it left or stopped before that
+   * @throws LatticeError `failed_precondition` if no other node stays
+   */
+  retire(): Promise<boolean>;
 }
 
 /**
@@ -178,23 +191,14 @@ export async function startNode<F extends Functions>(options: NodeOptions<F>): P
     tracer: await programTracer(),
   });
   const gateway = new Gateway(platform);
-  const transport = nodeTransport(settings, platform, gateway);
-  const compute = new ThreadPool({ logger: platform.logger, threads: settings.computeThreads });
-  const world: NodeWorld = {
-    ...{ platform, transport, compute },
-    folder: settings.dataDir === undefined ? undefined : nodeFolder(settings.dataDir),
-    features: [...allFeatures, watchdogFeature(settings, realWatchdog(settings, platform.logger))],
-    connectToWatch: (address, auth) => connectToWatch(address, auth, { platform, transport }),
-  };
-  const node = await launchNode(settings, world).catch((error: unknown) => {
-    platform.close();
-    throw error;
-  });
-  gateway.open(node);
-  void node.stopped.then(() => {
-    platform.close();
-    return compute.close();
-  });
+  const surroundings = { platform, gateway, connectToWatch, ownModules };
+  const { node, transport } = await launchRealNode(settings, surroundings).catch(
+    (error: unknown) => {
+      platform.close();
+      throw error;
+    },
+  );
+  void node.stopped.then(() => platform.close());
   const leave = (): Promise<void> => node.leave();
   const running: Omit<Node<F>, keyof AsyncDisposable> = {
     ...searcherOf<F>(node.reader),
@@ -220,6 +224,7 @@ export async function startNode<F extends Functions>(options: NodeOptions<F>): P
     },
     status: () => node.status(),
     stats: (statsOptions) => node.stats(statsOptions),
+    demand: () => demandOf(node),
     events: () => node.events(),
     forget: (id) => {
       node.forget(id);
@@ -231,6 +236,16 @@ export async function startNode<F extends Functions>(options: NodeOptions<F>): P
     importState: (entry) => node.writeState(entry),
     reload: (functions) => node.reload(functions),
     leave,
+    retire: () => node.retire(),
   };
   return asyncDisposable(running, leave);
+}
+
+/** Deployed code imports the running copy of this package. */
+async function ownModules(): Promise<Readonly<Record<string, unknown>>> {
+  return {
+    latticework: await import("./main.ts"),
+    "latticework/client": await import("./client.ts"),
+    "latticework/node": { jwtAuth, tokenAuth, startNode },
+  };
 }

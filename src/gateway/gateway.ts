@@ -12,7 +12,7 @@ import type { RequestHandler } from "../transport/node/websocket-listener.ts";
 import type { SocketRoute } from "../transport/node/websocket-transport.ts";
 import { AllowedOrigins } from "../transport/origins.ts";
 import { demand, principalOf, type AdmittedRequest } from "./admission.ts";
-import { answerAdmin } from "./admin/admin-route.ts";
+import { answerAdmin, permissionFor } from "./admin/admin-route.ts";
 import { answerExports } from "./admin/forwarded-export.ts";
 import { answerCall } from "./call-route.ts";
 import { ConsoleRoute } from "./console-route.ts";
@@ -62,7 +62,7 @@ export class Gateway {
       return answerHealth(this.#node, request.path.join("/"));
     });
     this.#add("admin", (node, request) => {
-      demand(request, request.http.method === "POST" ? "operate" : "observe");
+      demand(request, permissionFor(request));
       return answerAdmin(node, request);
     });
     this.#add("openapi.json", (node, request) => {

@@ -8,6 +8,8 @@ import { latencyBoundsMs, type Latency } from "../runtime/metering/latencies.ts"
 import type { LatticeNode } from "../node/lattice-node.ts";
 import type { NodeFigures } from "../node/status.ts";
 import type { HttpAnswer } from "../transport/http.ts";
+import { nodesWanted } from "../views/nodes-wanted.ts";
+import { demandOf } from "./views/demand.ts";
 
 /** As `prom-client` passes them between processes. */
 interface Metric {
@@ -65,6 +67,12 @@ const ofNode: Metrics<NodeFigures> = {
     "1 while the node cannot write to its data folder",
     ({ disk }) => Number(disk?.problem !== undefined),
   ],
+  release: [
+    "the number of the deployed release that the node runs",
+    ({ code }) => code?.release ?? 0,
+  ],
+  usage_waiting: ["usage events that wait for their receiver", ({ usage }) => usage?.waiting ?? 0],
+  usage_lost_total: ["usage events that were given up", ({ usage }) => usage?.lost ?? 0],
   evicted_total: ["cached keys that had to make room", ({ counters }) => counters.evicted],
   calls_retried_total: ["calls that came again", ({ counters }) => counters.retried],
   calls_forwarded_total: ["calls passed on to other nodes", ({ counters }) => counters.forwarded],
@@ -106,7 +114,7 @@ export class MetricsPage {
       library.collectDefaultMetrics({ register: this.#process });
     }
     const ofProcess = (await this.#process.getMetricsAsJSON()).map(standardized);
-    const registry = library.AggregatorRegistry.aggregate([ofProcess, metricsOf(node)]);
+    const registry = library.AggregatorRegistry.aggregate([ofProcess, await metricsOf(node)]);
     return {
       status: 200,
       headers: { "content-type": registry.contentType },
@@ -125,7 +133,9 @@ function standardized(given: Prometheus.MetricObject): object {
   return { ...given, type: isMisnamed ? "untyped" : given.type, aggregator: "first" };
 }
 
-function metricsOf(node: LatticeNode): readonly Metric[] {
+async function metricsOf(node: LatticeNode): Promise<readonly Metric[]> {
+  const { replicas, minNodes } = node.parts.settings;
+  const wanted = nodesWanted(await demandOf(node), Math.max(replicas, minNodes));
   const status = node.figures();
   const { functions } = node.stats();
   const members = new Map<string, number>();
@@ -134,6 +144,9 @@ function metricsOf(node: LatticeNode): readonly Metric[] {
     ...Object.entries(ofNode).map(([name, [help, value]]) =>
       metric(name, help, [{ value: value(status), labels: {} }]),
     ),
+    metric("nodes_wanted", "nodes that the cluster's load calls for", [
+      { value: wanted, labels: {} },
+    ]),
     metric(
       "members",
       "nodes of the cluster as this one sees them",

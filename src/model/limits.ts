@@ -91,6 +91,9 @@ export const limits = {
   /** Matches of a watched search. */
   watchedMatchesMax: 10_000,
 
+  /** The code of one deploy, with its dependencies. */
+  bundleBytesMax: 64 * 1024 * 1024,
+
   /** Members in one membership message. */
   membersPerMessageMax: 512,
 } as const;

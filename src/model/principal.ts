@@ -29,9 +29,10 @@ export interface Grant {
 
 /**
  * `call` handlers, ask a `query`, `watch` state, queries or events, `list` keys with their indexed values;
- * `observe` metrics and status of the cluster, `operate` it. The last two concern no function and no key.
+ * `observe` metrics and status of the cluster, `operate` it, `deploy` code to it. The last three concern no
+ * function and no key.
  */
-export type Permission = "call" | "query" | "watch" | "list" | "observe" | "operate";
+export type Permission = "call" | "query" | "watch" | "list" | "observe" | "operate" | "deploy";
 
 export const permissions: readonly Permission[] = [
   "call",
@@ -40,6 +41,7 @@ export const permissions: readonly Permission[] = [
   "list",
   "observe",
   "operate",
+  "deploy",
 ];
 
 const withoutGrants: readonly Permission[] = ["call", "query", "watch"];
@@ -52,7 +54,8 @@ export function isGranted(
   key = "",
 ): boolean {
   if (grants === undefined) return withoutGrants.includes(permission);
-  const isOfCluster = permission === "observe" || permission === "operate";
+  const isOfCluster =
+    permission === "observe" || permission === "operate" || permission === "deploy";
   return grants.some(
     ({ may, functions, keys }) =>
       includes(may, permission) &&
@@ -67,7 +70,10 @@ export function denial(
   functionName = "",
   key = "",
 ): LatticeError {
-  const target = functionName === "" ? "the cluster" : `${functionName}/${key}`;
+  const target =
+    functionName === ""
+      ? `${permission === "deploy" ? "to " : ""}the cluster`
+      : `${functionName}/${key}`;
   const message = `${id} may not ${permission} ${target}: it has no grant for that`;
   return new LatticeError("permission_denied", message);
 }

@@ -2,6 +2,7 @@
 import { backupFeature } from "../features/backup/feature.ts";
 import { broadcastFeature } from "../features/broadcast/feature.ts";
 import { computeFeature } from "../features/compute/feature.ts";
+import { deployFeature } from "../features/deploy/feature.ts";
 import { documentsFeature } from "../features/documents/feature.ts";
 import { eventsFeature } from "../features/events/feature.ts";
 import { expiryFeature } from "../features/expiry/feature.ts";
@@ -12,10 +13,12 @@ import { quarantineFeature } from "../features/quarantine/feature.ts";
 import { searchFeature } from "../features/search/feature.ts";
 import { tasksFeature } from "../features/tasks/feature.ts";
 import { timersFeature } from "../features/timers/feature.ts";
+import { usageFeature } from "../features/usage/feature.ts";
 import { watchFeature } from "../features/watch/feature.ts";
 import type { Feature } from "../runtime/feature.ts";
 
 export const allFeatures: readonly Feature[] = [
+  deployFeature,
   quarantineFeature,
   migrationFeature,
   broadcastFeature,
@@ -30,4 +33,5 @@ export const allFeatures: readonly Feature[] = [
   failedSendsFeature,
   computeFeature,
   backupFeature,
+  usageFeature,
 ];

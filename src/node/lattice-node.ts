@@ -25,11 +25,14 @@ import type { NodeParts } from "./node-parts.ts";
 import { EventFeed } from "../runtime/diagnostics/event-feed.ts";
 import type { EventReader } from "../runtime/diagnostics/event-reader.ts";
 import { backupFeature, type Backups } from "../features/backup/feature.ts";
+import type { Deploys } from "../features/deploy/deploys.ts";
+import { deployFeature } from "../features/deploy/feature.ts";
 import type { FailedSend, FailedSendFilter } from "../features/failed-sends/failed-send.ts";
 import { checkSender, failedSendsOf } from "../features/failed-sends/failed-sends.ts";
-import { lacksYjs } from "./lacks-yjs.ts";
+import { lacksYjs } from "../state/lacks-yjs.ts";
 import { checkFunctions, type NodeSettings } from "./options.ts";
-import { answerReports } from "./reports/reports.ts";
+import { answerReports, reportOf } from "./reports/reports.ts";
+import { isDispensable } from "./retirement.ts";
 import { statsOf } from "./stats-of.ts";
 import type { NodeStats, StatsOptions } from "./stats.ts";
 import { statusOf } from "./status-of.ts";
@@ -176,9 +179,10 @@ export class LatticeNode {
   /** Clients get in, `minNodes` nodes are alive and have made their copies, and this one stays. */
   get isReady(): boolean {
     const parts = this.#parts;
-    if (!parts.bootstrap.exists || this.#isLeaving || this.#isStopped) return false;
+    if (!parts.bootstrap.exists || parts.peers.selfLeaving || this.#isStopped) return false;
     const areEnough = aliveNodes(parts.cluster.members).length >= parts.settings.minNodes;
-    return areEnough && parts.isOpen && parts.minCopies.hasShare;
+    const knowsCode = this.deploys?.running.phase !== "starting";
+    return areEnough && knowsCode && parts.isOpen && parts.minCopies.hasShare;
   }
 
   /** Why it stopped against its will, if it did. */
@@ -237,7 +241,7 @@ export class LatticeNode {
 
   /** The status as far as it can be asked for every few seconds. */
   figures(): NodeFigures {
-    return statusOf(this.#parts, { ready: this.isReady, leaving: this.#isLeaving });
+    return statusOf(this.#parts, { ready: this.isReady, leaving: this.#parts.peers.selfLeaving });
   }
 
   /** What its functions are called, and what they can do. */
@@ -318,14 +322,23 @@ export class LatticeNode {
 
   /**
    * Runs these definitions from the next turn on; a turn that runs keeps its code.
-   * @throws LatticeError as `Registry.replace` does; the present ones then stay
+   * @throws LatticeError as `Registry.checkReplacement` does; the present ones then stay
    */
   async reload(functions: Functions): Promise<void> {
+    if (this.deploys !== undefined) {
+      const message = "a node with acceptDeploys runs what is deployed: use latticework deploy";
+      throw new LatticeError("failed_precondition", message);
+    }
     checkFunctions("reload", functions);
     if (lacksYjs(functions)) await loadYjs();
+    this.#parts.registry.checkReplacement(functions);
     this.#parts.replaceFunctions(functions);
     this.#settings = { ...this.#settings, functions };
-    this.#feed.history.note("functions.reloaded", this.#parts.foundation.platform.clock.wallNow());
+  }
+
+  /** `undefined` unless it accepts them. */
+  get deploys(): Deploys | undefined {
+    return this.#parts.feature(deployFeature)?.deploys;
   }
 
   /**
@@ -352,12 +365,9 @@ export class LatticeNode {
   async leave(): Promise<void> {
     if (this.#isLeaving || this.#isStopped) return this.#gone;
     this.#isLeaving = true;
-    const { peers, cluster, partitions, clients, settings, foundation } = this.#parts;
+    const { cluster, partitions, settings, foundation } = this.#parts;
     const { clock, logger } = foundation.platform;
-    peers.selfLeaving = true;
-    cluster.announceLeaving();
-    clients.announceLeaving();
-    this.#parts.hooks.tellNode({ type: "leaving" });
+    this.#announceLeaving();
     const until = clock.now() + settings.leaveBudgetMs;
     this.#parts.running.leaveBy(until - lastHandoverMs);
     // Without a member that stays, nothing can be handed over.
@@ -381,6 +391,43 @@ export class LatticeNode {
     cluster.announceLeft();
     await this.#pause(farewellMs);
     await this.stop();
+  }
+
+  /**
+   * Leaves once its copies are on other nodes, however long that takes, and has them forget it.
+   * @returns false if it was stopped or told to leave before
+   * @throws LatticeError `failed_precondition` if no other node stays
+   */
+  async retire(): Promise<boolean> {
+    const parts = this.#parts;
+    const { cluster, partitions, running, settings, foundation } = parts;
+    const { id } = this.identity;
+    const isCut = (): boolean => this.#isLeaving || this.#isStopped;
+    if (!isCut()) {
+      if (!hasStayingPeer(cluster.members, id)) {
+        throw new LatticeError("failed_precondition", "no other node could take this node's data");
+      }
+      this.#announceLeaving();
+      running.leaveBy(foundation.platform.clock.now() + settings.leaveBudgetMs);
+    }
+    while (!isDispensable(parts) && !isCut()) {
+      partitions.handOver();
+      await this.#pause(leavePollMs);
+    }
+    const isRetired = !isCut();
+    const others = isRetired ? aliveNodes(cluster.members).filter((node) => node !== id) : [];
+    await Promise.all(others.map((node) => reportOf(parts, node, "retiring", [id])));
+    await this.leave();
+    return isRetired;
+  }
+
+  #announceLeaving(): void {
+    const { peers, cluster, clients, hooks } = this.#parts;
+    if (peers.selfLeaving) return;
+    peers.selfLeaving = true;
+    cluster.announceLeaving();
+    clients.announceLeaving();
+    hooks.tellNode({ type: "leaving" });
   }
 
   /**
@@ -410,7 +457,8 @@ export class LatticeNode {
     const watchesClosed = watches.close();
     this.#parts.stop();
     this.#feed.close();
-    await Promise.all([listener.close(), watchesClosed, disk?.close()]);
+    const finished = this.#parts.hooks.finish.map((finish) => finish());
+    await Promise.all([listener.close(), watchesClosed, disk?.close(), ...finished]);
     this.#resolveGone();
   }
 

@@ -19,7 +19,7 @@ import { advertisedAddress } from "./advertised-address.ts";
 import { OwnWatches, type WatchingClient } from "./own-watches.ts";
 import { Defects } from "../runtime/diagnostics/defects.ts";
 import { LatticeNode } from "./lattice-node.ts";
-import { lacksYjs } from "./lacks-yjs.ts";
+import { lacksYjs } from "../state/lacks-yjs.ts";
 import type { NodeSettings } from "./options.ts";
 import { NodeDisk, type DiskIdentity } from "../runtime/disk/node-disk.ts";
 
@@ -40,6 +40,8 @@ export interface NodeWorld {
   readonly folder?: Folder | undefined;
   /** Connects a client to the node at this address, for the watches of its own handles. */
   readonly connectToWatch: (address: string, auth: string) => Promise<WatchingClient>;
+  /** Called if the node needs connections from other nodes to become ready. */
+  readonly awaitsPeers?: (() => void) | undefined;
 }
 
 /**
@@ -52,6 +54,7 @@ export interface NodeWorld {
 export async function launchNode(settings: NodeSettings, world: NodeWorld): Promise<LatticeNode> {
   const { signal } = settings;
   const { node, failed } = await beginNode(settings, world);
+  if (expectsPeers(node)) world.awaitsPeers?.();
   let isLaunched = false;
   void failed.then((error) => {
     if (isLaunched) world.platform.logger.error(error.message, { code: error.code });
@@ -67,6 +70,11 @@ export async function launchNode(settings: NodeSettings, world: NodeWorld): Prom
   await node.stop();
   const cause: unknown = signal?.reason;
   throw node.failure ?? new LatticeError("cancelled", "stopped before it was ready", { cause });
+}
+
+function expectsPeers({ parts: { settings, foundation } }: LatticeNode): boolean {
+  const known = foundation.disk?.owner?.members ?? [];
+  return settings.join.length + known.length > 0 || settings.minNodes > 1;
 }
 
 /** Like `launchNode`, but returns at once; `failed` resolves if the node cannot go on. */

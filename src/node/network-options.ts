@@ -24,6 +24,11 @@ export interface NetworkOptions {
         readonly host?: string | undefined;
         /** 0 picks a free port. @default 7400 */
         readonly port?: number | undefined;
+        /**
+         * Instead of both: the descriptor of a TCP socket that the parent process has bound, as with
+         * socket activation. The same rules apply to its address.
+         */
+        readonly fd?: number | undefined;
       }
     | undefined;
   /**
@@ -69,6 +74,7 @@ export interface NetworkSettings {
   readonly nodeId: string | undefined;
   readonly host: string;
   readonly port: number;
+  readonly fd: number | undefined;
   readonly advertise: string | undefined;
   readonly join: readonly string[];
   /** The present one first; empty without any. */
@@ -124,7 +130,7 @@ export function checkNetworkOptions(
   { join = [], secret = [], allowedOrigins = [], insecure }: Checked<typeof networkRules>,
 ): NetworkSettings {
   if (!isRecord(listen)) throw refusal("listen must be an object such as { port: 7400 }");
-  checkKnownNames("startNode: listen", "option", Object.keys(listen), ["host", "port"]);
+  checkKnownNames("startNode: listen", "option", Object.keys(listen), ["host", "port", "fd"]);
   if (nodeId !== undefined) checkNodeId(nodeId);
   for (const address of join) checkJoinAddress(address);
   if (advertise !== undefined) checkAdvertised(advertise);
@@ -132,6 +138,7 @@ export function checkNetworkOptions(
     ...{ nodeId, advertise, join, allowedOrigins, insecure },
     host: checkOption("startNode", "listen.host", listen.host, hostRule),
     port: checkOption("startNode", "listen.port", listen.port, portRule),
+    fd: checkOption("startNode", "listen.fd", listen.fd, integer(0)),
     secrets: typeof secret === "string" ? [secret] : secret,
     tls: checkCertificate(tls),
   };

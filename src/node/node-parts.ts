@@ -291,6 +291,8 @@ export class NodeParts {
     for (let partition = 0; partition < this.settings.partitionCount; partition += 1) {
       this.commits.reset(partition);
     }
+    const { feed, platform } = this.foundation;
+    feed.history.note("functions.reloaded", platform.clock.wallNow());
   }
 
   ownFunctions(): FunctionsMessage {

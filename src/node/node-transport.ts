@@ -15,6 +15,7 @@ export function nodeTransport(
   settings: NodeSettings,
   platform: Pick<Platform, "clock" | "timers" | "logger">,
   { onRequest, onSocket }: Pick<WebSocketTransportOptions, "onRequest" | "onSocket"> = {},
+  port?: WebSocketTransportOptions["port"],
 ): WebSocketTransport {
   const { secrets, cluster, tls, auth, insecure } = settings;
   const allowedOrigins = new AllowedOrigins(settings.allowedOrigins);
@@ -33,5 +34,11 @@ export function nodeTransport(
     insecure,
     onRefused: refusedPagesLog(platform),
   };
-  return new WebSocketTransport(platform.timers, { policy, onRequest, onSocket, hangsUp: true });
+  return new WebSocketTransport(platform.timers, {
+    policy,
+    onRequest,
+    onSocket,
+    port,
+    hangsUp: true,
+  });
 }

@@ -26,8 +26,15 @@ import {
   type NetworkOptions,
   type NetworkSettings,
 } from "./network-options.ts";
+import {
+  checkServerlessOptions,
+  serverlessRules,
+  type ServerlessOptions,
+  type ServerlessSettings,
+} from "./serverless-options.ts";
 
-export interface NodeOptions<F extends Functions = Functions> extends NetworkOptions {
+export interface NodeOptions<F extends Functions = Functions>
+  extends NetworkOptions, ServerlessOptions {
   /** The functions this node runs, by name. All nodes of a cluster should have the same. */
   readonly functions: F;
   /** Name of the cluster: nodes with different names never join each other. @default "default" */
@@ -97,7 +104,7 @@ export interface NodeOptions<F extends Functions = Functions> extends NetworkOpt
 }
 
 /** The options with all defaults, except those that depend on the bound port. */
-export interface NodeSettings extends NetworkSettings {
+export interface NodeSettings extends NetworkSettings, ServerlessSettings {
   readonly functions: Functions;
   readonly cluster: string;
   readonly auth: Authenticate | undefined;
@@ -137,6 +144,7 @@ const rules = {
   functions: undefined,
   cluster: undefined,
   ...networkRules,
+  ...serverlessRules,
   auth: {
     wanted: "a function that returns a principal",
     accepts: (value: unknown): value is Authenticate => typeof value === "function",
@@ -203,8 +211,10 @@ export function checkNodeOptions(options: NodeOptions): NodeSettings {
   checkFunctions("startNode", functions);
   checkClusterName(cluster);
   checkLogger(options.logger ?? "info");
+  const network = checkNetworkOptions(options, checked);
   return {
-    ...checkNetworkOptions(options, checked),
+    ...network,
+    ...checkServerlessOptions(options, checked, { ...network, functions, auth, dataDir, minNodes }),
     ...{ functions, cluster, auth, minNodes, zone, replicas, acks, dataDir },
     ...{ exposeErrors, computeThreads, traceShare, watchdog, onStall, signal },
     weight: tenthsOf(weight) / 10,

@@ -20,6 +20,8 @@ export interface WatchingClient {
 export class OwnWatches {
   readonly #connect: () => Promise<WatchingClient>;
   #client: Promise<WatchingClient> | undefined;
+  /** The searches and watches that have not ended. */
+  readonly #uses = new Set<object>();
   #isClosed = false;
 
   constructor(connect: () => Promise<WatchingClient>) {
@@ -27,7 +29,15 @@ export class OwnWatches {
   }
 
   /** For searches. */
-  readonly call: HandleCallee["call"] = async (request) => (await this.#connected()).call(request);
+  readonly call: HandleCallee["call"] = async (request) => {
+    const use = {};
+    this.#uses.add(use);
+    try {
+      return await (await this.#connected()).call(request);
+    } finally {
+      this.#uses.delete(use);
+    }
+  };
 
   /** Every iteration is a watch of its own; it ends with the node. */
   readonly watch = (request: HandleWatch): AsyncIterable<unknown> => ({
@@ -38,9 +48,16 @@ export class OwnWatches {
     const begun = this.#connected().then((client) => client.watch(request)[Symbol.asyncIterator]());
     // The error is thrown to whoever asks for the next value.
     begun.catch(nothing);
+    this.#uses.add(begun);
+    const end = (): void => void this.#uses.delete(begun);
     return {
-      next: async () => (await begun).next(),
+      next: () => {
+        const next = begun.then((values) => values.next());
+        next.then(({ done }) => done === true && end(), end);
+        return next;
+      },
       return: async () => {
+        end();
         await begun.then((values) => values.return?.(), nothing);
         return { done: true, value: undefined };
       },
@@ -59,6 +76,13 @@ export class OwnWatches {
       });
     }
     return this.#client;
+  }
+
+  /** Disconnects, unless something is under way; the next use connects again. */
+  rest(): void {
+    if (this.#uses.size > 0) return;
+    void this.#client?.then((client) => client.close(), nothing);
+    this.#client = undefined;
   }
 
   async close(): Promise<void> {

@@ -1,12 +1,15 @@
 /** Reads a node's status off its parts. */
+import { deployFeature } from "../features/deploy/feature.ts";
 import { memoryFeature } from "../features/memory/feature.ts";
 import { quarantineFeature } from "../features/quarantine/feature.ts";
 import { timersFeature } from "../features/timers/feature.ts";
 import { broadcastFeature } from "../features/broadcast/feature.ts";
+import { usageFeature } from "../features/usage/feature.ts";
 import { watchFeature } from "../features/watch/feature.ts";
 import type { NodeId, PartitionId } from "../model/ids.ts";
 import { version } from "../model/version.ts";
 import { lostLinesOf } from "../platform/steady-logger.ts";
+import { readableText } from "../platform/readable-fields.ts";
 import type { NodeParts } from "./node-parts.ts";
 import type { NodeFigures, NodeStatus } from "./status.ts";
 import { underReplicated } from "./under-replicated.ts";
@@ -38,6 +41,8 @@ export function statusOf(
     partitionCount: parts.settings.partitionCount,
     ...partitionStatus(parts),
     ...diskStatus(parts),
+    ...codeStatus(parts),
+    ...usageStatus(parts),
     outboxDepth: parts.outbox.depth,
     timers: timers?.count ?? 0,
     ...quarantineStatus(parts),
@@ -74,6 +79,23 @@ function quarantineStatus(
     quarantinedCalls: feature?.quarantine.calls.length ?? 0,
     overrunningCalls: feature?.overruns.all.length ?? 0,
   };
+}
+
+function codeStatus(parts: NodeParts): Pick<NodeStatus, "code"> {
+  const running = parts.feature(deployFeature)?.deploys?.running;
+  if (running === undefined) return {};
+  return { code: { release: running.release, ...problemOf(running) } };
+}
+
+function usageStatus(parts: NodeParts): Pick<NodeStatus, "usage"> {
+  const delivery = parts.feature(usageFeature)?.windows?.delivery;
+  if (delivery === undefined) return {};
+  const { waitingCount: waiting, lostCount: lost } = delivery;
+  return { usage: { waiting, lost, ...problemOf(delivery) } };
+}
+
+function problemOf({ problem }: { readonly problem: string }): { readonly problem?: string } {
+  return problem === "" ? {} : { problem: readableText(problem) };
 }
 
 function diskStatus({ foundation: { disk } }: NodeParts): Pick<NodeStatus, "disk"> {

@@ -40,6 +40,10 @@ export interface NodeStatus {
   readonly awaited: readonly { readonly node: NodeId; readonly partitions: number }[];
   /** Where this node writes down what it holds; absent if nowhere. */
   readonly disk?: DiskStatus;
+  /** Absent unless it accepts deploys. */
+  readonly code?: CodeStatus;
+  /** Absent unless it reports usage. */
+  readonly usage?: UsageStatus;
   /** Degraded commits that wait to be merged. */
   readonly forkedCommits: number;
   /** Calls in the outboxes of the entities that this node leads. */
@@ -71,6 +75,22 @@ export interface DiskStatus {
   readonly folder: string;
   readonly bytes: number;
   /** Why nothing can be written at present. */
+  readonly problem?: string;
+}
+
+export interface CodeStatus {
+  /** The number of the release that it runs; 0: the code that it was started with. */
+  readonly release: number;
+  /** Why it does not run the newest one. */
+  readonly problem?: string;
+}
+
+export interface UsageStatus {
+  /** Events that wait for their receiver. */
+  readonly waiting: number;
+  /** Those that were given up. */
+  readonly lost: number;
+  /** Why the last delivery failed. */
   readonly problem?: string;
 }
 

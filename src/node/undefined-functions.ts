@@ -1,4 +1,5 @@
 /** State of functions that a node does not define: nobody there can use it, and it stays. */
+import { codeFunction } from "../features/deploy/code-store.ts";
 import { relayFunction } from "../features/events/messages.ts";
 import { splitEntityName } from "../model/ids.ts";
 import type { NodeParts } from "./node-parts.ts";
@@ -23,7 +24,7 @@ export function undefinedFunctionsOf({
         counts.set(functionName, (counts.get(functionName) ?? 0) + 1);
     }
   }
-  counts.delete(relayFunction);
+  for (const name of [relayFunction, codeFunction]) counts.delete(name);
   return [...counts]
     .map(([name, entities]) => ({ name, entities }))
     .sort((a, b) => (a.name < b.name ? -1 : 1));

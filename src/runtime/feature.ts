@@ -1,5 +1,7 @@
 /** What a feature is, and what the runtime offers it. `hooks.ts` has what it offers the runtime. */
 import type { HandleCallee } from "../definition/calling/handle.ts";
+import type { Functions } from "../definition/function-definition.ts";
+import type { LatticeError } from "../model/error.ts";
 import type { BootId, NodeId } from "../model/ids.ts";
 import type { Compute } from "../platform/compute.ts";
 import type { Buggify } from "./buggify.ts";
@@ -56,6 +58,11 @@ export interface Runtime extends TurnServices {
   /** What may be stored and sent while nodes of the last release may still be members. */
   readonly format: Pick<ClusterFormat, "current" | "require" | "isUpgraded">;
   readonly clients: Pick<ClientSessions, "isConnected" | "push" | "hasRoom">;
+
+  /** Runs other definitions from the next turn on. */
+  readonly replaceFunctions: (functions: Functions) => void;
+  /** Stops the node, which cannot go on. */
+  readonly fatal: (error: LatticeError) => void;
 
   /** Tells operators what has happened. */
   readonly events: Pick<Announcer, "tell">;

@@ -1,5 +1,5 @@
 /**
- * Where features plug into the runtime. Hooks are synchronous, and run in the order of the list of
+ * Where features plug into the runtime. Hooks are synchronous, but for `finish`, and run in the order of the list of
  * features. Those of turns and commits run for every call, so their first line returns if they have
  * nothing to do.
  */
@@ -42,6 +42,8 @@ interface Callbacks {
   readonly afterTurn: (turn: Turn) => void;
   /** The turn is over, however it ended. Its caller is told next. */
   readonly onSettled: (turn: Turn, outcome: TurnOutcome) => void;
+  /** The turn has used so much processor time. This can come several times, and after `onSettled`. */
+  readonly onSpent: (turn: Turn, ms: number) => void;
 
   /** What callers may see of an entity that this node serves has changed. */
   readonly onCommit: (partition: PartitionId, entity: Entity, cause: CommitCause) => void;
@@ -53,6 +55,8 @@ interface Callbacks {
   readonly onNode: (event: NodeChange) => void;
   /** Whether a node that is leaving should wait, within its budget, for work of this feature. */
   readonly hasWork: () => boolean;
+  /** The node has stopped. Its end waits for this, which must be short and never rejects. */
+  readonly finish: () => Promise<void>;
 
   /** A client has sent something other than a call. Returns whether it was for this feature. */
   readonly onMessage: (client: ConnectedClient, message: Message) => boolean;
@@ -96,8 +100,9 @@ type NodeChange =
   | { readonly type: "memory-ample" };
 
 const callbackNames: readonly (keyof Callbacks)[] = [
-  ...(["admit", "beforeHandler", "beforeCommit", "afterTurn", "onSettled"] as const),
-  ...(["onCommit", "onPartition", "onNode", "hasWork", "onMessage", "onConnection"] as const),
+  ...(["admit", "beforeHandler", "beforeCommit", "afterTurn", "onSettled", "onSpent"] as const),
+  ...(["onCommit", "onPartition", "onNode", "hasWork", "finish"] as const),
+  ...(["onMessage", "onConnection"] as const),
 ];
 
 /** The hooks of all features of a node. */
@@ -109,10 +114,12 @@ export class HookLists {
   readonly beforeCommit: Callbacks["beforeCommit"][] = [];
   readonly afterTurn: Callbacks["afterTurn"][] = [];
   readonly onSettled: Callbacks["onSettled"][] = [];
+  readonly onSpent: Callbacks["onSpent"][] = [];
   readonly onCommit: Callbacks["onCommit"][] = [];
   readonly onPartition: Callbacks["onPartition"][] = [];
   readonly onNode: Callbacks["onNode"][] = [];
   readonly hasWork: Callbacks["hasWork"][] = [];
+  readonly finish: Callbacks["finish"][] = [];
   readonly onMessage: Callbacks["onMessage"][] = [];
   readonly onConnection: Callbacks["onConnection"][] = [];
   aroundHandler: AroundHandler | undefined = undefined;

@@ -16,7 +16,7 @@ import { timerDelayMsMax } from "../definition/timers.ts";
 import { LatticeError } from "../model/error.ts";
 import type { FailedSend, FailedSendFilter } from "../features/failed-sends/failed-send.ts";
 import type { NodeEvent } from "../runtime/diagnostics/node-event.ts";
-import { lacksYjs } from "../node/lacks-yjs.ts";
+import { lacksYjs } from "../state/lacks-yjs.ts";
 import { checkFunctions } from "../node/options.ts";
 import type { NodeStats, StatsOptions } from "../node/stats.ts";
 import type { NodeStatus } from "../node/status.ts";

@@ -8,7 +8,10 @@ import type {
   NodesView,
   NodeView,
   Percentiles,
+  ReleaseView,
   RingView,
+  UsageRow,
+  UsageView,
 } from "./views.ts";
 import { counted, durationText, meaningOf, printable, rounded } from "./wording.ts";
 
@@ -21,8 +24,43 @@ export type TimeText = (at: number) => string;
 const hotPartitionCount = 5;
 const cellCharsMax = 80;
 
-export function briefNodeRow(node: NodeView): Row {
-  return { ...nodeCells(node), version: node.version ?? "" };
+export function briefNodeRows(nodes: readonly NodeView[]): readonly Row[] {
+  const hasReleases = nodes.some(({ release }) => release !== undefined);
+  return nodes.map((node) => ({
+    ...nodeCells(node),
+    version: node.version ?? "",
+    ...(hasReleases && { release: node.release ?? "" }),
+  }));
+}
+
+export function releaseRow(release: ReleaseView, timeText: TimeText): Row {
+  const { number, at, by, bundle, rollbackTo } = release;
+  return {
+    release: number,
+    time: timeText(at),
+    by: printable(by),
+    what: rollbackTo === undefined ? "deploy" : `rollback to ${rollbackTo}`,
+    code: bundle === undefined ? "the start file" : printable(bundle.file),
+    sha256: bundle?.sha256.slice(0, 8) ?? "",
+  };
+}
+
+export function usageRow(row: UsageRow): Row {
+  return {
+    function: row.function,
+    principal: printable(row.principal),
+    calls: row.calls,
+    failures: row.failures,
+    "cpu s": rounded(row.cpuMs / 1_000),
+    "in KiB": Math.ceil(row.bytesIn / 1_024),
+    "out KiB": Math.ceil(row.bytesOut / 1_024),
+    "state KiB": Math.ceil(row.storedBytes / 1_024),
+  };
+}
+
+export function usageNotes({ notReported }: UsageView): readonly string[] {
+  if (notReported.length === 0) return [];
+  return [`no usage from ${notReported.join(", ")}: nodes count it only with --usage-file`];
 }
 
 function nodeCells(node: NodeView): Row {

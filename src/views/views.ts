@@ -19,6 +19,7 @@ export interface Views {
   /** May be followed by `/{function}` or `/{function}/{key}`, of the senders. */
   readonly refused: RefusedView;
   readonly quarantine: QuarantineView;
+  readonly usage: UsageView;
   /** Followed by `/{function}/{key}`. */
   readonly inspect: InspectionView;
 }
@@ -43,6 +44,37 @@ export interface Overview extends Percentiles {
   /** Partitions of which a copy is missing or being made. */
   readonly lackingCount: number;
   readonly nodes: readonly NodeView[];
+  /** The newest first. Absent if the node that answers does not accept deploys. */
+  readonly releases?: readonly ReleaseView[];
+}
+
+/** A deploy or a rollback. */
+export interface ReleaseView {
+  readonly number: number;
+  readonly id: string;
+  readonly at: number;
+  readonly by: string;
+  /** Absent: each node runs the code that it was started with. */
+  readonly bundle?: { readonly file: string; readonly sha256: string } | undefined;
+  readonly rollbackTo?: number | undefined;
+}
+
+export interface UsageView {
+  /** Since the nodes started, the most processor time first. */
+  readonly rows: readonly UsageRow[];
+  /** Nodes that did not answer, or do not count usage. */
+  readonly notReported: readonly string[];
+}
+
+export interface UsageRow {
+  readonly function: string;
+  readonly principal: string;
+  readonly calls: number;
+  readonly failures: number;
+  readonly cpuMs: number;
+  readonly bytesIn: number;
+  readonly bytesOut: number;
+  readonly storedBytes: number;
 }
 
 export interface Remark {
@@ -74,6 +106,8 @@ export interface NodeView extends Partial<NodeNumbers> {
   readonly state: string;
   /** Of Latticework. */
   readonly version?: string;
+  /** The release that it runs; absent if it does not accept deploys. */
+  readonly release?: number;
   readonly boot: number;
   /** Rises within a boot whenever the node refutes a suspicion or announces a change. */
   readonly incarnation: number;

@@ -1,10 +1,12 @@
 /** What stands in the files of `examples/deploy` is there and fits: variables, fields, times, units. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { readdirSync, readFileSync } from "node:fs";
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
 import path from "node:path";
 import { test } from "node:test";
 import type { IService } from "kubernetes-models/v1/Service";
+import { parse } from "yaml";
 import { repositoryRoot } from "../../scripts/checks/source-files.ts";
 import { verbs } from "../../src/cli/verbs.ts";
 import { checkNodeOptions } from "../../src/node/options.ts";
@@ -67,11 +69,53 @@ test("clients are sent to nodes that are ready, and nodes find each other before
   assert.equal(showsUnready(statefulSet.spec!.serviceName), true);
 });
 
-test("systemd takes the unit", requires("systemd"), () => {
-  const { status, stderr } = spawnSync("systemd-analyze", ["verify", path.join(folder, unit)], {
-    encoding: "utf8",
+test("systemd takes the units, with and without the drop-in", requires("systemd"), (t) => {
+  const units = mkdtempSync(path.join(tmpdir(), "latticework-units-"));
+  t.after(() => rmSync(units, { recursive: true }));
+  cpSync(folder, units, { recursive: true });
+  const verify = (...names: readonly string[]): void => {
+    const words = ["verify", ...names.map((name) => path.join(units, name))];
+    const { status, stderr } = spawnSync("systemd-analyze", words, { encoding: "utf8" });
+    // It looks whether the commands are there, and Node.js may be elsewhere.
+    const complaints = stderr.split("\n").filter((line) => !/^$|is not executable/.test(line));
+    assert.deepEqual([complaints, status === null], [[], false]);
+  };
+  verify(unit);
+  cpSync(path.join(folder, "idle.conf"), path.join(units, `${unit}.d/idle.conf`));
+  verify(unit, "latticework.socket");
+});
+
+test(
+  "after an idle exit, the drop-in sets an alarm for the wake file",
+  requires("systemd"),
+  (t) => {
+    const runtime = mkdtempSync(path.join(tmpdir(), "latticework-wake-"));
+    t.after(() => rmSync(runtime, { recursive: true }));
+    const [, written = ""] = /^ExecStopPost=.*? -c '(.*)'$/ms.exec(read("idle.conf")) ?? [];
+    const script = written.replaceAll("\\\n", " ").replaceAll(/([$%])\1/g, "$1");
+    // The real ones would set an alarm on this machine, and tell the present time.
+    writeFileSync(path.join(runtime, "systemd-run"), '#!/bin/sh\necho "$@"', { mode: 0o755 });
+    writeFileSync(path.join(runtime, "date"), "#!/bin/sh\necho 1000", { mode: 0o755 });
+    const alarmFor = (text?: string): string => {
+      if (text !== undefined) writeFileSync(path.join(runtime, "wake"), text);
+      const env = { PATH: `${runtime}:${process.env["PATH"] ?? ""}`, RUNTIME_DIRECTORY: runtime };
+      const { stdout, stderr } = spawnSync("/bin/sh", ["-c", script], { env, encoding: "utf8" });
+      return /--on-active=(\S+)/.exec(stdout)?.[1] ?? stdout + stderr;
+    };
+    const texts = [undefined, "", "4600\n", "900\n", "$(echo x)"];
+    assert.deepEqual(texts.map(alarmFor), ["", "", "3600", "1", ""]);
+  },
+);
+
+test("KEDA scales the StatefulSet by the gauge, and removes one pod in five minutes", () => {
+  const { spec } = parse(read("keda.yaml")) as { spec: Record<string, unknown> };
+  assert.deepEqual(spec["scaleTargetRef"], {
+    kind: "StatefulSet",
+    name: statefulSet.metadata!.name,
   });
-  // It looks whether the commands are there, and Node.js may be elsewhere.
-  const complaints = stderr.split("\n").filter((line) => !/^$|is not executable/.test(line));
-  assert.deepEqual([complaints, status === null], [[], false]);
+  assert.equal(spec["minReplicaCount"], statefulSet.spec!.replicas);
+  assert.match(
+    JSON.stringify(spec["advanced"]),
+    /"scaleDown":.*"policies":\[\{"type":"Pods","value":1,"periodSeconds":300\}\]/,
+  );
 });

@@ -6,6 +6,7 @@
 import { spawnSync, type SpawnSyncReturns } from "node:child_process";
 import { tmpdir } from "node:os";
 import { repositoryRoot } from "../../scripts/checks/source-files.ts";
+import { processorCount } from "../../src/platform/node/processors.ts";
 import { chromiumPath } from "./chromium-path.ts";
 import { lastRelease } from "./last-release.ts";
 
@@ -19,6 +20,7 @@ export type Need =
   | "nginx"
   | "openssl"
   | "pidns"
+  | "processors"
   | "systemd"
   | "tmpfs"
   | "user"
@@ -48,6 +50,7 @@ const checks: Readonly<Record<Need, () => string | undefined>> = {
       : `git does not find ${lastRelease}, the commit of the last release`,
   openssl: () => spawnSync("openssl", ["version"]).error?.message,
   pidns: () => problemOf(spawnSync("unshare", ["--pid", "--fork", "true"], { encoding: "utf8" })),
+  processors: () => (processorCount() < 2 ? "this machine has only one" : undefined),
   systemd: () => spawnSync("systemd-analyze", ["--version"]).error?.message,
   tmpfs: () =>
     problemOf(

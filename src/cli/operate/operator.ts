@@ -133,8 +133,8 @@ export class Operator {
   }
 
   /** Sends a text that takes a while to be worked on. */
-  send<T>(page: string, body: string): Promise<T> {
-    return this.#json("POST", page, { timeoutMs: workTimeoutMs, body });
+  send<T>(page: string, body: string, timeoutMs = workTimeoutMs): Promise<T> {
+    return this.#json("POST", page, { timeoutMs, body });
   }
 
   /** Unlike an order, a question can be repeated at another node. */

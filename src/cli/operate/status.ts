@@ -1,13 +1,16 @@
 /** `latticework status`: the nodes, and what is wrong. Exit code 5 if anything is. */
-import { briefNodeRow } from "../../views/rows.ts";
-import type { Remark } from "../../views/views.ts";
+import { briefNodeRows, releaseRow } from "../../views/rows.ts";
+import type { Overview, Remark } from "../../views/views.ts";
 import { counted, undefinedFunctionText } from "../../views/wording.ts";
 import { exitCodes } from "../exit-codes.ts";
 import { givenNode } from "../given-node.ts";
-import { tableOf } from "../table.ts";
+import { tablesOf } from "../table.ts";
+import { timeText } from "../time-text.ts";
 import type { RunVerb } from "../verb.ts";
 import { adviceText } from "./advice-text.ts";
 import { Operator } from "./operator.ts";
+
+const releasesShown = 10;
 
 const olderNode: Remark = {
   what: "this node runs an older version, which does not report versions",
@@ -17,7 +20,7 @@ const olderNode: Remark = {
 export const run: RunVerb = async (invocation, terminal) => {
   const view = await (await Operator.reach(invocation)).view("overview");
   const notes = view.undefinedFunctions.map((each) => `● ${undefinedFunctionText(each)}`);
-  terminal.result(view, () => [tableOf(view.nodes.map(briefNodeRow)), ...notes].join("\n"));
+  terminal.result(view, () => [tablesText(view), ...notes].join("\n"));
   for (const trouble of view.troubles) {
     terminal.comment(
       `${terminal.paint("yellow", "●")} ${trouble.what}\n  ${adviceText(trouble, invocation)}`,
@@ -40,3 +43,8 @@ export const run: RunVerb = async (invocation, terminal) => {
   terminal.next([view.healthy ? whenHealthy : "timeline", ...givenNode(invocation)]);
   return view.healthy ? exitCodes.ok : exitCodes.unhealthy;
 };
+
+function tablesText({ nodes, releases = [] }: Overview): string {
+  const latest = releases.slice(0, releasesShown).map((each) => releaseRow(each, timeText));
+  return tablesOf(briefNodeRows(nodes), latest);
+}

@@ -3,7 +3,9 @@
  * from the environment, where other users of the machine cannot read it.
  */
 import type { LogLevel, NodeOptions, WatchdogMode } from "latticework/node";
+import { durationOf } from "../duration.ts";
 import type { NodeProgram } from "../node-program.ts";
+import { UsageError } from "../usage-error.ts";
 import { secretFromEnvironment } from "./secret-from-environment.ts";
 
 export interface NodeFlags {
@@ -25,13 +27,17 @@ export interface NodeFlags {
   readonly exposeErrors?: boolean | undefined;
   readonly watchdog?: string | undefined;
   readonly log?: string | undefined;
+  readonly acceptDeploys?: boolean | undefined;
+  readonly usageFile?: string | undefined;
+  readonly idleExit?: string | undefined;
+  readonly wakeFile?: string | undefined;
 }
 
 export function nodeOptionsOf({ functions, auth }: NodeProgram, flags: NodeFlags): NodeOptions {
   return {
     functions,
     auth,
-    listen: { host: flags.host, port: numberOf(flags.port) },
+    listen: { host: flags.host, port: numberOf(flags.port), fd: activatedSocket() },
     join: flags.join,
     nodeId: flags.id,
     cluster: flags.cluster,
@@ -48,7 +54,26 @@ export function nodeOptionsOf({ functions, auth }: NodeProgram, flags: NodeFlags
     exposeErrors: flags.exposeErrors,
     watchdog: flags.watchdog as WatchdogMode | undefined,
     logger: flags.log as LogLevel | undefined,
+    acceptDeploys: flags.acceptDeploys,
+    usage: flags.usageFile === undefined ? undefined : { to: flags.usageFile },
+    idle: idleOf(flags),
   };
+}
+
+/** The descriptor of the socket that systemd has passed to this process, as sd_listen_fds(3) says. */
+export function activatedSocket(): number | undefined {
+  const { LISTEN_PID: pid, LISTEN_FDS: count = "0" } = process.env;
+  if (pid !== String(process.pid) || count === "0") return undefined;
+  if (count === "1") return 3;
+  throw new UsageError(
+    `a node has one port, and was passed ${count} sockets: keep one ListenStream`,
+  );
+}
+
+function idleOf({ idleExit, wakeFile }: NodeFlags): NodeOptions["idle"] {
+  if (idleExit !== undefined) return { afterMs: durationOf("--idle-exit", idleExit), wakeFile };
+  if (wakeFile !== undefined) throw new UsageError("--wake-file needs --idle-exit");
+  return undefined;
 }
 
 /** What is missing the node itself says. */

@@ -7,7 +7,7 @@ import { Patience, type Cluster } from "./cluster.ts";
 import { copyIn } from "./copy-in.ts";
 import { needsUpgrade } from "./cut.ts";
 import type { Refusals } from "./refusals.ts";
-import { isActive, RestorePlan } from "./restore-plan.ts";
+import { isActive, isCode, RestorePlan } from "./restore-plan.ts";
 import { linesOf } from "./text-lines.ts";
 import { LineWriter, type Line, type LineWriterOptions } from "./write-lines.ts";
 
@@ -16,23 +16,34 @@ export interface Restoring {
   readonly cluster: Cluster;
   readonly terminal: Terminal;
   readonly refusals: Refusals;
+  readonly withCode: boolean;
   /** The command that imports the backup's keys instead. */
   readonly importing: readonly string[];
 }
 
+export interface Restored {
+  readonly written: number;
+  readonly leftOut: number;
+}
+
 /**
  * After a line has failed, it begins no further pass.
- * @returns how many keys it wrote
+ * @returns how many keys it wrote, and how many it left out
  * @throws UsageError if the cluster's upgrade is not finished
  */
-export async function restoreCut(restoring: Restoring): Promise<number> {
-  const { backup, terminal, refusals } = restoring;
+export async function restoreCut(restoring: Restoring): Promise<Restored> {
   await checkCluster(restoring);
-  const plan = await planOf(backup);
+  const plan = await planOf(restoring.backup);
+  const written = await writePasses(restoring, plan);
+  return { written, leftOut: restoring.withCode ? 0 : plan.codeCount };
+}
+
+async function writePasses(restoring: Restoring, plan: RestorePlan): Promise<number> {
+  const { backup, terminal, refusals, withCode } = restoring;
   const pass = async (step: string, isWanted: (text: string) => boolean): Promise<number> => {
     const { written } = await copyIn({
       ...{ ...writing(restoring, step), terminal, path: backup.file, bytes: backup.manifest.bytes },
-      edit: (text) => (isWanted(text) ? plan.trimmed(text) : ""),
+      edit: (text) => (isWanted(text) && (withCode || !isCode(text)) ? plan.trimmed(text) : ""),
     });
     return written;
   };

@@ -9,11 +9,14 @@ interface Notes {
 export class RestorePlan {
   /** The first line whose key is active, if there is any. */
   first: { readonly number: number; readonly text: string } | undefined;
+  /** Lines that hold deployed code. */
+  codeCount = 0;
   /** The callers under whose names sends will be delivered. */
   readonly #sends = new Set<string>();
 
   /** Takes note of each line, in their order. */
   note(number: number, text: string): void {
+    if (isCode(text)) this.codeCount += 1;
     if (!isActive(text)) return;
     this.first ??= { number, text };
     if (!text.includes('"sends":')) return;
@@ -32,4 +35,8 @@ export class RestorePlan {
 /** Whether a line's key is only reserved in the first pass. Inside a string the quotes would be escaped. */
 export function isActive(text: string): boolean {
   return text.includes('"active":true');
+}
+
+export function isCode(text: string): boolean {
+  return text.includes('"function":"latticework.code"');
 }

@@ -12,7 +12,7 @@ import { Cluster } from "./cluster.ts";
 import { copyIn } from "./copy-in.ts";
 import { keysOf } from "./copy-out.ts";
 import { Refusals } from "./refusals.ts";
-import { restoreCut, type Restoring } from "./restore-cut.ts";
+import { restoreCut, type Restored, type Restoring } from "./restore-cut.ts";
 
 export const run: RunVerb = async (invocation, terminal) => {
   const [from = "-"] = invocation.words;
@@ -30,13 +30,14 @@ export const run: RunVerb = async (invocation, terminal) => {
     const { file, manifest } = backup;
     const refusals = new Refusals();
     const importing = ["state", "import", file, ...givenNode(invocation)];
-    const restoring = { backup, cluster, terminal, refusals, importing };
+    const withCode = invocation.options["code"] !== false;
+    const restoring = { backup, cluster, terminal, refusals, withCode, importing };
     const isCut = manifest.format === cutFormat;
-    const written = await (isCut ? restoreCut(restoring) : restoreKeys(restoring));
+    const { written, leftOut } = await (isCut ? restoreCut(restoring) : restoreKeys(restoring));
     const { laterCount, failedCount, causes } = refusals;
     // What a failure has left reserved is not there yet.
     const isHalfDone = isCut && failedCount > 0;
-    const same = isHalfDone ? 0 : manifest.keys - written - laterCount - failedCount;
+    const same = isHalfDone ? 0 : manifest.keys - written - leftOut - laterCount - failedCount;
     terminal.result(
       { written, same, later: laterCount, failed: failedCount, problems: causes },
       () => {
@@ -54,13 +55,13 @@ export const run: RunVerb = async (invocation, terminal) => {
   }
 };
 
-/** A backup of format 1 is imported. @returns how many keys it wrote */
-async function restoreKeys({ backup, cluster, terminal, refusals }: Restoring): Promise<number> {
+/** A backup of format 1 is imported. */
+async function restoreKeys({ backup, cluster, terminal, refusals }: Restoring): Promise<Restored> {
   const { written } = await copyIn({
     ...{ cluster, terminal, path: backup.file, bytes: backup.manifest.bytes, page: "import" },
     refused: (line, problem) => {
       refusals.add(line, problem);
     },
   });
-  return written;
+  return { written, leftOut: 0 };
 }

@@ -1,5 +1,5 @@
 /** Is it fine? */
-import { briefNodeRow } from "../../views/rows.ts";
+import { briefNodeRows, releaseRow } from "../../views/rows.ts";
 import type { Moment, Overview } from "../../views/views.ts";
 import { counted, rounded, undefinedFunctionText } from "../../views/wording.ts";
 import type { PageProps } from "../page.ts";
@@ -11,7 +11,7 @@ import { stateCell } from "../parts/marks.tsx";
 import { Moments } from "../parts/moments.tsx";
 import { Shown } from "../parts/shown.tsx";
 import { Table } from "../parts/table.tsx";
-import { cellText, commandText } from "../texts.ts";
+import { cellText, commandText, timeText } from "../texts.ts";
 import { useView } from "../use-polled.ts";
 
 const momentsShown = 5;
@@ -64,16 +64,22 @@ export function OverviewPage({ overview, samples }: PageProps) {
           </div>
           <div class="columns">
             <Card title="Nodes">
-              <Table
-                label="Nodes"
-                rows={view.nodes.map(briefNodeRow)}
-                cells={{ state: stateCell }}
-              />
+              <Table label="Nodes" rows={briefNodeRows(view.nodes)} cells={{ state: stateCell }} />
             </Card>
             <Card title="Recent events">
               <Shown asked={timeline}>{(moments) => <Moments moments={lastOf(moments)} />}</Shown>
             </Card>
           </div>
+          {view.releases && (
+            <Card title="Releases">
+              <Table
+                label="Releases"
+                by="release"
+                rows={view.releases.map((each) => releaseRow(each, timeText))}
+                empty="Nothing is deployed yet: the nodes run the code that they were started with."
+              />
+            </Card>
+          )}
           <Elsewhere words={["status"]} path="admin/overview" />
         </>
       )}

@@ -15,6 +15,7 @@ import type { EntityTimer } from "../../state/envelope/timers.ts";
 import { loadedYjs, loadYjs } from "../../state/yjs.ts";
 import type { Registry } from "../../runtime/registry/registry.ts";
 import type { Runtime } from "../../runtime/feature.ts";
+import { codeFunction } from "../deploy/code-store.ts";
 import { cutEntryOf } from "./cut-entry.ts";
 import type { HeldCuts } from "./held-cuts.ts";
 import type { AnyEntry, ImageEntry, StateEntry, StateTimer } from "./state-entry.ts";
@@ -152,6 +153,7 @@ function holdsNothing({ stateBytes, outbox }: Entity): boolean {
 function entryOf(entity: Entity, { registry, now }: Reading): StateEntry | undefined {
   const { functionName, key } = splitEntityName(entity.name);
   const shape = registry.has(functionName) ? registry.find(functionName).shape : undefined;
+  if (shape === undefined && functionName === codeFunction) return undefined;
   const state = writtenOf(entity, shape);
   const { timers, expireAt } = entity;
   if (Object.keys(state).length + timers.length === 0 && expireAt === undefined) return undefined;

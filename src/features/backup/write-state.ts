@@ -10,6 +10,7 @@ import { checkTimerId, graceOf, timerPeriodMsMin } from "../../definition/timers
 import { adoptOperation, type AdoptInput } from "./adopt-operation.ts";
 import type { RegisteredFunction, Registry } from "../../runtime/registry/registry.ts";
 import { DataError } from "../../model/data-error.ts";
+import { LatticeError } from "../../model/error.ts";
 import { entityName } from "../../model/ids.ts";
 import { checkFunctionName, checkKey } from "../../model/names.ts";
 import { shownForNumber } from "../../model/shown.ts";
@@ -30,6 +31,7 @@ import {
 } from "../../state/envelope/timers.ts";
 import { wholeStateOf, type Adoption, type WholeState } from "../../state/whole-state.ts";
 import type { NodeCaller } from "../../runtime/calls/node-caller.ts";
+import { codeFunction } from "../deploy/code-store.ts";
 import type { AnyEntry, StateEntry, StateTimer } from "./state-entry.ts";
 
 export interface WriteOptions {
@@ -41,6 +43,8 @@ export interface WriteOptions {
   readonly isOneOfMany?: boolean;
   /** Writes nothing, and says what would become of it. */
   readonly isDryRun?: boolean;
+  /** Whoever asks may deploy. */
+  readonly mayBeCode?: boolean;
 }
 
 /** The parts of a node that this needs. */
@@ -72,8 +76,7 @@ export async function writeState(
   const { replaceBefore = 0, leavesTimers = false } = options;
   const { isOneOfMany = false, isDryRun = false } = options;
   const { function: functionName, key } = entry;
-  checkFunctionName(functionName);
-  checkKey(key);
+  checkTarget(registry, entry, options);
   const name = entityName(functionName, key);
   const state =
     "image" in entry
@@ -88,6 +91,13 @@ export async function writeState(
     isProtected: false,
   });
   return (await adoption) as Adoption;
+}
+
+function checkTarget(registry: Registry, entry: AnyEntry, { mayBeCode }: WriteOptions): void {
+  checkFunctionName(entry.function);
+  checkKey(entry.key);
+  if (entry.function !== codeFunction || mayBeCode === true || registry.has(codeFunction)) return;
+  throw new LatticeError("permission_denied", "deployed code cannot be imported");
 }
 
 /** Backups also keep what belongs to functions that are not defined here. */

@@ -11,7 +11,7 @@ import type { Piscina } from "piscina";
 import { LatticeError } from "../../model/error.ts";
 import type { Compute, ComputeRun } from "../../platform/compute.ts";
 import type { Logger } from "../../platform/platform.ts";
-import { processorCount } from "./processors.ts";
+import { processorCount } from "../../platform/node/processors.ts";
 import { resultOf, type ModuleEnd, type ModuleRun, runModule } from "./run-module.ts";
 
 /** Runs that wait for a thread. */

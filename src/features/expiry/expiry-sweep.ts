@@ -79,7 +79,10 @@ export class ExpirySweep {
     const { scheduler, clusterNow } = this.#runtime;
     const periodMs = Math.min(sweepMs, this.#keptMs);
     const dueAt = (Math.floor(Math.max(at, clusterNow()) / periodMs) + 1) * periodMs;
-    const job = this.#jobs.get(partition) ?? newJob(() => this.#due(partition));
+    const job = this.#jobs.get(partition) ?? {
+      ...newJob(() => this.#due(partition)),
+      isUpkeep: true,
+    };
     this.#jobs.set(partition, job);
     if (dueAt < job.dueAt) scheduler.at(dueAt, job);
   }

@@ -21,6 +21,10 @@ export class HeldTimers {
     this.#release = release;
   }
 
+  get isEmpty(): boolean {
+    return this.#names.size === 0;
+  }
+
   has(name: EntityName): boolean {
     return this.#names.has(name);
   }

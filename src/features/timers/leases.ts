@@ -42,6 +42,10 @@ export class Leases {
     this.#lapsed = lapsed;
   }
 
+  get isEmpty(): boolean {
+    return this.#entities.size === 0;
+  }
+
   /** Takes the committed timers of an entity, and returns those that no client holds back. */
   free(name: EntityName, timers: readonly EntityTimer[]): readonly EntityTimer[] {
     const known = this.#entities.get(name);

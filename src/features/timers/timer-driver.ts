@@ -51,6 +51,11 @@ export class TimerDriver {
     this.#leases = new Leases(runtime, this.#released);
   }
 
+  /** Some timers wait for an import to end, or for a client to leave. */
+  get holdsTimers(): boolean {
+    return !this.#held.isEmpty || !this.#leases.isEmpty;
+  }
+
   addRule(rule: TimerRule): void {
     this.#rules.push(rule);
   }

@@ -19,11 +19,12 @@
  *   POST /admin/upgrade/finish        raises the format of the cluster
  *   GET  /admin/export/17             the keys of a partition (`transfer-route.ts`)
  *   POST /admin/import                writes keys
+ *   POST /admin/deploy, rollback      changes the code (`deploy-route.ts`)
  *   POST /admin/cut, restore          consistent backups (`backup-route.ts`)
  */
 import { quarantineFeature } from "../../features/quarantine/feature.ts";
 import { LatticeError } from "../../model/error.ts";
-import { isGranted } from "../../model/principal.ts";
+import { isGranted, type Permission } from "../../model/principal.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
 import { reportOf } from "../../node/reports/reports.ts";
 import type { NodeStats } from "../../node/stats.ts";
@@ -43,8 +44,10 @@ import { ringOf } from "../views/ring.ts";
 import { survey } from "../views/survey.ts";
 import { timelineOf } from "../views/timeline.ts";
 import { topOf } from "../views/top.ts";
+import { usageOf } from "../views/usage.ts";
 import { answerCut, restoreLines } from "./backup-route.ts";
 import { cancelTask } from "./cancel-task.ts";
+import { deploy, rollBack } from "./deploy-route.ts";
 import { eventLines } from "./event-lines.ts";
 import { exportPartition, importLines } from "./transfer-route.ts";
 
@@ -71,6 +74,7 @@ const questions: Readonly<Record<string, Page>> = {
     return json(await refusedOf(node, principal, { sender: sender.join("/"), after, limit }));
   },
   quarantine: async (node, { principal }) => json(await quarantineOf(node, principal)),
+  usage: async (node, { principal }) => json(await usageOf(node, principal)),
   inspect: async (node, request, name) => json(await inspectionOf(node, request, name.join("/"))),
   copies: async (node, request, [functionName = "", ...key]) =>
     json(await copiesOf(node, request, functionName, key.join("/"))),
@@ -113,7 +117,15 @@ const orders: Readonly<Record<string, Page>> = {
   import: async (node, request) => json(await importLines(node, request)),
   cut: async (node, request, [id = ""]) => json(await answerCut(node, request, id)),
   restore: async (node, request) => json(await restoreLines(node, request)),
+  deploy: async (node, request) => json(await deploy(node, request)),
+  rollback: async (node, request) => json(await rollBack(node, request)),
 };
+
+/** What a request takes at least. */
+export function permissionFor({ http, path: [page] }: AdmittedRequest): Permission {
+  if (http.method !== "POST") return "observe";
+  return page === "deploy" || page === "rollback" ? "deploy" : "operate";
+}
 
 /** @throws LatticeError as the node does, and `not_found` for other paths */
 export function answerAdmin(node: LatticeNode, request: AdmittedRequest): Answer {

@@ -12,6 +12,7 @@ import { LatticeError } from "../../model/error.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
 import { isoTime } from "../../platform/iso-time.ts";
 import type { AdmittedRequest } from "../admission.ts";
+import { demandForKey } from "./deploy-route.ts";
 import { entryOf } from "./state-lines.ts";
 import { writeLines, type WrittenLines } from "./transfer-route.ts";
 
@@ -49,6 +50,9 @@ export function restoreLines(node: LatticeNode, request: AdmittedRequest): Promi
   return writeLines(node, request, async (text) => {
     const entry = entryOf(text);
     if (!("image" in entry)) throw new LatticeError("invalid_argument", "it has no image");
+    demandForKey(node, request, entry.function);
+    // From here on keys call each other, which takes the restored code.
+    if (step === "begin") await node.deploys?.spread(0);
     const restoration = await restoreKey(caller, entry, { step, backup });
     return restoration === "reserved" ? undefined : restoration;
   });

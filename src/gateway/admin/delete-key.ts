@@ -10,6 +10,8 @@ import { checkFunctionName, checkKey } from "../../model/names.ts";
 import type { Value } from "../../model/value.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
 import type { Adoption } from "../../state/whole-state.ts";
+import type { AdmittedRequest } from "../admission.ts";
+import { demandForKey } from "./deploy-route.ts";
 
 /**
  * @param line `{"function":"cart","key":"alice"}`
@@ -17,11 +19,14 @@ import type { Adoption } from "../../state/whole-state.ts";
  *   others where trying again helps
  */
 export async function deleteKey(
-  { parts }: LatticeNode,
+  node: LatticeNode,
+  request: AdmittedRequest,
   line: string,
   { isDryRun }: { readonly isDryRun: boolean },
 ): Promise<Adoption> {
   const { functionName, key } = targetOf(line);
+  const { parts } = node;
+  demandForKey(node, request, functionName);
   if (parts.registry.catalogue("all").some(({ name }) => name === functionName)) {
     throw new LatticeError(
       "failed_precondition",

@@ -24,6 +24,7 @@ import { isoTime, parseIsoTime } from "../../platform/iso-time.ts";
 import type { Adoption } from "../../state/whole-state.ts";
 import { demand, type AdmittedRequest } from "../admission.ts";
 import { deleteKey } from "./delete-key.ts";
+import { demandForKey } from "./deploy-route.ts";
 import { forwardedLines } from "./forwarded-export.ts";
 import { partitionLines } from "./partition-lines.ts";
 import { entryOf } from "./state-lines.ts";
@@ -107,9 +108,14 @@ export function importLines(node: LatticeNode, request: AdmittedRequest): Promis
     leavesTimers: options.has("no-timers"),
     isOneOfMany: true,
   };
-  return writeLines(node, request, (text) =>
-    options.has("delete") ? deleteKey(node, text, how) : node.writeState(entryOf(text), how),
-  );
+  return writeLines(node, request, (text) => {
+    if (options.has("delete")) return deleteKey(node, request, text, how);
+    const entry = entryOf(text);
+    return node.writeState(entry, {
+      ...how,
+      mayBeCode: demandForKey(node, request, entry.function),
+    });
+  });
 }
 
 /** Writes one line; `undefined` is not counted. */

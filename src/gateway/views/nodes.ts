@@ -38,6 +38,7 @@ export function nodeViewOf(
   return {
     ...known,
     version: versionOf(status),
+    ...(status.code && { release: status.code.release }),
     upMs,
     leads: status.primaries.length,
     holds: status.copies,

@@ -40,6 +40,7 @@ export async function overviewOf(node: LatticeNode, principal: Principal): Promi
     unconfirmedCommits: sum([...health.values()], ({ status }) => status.unconfirmedCommits),
     lackingCount: sum([...health.values()], ({ lackingCount }) => lackingCount),
     nodes: members.map((member) => nodeViewOf(member, health, load)),
+    ...(node.deploys && { releases: node.deploys.running.history }),
   };
 }
 

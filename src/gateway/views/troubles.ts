@@ -1,6 +1,7 @@
 /** What is wrong in a cluster, in words, each with the way out. */
 import type { Report } from "../../node/reports/reports.ts";
 import type { Remark } from "../../views/views.ts";
+import { printable } from "../../views/wording.ts";
 import type { MemberUpdate } from "../../wire/membership-messages.ts";
 import type { Survey } from "./survey.ts";
 
@@ -14,7 +15,31 @@ export function troublesOf(
   return [
     ...lost.map(lossOf),
     ...present.flatMap((member) => troublesOfNode(member, health.get(member.id)!)),
+    ...codeTroublesOf(health),
   ];
+}
+
+function codeTroublesOf(health: Survey<"health">): readonly Remark[] {
+  const newest = Math.max(
+    0,
+    ...[...health.values()].map(({ status }) => status.code?.release ?? 0),
+  );
+  return [...health].flatMap(
+    ([
+      id,
+      {
+        status: { code },
+      },
+    ]): Remark[] => {
+      if (code?.problem !== undefined) {
+        const advice = "check its log, and deploy a fix or run";
+        return [{ what: `on ${id}, ${printable(code.problem)}`, advice, command: ["rollback"] }];
+      }
+      if ((code?.release ?? 0) === newest) return [];
+      const advice = code === undefined ? "restart it with --accept-deploys" : "wait a few seconds";
+      return [{ what: `${id} does not run release ${newest}`, advice }];
+    },
+  );
 }
 
 function lossOf({ id, status }: MemberUpdate): Remark {
@@ -38,6 +63,11 @@ function troublesOfNode(
       status.disk?.problem !== undefined,
       `cannot write to its data directory: ${status.disk?.problem ?? ""}`,
       "the node retries every few seconds; durable calls are refused while a majority cannot write to disk",
+    ],
+    [
+      status.usage?.problem !== undefined,
+      `cannot deliver its usage: ${printable(status.usage?.problem ?? "")}`,
+      "the node keeps trying; what waits is lost if it stops",
     ],
     [
       !status.ready && !status.leaving,

@@ -5,6 +5,7 @@
 import { valueToJson } from "../../codec/value-json.ts";
 import { failedSendsFeature } from "../../features/failed-sends/feature.ts";
 import { quarantineFeature } from "../../features/quarantine/feature.ts";
+import { usageFeature } from "../../features/usage/feature.ts";
 import type { FailingHandler } from "../../runtime/metering/handler-failures.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { NodeId } from "../../model/ids.ts";
@@ -13,8 +14,10 @@ import type { NodeRequest } from "../../runtime/operations.ts";
 import { writtenOf } from "../../state/plain.ts";
 import { isLoopbackHost } from "../../transport/loopback.ts";
 import type { NodeParts } from "../node-parts.ts";
+import { forgetOnceLeft } from "../retirement.ts";
 import type { NodeStatus } from "../status.ts";
 import { underReplicated } from "../under-replicated.ts";
+import { DemandGauge } from "./demand-gauge.ts";
 import { LoadGauge } from "./load-gauge.ts";
 import { pendingWorkOf } from "./pending-work.ts";
 import { refusedSendsOf, type RefusedQuery } from "./refused-sends.ts";
@@ -41,8 +44,8 @@ const firstTopics: ReadonlySet<Topic> = new Set<Topic>([
 ]);
 
 const timeoutMs = 5_000;
-/** Shorter, so that whoever measures round trips is in time itself. */
-const pingTimeoutMs = 2_000;
+/** Shorter, so that whoever measures round trips, or is asked for its metrics, is in time itself. */
+const shortTimeoutMs = 2_000;
 const lackingLooks = 5;
 const lackingLookMs = 100;
 
@@ -74,7 +77,7 @@ export async function reportOf<T extends Topic>(
   try {
     const json = await parts.requests.ask<string>(node, {
       ...{ operation, functionName: "", input: [topic, ...words], isWanted },
-      timeoutMs: topic === "ping" ? pingTimeoutMs : timeoutMs,
+      timeoutMs: topic === "ping" || topic === "demand" ? shortTimeoutMs : timeoutMs,
     });
     return JSON.parse(json) as Report<T>;
   } catch (error) {
@@ -86,6 +89,7 @@ export async function reportOf<T extends Topic>(
 function reportersOf(parts: NodeParts, life: Life) {
   const gauge = new LoadGauge(parts, { withKeys: false });
   const keyGauge = new LoadGauge(parts, { withKeys: true });
+  const demand = new DemandGauge(parts);
   const { history } = parts.foundation.feed;
   const { clock } = parts.foundation.platform;
   const startedAt = clock.now();
@@ -119,11 +123,20 @@ function reportersOf(parts: NodeParts, life: Life) {
       const feature = parts.feature(quarantineFeature);
       return { calls: feature?.quarantine.calls ?? [], overruns: feature?.overruns.all ?? [] };
     },
+    demand: async () => ({
+      demand: demand.report(),
+      isWhole: (await lackingCountOf(parts)) === 0,
+    }),
+    usage: () => parts.feature(usageFeature)?.windows?.totals ?? null,
     ping: () => true,
     roundTrips: (nodes: readonly NodeId[]) =>
       Promise.all(nodes.map((to) => roundTripMs(parts, to))),
     drain: () => {
       void life.leave();
+      return true;
+    },
+    retiring: ([node = ""]: readonly NodeId[]) => {
+      forgetOnceLeft(parts, node);
       return true;
     },
   };

@@ -37,6 +37,8 @@ function runtimeOf(parts: NodeParts): Runtime {
     boot: identity.boot,
     ownToken: access.ownToken,
     follow: watches.watch,
+    replaceFunctions: (functions) => parts.replaceFunctions(functions),
+    fatal: (error) => parts.foundation.fatal(error),
     operations: parts.hooks.operations,
     buggify: parts.settings.buggify ?? {},
     use: <T extends Hooks>(feature: Feature<T>): T => {

@@ -10,10 +10,9 @@
  */
 import type { LatticeError } from "../../model/error.ts";
 import type { Clock } from "../../platform/platform.ts";
-import type { EntityAddress } from "../turns/entity-address.ts";
+import type { HookLists } from "../hooks.ts";
 import { HandlerFailures } from "./handler-failures.ts";
 import { Metering } from "./metering.ts";
-import type { RegisteredOperation } from "../registry/registry.ts";
 import type { Turn } from "../turns/turn.ts";
 import type { TurnServices } from "../turns/turn-services.ts";
 
@@ -36,12 +35,13 @@ export class TurnMeter {
   #freeAt = 0;
   /** Turns of one frame are running one after the other. */
   #isFrame = false;
-  /** Turns that have ended but are still to be timed, with their addresses and operations. */
+  /** Turns that have ended but are still to be timed. */
   #groupSize = 0;
-  readonly #addresses: EntityAddress[] = [];
-  readonly #operations: RegisteredOperation[] = [];
+  readonly #group: (Turn | undefined)[] = [];
+  readonly #onSpent: HookLists["onSpent"];
 
-  constructor({ platform }: Pick<TurnServices, "platform">) {
+  constructor({ platform }: Pick<TurnServices, "platform">, onSpent: HookLists["onSpent"]) {
+    this.#onSpent = onSpent;
     this.metering = new Metering(platform.clock.wallNow());
     this.failures = new HandlerFailures(platform.clock);
     this.#clock = platform.clock;
@@ -115,7 +115,7 @@ export class TurnMeter {
       this.#freeAt = now;
       // Floating-point sums may be slightly off.
       this.#beganAt = Math.min(now, this.#beganAt + (now - beganAt));
-      this.metering.spent(turn.request.address, now - beganAt);
+      this.#spent(turn, now - beganAt);
     }
   }
 
@@ -123,9 +123,8 @@ export class TurnMeter {
     return this.#isFrame && this.#groupSize < groupMax - 1 && turn.hasRun && isQuick(turn);
   }
 
-  #join({ request, operation }: Turn): void {
-    this.#addresses[this.#groupSize] = request.address;
-    this.#operations[this.#groupSize] = operation;
+  #join(turn: Turn): void {
+    this.#group[this.#groupSize] = turn;
     this.#groupSize += 1;
   }
 
@@ -134,12 +133,19 @@ export class TurnMeter {
     const ms = (now - this.#beganAt) / size;
     const isQuick = ms < quickMs;
     for (let index = 0; index < size; index += 1) {
-      this.metering.spent(this.#addresses[index]!, ms);
-      const operation = this.#operations[index]!;
+      const turn = this.#group[index]!;
+      this.#group[index] = undefined;
+      this.#spent(turn, ms);
+      const { operation } = turn;
       operation.quickRuns = isQuick ? operation.quickRuns + 1 : 0;
     }
     this.#groupSize = 0;
     this.#freeAt = now;
+  }
+
+  #spent(turn: Turn, ms: number): void {
+    this.metering.spent(turn.request.address, ms);
+    for (const onSpent of this.#onSpent) onSpent(turn, ms);
   }
 }
 

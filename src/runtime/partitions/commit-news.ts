@@ -33,6 +33,11 @@ export class CommitNews {
     });
   }
 
+  /** The hooks do not know of all inherited work yet. */
+  get isReplaying(): boolean {
+    return !this.#takeoverScan.isIdle;
+  }
+
   /** The visible state of these entities moved on. */
   committed(partition: PartitionId, names: readonly EntityName[]): void {
     const replica = this.#options.partitions.replica(partition);

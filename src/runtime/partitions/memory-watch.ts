@@ -51,6 +51,7 @@ export class MemoryWatch {
   /** Of all nodes whose memory is not ample, this one included. */
   readonly #short = new Map<NodeId, Omit<MemoryMessage, "type">>();
   #share = 0;
+  #keptShare = 0;
   /** The most that was used since garbage was collected last. */
   #peak = 0;
   /** What was used when this node last asked for room; 0 after a collection. */
@@ -64,6 +65,11 @@ export class MemoryWatch {
   /** The share of its memory that this node uses, garbage included: 0 … 1. */
   get share(): number {
     return this.#share;
+  }
+
+  /** The same without garbage, as far as collections have shown. */
+  get keptShare(): number {
+    return this.#keptShare;
   }
 
   get level(): MemoryLevel {
@@ -107,6 +113,10 @@ export class MemoryWatch {
     const share = memory.share();
     const isCollected = share <= this.#peak - collectedShare;
     this.#share = share;
+    // A collection that frees little goes unnoticed, but at most half of what is free is garbage.
+    this.#keptShare = isCollected
+      ? share
+      : Math.min(share, Math.max(this.#keptShare, 2 * share - 1));
     this.#peak = isCollected ? share : Math.max(this.#peak, share);
     if (isCollected) this.#askedAt = 0;
     const asks = share >= tightShare && share >= this.#askedAt + collectedShare;

@@ -56,18 +56,22 @@ export class Registry {
   }
 
   /**
-   * Takes other definitions, or keeps the present ones if it throws. State is found again by the
-   * names of functions and fields.
-   * @throws LatticeError as the constructor does, and `failed_precondition` for a field that is of
-   *   another kind now: what is stored in it would be out of reach
+   * @throws LatticeError as the constructor does, and `failed_precondition` for a field that would be
+   *   of another kind: what is stored in it would be out of reach
    */
-  replace(functions: Functions): void {
-    const replaced = registerAll(functions);
-    for (const { name, shape } of replaced.values()) {
+  checkReplacement(functions: Functions): void {
+    for (const { name, shape } of registerAll(functions).values()) {
       const present = this.#functions.get(name);
       if (present !== undefined) checkKinds(name, present.shape, shape);
     }
-    this.#functions = replaced;
+  }
+
+  /**
+   * Takes other definitions. State is found again by the names of functions and fields.
+   * @throws LatticeError as the constructor does; the present ones then stay
+   */
+  replace(functions: Functions): void {
+    this.#functions = registerAll(functions);
     this.#hidden = this.#hiddenNames();
     this.#learnNames(functions);
   }

@@ -24,6 +24,11 @@ export class DueQueue<T extends QueueItem> {
     return this.#heap[0];
   }
 
+  /** In no particular order. */
+  get items(): readonly T[] {
+    return this.#heap;
+  }
+
   add(item: T): void {
     this.#heap.push(item);
     this.#rise(item, this.#heap.length - 1);

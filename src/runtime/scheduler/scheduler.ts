@@ -11,6 +11,8 @@ export interface Job extends QueueItem {
   dueAt: number;
   /** Its place in the queue; earlier than `dueAt` if it was postponed. */
   wakeAt: number;
+  /** It can wait until the node runs again for some other reason. */
+  readonly isUpkeep?: boolean;
   run(): void;
 }
 
@@ -46,6 +48,14 @@ export class Scheduler implements Timers {
   /** No job runs before this time. */
   get nextAt(): number {
     return this.#jobs.first?.wakeAt ?? Infinity;
+  }
+
+  /** When the first job is due that is no upkeep. Looks at all of them. */
+  nextDueAt(): number {
+    let first = Infinity;
+    for (const { dueAt, isUpkeep } of this.#jobs.items)
+      if (!isUpkeep && dueAt < first) first = dueAt;
+    return first;
   }
 
   /**

@@ -144,5 +144,9 @@ const relayHeaders = ["origin", "forwarded", "x-forwarded-for", "x-forwarded-hos
  */
 export function isRelayed({ headers }: IncomingMessage, policy: PortPolicy): boolean {
   if (policy.insecure === true) return false;
-  return !isLoopbackHostHeader(headers.host) || relayHeaders.some((name) => name in headers);
+  return !isLoopbackHostHeader(headers.host) || hasRelayHeader(headers);
+}
+
+export function hasRelayHeader(headers: IncomingHttpHeaders): boolean {
+  return relayHeaders.some((name) => name in headers);
 }

@@ -157,6 +157,7 @@ function limitUnfinished(
   return unfinished;
 }
 
-function peerOf({ remoteAddress = "", remotePort = 0 }: Socket): string {
+/** Tells a connection from others, also through TLS. */
+export function peerOf({ remoteAddress = "", remotePort = 0 }: Socket): string {
   return `${remoteAddress} ${String(remotePort)}`;
 }

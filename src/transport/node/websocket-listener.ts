@@ -12,8 +12,10 @@ import type { Timers } from "../../platform/platform.ts";
 import { checkHost, checkPort, hostDefault } from "../binding.ts";
 import type { Listener } from "../transport.ts";
 import { listenFailure } from "./failure.ts";
+import type { InheritedSocket } from "./inherited-socket.ts";
 import { isEncrypted, isRelayed, refusalOf, type PortPolicy } from "./port-policy.ts";
 import { openPort } from "./port.ts";
+import type { Visits } from "./visits.ts";
 
 /** Returns whether it takes the request. If so, it must end the response. */
 export type RequestHandler = (request: IncomingMessage, response: ServerResponse) => boolean;
@@ -37,18 +39,24 @@ export interface WebSocketListener extends Listener {
   onUpgrade(handler: UpgradeHandler): () => void;
 }
 
+export interface PortOptions {
+  /** Is used instead of binding; the host must be the one that it is bound to. */
+  readonly inherited?: InheritedSocket | undefined;
+  readonly visits?: Visits | undefined;
+}
+
 /**
  * @param hangUpTimers if given, open connections end with the listener
  * @throws `permission_denied` for an address that the policy does not protect, `invalid_argument`
  *   for a bad port, `failed_precondition` when the port is taken
  */
 export async function listenHttp(
-  options: { readonly host?: string; readonly port: number },
+  options: PortOptions & { readonly host?: string; readonly port: number },
   policy: PortPolicy,
   acceptLink: LinkHandler,
   hangUpTimers: Timers | undefined,
 ): Promise<WebSocketListener> {
-  const { host = hostDefault, port } = options;
+  const { host = hostDefault, port, inherited, visits } = options;
   const hasTls = isEncrypted(host, policy);
   if (!hasTls && policy.insecure !== true) checkHost(host);
   checkPort(port);
@@ -80,14 +88,19 @@ export async function listenHttp(
       }
     });
   }
-  await bind(server, host, port);
+  visits?.watch(server, speakers);
+  if (inherited === undefined) await bind(server, host, port);
+  else inherited.feed(server);
+  let isOpen = true;
   return {
-    address: addressOf(server.address() as AddressInfo, hasTls),
+    address: addressOf(inherited?.address ?? (server.address() as AddressInfo), hasTls),
     onRequest: (handler) => register(requestHandlers, handler),
     onUpgrade: (handler) => register(upgradeHandlers, handler),
     close() {
       // The descriptor is closed within the call; open connections only delay the server's event.
-      if (server.listening) {
+      if (isOpen) {
+        isOpen = false;
+        inherited?.close();
         close();
         if (hangUpTimers !== undefined) hangUp(hangUpTimers);
       }

@@ -38,6 +38,7 @@ import { WebSocketConnection } from "./websocket-connection.ts";
 import { shareServer, type HttpServer } from "./shared-server.ts";
 import type {
   LinkHandler,
+  PortOptions,
   RequestHandler,
   UpgradeHandler,
   WebSocketListener,
@@ -77,6 +78,7 @@ export interface WebSocketTransportOptions {
   /** Answers requests that are no links. @default all are answered 404 */
   readonly onRequest?: RequestHandler | undefined;
   readonly onSocket?: SocketRoute | undefined;
+  readonly port?: PortOptions | undefined;
 }
 
 export class WebSocketTransport implements Transport {
@@ -87,6 +89,7 @@ export class WebSocketTransport implements Transport {
   readonly #onRequest: RequestHandler | undefined;
   readonly #onSocket: SocketRoute | undefined;
   readonly #hangsUp: boolean;
+  readonly #port: PortOptions | undefined;
   /** Sockets that wait for `#onSocket`. */
   #undecidedCount = 0;
   #acceptLink: LinkHandler = () => false;
@@ -96,6 +99,7 @@ export class WebSocketTransport implements Transport {
     this.#policy = options.policy;
     this.#onRequest = options.onRequest;
     this.#onSocket = options.onSocket;
+    this.#port = options.port;
     this.#hangsUp = options.hangsUp ?? false;
     this.#connections = new ConnectionSet(timers, {
       silentMs: options.silentMs ?? silentMsDefault,
@@ -192,7 +196,12 @@ export class WebSocketTransport implements Transport {
       return true;
     };
     const hangUpTimers = this.#hangsUp ? this.#timers : undefined;
-    const listener = await listenHttp(options, this.#policy ?? {}, this.#acceptLink, hangUpTimers);
+    const listener = await listenHttp(
+      { ...options, ...this.#port },
+      this.#policy ?? {},
+      this.#acceptLink,
+      hangUpTimers,
+    );
     if (this.#onRequest !== undefined) listener.onRequest(this.#onRequest);
     listener.onUpgrade(this.#acceptOther);
     return listener;

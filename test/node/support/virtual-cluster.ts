@@ -44,7 +44,9 @@ export class VirtualCluster {
   readonly old = new Set<string>();
 
   /** Of the nodes that start from now on; all of them by default. */
-  features: readonly Feature[] | undefined;
+  features: readonly Feature[] | ((host: string) => readonly Feature[]) | undefined;
+  /** Of the nodes that start from now on. */
+  settings: Partial<NodeSettings> = {};
 
   constructor(seed = 1) {
     this.time = new VirtualTime({ seed });
@@ -75,10 +77,12 @@ export class VirtualCluster {
       host,
       nodeId: host,
       partitionCount: 64,
+      ...this.settings,
       ...changes,
     };
+    const features = typeof this.features === "function" ? this.features(host) : this.features;
     const world = {
-      ...{ platform, transport, compute: this.compute, features: this.features },
+      ...{ platform, transport, compute: this.compute, features },
       connectToWatch: (address: string, auth: string) =>
         connectToWatch(address, auth, { platform, transport }),
     };

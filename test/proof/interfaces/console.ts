@@ -61,6 +61,7 @@ async function run({ control, smoke, say }: ProofOptions): Promise<Verdict> {
   await looks.judge(page, "sign-in");
   await signIn(page, "operator");
   await page.getByText(`${shop.nodes.length} nodes are alive`).waitFor();
+  await page.getByText("Nothing is deployed yet").waitFor();
   say("the cluster is healthy; killing node-2, and visiting every page");
   shop.nodes[1]!.signal("SIGKILL");
   await page.getByText("node-2 is dead").waitFor();
@@ -142,6 +143,7 @@ const uses: Readonly<Record<string, (page: Page, shop: Shop) => Promise<void>>> 
     await row(page, "Functions", /^cart [1-9]/);
     await row(page, "Busiest keys", /^user-1 /);
   },
+  Usage: (page) => row(page, "Usage", /^cart operator [1-9]/),
   Failures: (page) => row(page, "Failed calls by handler", /^wallet keep [1-9]/),
   Ring: async (page) => {
     await row(page, "Busiest partitions", /node-\d/);
@@ -189,7 +191,9 @@ async function allSeenBy(page: Page, { origin }: Shop, who: string): Promise<Map
     `${view}/cart/bob`,
     `${view}/wallet/bob`,
   ]);
-  const admin = [...views, "failures", "refused", ...ofKeys].map((view) => `admin/${view}`);
+  const admin = [...views, "usage", "failures", "refused", ...ofKeys].map(
+    (view) => `admin/${view}`,
+  );
   for (const address of [...admin, "fn/cart", "fn/cart/bob", "fn/wallet/bob"]) {
     const answer = await fetch(`${origin}/${address}`, {
       headers: { authorization: `Bearer ${who}` },

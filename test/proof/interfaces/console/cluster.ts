@@ -1,4 +1,5 @@
 /** Processes of `latticework start` with the functions of a shop, and customers who keep calling. */
+import { devNull } from "node:os";
 import { setTimeout as pause } from "node:timers/promises";
 import { connect } from "latticework/client";
 import { patienceMs } from "../../../../scripts/cluster/patience.ts";
@@ -16,6 +17,7 @@ export async function openShop(options: { nodes: number; customers: number; gran
   const nodes: CliProcess[] = [];
   const start = async (...join: string[]): Promise<string> => {
     const words = ["--id", `node-${nodes.length + 1}`, "--cluster", "shop", "--log", "silent"];
+    words.push("--accept-deploys", "--usage-file", devNull);
     const node = new CliProcess(["start", file, "--port", "0", ...words, ...join], { env });
     nodes.push(node);
     return (await node.said(/console +http:(\S+)\/console/))[1]!;

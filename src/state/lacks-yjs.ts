@@ -1,7 +1,7 @@
 /** Documents need Yjs, which is loaded before the first turn because turns are synchronous. */
 import type { Functions } from "../definition/function-definition.ts";
 import { hasDocument } from "../definition/checks/shape.ts";
-import { loadedYjs } from "../state/yjs.ts";
+import { loadedYjs } from "./yjs.ts";
 
 /** Whether these functions keep documents, and Yjs is not loaded yet. */
 export function lacksYjs(functions: Functions): boolean {

@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { availableParallelism, tmpdir } from "node:os";
 import path from "node:path";
 import { after, test } from "node:test";
-import { processorCount } from "../../../src/features/compute/processors.ts";
+import { processorCount } from "../../src/platform/node/processors.ts";
 
 const root = mkdtempSync(path.join(tmpdir(), "latticework-processors-"));
 after(() => rmSync(root, { recursive: true, force: true }));

@@ -1,0 +1,19 @@
+/** `latticework deploy functions.ts`: new code on all nodes, without a restart. */
+import path from "node:path";
+import { limits } from "../../model/limits.ts";
+import { UsageError } from "../usage-error.ts";
+import type { RunVerb } from "../verb.ts";
+import { bundleOf } from "./bundle.ts";
+import { orderRelease } from "./order-release.ts";
+
+export const run: RunVerb = async (invocation, terminal) => {
+  const [file = ""] = invocation.words;
+  terminal.progress("bundling …");
+  const body = await bundleOf(file, (invocation.options["external"] ?? []) as readonly string[]);
+  if (Buffer.byteLength(body) > limits.bundleBytesMax) {
+    const most = `${limits.bundleBytesMax / 2 ** 20} MiB`;
+    throw new UsageError(`the bundle is above ${most}: leave large packages out with --external`);
+  }
+  const query = { file: path.basename(file) };
+  return orderRelease({ page: "deploy", query, body }, invocation, terminal);
+};

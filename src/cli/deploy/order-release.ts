@@ -1,0 +1,95 @@
+/** Asks one node for a release, and says where it runs. */
+import { randomUUID } from "node:crypto";
+import { userInfo } from "node:os";
+import { setTimeout as pause } from "node:timers/promises";
+import { LatticeError } from "latticework";
+import type { Overview, ReleaseView } from "../../views/views.ts";
+import { counted, printable } from "../../views/wording.ts";
+import { exitCodes, type ExitCode } from "../exit-codes.ts";
+import { givenNode } from "../given-node.ts";
+import { Operator } from "../operate/operator.ts";
+import { Cluster } from "../state/cluster.ts";
+import type { Terminal } from "../terminal.ts";
+import type { Invocation } from "../verb.ts";
+
+interface Deployed {
+  readonly release: ReleaseView;
+  readonly nodes: readonly string[];
+  readonly behind: readonly { readonly node: string; readonly problem: string }[];
+}
+
+export interface ReleaseOrder {
+  readonly page: "deploy" | "rollback";
+  readonly query: Readonly<Record<string, string>>;
+  readonly body: string;
+}
+
+/** Longer than the nodes give themselves for all steps. */
+const timeoutMs = 180_000;
+/** Other nodes know by then of a release that a dying node has made. */
+const inquireMs = 15_000;
+const inquireEveryMs = 500;
+
+export async function orderRelease(
+  { page, query, body }: ReleaseOrder,
+  invocation: Invocation,
+  terminal: Terminal,
+): Promise<ExitCode> {
+  const [operator, cluster] = [await Operator.reach(invocation), await Cluster.reach(invocation)];
+  if ((await operator.status()).format === undefined) {
+    throw new LatticeError("incompatible", `${operator.address} runs an older version: upgrade it`);
+  }
+  const id = randomUUID();
+  const target = `${page}?${String(new URLSearchParams({ ...query, id, by: userName() }))}`;
+  const send = (to: Operator): Promise<Deployed> => to.send(target, body, timeoutMs);
+  terminal.progress("waiting for all nodes …");
+  const deployed = await send(operator).catch(async (error: unknown) => {
+    const isOpen = error instanceof LatticeError && (error.retryable || isUnknown(error));
+    if (!isOpen) throw error;
+    // Not simply again: code that has ended one node would end them all.
+    const witness = await whoKnows(id, cluster);
+    if (witness !== undefined) return send(witness);
+    const what = `the ${page} was interrupted, and no node that answers has it`;
+    throw new LatticeError("unavailable", `${what}: check latticework status; ${error.message}`);
+  });
+  const { release, nodes, behind } = deployed;
+  terminal.result(deployed, () => `${titleOf(release)} runs on ${counted(nodes.length, "node")}`);
+  for (const { node, problem } of behind) {
+    terminal.comment(`${terminal.paint("yellow", "●")} not on ${node}: ${printable(problem)}`);
+  }
+  terminal.next(["status", ...givenNode(invocation)]);
+  return behind.length === 0 ? exitCodes.ok : exitCodes.unhealthy;
+}
+
+/** For the history of a cluster without `auth`. */
+function userName(): string {
+  try {
+    return userInfo().username;
+  } catch {
+    // The user of a container often has none.
+    return "";
+  }
+}
+
+function isUnknown({ code }: LatticeError): boolean {
+  return code === "indeterminate" || code === "deadline_exceeded";
+}
+
+/** A node that knows the release, if it was made. */
+async function whoKnows(id: string, cluster: Cluster): Promise<Operator | undefined> {
+  for (const until = performance.now() + inquireMs; performance.now() < until;) {
+    const operator = cluster.next();
+    const view: Partial<Overview> = await operator.view("overview").catch(() => ({}));
+    if (view.releases?.some((release) => release.id === id) === true) return operator;
+    await pause(inquireEveryMs);
+  }
+  return undefined;
+}
+
+function titleOf({ number, bundle, rollbackTo }: ReleaseView): string {
+  const code =
+    bundle === undefined
+      ? "the start file"
+      : `${printable(bundle.file)}, ${bundle.sha256.slice(0, 8)}`;
+  return `release ${number} (${rollbackTo === undefined ? "" : `back to ${rollbackTo}: `}${code})`;
+}

@@ -1,0 +1,182 @@
+/** The node processes of `start --scale`: starts them again when they die, and adds and removes them. */
+import { fork, type ChildProcess } from "node:child_process";
+import { renameSync, rmSync } from "node:fs";
+import type { Demand } from "latticework/node";
+import { fullJitterMs } from "../../model/back-off.ts";
+import type { Started } from "../start/announce.ts";
+import type { FromNode, ToNode } from "./messages.ts";
+import type { ScalePlan } from "./scale-plan.ts";
+
+/** The exit code, or the name of a signal. */
+type Ending = number | string;
+
+export interface GroupEvents {
+  ready(started: Started, isFirst: boolean): void;
+  measured(demand: Demand): void;
+  died(number: number, how: Ending): void;
+  removed(number: number, problem: string | undefined): void;
+  /** No process is left. @param failure how a node ended that could not start, or leave */
+  ended(failure: Ending | undefined): void;
+}
+
+/** One node over all its processes. */
+interface Slot {
+  readonly number: number;
+  child: ChildProcess | undefined;
+  serving: Started | undefined;
+  crashCount: number;
+}
+
+const restartBackOff = { baseMs: 500, maxMs: 30_000 };
+/** A node that has run so long is restarted at once. */
+const steadyMs = 60_000;
+
+export class NodeGroup {
+  readonly #words: readonly string[];
+  readonly #plan: ScalePlan;
+  readonly #events: GroupEvents;
+  readonly #slots = new Map<number, Slot>();
+  /** Has ended. Its folder stays until the others have written down that they do without it. */
+  #retired: number | undefined;
+  #phase: "starting" | "running" | "ending" = "starting";
+  #failure: Ending | undefined;
+
+  /** @param words of the command that is a node, without its flags */
+  constructor(words: readonly string[], plan: ScalePlan, events: GroupEvents) {
+    this.#words = words;
+    this.#plan = plan;
+    this.#events = events;
+  }
+
+  /** `undefined` unless all nodes serve. */
+  get ids(): readonly string[] | undefined {
+    const ids = [...this.#slots.values()].flatMap(({ serving }) => serving?.id ?? []);
+    return this.#phase === "running" && ids.length === this.#slots.size ? ids : undefined;
+  }
+
+  start(): void {
+    for (const slot of this.#plan.firstNodes().map((number) => this.#slotFor(number)))
+      this.#launch(slot);
+  }
+
+  measure(): void {
+    tell(this.#slots.get(1), "measure");
+  }
+
+  /** @returns its number */
+  add(): number {
+    let number = 1;
+    while (this.#slots.has(number)) number += 1;
+    if (number === this.#retired) this.#retired = undefined;
+    this.#launch(this.#slotFor(number));
+    return number;
+  }
+
+  /** @returns its number */
+  remove(): number {
+    const slot = this.#slots.get(Math.max(...this.#slots.keys()))!;
+    slot.serving = undefined;
+    tell(slot, "retire");
+    return slot.number;
+  }
+
+  leave(): void {
+    this.#phase = "ending";
+    for (const slot of this.#slots.values()) tell(slot, "leave");
+    this.#endIfEmpty();
+  }
+
+  kill(): void {
+    for (const { child } of this.#slots.values()) child?.kill("SIGKILL");
+  }
+
+  #slotFor(number: number): Slot {
+    const slot = { number, child: undefined, serving: undefined, crashCount: 0 };
+    this.#slots.set(number, slot);
+    return slot;
+  }
+
+  #launch(slot: Slot): void {
+    if (this.#phase === "ending") return;
+    const siblings = [...this.#slots.keys()].filter((number) => number !== slot.number);
+    const flags = JSON.stringify(this.#plan.flagsOf(slot.number, siblings));
+    const child = fork(process.argv[1]!, [...this.#words, flags]);
+    const startedAt = performance.now();
+    let isRetired = false;
+    slot.child = child;
+    // It could not be started, or has died while a message was on its way: `close` follows.
+    child.on("error", () => undefined);
+    child.on("message", (message: FromNode) => {
+      if (message.type === "demand") this.#measured(message.demand);
+      else if (message.type === "retired") isRetired = true;
+      else this.#becameReady(slot, message);
+    });
+    child.once("close", (code, signal) => {
+      slot.child = slot.serving = undefined;
+      if (performance.now() - startedAt > steadyMs) slot.crashCount = 0;
+      if (isRetired) {
+        this.#slots.delete(slot.number);
+        this.#retired = slot.number;
+      } else this.#died(slot, code ?? signal ?? 1);
+      this.#endIfEmpty();
+    });
+  }
+
+  #becameReady(slot: Slot, started: Started): void {
+    if (this.#phase === "ending") return tell(slot, "leave");
+    slot.serving = started;
+    if (this.#phase === "running") return this.#events.ready(started, false);
+    // The first address that is shown must be one that stays.
+    if (slot.number !== 1) return;
+    this.#phase = "running";
+    this.#events.ready(started, true);
+    for (const { number, serving } of this.#slots.values()) {
+      if (number !== 1 && serving !== undefined) this.#events.ready(serving, false);
+    }
+  }
+
+  #measured(demand: Demand): void {
+    if (this.#retired !== undefined && demand.isSettled) this.#deleteFolder(this.#retired);
+    this.#events.measured(demand);
+  }
+
+  #deleteFolder(number: number): void {
+    this.#retired = undefined;
+    const folder = this.#plan.dataDirOf(number);
+    try {
+      if (folder !== undefined) {
+        // Half a folder must never be taken for a node's.
+        rmSync(`${folder}.retired`, { recursive: true, force: true });
+        renameSync(folder, `${folder}.retired`);
+        rmSync(`${folder}.retired`, { recursive: true });
+      }
+      this.#events.removed(number, undefined);
+    } catch (error) {
+      this.#events.removed(number, (error as Error).message);
+    }
+  }
+
+  #died(slot: Slot, how: Ending): void {
+    if (this.#phase === "running") {
+      this.#events.died(slot.number, how);
+      const delayMs = fullJitterMs(restartBackOff, slot.crashCount++, Math.random);
+      setTimeout(() => this.#launch(slot), delayMs).unref();
+      // It may come back waiting for the disk of the node that has just retired.
+      if (this.#retired !== undefined) this.add();
+      return;
+    }
+    // A node that is signalled while it still loads has nothing to hand over.
+    const isWanted = how === 0 || how === "SIGINT" || how === "SIGTERM";
+    if (!isWanted) this.#failure ??= how;
+    if (this.#phase === "starting") this.leave();
+  }
+
+  #endIfEmpty(): void {
+    const isEmpty = [...this.#slots.values()].every(({ child }) => child === undefined);
+    if (this.#phase === "ending" && isEmpty) this.#events.ended(this.#failure);
+  }
+}
+
+function tell(slot: Slot | undefined, message: ToNode): void {
+  if (slot?.child?.connected === true) slot.child.send(message);
+}

@@ -1,0 +1,136 @@
+/**
+ * Keeps the history and the bundles as keys of a function that has no definition, so that no client can
+ * call, watch or list them. All have one tag: whoever can read the history can read its bundles.
+ *
+ *     {code}history        the releases, as JSON
+ *     {code}7-Xy…/0, /1    the pieces of a bundle
+ */
+import { crdt } from "../../definition/kinds.ts";
+import { majority } from "../../model/acks.ts";
+import { entityName, type EntityName } from "../../model/ids.ts";
+import type { Value } from "../../model/value.ts";
+import type { Runtime } from "../../runtime/feature.ts";
+import { draftOperation, type TurnOperation } from "../../runtime/operations.ts";
+import type { Draft } from "../../state/draft.ts";
+import { isObsolete, type Bundle, type History } from "./releases.ts";
+
+export const codeFunction = "latticework.code";
+const pieceBytes = 512 * 1024;
+
+const prefix = entityName(codeFunction, "{code}");
+export const historyName = `${prefix}history`;
+
+const shape = { history: crdt.register("[]"), piece: crdt.register<Uint8Array | null>(null) };
+type CodeDraft = Draft<typeof shape>;
+
+/** The id of the release that is to be replaced, and the new history. */
+type Move = readonly [head: string, history: string];
+
+/** Each can be repeated. */
+const queries = {
+  "(code-history)": ({ view }: CodeDraft) => view.history.value,
+  "(code-piece)": ({ view }: CodeDraft) => view.piece.value,
+};
+const changes = {
+  "(code-put)": ({ live }: CodeDraft, piece: Uint8Array) => live.piece.set(piece),
+  "(code-drop)": (draft: CodeDraft) => draft.delete(),
+  "(code-move)": ({ live }: CodeDraft, [head, json]: Move): boolean => {
+    const present = JSON.parse(live.history.value) as History;
+    const [next] = JSON.parse(json) as History;
+    if ((present[0]?.id ?? "") === head) live.history.set(json);
+    else if (!present.some(({ id }) => id === next?.id)) return false;
+    return true;
+  },
+};
+
+export class CodeStore {
+  readonly #runtime: Runtime;
+
+  constructor(runtime: Runtime) {
+    this.#runtime = runtime;
+  }
+
+  get operations(): Record<string, TurnOperation> {
+    const all = Object.entries({ ...queries, ...changes });
+    return Object.fromEntries(all.map(([name, run]) => [name, this.#turnOf(run, name in queries)]));
+  }
+
+  async history(): Promise<History> {
+    return JSON.parse((await this.#call(historyName, "(code-history)")) as string) as History;
+  }
+
+  /** Compare and set. @returns false if the history is no longer `from` */
+  async move(from: History, to: History): Promise<boolean> {
+    const move: Move = [from[0]?.id ?? "", JSON.stringify(to)];
+    return (await this.#call(historyName, "(code-move)", move)) as boolean;
+  }
+
+  /** `null` if it is not stored. */
+  piece(bundle: Bundle, index: number): Promise<Uint8Array | null> {
+    return this.#call(pieceName(bundle, index), "(code-piece)") as Promise<Uint8Array | null>;
+  }
+
+  async put(bundle: Bundle, source: Uint8Array): Promise<void> {
+    for (let index = 0; index < pieceCountOf(bundle); index++) {
+      await this.#call(pieceName(bundle, index), "(code-put)", pieceOf(source, index));
+    }
+  }
+
+  async drop(bundle: Bundle): Promise<void> {
+    for (let index = 0; index < pieceCountOf(bundle); index++) {
+      await this.#call(pieceName(bundle, index), "(code-drop)");
+    }
+  }
+
+  /** On the primary: drops old bundles, and what interrupted deploys have left. */
+  async sweep(): Promise<void> {
+    const history = await this.history();
+    const { partitions } = this.#runtime;
+    const replica = partitions.replica(partitions.partitionOf(historyName));
+    const obsolete = [...(replica?.entityNames() ?? [])].filter((name) => {
+      if (!name.startsWith(prefix) || replica?.stateBytes(name) === 0) return false;
+      return isObsolete(name.slice(prefix.length).split("/")[0]!, history);
+    });
+    for (const name of obsolete) await this.#call(name, "(code-drop)");
+  }
+
+  #call(
+    name: EntityName,
+    operation: keyof typeof queries | keyof typeof changes,
+    input: Value = null,
+  ): Promise<unknown> {
+    return this.#runtime.caller.change(name, operation, input, { isProtected: false });
+  }
+
+  /** Internal turns never run without a majority. */
+  #turnOf(run: (draft: CodeDraft, input: never) => unknown, isQuery: boolean): TurnOperation {
+    const { registry, values, store, settings } = this.#runtime;
+    const { resolve } = draftOperation(
+      registry,
+      // Only nodes send these.
+      (draft, { request }) => run(draft as CodeDraft, values.decode(request.input) as never),
+      { isQuery },
+    );
+    return {
+      runsOn: "turn",
+      resolve: (request) => {
+        const operation = resolve(request);
+        const acks = store.writesDisks(request.address) ? "durable" : majority(settings.replicas);
+        const own = { ...operation.function.settings, acks } as const;
+        return { ...operation, function: { ...operation.function, shape, settings: own } };
+      },
+    };
+  }
+}
+
+export function pieceCountOf({ bytes }: Bundle): number {
+  return Math.ceil(bytes / pieceBytes);
+}
+
+export function pieceOf(source: Uint8Array, index: number): Uint8Array {
+  return new Uint8Array(source.subarray(index * pieceBytes, (index + 1) * pieceBytes));
+}
+
+function pieceName({ id }: Bundle, index: number): EntityName {
+  return `${prefix}${id}/${index}`;
+}

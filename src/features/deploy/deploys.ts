@@ -1,0 +1,126 @@
+/**
+ * Makes a release, on whichever node is asked. Only the move changes what anybody runs, so an interrupted
+ * deploy has happened everywhere or nowhere.
+ *
+ *     store the bundle ─▶ this node loads it ─▶ all load it ─▶ move the history ─▶ all switch
+ */
+import { isFinal } from "../../membership/member.ts";
+import { LatticeError } from "../../model/error.ts";
+import type { NodeId } from "../../model/ids.ts";
+import type { Runtime } from "../../runtime/feature.ts";
+import type { CodeStore } from "./code-store.ts";
+import { newerOf, numberOf, withDeploy, withRollback } from "./releases.ts";
+import type { Bundle, History, Order, Release } from "./releases.ts";
+import { ask } from "./requests.ts";
+import type { CodeWorld, RunningCode } from "./running-code.ts";
+
+export interface Deployed {
+  readonly release: Release;
+  /** The nodes that run it. */
+  readonly nodes: readonly NodeId[];
+  /** All other members. */
+  readonly behind: readonly { readonly node: NodeId; readonly problem: string }[];
+}
+
+export class Deploys {
+  readonly running: RunningCode;
+  readonly #runtime: Runtime;
+  readonly #store: CodeStore;
+  readonly #world: CodeWorld;
+
+  constructor(runtime: Runtime, store: CodeStore, world: CodeWorld, running: RunningCode) {
+    this.#runtime = runtime;
+    this.#store = store;
+    this.#world = world;
+    this.running = running;
+  }
+
+  /** @throws LatticeError `failed_precondition` if it is refused; others if the cluster is in trouble */
+  deploy(order: Order, file: string, source: Uint8Array): Promise<Deployed> {
+    const { platform, clusterNow } = this.#runtime;
+    return this.#release(order, async (history, publish) => {
+      const id = `${numberOf(history) + 1}-${platform.ids.unique()}`;
+      const bundle = { id, sha256: this.#world.sha256(source), bytes: source.length, file };
+      try {
+        await this.#store.put(bundle, source);
+        await this.#verify(bundle);
+      } catch (error) {
+        // Else the next deploy sweeps it up.
+        await this.#store.drop(bundle).catch(() => undefined);
+        throw error;
+      }
+      return publish(withDeploy(history, order, bundle, clusterNow()));
+    });
+  }
+
+  /** @throws LatticeError as `deploy` and `withRollback` do */
+  rollBack(order: Order, to: number | undefined): Promise<Deployed> {
+    return this.#release(order, async (history, publish) => {
+      const next = withRollback(history, order, to, this.#runtime.clusterNow());
+      await this.#verify(next[0]!.bundle);
+      return publish(next);
+    });
+  }
+
+  /** Has all nodes catch up, and says who then runs a release or a later one. */
+  async spread(number: number): Promise<Omit<Deployed, "release">> {
+    const { members } = this.#runtime.cluster;
+    const ids = [...members.values()].filter(({ status }) => !isFinal(status)).map(({ id }) => id);
+    const all = await Promise.all(
+      ids.sort().map(async (node) => {
+        const answer = await ask(this.#runtime, node, "look", null).catch(() => undefined);
+        if (answer === null) return { node, problem: notAccepting };
+        if (answer === undefined) return { node, problem: "does not answer" };
+        const problem = answer.problem || "cannot read the release yet";
+        return { node, problem: answer.release >= number ? "" : problem };
+      }),
+    );
+    return {
+      nodes: all.filter(({ problem }) => problem === "").map(({ node }) => node),
+      behind: all.filter(({ problem }) => problem !== ""),
+    };
+  }
+
+  /** An order that has made its release already only spreads it again. */
+  async #release(
+    order: Order,
+    make: (history: History, publish: (next: History) => Promise<Release>) => Promise<Release>,
+  ): Promise<Deployed> {
+    this.#runtime.format.require("deploying code");
+    const stored = await this.#store.history();
+    const history = newerOf(stored, this.running.history);
+    const publish = async (next: History): Promise<Release> => {
+      if (await this.#store.move(stored, next)) return next[0]!;
+      throw refusal("another deploy came first; check latticework status, then try again");
+    };
+    const release = history.find(({ id }) => id === order.id) ?? (await make(history, publish));
+    return { release, ...(await this.spread(release.number)) };
+  }
+
+  /** This node goes first: code that blocks or ends a process must cost only one. */
+  async #verify(bundle: Bundle | undefined): Promise<void> {
+    const { self, requests, cluster } = this.#runtime;
+    const verifyOn = async (node: NodeId): Promise<void> => {
+      let problem: string | null;
+      try {
+        problem = await ask(this.#runtime, node, "verify", bundle ?? null);
+      } catch (error) {
+        // It gets the code when it is back.
+        const isAway =
+          !requests.peers.includes(node) || cluster.members.get(node)?.status !== "alive";
+        if (node !== self && isAway) return;
+        throw error;
+      }
+      if (problem === null) throw refusal(`${node} ${notAccepting}`);
+      if (problem !== "") throw refusal(`on ${node}, the code ${problem}`);
+    };
+    await verifyOn(self);
+    await Promise.all(requests.peers.map(verifyOn));
+  }
+}
+
+const notAccepting = "does not accept deploys: restart it with --accept-deploys";
+
+function refusal(why: string): LatticeError {
+  return new LatticeError("failed_precondition", `nothing was changed: ${why}`);
+}

@@ -1,0 +1,78 @@
+/**
+ * Runs a bundle in this process. It is the body of an async function rather than a module, because
+ * Node.js never frees a module. `cli/deploy/bundle.ts` makes it.
+ */
+import { createRequire } from "node:module";
+import path from "node:path";
+import { compileFunction, runInNewContext } from "node:vm";
+import type { Functions } from "../../definition/function-definition.ts";
+import { checkFunctionSet, functionsIn } from "../../definition/function-set.ts";
+import type { Timers } from "../../platform/platform.ts";
+import { readableText } from "../../platform/readable-fields.ts";
+import { lacksYjs } from "../../state/lacks-yjs.ts";
+import { loadedYjs, loadYjs } from "../../state/yjs.ts";
+import { codeFunction } from "./code-store.ts";
+import type { Bundle } from "./releases.ts";
+
+/** The entries of this package, by the names under which they are imported. */
+export type OwnModules = Readonly<Record<string, unknown>>;
+
+type Exports = Readonly<Record<string, unknown>>;
+type Require = (name: string) => unknown;
+/** What a bundle knows as `latticeworkHost`. */
+interface Host {
+  readonly require: Require;
+  exports?: Exports;
+}
+
+const loadMsMax = 20_000;
+
+/** @throws Error that says why it does not load */
+export async function loadBundle(
+  { sha256 }: Bundle,
+  source: Uint8Array,
+  modules: OwnModules,
+  timers: Timers,
+): Promise<Functions> {
+  const text = new TextDecoder().decode(source);
+  // Two copies of Yjs do not recognize each other's types.
+  if (text.includes('latticeworkHost.require("yjs")')) await loadYjs();
+  const installed = createRequire(path.resolve("package.json"));
+  const host: Host = {
+    require: (name): unknown => (name === "yjs" ? loadedYjs() : modules[name]) ?? installed(name),
+  };
+  const filename = `deployed-${sha256.slice(0, 8)}.js`;
+  try {
+    const body = `"use strict"; return (async () => { ${text}\n})();`;
+    const run = compileFunction(body, ["latticeworkHost", "require"], { filename });
+    await inTime(run.bind(undefined, host, host.require) as () => Promise<void>, timers);
+  } catch (cause) {
+    throw new Error(reasonOf(cause, filename), { cause });
+  }
+  const functions = functionsIn(host.exports ?? {});
+  if (functions === undefined) {
+    throw new Error("it exports no functions: write export const cart = defineFunction({ … })");
+  }
+  checkFunctionSet(functions);
+  if (codeFunction in functions) throw new Error(`the name ${codeFunction} is reserved`);
+  if (lacksYjs(functions)) await loadYjs();
+  return functions;
+}
+
+/** Also ends a loop that never returns, as long as it comes before the first `await`. */
+function inTime(run: () => Promise<void>, timers: Timers): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const running = runInNewContext("run()", { run }, { timeout: loadMsMax }) as Promise<void>;
+    const timer = timers.after(loadMsMax, () => {
+      reject(new Error(`it has not finished loading after ${loadMsMax / 1_000} s`));
+    });
+    running.then(resolve, reject).finally(() => timer.cancel());
+  });
+}
+
+/** With the place that threw, and redacted as in the log. */
+function reasonOf(error: unknown, filename: string): string {
+  const { message = String(error), stack } = Object(error) as Partial<Error>;
+  const place = stack?.split("\n").find((line) => /^\s+at /.test(line) && line.includes(filename));
+  return readableText(place === undefined ? message : `${message}, ${place.trim()}`);
+}

@@ -1,0 +1,64 @@
+/**
+ * What deploys need of a real process. The data folder keeps the code that ran last in the file
+ * `deployed-code`: its history as one line of JSON, then its bundle. That is only a cache, for a start at
+ * which the cluster's own copy is out of reach.
+ */
+import { readFile, rename, writeFile } from "node:fs/promises";
+import path from "node:path";
+import type { Functions } from "../../definition/function-definition.ts";
+import { sha256 } from "../../platform/node/sha256.ts";
+import type { Platform } from "../../platform/platform.ts";
+import { loadBundle, type OwnModules } from "./load-bundle.ts";
+import type { History } from "./releases.ts";
+import type { CodeWorld, Running } from "./running-code.ts";
+
+interface CodeSettings {
+  readonly functions: Functions;
+  readonly dataDir: string | undefined;
+}
+
+/** @returns also the functions that the node begins with */
+export async function realCode(
+  { functions: own, dataDir }: CodeSettings,
+  { timers, logger }: Platform,
+  modules: OwnModules,
+): Promise<{ readonly world: CodeWorld; readonly functions: Functions }> {
+  const file = dataDir === undefined ? undefined : path.resolve(dataDir, "deployed-code");
+  const world: CodeWorld = {
+    ...{ own, sha256, remembered: undefined },
+    load: (bundle, source) => loadBundle(bundle, source, modules, timers),
+    remember: async (running) => {
+      if (file === undefined) return;
+      await write(file, running).catch((error: unknown) => {
+        logger.warn("the deployed code cannot be written to the data folder", { error });
+      });
+    },
+  };
+  try {
+    if (file === undefined) return { world, functions: own };
+    const remembered = await read(file);
+    const bundle = remembered.history[0]?.bundle;
+    const functions = bundle === undefined ? own : await world.load(bundle, remembered.source);
+    return { world: { ...world, remembered }, functions };
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== "ENOENT")
+      logger.warn("the deployed code in the data folder is ignored", { error });
+    return { world, functions: own };
+  }
+}
+
+async function read(file: string): Promise<Running> {
+  const bytes = await readFile(file);
+  const lineEnd = bytes.indexOf("\n");
+  const history = JSON.parse(bytes.toString("utf8", 0, lineEnd)) as History;
+  const source = bytes.subarray(lineEnd + 1);
+  const bundle = history[0]?.bundle;
+  if (bundle !== undefined && sha256(source) !== bundle.sha256) throw new Error("it is damaged");
+  return { history, source };
+}
+
+async function write(file: string, { history, source }: Running): Promise<void> {
+  const bytes = Buffer.concat([Buffer.from(`${JSON.stringify(history)}\n`), source]);
+  await writeFile(`${file}.part`, bytes, { flush: true, mode: 0o600 });
+  await rename(`${file}.part`, file);
+}

@@ -1,0 +1,205 @@
+/** Keeps this node on the code that the history names. */
+import type { Functions } from "../../definition/function-definition.ts";
+import { LatticeError } from "../../model/error.ts";
+import type { Runtime } from "../../runtime/feature.ts";
+import { pieceCountOf, pieceOf, type CodeStore } from "./code-store.ts";
+import { newerOf, numberOf, type Bundle, type History } from "./releases.ts";
+import { ask, type Answers } from "./requests.ts";
+
+/** What running deployed code needs of a real process. */
+export interface CodeWorld {
+  /** What the node was started with. */
+  readonly own: Functions;
+  /** What it ran last, by its data folder. It begins with these functions. */
+  readonly remembered: Running | undefined;
+  readonly sha256: (source: Uint8Array) => string;
+  /** Runs a bundle. @throws Error that says why it does not load */
+  readonly load: (bundle: Bundle, source: Uint8Array) => Promise<Functions>;
+  /** Never rejects. */
+  readonly remember: (running: Running) => Promise<void>;
+}
+
+export interface Running {
+  readonly history: History;
+  /** Of its first release; empty for the node's own code. */
+  readonly source: Uint8Array;
+}
+
+interface Loaded {
+  readonly functions: Functions;
+  readonly source: Uint8Array;
+}
+
+/** Nodes are told of a deploy at once; this is for those that were not. */
+const lookEveryMs = 10_000;
+const startRetryMs = 250;
+const noSource = new Uint8Array(0);
+
+export class RunningCode {
+  /** The newest that it knows of. */
+  history: History;
+  /** Why it does not run the first release of that; "" if it does. */
+  problem = "";
+  /** `broken`: it has started, but the code does not load. */
+  phase: "starting" | "broken" | "running" = "starting";
+  readonly #runtime: Runtime;
+  readonly #store: CodeStore;
+  readonly #world: CodeWorld;
+  #running: Running | undefined;
+  /** Kept from `verify` to the switch, so that the module runs once. */
+  #verified: { readonly id: string; readonly loaded: Loaded } | undefined;
+  #look: Promise<void> = Promise.resolve();
+  #nextLook: Promise<void> | undefined;
+
+  constructor(runtime: Runtime, store: CodeStore, world: CodeWorld) {
+    this.#runtime = runtime;
+    this.#store = store;
+    this.#world = world;
+    this.#running = world.remembered;
+    this.history = world.remembered?.history ?? [];
+  }
+
+  /** The number of the release that it runs. */
+  get release(): number {
+    return numberOf(this.#running?.history ?? []);
+  }
+
+  readonly answers: Answers = {
+    verify: (bundle) => this.#verify(bundle ?? undefined),
+    look: async () => {
+      await this.look();
+      return { release: this.release, problem: this.problem };
+    },
+    history: () => (this.phase === "running" ? this.#running!.history : null),
+    piece: ([id, index]) => {
+      const { history, source } = this.#running ?? {};
+      return history?.[0]?.bundle?.id === id ? pieceOf(source!, index) : null;
+    },
+  };
+
+  /** Looks now, and from time to time. */
+  start(): void {
+    void this.look().then(() => {
+      const pauseMs = this.phase === "starting" ? startRetryMs : lookEveryMs;
+      this.#runtime.scheduler.after(pauseMs, () => this.start());
+    });
+  }
+
+  /** Resolves after a look that began after this call. Never rejects. */
+  look(): Promise<void> {
+    this.#nextLook ??= this.#look.then(() => {
+      this.#nextLook = undefined;
+      this.#look = this.#catchUp().catch((error: unknown) => this.#runtime.defects.note(error));
+      return this.#look;
+    });
+    return this.#nextLook;
+  }
+
+  async #catchUp(): Promise<void> {
+    const stored = await this.#store.history().catch(() => undefined);
+    // The store may be out of reach, or have been emptied.
+    const asksPeers = this.phase !== "running" && !stored?.length;
+    const known = asksPeers ? await this.#historiesOfPeers() : [];
+    if (stored !== undefined) known.push(stored);
+    if (known.length === 0 && this.#running === undefined) return;
+    this.history = known.reduce(newerOf, this.history);
+    try {
+      if (this.history !== this.#running?.history) await this.#switchTo(this.history);
+      this.phase = "running";
+      this.problem = "";
+    } catch (error) {
+      await this.#failed(error);
+    }
+  }
+
+  async #switchTo(history: History): Promise<void> {
+    const [release] = history;
+    const verified = this.#verified;
+    this.#verified = undefined;
+    const isVerified = verified !== undefined && verified.id === release?.bundle?.id;
+    const { functions, source } = isVerified ? verified.loaded : await this.#load(release?.bundle);
+    await this.#world.remember({ history, source });
+    // Kinds were checked against the release before, which this node may never have run.
+    if (release !== undefined) this.#runtime.replaceFunctions(functions);
+    this.#running = { history, source };
+    if (release === undefined) return;
+    const fields = { release: release.number, by: release.by, sha256: release.bundle?.sha256 };
+    this.#runtime.platform.logger.info("runs another release", fields);
+  }
+
+  /**
+   * A starting node gives way to those that can run the code. If none can, it stays, because only a
+   * running node can take the rollback.
+   */
+  async #failed(error: unknown): Promise<void> {
+    const problem = `release ${numberOf(this.history)} ${reasonOf(error)}`;
+    if (problem !== this.problem) this.#runtime.platform.logger.error(problem);
+    this.problem = problem;
+    if (this.phase !== "starting") return;
+    const others = await this.#historiesOfPeers();
+    const isRunElsewhere = others.some(([release]) => release?.id === this.history[0]?.id);
+    if (!isRunElsewhere) this.phase = "broken";
+    else if (!isPassing(error)) this.#runtime.fatal(new LatticeError("incompatible", problem));
+  }
+
+  /** @throws LatticeError `unavailable` */
+  async #verify(bundle: Bundle | undefined): Promise<string> {
+    try {
+      const loaded = await this.#load(bundle);
+      // A node that serves nothing may still have the definitions of its start file.
+      if (this.phase === "running") this.#runtime.registry.checkReplacement(loaded.functions);
+      this.#verified = bundle && { id: bundle.id, loaded };
+      return "";
+    } catch (error) {
+      if (isPassing(error)) throw error;
+      return reasonOf(error);
+    }
+  }
+
+  async #load(bundle: Bundle | undefined): Promise<Loaded> {
+    if (bundle === undefined) return { functions: this.#world.own, source: noSource };
+    const source = await this.#fetch(bundle);
+    return { functions: await this.#world.load(bundle, source), source };
+  }
+
+  async #fetch(bundle: Bundle): Promise<Uint8Array> {
+    const pieces: Uint8Array[] = [];
+    let failure: LatticeError | undefined;
+    for (let index = 0; index < pieceCountOf(bundle); index++) {
+      const stored =
+        failure ??
+        (await this.#store.piece(bundle, index).catch((error: unknown) => error as LatticeError));
+      if (stored instanceof LatticeError) failure = stored;
+      const piece = stored instanceof Uint8Array ? stored : await this.#pieceOfPeer(bundle, index);
+      if (piece !== undefined) pieces.push(piece);
+      else if (failure === undefined) throw new Error("its bundle is not stored in the cluster");
+      else throw new LatticeError("unavailable", `its bundle is out of reach: ${failure.message}`);
+    }
+    const source = Buffer.concat(pieces);
+    if (this.#world.sha256(source) !== bundle.sha256) throw new Error("its bundle is damaged");
+    return source;
+  }
+
+  async #pieceOfPeer({ id }: Bundle, index: number): Promise<Uint8Array | undefined> {
+    for (const node of this.#runtime.requests.peers) {
+      const piece = await ask(this.#runtime, node, "piece", [id, index]).catch(() => null);
+      if (piece !== null) return piece;
+    }
+    return undefined;
+  }
+
+  /** What the other nodes run. */
+  async #historiesOfPeers(): Promise<History[]> {
+    const { peers } = this.#runtime.requests;
+    const asked = peers.map((node) => ask(this.#runtime, node, "history", null).catch(() => null));
+    return (await Promise.all(asked)).filter((answer) => answer !== null);
+  }
+}
+
+function isPassing(error: unknown): boolean {
+  return error instanceof LatticeError && error.code === "unavailable";
+}
+
+function reasonOf(error: unknown): string {
+  return `cannot be run: ${error instanceof Error ? error.message : String(error)}`;
+}

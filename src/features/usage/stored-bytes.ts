@@ -1,0 +1,47 @@
+/** How much state each function has in the partitions that this node leads. */
+import { splitEntityName, type PartitionId } from "../../model/ids.ts";
+import type { Runtime } from "../../runtime/feature.ts";
+import { PacedScan } from "../../runtime/scheduler/paced-scan.ts";
+
+/** Keys in a slice. */
+const pace = { sliceSize: 4_096, pauseMs: 1 };
+
+/** One pass over all keys, with pauses for calls. */
+export class StoredBytesScan {
+  readonly #runtime: Runtime;
+  readonly #done: (bytes: ReadonlyMap<string, number>) => void;
+  readonly #bytes = new Map<string, number>();
+  readonly #left: Set<PartitionId>;
+
+  /** @param done is called once, and not before this returns */
+  constructor(runtime: Runtime, done: (bytes: ReadonlyMap<string, number>) => void) {
+    this.#runtime = runtime;
+    this.#done = done;
+    this.#left = new Set(Array.from({ length: runtime.routes.partitionCount }, (_, at) => at));
+    const scan = new PacedScan(runtime.scheduler, pace, (at: PartitionId) => this.#visit(at));
+    for (const partition of this.#left) scan.add(partition);
+  }
+
+  /** Does the rest at once. */
+  finish(): void {
+    for (const partition of this.#left) this.#visit(partition);
+  }
+
+  #visit(partition: PartitionId): number {
+    if (!this.#left.delete(partition)) return 0;
+    const count = this.#runtime.partitions.isPrimary(partition) ? this.#count(partition) : 0;
+    if (this.#left.size === 0) this.#done(this.#bytes);
+    return count;
+  }
+
+  #count(partition: PartitionId): number {
+    const { partitions, registry } = this.#runtime;
+    const replica = partitions.replica(partition)!;
+    for (const name of replica.entityNames()) {
+      const { functionName } = splitEntityName(name);
+      const bytes = registry.has(functionName) ? replica.stateBytes(name) : 0;
+      if (bytes > 0) this.#bytes.set(functionName, (this.#bytes.get(functionName) ?? 0) + bytes);
+    }
+    return replica.entityCount;
+  }
+}

@@ -1,0 +1,128 @@
+/** Counts what turns use, and closes a window at each multiple of its length. */
+import { isoTime } from "../../platform/iso-time.ts";
+import type { Runtime } from "../../runtime/feature.ts";
+import type { TurnOutcome } from "../../runtime/turns/ports.ts";
+import type { Turn } from "../../runtime/turns/turn.ts";
+import { StoredBytesScan } from "./stored-bytes.ts";
+import { Tally, type Counters } from "./tally.ts";
+import { UsageDelivery, type Receiver } from "./usage-delivery.ts";
+import type { UsageEvent } from "./usage-event.ts";
+
+export interface UsageSettings {
+  readonly cluster: string;
+  readonly everyMs: number;
+  readonly receiver: Receiver;
+}
+
+/** A window with so many rows is closed early. */
+const rowsMax = 50_000;
+/** While more events wait, a window stays open: that loses only detail. */
+const backlogToWait = 10_000;
+/** Rows since the start, which operators are shown. Later principals are added up under this name. */
+const totalRowsMax = 10_000;
+const others = "(others)";
+
+export class UsageWindows {
+  readonly delivery: UsageDelivery;
+  readonly #runtime: Runtime;
+  readonly #settings: UsageSettings;
+  readonly #totals = new Tally();
+  #open = new Tally();
+  #openedAt: number;
+  #windowCount = 0;
+  #scan: StoredBytesScan | undefined;
+  #stored: ReadonlyMap<string, number> = new Map();
+
+  constructor(runtime: Runtime, settings: UsageSettings) {
+    this.#runtime = runtime;
+    this.#settings = settings;
+    this.#openedAt = this.#now();
+    this.delivery = new UsageDelivery(runtime.platform, settings.receiver);
+  }
+
+  /** Since the node started, with what was stored when the last window ended. */
+  get totals(): readonly Counters[] {
+    const all = new Tally();
+    for (const row of [...this.#totals.rows, ...this.#open.rows]) addBounded(all, row);
+    for (const [name, bytes] of this.#stored) all.of(name, "").storedBytes = bytes;
+    return all.rows;
+  }
+
+  ended(turn: Turn, outcome: TurnOutcome): void {
+    // What is refused for now comes again, and counts then.
+    const isFailure = outcome.type === "failed";
+    if (!isBilled(turn) || (isFailure && outcome.error.retryable)) return;
+    const row = this.#rowOf(turn);
+    row.calls += 1;
+    row.bytesIn += turn.request.input.length;
+    if (isFailure) row.failures += 1;
+    else if (outcome.type === "ok") row.bytesOut += outcome.value.length;
+    if (this.#open.rows.length >= rowsMax) this.close();
+  }
+
+  spent(turn: Turn, ms: number): void {
+    if (isBilled(turn)) this.#rowOf(turn).cpuMs += ms;
+  }
+
+  start(): void {
+    const { everyMs } = this.#settings;
+    const now = this.#now();
+    const endsAt = now - (now % everyMs) + everyMs;
+    this.#runtime.scheduler.after(endsAt - now, () => {
+      // Timers may fire a little early.
+      const isDue = this.#now() >= endsAt;
+      if (isDue && this.delivery.waitingCount <= backlogToWait) this.close();
+      this.start();
+    });
+  }
+
+  /** @param isUrgent the node is about to hand its keys over, or to stop */
+  close(isUrgent = false): void {
+    this.#scan?.finish();
+    const [tally, from, window] = [this.#open, this.#openedAt, ++this.#windowCount];
+    // A clock that was set back must not make a window negative.
+    const to = Math.max(from, this.#now());
+    this.#open = new Tally();
+    this.#openedAt = to;
+    for (const row of tally.rows) addBounded(this.#totals, row);
+    this.#scan = new StoredBytesScan(this.#runtime, (stored) => {
+      this.#stored = stored;
+      for (const [name, bytes] of stored) tally.of(name, "").storedBytes = bytes;
+      this.delivery.add(this.#eventsOf(tally, window, isoTime(from), isoTime(to)));
+    });
+    if (isUrgent) this.#scan.finish();
+  }
+
+  #eventsOf({ rows }: Tally, window: number, from: string, to: string): UsageEvent[] {
+    const { self, boot } = this.#runtime;
+    const source = `/latticework/${this.#settings.cluster}/${encodeURIComponent(self)}`;
+    return rows.map((row, index) => ({
+      specversion: "1.0",
+      type: "latticework.usage",
+      source,
+      id: `${boot}-${window}-${index}`,
+      time: to,
+      ...(row.principal === "" ? {} : { subject: row.principal }),
+      datacontenttype: "application/json",
+      data: { ...row, cpuMs: Math.round(row.cpuMs * 1_000) / 1_000, from, to },
+    }));
+  }
+
+  #rowOf({ request }: Turn): Counters {
+    return this.#open.of(request.address.functionName, request.metadata.principal);
+  }
+
+  #now(): number {
+    return Math.floor(this.#runtime.platform.clock.wallNow());
+  }
+}
+
+/** A retry that is answered from its record does not run. */
+function isBilled({ hasRun, operation }: Turn): boolean {
+  return hasRun && !operation.isInternal;
+}
+
+function addBounded(tally: Tally, row: Counters): void {
+  const hasRoom = tally.rows.length < totalRowsMax || tally.has(row.function, row.principal);
+  tally.add(row, hasRoom ? row.principal : others);
+}

@@ -1,0 +1,91 @@
+/**
+ * Who may bring code into the cluster, and how:
+ *
+ *   POST /admin/deploy?file=functions.ts     the body is a bundle
+ *   POST /admin/rollback?to=3                without `to`, one release back
+ *          &id=…                             a repeated order makes no second release
+ *          &by=…                             who it is, where there is no `auth`
+ */
+import { codeFunction } from "../../features/deploy/code-store.ts";
+import type { Deployed, Deploys } from "../../features/deploy/deploys.ts";
+import type { Order } from "../../features/deploy/releases.ts";
+import { LatticeError } from "../../model/error.ts";
+import { limits } from "../../model/limits.ts";
+import type { LatticeNode } from "../../node/lattice-node.ts";
+import type { HttpRequest } from "../../transport/http.ts";
+import { isLoopbackAddress, isLoopbackHostHeader } from "../../transport/loopback.ts";
+import { hasRelayHeader } from "../../transport/node/port-policy.ts";
+import { demand, type AdmittedRequest } from "../admission.ts";
+
+const nameLengthMax = 256;
+
+export async function deploy(node: LatticeNode, request: AdmittedRequest): Promise<Deployed> {
+  const deploys = demandDeploy(node, request);
+  const source = await request.http.readBody(limits.bundleBytesMax);
+  return deploys.deploy(orderOf(node, request), wordOf(request, "file") ?? "", source);
+}
+
+export function rollBack(node: LatticeNode, request: AdmittedRequest): Promise<Deployed> {
+  const deploys = demandDeploy(node, request);
+  const to = wordOf(request, "to");
+  if (to !== undefined && !/^\d{1,15}$/.test(to)) {
+    const message = "a release is named by its number, which latticework status shows";
+    throw new LatticeError("invalid_argument", message);
+  }
+  return deploys.rollBack(orderOf(node, request), to === undefined ? undefined : Number(to));
+}
+
+/**
+ * To be called before an import, a restore or a delete writes a key.
+ * @returns whether the key is code, which is then allowed
+ */
+export function demandForKey(
+  node: LatticeNode,
+  request: AdmittedRequest,
+  functionName: unknown,
+): boolean {
+  if (functionName !== codeFunction) return false;
+  try {
+    if (!node.registry.has(codeFunction)) demandDeploy(node, request);
+    return true;
+  } catch (error) {
+    const { code, message } = error as LatticeError;
+    const way = "state restore --no-code leaves it out";
+    throw new LatticeError(code, `this is deployed code (${way}), and ${message}`);
+  }
+}
+
+/** @throws LatticeError `permission_denied`, `failed_precondition` */
+function demandDeploy(node: LatticeNode, request: AdmittedRequest): Deploys {
+  demand(request, "deploy");
+  const { headers } = request.http;
+  // Browsers send cookies along, and reach this machine's loopback for any site.
+  if ("origin" in headers || "sec-fetch-site" in headers) {
+    throw new LatticeError("permission_denied", "a web page may not deploy code");
+  }
+  if (node.access.isOpen && !isOfThisMachine(request.http)) {
+    const message = "without the option auth, code can only be deployed from the node's machine";
+    throw new LatticeError("permission_denied", message);
+  }
+  if (node.deploys !== undefined) return node.deploys;
+  const message = `${node.identity.id} does not accept deploys: start the nodes with --accept-deploys`;
+  throw new LatticeError("failed_precondition", message);
+}
+
+function isOfThisMachine({ remoteAddress, headers }: HttpRequest): boolean {
+  const address = remoteAddress.replace(/:\d+$/, "");
+  const isNamed = isLoopbackHostHeader(String(headers["host"]));
+  return isLoopbackAddress(address) && isNamed && !hasRelayHeader(headers);
+}
+
+function orderOf({ parts }: LatticeNode, request: AdmittedRequest): Order {
+  return {
+    id: wordOf(request, "id") ?? parts.foundation.platform.ids.unique(),
+    by: request.principal.id || (wordOf(request, "by") ?? ""),
+  };
+}
+
+function wordOf({ query }: AdmittedRequest, name: string): string | undefined {
+  const word = new URLSearchParams(query).get(name) ?? "";
+  return word === "" ? undefined : word.slice(0, nameLengthMax);
+}

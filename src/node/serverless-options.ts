@@ -1,0 +1,114 @@
+/** The options of `startNode` for deploys, usage, and stopping when idle. */
+import { boolean, checkOptions, invalid, milliseconds } from "../definition/checks/options.ts";
+import type { Checked } from "../definition/checks/options.ts";
+import { codeFunction } from "../features/deploy/code-store.ts";
+import type { UsageOptions } from "../features/usage/usage-event.ts";
+
+export interface ServerlessOptions {
+  /**
+   * Run the code that `latticework deploy` brings, in place of `functions`. With `auth` a deploy takes
+   * the grant `deploy`; without, it must come from this machine.
+   * @default false
+   */
+  readonly acceptDeploys?: boolean | undefined;
+  /** Report what each principal uses of each function, for billing. @default it is not counted */
+  readonly usage?: UsageOptions | undefined;
+  /** Leave when nobody uses the node. Only for a single node with a `dataDir`. @default it stays */
+  readonly idle?: IdleOptions | undefined;
+}
+
+export interface IdleOptions {
+  /** So long without clients, calls, sends and running tasks. */
+  readonly afterMs: number;
+  /**
+   * Before it leaves, the node writes to this file when its next timer is due, in seconds since the
+   * epoch, or nothing if it has none. Something must start it again by then.
+   * @default none: timers and waiting tasks keep it awake
+   */
+  readonly wakeFile?: string | undefined;
+}
+
+export interface ServerlessSettings {
+  readonly acceptDeploys: boolean;
+  readonly usage: { readonly to: UsageOptions["to"]; readonly everyMs: number } | undefined;
+  readonly idle: IdleOptions | undefined;
+}
+
+/** What they depend on. */
+interface OtherSettings {
+  readonly functions: object;
+  readonly auth: unknown;
+  readonly secrets: readonly string[];
+  readonly insecure: boolean;
+  readonly dataDir: string | undefined;
+  readonly join: readonly string[];
+  readonly minNodes: number;
+}
+
+export const serverlessRules = {
+  acceptDeploys: { ...boolean, default: false },
+  usage: undefined,
+  idle: undefined,
+};
+
+const dayMs = 86_400_000;
+const isPath = (value: unknown): value is string => typeof value === "string" && value !== "";
+const usageRules = {
+  to: {
+    wanted: "the path of a file, or a function",
+    accepts: (value: unknown): value is UsageOptions["to"] =>
+      isPath(value) || typeof value === "function",
+  },
+  everyMs: { ...milliseconds(dayMs), default: 60_000 },
+};
+const idleRules = {
+  afterMs: milliseconds(365 * dayMs),
+  wakeFile: { wanted: "the path of a file", accepts: isPath },
+};
+
+/** @throws LatticeError `invalid_argument` */
+export function checkServerlessOptions(
+  { usage, idle }: ServerlessOptions,
+  { acceptDeploys }: Checked<typeof serverlessRules>,
+  others: OtherSettings,
+): ServerlessSettings {
+  if (acceptDeploys) checkDeploys(others);
+  return {
+    acceptDeploys,
+    usage: usage === undefined ? undefined : checkUsage(usage),
+    idle: idle === undefined ? undefined : checkIdle(idle, others),
+  };
+}
+
+function checkDeploys({ functions, auth, secrets, insecure }: OtherSettings): void {
+  // Without a secret, a stranger can join as a node, and needs no grant.
+  if (insecure && (auth === undefined || secrets.length === 0)) {
+    throw invalid(
+      "startNode",
+      "with acceptDeploys (--accept-deploys) and insecure, anybody on the network could run code " +
+        "here: give the nodes a secret and auth",
+    );
+  }
+  if (codeFunction in functions) {
+    throw invalid("startNode", `with acceptDeploys, the function name ${codeFunction} is reserved`);
+  }
+}
+
+function checkUsage(usage: UsageOptions): ServerlessSettings["usage"] {
+  const { to, everyMs } = checkOptions("usage", usage, usageRules, '{ to: "usage.ndjson" }');
+  if (to === undefined) throw invalid("usage", `to must be ${usageRules.to.wanted}`);
+  return { to, everyMs: Math.ceil(everyMs) };
+}
+
+function checkIdle(idle: IdleOptions, { dataDir, join, minNodes }: OtherSettings): IdleOptions {
+  const { afterMs, wakeFile } = checkOptions("idle", idle, idleRules, "{ afterMs: 300_000 }");
+  if (afterMs === undefined) throw invalid("idle", `afterMs must be ${idleRules.afterMs.wanted}`);
+  if (dataDir === undefined) {
+    throw invalid("startNode", "idle (--idle-exit) would lose all state: add dataDir (--data-dir)");
+  }
+  if (join.length > 0 || minNodes > 1) {
+    const why = "other nodes would keep waking it: leave out join and minNodes";
+    throw invalid("startNode", `idle (--idle-exit) is for a single node; ${why}`);
+  }
+  return { afterMs, wakeFile };
+}
