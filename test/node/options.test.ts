@@ -93,6 +93,7 @@ test("what is not said has its default", () => {
     signal: undefined,
     partitionCount: 1024,
     takesStoredCount: true,
+    ...{ fd: undefined, acceptDeploys: false, usage: undefined, idle: undefined },
     joinWaitMs: 3_000,
     leaveBudgetMs: 30_000,
     buggify: undefined,
