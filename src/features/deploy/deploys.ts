@@ -99,15 +99,17 @@ export class Deploys {
 
   /** This node goes first: code that blocks or ends a process must cost only one. */
   async #verify(bundle: Bundle | undefined): Promise<void> {
-    const { self, requests, cluster } = this.#runtime;
+    const { self, requests, cluster, scheduler } = this.#runtime;
     const verifyOn = async (node: NodeId): Promise<void> => {
       let problem: string | null;
       try {
         problem = await ask(this.#runtime, node, "verify", bundle ?? null);
       } catch (error) {
-        // It gets the code when it is back.
+        // A node's links do not all break in the same instant.
+        await new Promise<void>((resolve) => scheduler.after(breakingMs, resolve));
         const isAway =
           !requests.peers.includes(node) || cluster.members.get(node)?.status !== "alive";
+        // It gets the code when it is back.
         if (node !== self && isAway) return;
         throw error;
       }
@@ -119,6 +121,7 @@ export class Deploys {
   }
 }
 
+const breakingMs = 1_000;
 const notAccepting = "does not accept deploys: restart it with --accept-deploys";
 
 function refusal(why: string): LatticeError {
