@@ -23,7 +23,15 @@ const silenceMsMax = 900_000;
 const tickMs = 1_000;
 /** What the runner gets to end its children before it is killed itself. */
 const graceMs = 10_000;
-const knownNeeds = ["caddy", "chromium", "netns", "nginx", "systemd"];
+const knownNeeds = [
+  "caddy",
+  "chromium",
+  "nats-server",
+  "netns",
+  "nginx",
+  "redis-server",
+  "systemd",
+];
 
 const args = process.argv.slice(2);
 const tier = tiers.find((name) => args.includes(`--tier=${name}`)) ?? "quick";

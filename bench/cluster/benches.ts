@@ -422,6 +422,26 @@ export const clusterBenches: readonly ClusterBench[] = [
     ],
   },
   {
+    name: "stream",
+    title: "Messages of a Redis stream that take effect, beside W1, on 1 and 3 nodes",
+    subjects: [
+      "latticework-stream",
+      "latticework",
+      "latticework-replicated-stream",
+      "latticework-replicated",
+    ],
+    references: ["latticework", "latticework-replicated"],
+    loads: [counted],
+    targets: (["latticework", "latticework-replicated"] as const).map((plain) => ({
+      name: "stream",
+      says: `messages/s beside plain calls, on ${plain === "latticework" ? "1 node" : "3 nodes"}`,
+      measured: "callsPerS",
+      of: [`${plain}-stream`, counted],
+      to: [plain, counted],
+      atLeast: 0.5,
+    })),
+  },
+  {
     name: "task-memory",
     title: "What a key with one sleeping task takes, 1 node",
     subjects: ["latticework-sleeping"],

@@ -5,6 +5,7 @@ import type { Subject } from "./subject.ts";
 const product = () => import("../cluster/latticework.ts");
 const tasks = () => import("../cluster/tasks.ts");
 const copies = async (options: Copies) => (await import("../cluster/copies.ts")).copies(options);
+const stream = () => import("../cluster/stream.ts");
 const redis = () => import("../peers/redis.ts");
 
 /** How many server processes each has: none where all runs inside the load generator. */
@@ -26,6 +27,8 @@ const subjects = {
   "latticework-replicated-composing": [3, async () => (await product()).replicatedComposing],
   "latticework-stepping": [3, async () => (await tasks()).stepping],
   "latticework-sleeping": [1, async () => (await tasks()).sleeping],
+  "latticework-stream": [1, async () => (await stream()).streaming(1)],
+  "latticework-replicated-stream": [3, async () => (await stream()).streaming(3)],
   "latticework-in-process": [0, async () => (await product()).inOneProcess],
   "one-node": [1, () => copies({ nodeCount: 1 })],
   "three-nodes": [3, () => copies({ nodeCount: 3 })],

@@ -11,6 +11,8 @@ const needs: Partial<Record<SubjectName, readonly Need[]>> = {
   "redis-read": redis,
   "redis-get-set": redis,
   "redis-compare-and-set": redis,
+  "latticework-stream": redis,
+  "latticework-replicated-stream": redis,
   moleculer: ["moleculer"],
 };
 

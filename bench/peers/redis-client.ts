@@ -3,6 +3,7 @@ import { requireLibrary } from "./installed.ts";
 
 export interface Redis {
   incr(key: string): Promise<number>;
+  xadd(stream: string, id: string, ...fields: string[]): Promise<string>;
   /** Resolves with the number of replicas that have all earlier changes of this connection. */
   wait(replicas: number, timeoutMs: number): Promise<number>;
   get(key: string): Promise<string | null>;

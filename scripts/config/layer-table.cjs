@@ -164,6 +164,13 @@ exports.layers = {
     builtins: ["*"],
     libraries: ["prom-client", "jose"],
   },
+  /** Ordinary functions, which meet the world as users' code does. */
+  connectors: {
+    imports: ["model", "platform", "codec", "definition"],
+    globals: ["Buffer", "fetch", "Date", "performance", "setTimeout", "clearTimeout"],
+    builtins: ["*", "crypto"],
+    libraries: ["@nats-io/jetstream", "@nats-io/transport-node", "@redis/client"],
+  },
   testing: {
     imports: [...allBelowNode, "platform/virtual", "node", "client", "client/documents"],
     builtins: ["*"],
@@ -180,6 +187,7 @@ exports.layers = {
       "entry/main",
       "entry/node",
       "entry/client",
+      "entry/connectors",
       "entry/testing",
     ],
     globals: ["process", "Buffer", "fetch", ...timeAndChance],
@@ -204,6 +212,7 @@ exports.layers = {
       "client/documents",
       "client/offline",
       "gateway",
+      "connectors",
       "testing",
     ],
     builtins: ["*"],
@@ -215,6 +224,7 @@ exports.layers = {
 exports.featureUses = {
   backup: ["timers", "events", "deploy"],
   broadcast: ["watch"],
+  connectors: ["events"],
   documents: ["migration"],
   events: ["migration"],
   expiry: ["timers"],

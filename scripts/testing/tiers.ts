@@ -26,7 +26,7 @@ const rows: readonly (readonly [readonly Tier[], readonly string[]])[] = [
     ["system"],
     [
       ...["browser/", "cli/", "processes/", "deploy/", "package/", "released/", "tools/"],
-      ...["examples/pages.", "gateway/console.", "simulation/mutants."],
+      ...["examples/pages.", "gateway/console.", "simulation/mutants.", "connectors/brokers/"],
     ],
   ],
   [

@@ -10,6 +10,7 @@ import { fileURLToPath } from "node:url";
 import { createJiti, type Jiti } from "jiti";
 import * as latticework from "latticework";
 import * as client from "latticework/client";
+import * as connectors from "latticework/connectors";
 import * as node from "latticework/node";
 import { programOf, type NodeProgram } from "./node-program.ts";
 import { UsageError } from "./usage-error.ts";
@@ -52,6 +53,7 @@ export class FunctionsFile {
       virtualModules: {
         latticework,
         "latticework/client": client,
+        "latticework/connectors": connectors,
         "latticework/node": node,
         [importerModule]: (from: Jiti) => (id: unknown) => this.#import(from, String(id)),
       },

@@ -45,3 +45,12 @@ export function internal<C, A extends readonly unknown[], R, I = never>(run: {
 export function isMarkedInternal(operation: unknown): boolean {
   return (operation as Partial<InternalMark>)["~internal"] === true;
 }
+
+/** Marks a handler that clients can call only with the grant `operate`. */
+export function forOperators<R extends object>(run: R): R {
+  return Object.assign(run, { "~operators": true });
+}
+
+export function isForOperators(operation: unknown): boolean {
+  return (operation as { readonly "~operators"?: unknown } | undefined)?.["~operators"] === true;
+}

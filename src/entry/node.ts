@@ -246,6 +246,7 @@ async function ownModules(): Promise<Readonly<Record<string, unknown>>> {
   return {
     latticework: await import("./main.ts"),
     "latticework/client": await import("./client.ts"),
+    "latticework/connectors": await import("./connectors.ts"),
     "latticework/node": { jwtAuth, tokenAuth, startNode },
   };
 }

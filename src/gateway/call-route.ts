@@ -24,7 +24,7 @@ export async function answerCall(node: LatticeNode, request: AdmittedRequest): P
   const { isQuery } = node.registry.operation(functionName, operation);
   if (isQuery) checkMethod(request, "GET", "POST");
   else checkMethod(request, "POST");
-  demand(request, isQuery ? "query" : "call", functionName, key);
+  demand(request, node.registry.permissionFor(functionName, operation), functionName, key);
   const { http, principal } = request;
   const input =
     http.method === "POST"

@@ -3,6 +3,8 @@
  * which is loaded with the first request, writes it down and adds what it knows of the process.
  */
 import type * as Prometheus from "prom-client";
+import type { ConnectorFigures } from "../features/connectors/connector-board.ts";
+import { connectorsFeature } from "../features/connectors/feature.ts";
 import type { FunctionStats } from "../node/stats.ts";
 import { latencyBoundsMs, type Latency } from "../runtime/metering/latencies.ts";
 import type { LatticeNode } from "../node/lattice-node.ts";
@@ -99,6 +101,14 @@ const ofFunction: Metrics<FunctionStats> = {
   keys: ["keys told apart", ({ keys }) => keys],
 };
 
+const ofConnector: Metrics<ConnectorFigures> = {
+  connector_lag: ["messages that wait to be read or published", ({ lag }) => lag],
+  connector_failing: ["keys that cannot read or publish", ({ failingCount }) => failingCount],
+  connector_messages_total: ["messages that were read or published", ({ passed }) => passed],
+  connector_rejected_total: ["messages that were skipped", ({ rejected }) => rejected],
+  connector_dropped_total: ["events that a sink had no room for", ({ dropped }) => dropped],
+};
+
 const prefix = "latticework_";
 
 export class MetricsPage {
@@ -152,15 +162,23 @@ async function metricsOf(node: LatticeNode): Promise<readonly Metric[]> {
       "nodes of the cluster as this one sees them",
       [...members].map(([is, value]) => ({ value, labels: { status: is } })),
     ),
-    ...Object.entries(ofFunction).map(([name, [help, value]]) =>
-      metric(
-        name,
-        help,
-        functions.map((stats) => ({ value: value(stats), labels: { function: stats.name } })),
-      ),
-    ),
+    ...byFunction(ofFunction, functions),
+    ...byFunction(ofConnector, node.parts.feature(connectorsFeature)?.board.figures ?? []),
     durations(node.latencies()),
   ];
+}
+
+function byFunction<T extends { readonly name: string }>(
+  metrics: Metrics<T>,
+  all: readonly T[],
+): readonly Metric[] {
+  return Object.entries(metrics).map(([name, [help, value]]) =>
+    metric(
+      name,
+      help,
+      all.map((each) => ({ value: value(each), labels: { function: each.name } })),
+    ),
+  );
 }
 
 function metric(name: string, help: string, values: readonly Sample[]): Metric {

@@ -2,6 +2,7 @@
 import { backupFeature } from "../features/backup/feature.ts";
 import { broadcastFeature } from "../features/broadcast/feature.ts";
 import { computeFeature } from "../features/compute/feature.ts";
+import { connectorsFeature } from "../features/connectors/feature.ts";
 import { deployFeature } from "../features/deploy/feature.ts";
 import { documentsFeature } from "../features/documents/feature.ts";
 import { eventsFeature } from "../features/events/feature.ts";
@@ -30,6 +31,7 @@ export const allFeatures: readonly Feature[] = [
   memoryFeature,
   eventsFeature,
   tasksFeature,
+  connectorsFeature,
   failedSendsFeature,
   computeFeature,
   backupFeature,

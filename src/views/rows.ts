@@ -2,14 +2,18 @@
 import type { Change } from "./changes.ts";
 import { sum } from "./sum.ts";
 import type {
+  ConnectorView,
   CopyView,
+  IndexedValue,
   Load,
+  MatchView,
   Moment,
   NodesView,
   NodeView,
   Percentiles,
   ReleaseView,
   RingView,
+  TotalView,
   UsageRow,
   UsageView,
 } from "./views.ts";
@@ -43,6 +47,36 @@ export function releaseRow(release: ReleaseView, timeText: TimeText): Row {
     code: bundle === undefined ? "the start file" : printable(bundle.file),
     sha256: bundle?.sha256.slice(0, 8) ?? "",
   };
+}
+
+export function connectorRow({ name, lastError, ...view }: ConnectorView): Row {
+  const { kind, state, lag, passed, rejected, dropped } = view;
+  const error = printable(lastError);
+  return {
+    ...{ connector: name, kind, state, lag, passed, rejected, dropped },
+    "last error": error.length > cellCharsMax ? `${error.slice(0, cellCharsMax)}…` : error,
+  };
+}
+
+export function matchRow({ key, values }: MatchView): Row {
+  const cells = Object.entries(values).map(([name, value]) => [
+    name === "key" ? "key (indexed)" : name,
+    indexedCell(value),
+  ]);
+  return { key: printable(key), ...(Object.fromEntries(cells) as Row) };
+}
+
+/** One for each group, and one for all. */
+export function totalRows({ groups, ...all }: TotalView, hasSum: boolean): readonly Row[] {
+  const rowOf = (group: string | number, { count, sum }: typeof all): Row => ({
+    ...{ group, count },
+    ...(hasSum && { sum }),
+  });
+  return [...groups.map((each) => rowOf(indexedCell(each.value), each)), rowOf("(all)", all)];
+}
+
+function indexedCell(value: IndexedValue): string | number {
+  return typeof value === "number" ? value : printable(String(value ?? ""));
 }
 
 export function usageRow(row: UsageRow): Row {

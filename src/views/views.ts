@@ -46,6 +46,24 @@ export interface Overview extends Percentiles {
   readonly nodes: readonly NodeView[];
   /** The newest first. Absent if the node that answers does not accept deploys. */
   readonly releases?: readonly ReleaseView[];
+  /** Absent if there are none. */
+  readonly connectors?: readonly ConnectorView[];
+}
+
+/** A source or a sink. Counts are since the nodes started. */
+export interface ConnectorView {
+  readonly name: string;
+  readonly kind: "source" | "sink";
+  /** Of its keys. */
+  readonly state: string;
+  /** Messages that wait. */
+  readonly lag: number;
+  readonly passed: number;
+  readonly rejected: number;
+  /** Events that a sink has missed because its backlog was full. */
+  readonly dropped: number;
+  /** Why it does not go on, or else why a message was rejected. */
+  readonly lastError: string;
 }
 
 /** A deploy or a rollback. */
@@ -196,6 +214,31 @@ export interface Finding extends Remark {
 export interface KeysView {
   readonly keys: readonly string[];
   readonly hasMore: boolean;
+}
+
+export type IndexedValue = string | number | boolean | null;
+
+/** `/fn/{function}:find` */
+export interface MatchesView {
+  readonly matches: readonly MatchView[];
+  /** For `after`. Absent on the last page. */
+  readonly next?: string;
+}
+
+export interface MatchView {
+  readonly key: string;
+  readonly values: Readonly<Record<string, IndexedValue>>;
+}
+
+/** `/fn/{function}:total` */
+export interface TotalView {
+  readonly count: number;
+  readonly sum: number;
+  readonly groups: readonly {
+    readonly value: IndexedValue;
+    readonly count: number;
+    readonly sum: number;
+  }[];
 }
 
 export interface CopyView {

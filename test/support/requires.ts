@@ -16,11 +16,13 @@ export type Need =
   | "curl"
   | "history"
   | "loopbacks"
+  | "nats-server"
   | "netns"
   | "nginx"
   | "openssl"
   | "pidns"
   | "processors"
+  | "redis-server"
   | "systemd"
   | "tmpfs"
   | "user"
@@ -42,6 +44,8 @@ const checks: Readonly<Record<Need, () => string | undefined>> = {
   loopbacks: () => (process.platform === "darwin" ? "127.0.0.2 is not bound" : undefined),
   caddy: () => spawnSync("caddy", ["version"]).error?.message,
   nginx: () => spawnSync("nginx", ["-v"]).error?.message,
+  "nats-server": () => spawnSync("nats-server", ["--version"]).error?.message,
+  "redis-server": () => spawnSync("redis-server", ["--version"]).error?.message,
   curl: () => spawnSync("curl", ["--version"]).error?.message,
   history: () =>
     spawnSync("git", ["cat-file", "-e", `${lastRelease}^{commit}`], { cwd: repositoryRoot })

@@ -1,5 +1,5 @@
 /** `latticework status`: the nodes, and what is wrong. Exit code 5 if anything is. */
-import { briefNodeRows, releaseRow } from "../../views/rows.ts";
+import { briefNodeRows, connectorRow, releaseRow } from "../../views/rows.ts";
 import type { Overview, Remark } from "../../views/views.ts";
 import { counted, undefinedFunctionText } from "../../views/wording.ts";
 import { exitCodes } from "../exit-codes.ts";
@@ -44,7 +44,7 @@ export const run: RunVerb = async (invocation, terminal) => {
   return view.healthy ? exitCodes.ok : exitCodes.unhealthy;
 };
 
-function tablesText({ nodes, releases = [] }: Overview): string {
+function tablesText({ nodes, releases = [], connectors = [] }: Overview): string {
   const latest = releases.slice(0, releasesShown).map((each) => releaseRow(each, timeText));
-  return tablesOf(briefNodeRows(nodes), latest);
+  return tablesOf(briefNodeRows(nodes), connectors.map(connectorRow), latest);
 }

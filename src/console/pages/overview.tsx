@@ -1,5 +1,5 @@
 /** Is it fine? */
-import { briefNodeRows, releaseRow } from "../../views/rows.ts";
+import { briefNodeRows, connectorRow, releaseRow } from "../../views/rows.ts";
 import type { Moment, Overview } from "../../views/views.ts";
 import { counted, rounded, undefinedFunctionText } from "../../views/wording.ts";
 import type { PageProps } from "../page.ts";
@@ -70,6 +70,11 @@ export function OverviewPage({ overview, samples }: PageProps) {
               <Shown asked={timeline}>{(moments) => <Moments moments={lastOf(moments)} />}</Shown>
             </Card>
           </div>
+          {view.connectors && (
+            <Card title="Connectors">
+              <Table label="Connectors" rows={view.connectors.map(connectorRow)} />
+            </Card>
+          )}
           {view.releases && (
             <Card title="Releases">
               <Table

@@ -11,11 +11,12 @@ const eventWindowDefault = 128;
 
 export const eventsFeature = (runtime: Runtime) => {
   const eventWindow = runtime.buggify.eventWindow ?? eventWindowDefault;
-  const services: EventServices = { ...runtime, eventWindow, keepRules: [] };
+  const services: EventServices = { ...runtime, eventWindow, keepRules: [], missedBy: new Map() };
   const driver = new FeedDriver(runtime, services);
   return {
     driver,
     keepRules: services.keepRules,
+    missedBy: services.missedBy,
     context: eventMembers(services),
     operations: eventOperations(services),
     beforeHandler: (turn) => {
@@ -27,5 +28,5 @@ export const eventsFeature = (runtime: Runtime) => {
     onCommit: (_, { name, feedIfAny }, cause) => {
       if (feedIfAny !== undefined && cause !== "fork") driver.changed(name);
     },
-  } satisfies Hooks & { driver: FeedDriver } & Pick<EventServices, "keepRules">;
+  } satisfies Hooks & { driver: FeedDriver } & Pick<EventServices, "keepRules" | "missedBy">;
 };

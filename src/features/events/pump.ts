@@ -34,6 +34,8 @@ export interface EventServices extends TurnServices {
   readonly eventWindow: number;
   /** Other features add rules: each gives a stamp from which events stay, whatever `eventsKept` is. */
   readonly keepRules: ((turn: Turn) => number)[];
+  /** How many events each function has missed of the sources here, since the node started. */
+  readonly missedBy: Map<string, number>;
 }
 
 /** Ends the work of a turn that has emitted events or used the feed. */
@@ -54,7 +56,17 @@ export function pump(turn: Turn, services: EventServices): void {
   for (const route of routes) new Delivery(turn, services, route, routes.length).run();
   tellSources(turn, services);
   forgetUnknown(draft, routes);
+  const { first } = feed;
   trim(turn, Math.min(...services.keepRules.map((rule) => rule(turn))));
+  if (feed.first > first) countMissed(feed, first, services.missedBy);
+}
+
+/** @param from the first of the events that were just dropped */
+function countMissed(feed: Feed, from: number, missedBy: Map<string, number>): void {
+  for (const [follower, { next }] of feed.cursors) {
+    const count = feed.first - Math.max(from, next);
+    if (count > 0) missedBy.set(follower, (missedBy.get(follower) ?? 0) + count);
+  }
 }
 
 /** Whether a commit of its own would bring the feed of this entity further. */

@@ -5,6 +5,7 @@ import { quarantineRemarks } from "../../views/quarantine-text.ts";
 import { sum } from "../../views/sum.ts";
 import type { Overview } from "../../views/views.ts";
 import { counted } from "../../views/wording.ts";
+import { connectorsOf } from "./connectors.ts";
 import { nodeViewOf } from "./nodes.ts";
 import { percentilesOf } from "./percentiles.ts";
 import { quarantineOf } from "./quarantine.ts";
@@ -15,13 +16,19 @@ import { upgradeFindingOf } from "./upgrade.ts";
 
 export async function overviewOf(node: LatticeNode, principal: Principal): Promise<Overview> {
   const members = membersOf(node);
-  const [health, load, refused, quarantine] = await Promise.all([
-    survey(node, "health"),
-    survey(node, "load"),
-    survey(node, "refusedCount"),
-    quarantineOf(node, principal),
-  ]);
-  const troubles = [...quarantineRemarks(quarantine), ...troublesOf(members, health)];
+  const [health, load, refused, quarantine, { connectors, troubles: ofConnectors }] =
+    await Promise.all([
+      survey(node, "health"),
+      survey(node, "load"),
+      survey(node, "refusedCount"),
+      quarantineOf(node, principal),
+      connectorsOf(node, principal),
+    ]);
+  const troubles = [
+    ...quarantineRemarks(quarantine),
+    ...troublesOf(members, health),
+    ...ofConnectors,
+  ];
   const functions = [...load.values()].flatMap((report) => report.functions);
   const { format } = node.parts;
   const { isGood: _, ...upgrade } = upgradeFindingOf(format.stage, health);
@@ -40,6 +47,7 @@ export async function overviewOf(node: LatticeNode, principal: Principal): Promi
     unconfirmedCommits: sum([...health.values()], ({ status }) => status.unconfirmedCommits),
     lackingCount: sum([...health.values()], ({ lackingCount }) => lackingCount),
     nodes: members.map((member) => nodeViewOf(member, health, load)),
+    ...(connectors.length > 0 && { connectors }),
     ...(node.deploys && { releases: node.deploys.running.history }),
   };
 }

@@ -3,6 +3,7 @@
  * The node that asks has checked the grants.
  */
 import { valueToJson } from "../../codec/value-json.ts";
+import { connectorsFeature } from "../../features/connectors/feature.ts";
 import { failedSendsFeature } from "../../features/failed-sends/feature.ts";
 import { quarantineFeature } from "../../features/quarantine/feature.ts";
 import { usageFeature } from "../../features/usage/feature.ts";
@@ -128,6 +129,7 @@ function reportersOf(parts: NodeParts, life: Life) {
       isWhole: (await lackingCountOf(parts)) === 0,
     }),
     usage: () => parts.feature(usageFeature)?.windows?.totals ?? null,
+    connectors: () => parts.feature(connectorsFeature)?.board.figures ?? [],
     ping: () => true,
     roundTrips: (nodes: readonly NodeId[]) =>
       Promise.all(nodes.map((to) => roundTripMs(parts, to))),

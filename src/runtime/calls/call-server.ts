@@ -204,8 +204,7 @@ export class CallServer {
     { functionName, key, operation }: Pick<CallMessage, "functionName" | "key" | "operation">,
     principal: Principal,
   ): void {
-    const isQuery = this.#options.registry.isQuery(functionName, operation);
-    const permission = isQuery ? "query" : "call";
+    const permission = this.#options.registry.permissionFor(functionName, operation);
     if (isGranted(principal, permission, functionName, key)) return;
     throw denial(principal, permission, functionName, key);
   }

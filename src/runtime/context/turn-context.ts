@@ -16,7 +16,6 @@ import { assert } from "../../model/assert.ts";
 import { DataError } from "../../model/data-error.ts";
 import { LatticeError } from "../../model/error.ts";
 import { splitEntityName } from "../../model/ids.ts";
-import { limits } from "../../model/limits.ts";
 import { checkKey } from "../../model/names.ts";
 import { hybridTimeToMs } from "../../model/time.ts";
 import { checkOptionalValue } from "../../model/value-check.ts";
@@ -32,6 +31,7 @@ import {
   withState,
   writing,
 } from "./member-checks.ts";
+import { sendRequestOf } from "./send-request.ts";
 import { sleep } from "./sleep.ts";
 import type { Turn } from "../turns/turn.ts";
 import { turnLogger } from "../turns/turn-log.ts";
@@ -201,17 +201,10 @@ export class TurnContext implements Partial<HandlerContext<Shape>> {
 
   #send(functionName: string, key: string, operation: string, input: unknown): void {
     const turn = active(this.#turn);
-    const value = checkOptionalValue(input, "input");
-    const bytes = value === undefined ? noBytes : this.#services.values.encode(value);
-    if (bytes.length > limits.clientPayloadBytesMax) {
-      const most = `${String(limits.clientPayloadBytesMax)} bytes`;
-      throw new DataError("too_large", "ctx.send", `its input is above ${most}`);
-    }
+    const { values } = this.#services;
+    const request = sendRequestOf(turn, values, { functionName, key, operation }, input);
     try {
-      const { traceparent } = turn.trace;
-      const sent = { functionName, key, operation, input: bytes, trace: traceparent };
-      const { principal } = turn.request.metadata;
-      turn.draft!.send(principal === "" ? sent : { ...sent, principal });
+      turn.draft!.send(request);
     } catch (error) {
       turn.passOn(error);
       throw error;
@@ -219,7 +212,6 @@ export class TurnContext implements Partial<HandlerContext<Shape>> {
   }
 }
 
-const noBytes = new Uint8Array(0);
 /** Characters of a message given to `ctx.fail`. */
 const messageLengthMax = 4_096;
 

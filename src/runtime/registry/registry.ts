@@ -8,6 +8,7 @@ import { callbacksOf, checkFunctionSet, codeOf } from "../../definition/function
 import type { Acks, WhenSplit } from "../../model/acks.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { NodeId } from "../../model/ids.ts";
+import type { Permission } from "../../model/principal.ts";
 import type {
   AnyFunction,
   Functions,
@@ -18,7 +19,7 @@ import { isFunctionDefinition } from "../../definition/function-definition.ts";
 import type { FunctionSettings } from "../../definition/function-options.ts";
 import { operationNotFound, type OperationNames } from "../../definition/calling/handle.ts";
 import { schemaOf } from "../../definition/handler.ts";
-import { isMarkedInternal } from "../../definition/internal.ts";
+import { isForOperators, isMarkedInternal } from "../../definition/internal.ts";
 import type { Shape } from "../../definition/kinds.ts";
 import { didYouMean, quote } from "../../definition/checks/known-names.ts";
 import type { StandardSchema } from "../../definition/checks/standard-schema.ts";
@@ -181,6 +182,13 @@ export class Registry {
       : this.#others.isQuery(functionName, operation);
   }
 
+  /** What a client needs to call it. @throws LatticeError as `isQuery` does */
+  permissionFor(functionName: string, operation: string): Permission {
+    const here = this.#functions.get(functionName)?.operations.get(operation);
+    if (here?.permission !== undefined) return here.permission;
+    return this.isQuery(functionName, operation) ? "query" : "call";
+  }
+
   /** Whether clients may be shown the whole state of a function, or a field of it. */
   showsState(functionName: string): boolean {
     return this.find(functionName).settings.watchState ?? this.#showsStates;
@@ -236,7 +244,8 @@ export class Registry {
     return [...this.#functions.values()].map((registered) => ({
       name: registered.name,
       ...registered.forClients,
-      internal: internalNames(registered),
+      // A node that lacks the function cannot check for the grant `operate`, so it must hide these.
+      internal: [...internalNames(registered), ...operatorNames(registered)],
       whenSplit: registered.settings.whenSplit,
       acks: acksNumber(registered.settings.acks ?? acksDefault),
       deadlineMs: registered.settings.deadlineMs,
@@ -293,6 +302,8 @@ export interface RegisteredOperation {
   readonly isInternal: boolean;
   /** False for those that the user marked with `internal`. */
   readonly isForClients: boolean;
+  /** Absent for internal ones. */
+  readonly permission?: Permission;
   /** It may write a key that has no state yet. */
   readonly mayCreate: boolean;
   readonly run: (ctx: unknown, input: unknown) => unknown;
@@ -354,6 +365,7 @@ function register(name: string, definition: AnyFunction & Connections): Register
     operations.set(name, {
       ...{ function: registered, name, isQuery, isInternal: false },
       isForClients: !isMarkedInternal(run) && !isInternalName(name),
+      permission: isQuery ? "query" : permissionToCall(run),
       mayCreate: !isQuery && !isInternalName(name),
       run: run as RegisteredOperation["run"],
       schema: schemaOf(run),
@@ -365,6 +377,14 @@ function register(name: string, definition: AnyFunction & Connections): Register
   for (const [operation, run] of Object.entries(queries)) add(operation, true, run);
   for (const [operation, run] of callbacksOf(definition)) add(operation, false, run);
   return registered;
+}
+
+function permissionToCall(handler: Operation): Permission {
+  return isForOperators(handler) ? "operate" : "call";
+}
+
+function operatorNames({ handlers, operations }: RegisteredFunction): readonly string[] {
+  return handlers.filter((name) => operations.get(name)!.permission === "operate");
 }
 
 function namesForClients(operations: Operations): readonly string[] {

@@ -1,0 +1,44 @@
+/** What the adapters' options have in common. */
+import { hidden, invalid } from "../../definition/checks/options.ts";
+
+/** One name for all keys, or one for each. */
+export type NameByKey = string | ((key: string) => string);
+
+export const isText = (value: unknown): value is string =>
+  typeof value === "string" && value !== "";
+
+export const nameByKey = {
+  wanted: "a name, or a function from a key to a name",
+  accepts: (value: unknown): value is NameByKey => isText(value) || typeof value === "function",
+};
+
+/** It is required, and never shown, because it may hold a password. */
+export function urlRule(...schemes: readonly string[]) {
+  return {
+    ...{ default: null, got: hidden },
+    wanted: `a URL that begins with ${schemes.map((scheme) => `${scheme}://`).join(" or ")}`,
+    accepts: (value: unknown): value is string =>
+      isText(value) &&
+      URL.canParse(value) &&
+      schemes.includes(new URL(value).protocol.slice(0, -1)),
+  };
+}
+
+export function nameFor(name: NameByKey, key: string): string {
+  return typeof name === "string" ? name : name(key);
+}
+
+/** Two keys that read the same would have every message take effect twice. */
+export function checkPartition(where: string, option: string, name: unknown, key: string): void {
+  if (typeof name === "function" || key === "0") return;
+  const advice = `use the key 0, or make ${option} a function of the key`;
+  throw invalid(where, `all keys would read the same messages: ${advice}`);
+}
+
+/** For `import()` of an optional peer. */
+export function missing(where: string, packages: string): (cause: unknown) => never {
+  return (cause) => {
+    if ((cause as NodeJS.ErrnoException).code !== "ERR_MODULE_NOT_FOUND") throw cause;
+    throw invalid(where, `the nodes need its client: npm install ${packages}`);
+  };
+}

@@ -1,0 +1,74 @@
+/** Posts CloudEvents to a URL, signed as https://www.standardwebhooks.com says. */
+import { createHmac } from "node:crypto";
+import { checkOptions, hidden, invalid, isRecord } from "../../definition/checks/options.ts";
+import { isoTime } from "../../platform/iso-time.ts";
+import type { SinkAdapter } from "../adapter.ts";
+import { isText, urlRule } from "./options.ts";
+
+export interface WebhookOptions {
+  /** Redirects are not followed. */
+  readonly url: string;
+  /** `whsec_` and at least 24 random bytes in base64. While you replace it, give the old and the new one. */
+  readonly secret: string | readonly string[];
+  /** Of the CloudEvents. @default "latticework.message" */
+  readonly type?: string | undefined;
+  /** Of the CloudEvents. @default "/latticework" */
+  readonly source?: string | undefined;
+  /** Further ones, such as `authorization`. */
+  readonly headers?: Readonly<Record<string, string>> | undefined;
+}
+
+const secretForm = /^(?:whsec_)?([A-Za-z0-9+/]{32,}={0,2})$/;
+const rules = {
+  url: urlRule("https", "http"),
+  secret: {
+    ...{ default: null, got: hidden },
+    wanted: "whsec_ and at least 24 bytes in base64, as from: openssl rand -base64 32",
+    accepts: (value: unknown): value is WebhookOptions["secret"] =>
+      [value].flat().length > 0 &&
+      [value].flat().every((one) => isText(one) && secretForm.test(one)),
+  },
+  type: { wanted: "a string", accepts: isText, default: "latticework.message" },
+  source: { wanted: "a string", accepts: isText, default: "/latticework" },
+  headers: { wanted: "an object of strings", accepts: isRecord, got: hidden },
+};
+/** These are about the message. Others, such as 401 or 404, pass when somebody repairs the endpoint. */
+const finalStatuses = [400, 413, 422];
+
+/** An HTTP endpoint, as a sink's `to`. Any status from 200 to 299 counts as delivered. */
+export function webhook(options: WebhookOptions): SinkAdapter {
+  const { url, secret, type, source } = checkOptions("webhook", options, rules, "{ url, secret }");
+  const { host, username, password } = new URL(url);
+  if (username + password !== "") {
+    throw invalid("webhook", "url cannot hold a password: put it in headers.authorization");
+  }
+  const keys = [secret].flat().map((one) => Buffer.from(secretForm.exec(one)![1]!, "base64"));
+  return {
+    async publish({ id, key, at, json }, signal) {
+      const attributes = { specversion: "1.0", id, source, type, subject: key, time: isoTime(at) };
+      const head = JSON.stringify({ ...attributes, datacontenttype: "application/json" });
+      const body = `${head.slice(0, -1)},"data":${json}}`;
+      const timestamp = String(Math.floor(Date.now() / 1_000));
+      const sign = (bytes: Buffer): string =>
+        `v1,${createHmac("sha256", bytes).update(`${id}.${timestamp}.${body}`).digest("base64")}`;
+      const headers = {
+        ...options.headers,
+        "content-type": "application/cloudevents+json",
+        ...{ "webhook-id": id, "webhook-timestamp": timestamp },
+        "webhook-signature": keys.map(sign).join(" "),
+      };
+      const response = await fetch(url, {
+        method: "POST",
+        redirect: "manual",
+        headers,
+        body,
+        signal,
+      });
+      await response.body?.cancel();
+      if (response.ok) return undefined;
+      const problem = `${host} answered with status ${response.status}`;
+      if (finalStatuses.includes(response.status)) return { rejected: problem };
+      throw new Error(problem);
+    },
+  };
+}

@@ -1,0 +1,315 @@
+/**
+ * `defineSource`: a function whose timer reads a batch behind the stored position. One commit holds the
+ * sends, the new position and the next timer, so a crash can only repeat the reading.
+ */
+import type { Arguments } from "../definition/calling/operation-types.ts";
+import { checkOptions, hidden, invalid, isRecord } from "../definition/checks/options.ts";
+import { markConnector, portOf } from "../definition/connector.ts";
+import type { HandlerContext, QueryContext } from "../definition/contexts.ts";
+import { defineFunction } from "../definition/define-function.ts";
+import { event, type EventType } from "../definition/events.ts";
+import { isFunctionDefinition } from "../definition/function-definition.ts";
+import type { AnyFunction, FunctionDefinition } from "../definition/function-definition.ts";
+import { forOperators, internal } from "../definition/internal.ts";
+import { crdt, type Shape } from "../definition/kinds.ts";
+import { fullJitterMs } from "../model/back-off.ts";
+import { LatticeError } from "../model/error.ts";
+import type { Value } from "../model/value.ts";
+import type { Batch, BatchEntry, Loss, SourceAdapter } from "./adapter.ts";
+import { problemOf, within } from "./attempt.ts";
+
+export interface SourceParts<M, F extends AnyFunction, H extends keyof F["handlers"]> {
+  readonly from: SourceAdapter<M>;
+  /** The function that gets the messages. */
+  readonly to: F;
+  readonly handler: H;
+  /**
+   * The key and the input for a message, or `undefined` to ignore it. It must be synchronous and pure. If
+   * it throws, the message is rejected and skipped.
+   */
+  readonly route: (message: M) => Routed<Arguments<F["handlers"][H]>[0]> | undefined;
+  /** One or two sentences that describe the source in tools. */
+  readonly description?: string | undefined;
+}
+
+export type Routed<I> = { readonly key: string } & (undefined extends I
+  ? { readonly input?: I }
+  : { readonly input: I });
+
+export interface SourceStatus {
+  /** `stopped`: messages were lost at the broker, and it waits for `seek`. */
+  readonly state: "paused" | "reading" | "stopped";
+  /** Messages at the broker that it has not read yet. */
+  readonly lag: number;
+  /** Messages that it has read, and that have not taken effect yet. */
+  readonly sending: number;
+  /** Messages so far, including the rejected ones. */
+  readonly read: number;
+  readonly rejected: number;
+  /** Why it does not go on; "" if it does. */
+  readonly problem: string;
+}
+
+/** The data of a source's event `rejected`. */
+export interface Unreadable {
+  /** The broker's. */
+  readonly id: string;
+  readonly error: string;
+}
+
+/** Its keys are the partitions of the broker's log. */
+export type SourceDefinition = FunctionDefinition<
+  Shape,
+  {
+    /** Begins or resumes reading. */
+    readonly start: (ctx: never) => Promise<SourceStatus>;
+    readonly pause: (ctx: never) => SourceStatus;
+    /** Goes on from `"oldest"`, or behind `"newest"` or the message with this id. */
+    readonly seek: (ctx: never, id: string | number) => Promise<SourceStatus>;
+  },
+  { readonly status: (ctx: never) => SourceStatus }
+> & { readonly events: { readonly rejected: EventType<Unreadable> } };
+
+const state = {
+  mode: crdt.register<SourceStatus["state"]>("paused"),
+  /** "": the oldest message. */
+  position: crdt.register(""),
+  lag: crdt.register(0),
+  problem: crdt.register(""),
+  /** Runs in a row that got nowhere. */
+  stalls: crdt.register(0),
+  /** It grows while the outbox takes whole batches, so that large messages are not read many times. */
+  batchSize: crdt.register(16),
+  read: crdt.counter(),
+  rejected: crdt.counter(),
+};
+type Context = HandlerContext<typeof state> & {
+  readonly emit: (name: "rejected", data: Unreadable) => void;
+};
+type Parts = SourceParts<unknown, AnyFunction, string>;
+
+/** What a run has done, and when the next one is due. */
+interface Progress {
+  readonly nextInMs: number;
+  readonly passedCount?: number;
+  readonly rejections?: readonly string[];
+}
+
+const batchSizeMax = 256;
+const waitMs = 1_000;
+const pollMs = 250;
+const patienceMs = 10_000;
+/** It restarts a chain of timers that has broken, and keeps operators informed. */
+const heartbeatMs = 10_000;
+const afterFailure = { baseMs: 100, maxMs: 5_000 };
+const whileFull = { baseMs: 4, maxMs: 1_000 };
+/** A read that waits holds one of its node's 256 places for timers. Further ones poll. */
+const waitingMax = 64;
+let waitingCount = 0;
+
+const where = "defineSource";
+const required = { default: null, got: hidden };
+const rules = {
+  from: {
+    ...required,
+    wanted: "an adapter that reads, such as redisStream({ url, stream })",
+    accepts: (value: unknown) => isRecord(value) && typeof value["read"] === "function",
+  },
+  to: {
+    ...required,
+    wanted: "the definition of a function with state",
+    accepts: (value: unknown) => isFunctionDefinition(value) && !value.isStateless,
+  },
+  handler: undefined,
+  route: {
+    ...required,
+    wanted: "a function: (message) => ({ key, input })",
+    accepts: (value: unknown) => typeof value === "function",
+  },
+  description: undefined,
+};
+
+/**
+ * Defines a function that turns a broker's messages into calls. Each takes effect once, in order.
+ * @throws LatticeError `invalid_argument` that names what cannot be used and why.
+ */
+export function defineSource<M, F extends AnyFunction, H extends keyof F["handlers"] & string>(
+  given: SourceParts<M, F, H>,
+): SourceDefinition {
+  checkOptions(where, given, rules, "{ from, to, handler, route }");
+  const parts = given as unknown as Parts;
+  const handlers = Object.keys(parts.to.handlers);
+  if (!handlers.includes(parts.handler)) {
+    throw invalid(where, `handler must be one of the handlers of \`to\`: ${handlers.join(", ")}`);
+  }
+  return defineFunction({
+    ...{ state, whenSplit: "refuse", eventsKept: 1_000, description: parts.description },
+    events: { rejected: event<Unreadable>() },
+    handlers: {
+      start: markConnector(
+        "source",
+        forOperators((ctx: Context) => start(ctx, parts)),
+      ),
+      pause: forOperators(pause),
+      seek: forOperators((ctx: Context, id: unknown) => seek(ctx, parts, id)),
+      read: internal(async (ctx: Context) => {
+        const isReading = ctx.state.mode.value === "reading";
+        conclude(ctx, isReading ? await readBatch(ctx, parts, false) : undefined);
+      }),
+    },
+    queries: { status: statusOf },
+  });
+}
+
+/** It reads once, so that its answer shows a wrong address. */
+async function start(ctx: Context, parts: Parts): Promise<SourceStatus> {
+  ctx.state.mode.set("reading");
+  ctx.schedule("read", { id: "heartbeat", every: heartbeatMs });
+  conclude(ctx, await readBatch(ctx, parts, true));
+  return statusOf(ctx);
+}
+
+function pause(ctx: Context): SourceStatus {
+  if (ctx.state.mode.value === "reading") {
+    ctx.state.mode.set("paused");
+    ctx.state.problem.set("");
+    conclude(ctx, undefined);
+  }
+  return statusOf(ctx);
+}
+
+async function seek(ctx: Context, { from }: Parts, id: unknown): Promise<SourceStatus> {
+  if (typeof id !== "string" && typeof id !== "number") {
+    ctx.fail("invalid_argument", 'seek takes "oldest", "newest" or the id of a message');
+  }
+  const locate = (signal: AbortSignal) => from.locate(String(id), { partition: ctx.key, signal });
+  const position =
+    id === "oldest"
+      ? ""
+      : await within(2 * patienceMs, ctx.signal, locate).catch((error: unknown) =>
+          ctx.fail(isMistake(error) ? "invalid_argument" : "failed_precondition", problemOf(error)),
+        );
+  ctx.state.position.set(position);
+  ctx.state.problem.set("");
+  if (ctx.state.mode.value !== "paused") {
+    ctx.state.mode.set("reading");
+    conclude(ctx, { nextInMs: 0 });
+  }
+  return statusOf(ctx);
+}
+
+function statusOf(ctx: QueryContext<typeof state>): SourceStatus {
+  const { mode, lag, problem, read, rejected } = ctx.state;
+  return {
+    ...{ state: mode.value, lag: lag.value, sending: portOf(ctx).outbox.count },
+    ...{ read: read.value, rejected: rejected.value, problem: problem.value },
+  };
+}
+
+/** @param progress `undefined`: it does not go on */
+function conclude(ctx: Context, progress: Progress | undefined): void {
+  if (progress === undefined) ctx.cancelTimer("next");
+  else ctx.schedule("read", { id: "next", inMs: progress.nextInMs });
+  const { state, lag, sending, problem } = statusOf(ctx);
+  const { passedCount = 0, rejections = [] } = progress ?? {};
+  portOf(ctx).report({ state, lag: lag + sending, problem, passedCount, rejections });
+}
+
+async function readBatch(
+  ctx: Context,
+  parts: Parts,
+  isStart: boolean,
+): Promise<Progress | undefined> {
+  if (portOf(ctx).outbox.room < ctx.state.batchSize.value) return stall(ctx, whileFull);
+  const beganAt = ctx.now();
+  let batch: Batch<unknown> | Loss;
+  try {
+    batch = await fetchBatch(ctx, parts, !isStart && waitingCount < waitingMax);
+  } catch (error) {
+    if (isStart && isMistake(error)) ctx.fail("invalid_argument", problemOf(error));
+    noteProblem(ctx, "a source cannot read: trying again", problemOf(error));
+    return stall(ctx, afterFailure);
+  }
+  if ("lost" in batch) {
+    ctx.state.mode.set("stopped");
+    noteProblem(ctx, "a source has stopped, until seek", problemOf(batch.lost));
+    return undefined;
+  }
+  ctx.state.problem.set("");
+  const { takenCount, rejections } = pass(ctx, parts, batch);
+  if (takenCount === 0 && batch.entries.length > 0) return stall(ctx, whileFull);
+  ctx.state.stalls.set(0);
+  const nextInMs = takenCount > 0 ? 0 : Math.max(0, beganAt + pollMs - ctx.now());
+  return { nextInMs, passedCount: takenCount - rejections.length, rejections };
+}
+
+async function fetchBatch(
+  ctx: Context,
+  { from }: Parts,
+  waits: boolean,
+): Promise<Batch<unknown> | Loss> {
+  const request = {
+    ...{ partition: ctx.key, after: ctx.state.position.value || undefined },
+    ...{ limit: ctx.state.batchSize.value, waitMs: waits ? waitMs : 0 },
+  };
+  waitingCount += Number(waits);
+  try {
+    return await within(patienceMs, ctx.signal, (signal) => from.read({ ...request, signal }));
+  } finally {
+    waitingCount -= Number(waits);
+  }
+}
+
+/** Sends as many as the outbox takes, and moves the position behind them. */
+function pass(ctx: Context, parts: Parts, { entries, position, lag }: Batch<unknown>) {
+  const rejections: string[] = [];
+  const port = portOf(ctx);
+  const take = ({ id, message }: BatchEntry<unknown>): boolean => {
+    try {
+      const routed = checkRouted(parts.route(message));
+      return routed === undefined || port.send(parts.to, routed.key, parts.handler, routed.input);
+    } catch (thrown) {
+      const error = problemOf(thrown);
+      ctx.emit("rejected", { id, error });
+      rejections.push(`${id}: ${error}`);
+      return true;
+    }
+  };
+  const fullAt = entries.findIndex((entry) => !take(entry));
+  const takenCount = fullAt < 0 ? entries.length : fullAt;
+  const { batchSize } = ctx.state;
+  if (fullAt !== 0) ctx.state.position.set(fullAt < 0 ? position : entries[fullAt - 1]!.position);
+  if (fullAt >= 0) batchSize.set(Math.max(1, takenCount));
+  else if (takenCount === batchSize.value) batchSize.set(Math.min(batchSizeMax, 2 * takenCount));
+  ctx.state.lag.set(lag + entries.length - takenCount);
+  ctx.state.read.add(takenCount);
+  ctx.state.rejected.add(rejections.length);
+  if (rejections.length > 0) {
+    const fields = { count: rejections.length, first: rejections[0] };
+    ctx.log.warn("a source has skipped messages that it cannot route", fields);
+  }
+  return { takenCount, rejections };
+}
+
+function checkRouted(routed: unknown): Routed<Value | undefined> | undefined {
+  if (routed === undefined) return undefined;
+  if (isRecord(routed) && typeof routed["key"] === "string") return routed as Routed<undefined>;
+  // Its failure would otherwise be unhandled.
+  Promise.resolve(routed).catch(() => undefined);
+  throw new Error("route must return { key, input } with a string as key, and must not be async");
+}
+
+function stall(ctx: Context, backOff: typeof whileFull): Progress {
+  const stalls = ctx.state.stalls.value;
+  ctx.state.stalls.set(stalls + 1);
+  return { nextInMs: fullJitterMs(backOff, stalls, ctx.random) };
+}
+
+function noteProblem(ctx: Context, what: string, problem: string): void {
+  if (ctx.state.problem.value !== problem) ctx.log.warn(what, { problem });
+  ctx.state.problem.set(problem);
+}
+
+function isMistake(error: unknown): boolean {
+  return error instanceof LatticeError && error.code === "invalid_argument";
+}

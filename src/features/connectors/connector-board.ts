@@ -1,0 +1,97 @@
+/**
+ * How the connectors stand on this node. It is kept in memory only: a key that has anything to show
+ * runs, and so reports, at least every half minute.
+ */
+import { connectorKindOf } from "../../definition/connector.ts";
+import type { ConnectorKind, ConnectorNews } from "../../definition/connector.ts";
+import type { EntityName, PartitionId } from "../../model/ids.ts";
+import type { Registry } from "../../runtime/registry/registry.ts";
+import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
+
+/** One connector on one node. Counters are since the node started. */
+export interface ConnectorFigures {
+  readonly name: string;
+  readonly kind: ConnectorKind;
+  /** How many of the keys that are led here are in each state. */
+  readonly states: Readonly<Partial<Record<ConnectorNews["state"], number>>>;
+  readonly lag: number;
+  /** Keys that do not go on, and the first of them. */
+  readonly failingCount: number;
+  readonly failing?: {
+    readonly key: string;
+    readonly problem: string;
+    readonly isStopped: boolean;
+  };
+  readonly passed: number;
+  readonly rejected: number;
+  readonly lastRejection: string;
+  /** Events that were dropped at their source before this sink had room for them. */
+  readonly dropped: number;
+}
+
+type Standing = Pick<ConnectorNews, "state" | "lag" | "problem"> & {
+  readonly address: EntityAddress;
+};
+type Counters = { -readonly [N in "passed" | "rejected" | "lastRejection"]: ConnectorFigures[N] };
+
+const noCounts: Readonly<Counters> = { passed: 0, rejected: 0, lastRejection: "" };
+
+export class ConnectorBoard {
+  readonly #registry: Registry;
+  readonly #missedBy: ReadonlyMap<string, number>;
+  readonly #standings = new Map<PartitionId, Map<EntityName, Standing>>();
+  readonly #counters = new Map<string, Counters>();
+
+  constructor(registry: Registry, missedBy: ReadonlyMap<string, number>) {
+    this.#registry = registry;
+    this.#missedBy = missedBy;
+  }
+
+  note(address: EntityAddress, news: ConnectorNews, isLedHere: boolean): void {
+    const { state, lag, problem, passedCount, rejections } = news;
+    const counters = this.#counters.get(address.functionName) ?? { ...noCounts };
+    this.#counters.set(address.functionName, counters);
+    counters.passed += passedCount;
+    counters.rejected += rejections.length;
+    counters.lastRejection = rejections.at(-1) ?? counters.lastRejection;
+    if (!isLedHere) return;
+    const standings = this.#standings.get(address.partition) ?? new Map<EntityName, Standing>();
+    this.#standings.set(address.partition, standings);
+    if (state === "publishing" && lag === 0) standings.delete(address.name);
+    else standings.set(address.name, { address, state, lag, problem });
+  }
+
+  partitionEnded(partition: PartitionId): void {
+    this.#standings.delete(partition);
+  }
+
+  get figures(): readonly ConnectorFigures[] {
+    const all = [...this.#standings.values()].flatMap((standings) => [...standings.values()]);
+    return this.#registry.names.flatMap((name) => {
+      const kind = connectorKindOf(this.#registry.find(name).definition);
+      if (kind === undefined) return [];
+      const own = all.filter(({ address }) => address.functionName === name);
+      const dropped = this.#missedBy.get(name) ?? 0;
+      return { name, kind, ...summaryOf(own), ...(this.#counters.get(name) ?? noCounts), dropped };
+    });
+  }
+}
+
+function summaryOf(standings: readonly Standing[]) {
+  const states: Partial<Record<Standing["state"], number>> = {};
+  for (const { state } of standings) states[state] = (states[state] ?? 0) + 1;
+  const failing = standings.filter(({ problem }) => problem !== "");
+  const first = failing.find(({ state }) => state === "stopped") ?? failing[0];
+  return {
+    states,
+    lag: standings.reduce((sum, { lag }) => sum + lag, 0),
+    failingCount: failing.length,
+    ...(first && {
+      failing: {
+        key: first.address.key,
+        problem: first.problem,
+        isStopped: first.state === "stopped",
+      },
+    }),
+  };
+}

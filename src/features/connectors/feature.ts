@@ -1,0 +1,48 @@
+/** The node's part of sources and sinks, which are otherwise ordinary functions (`src/connectors`). */
+import { portMember, type ConnectorPort } from "../../definition/connector.ts";
+import { checkKey } from "../../model/names.ts";
+import { sendRequestOf } from "../../runtime/context/send-request.ts";
+import type { Runtime } from "../../runtime/feature.ts";
+import type { Hooks } from "../../runtime/hooks.ts";
+import { turnError } from "../../runtime/turns/turn-failures.ts";
+import type { Turn } from "../../runtime/turns/turn.ts";
+import { sendsMax } from "../../state/envelope/outbox.ts";
+import { eventsFeature } from "../events/feature.ts";
+import { onPrefix } from "../events/messages.ts";
+import { ConnectorBoard } from "./connector-board.ts";
+
+export const connectorsFeature = (runtime: Runtime) => {
+  const board = new ConnectorBoard(runtime.registry, runtime.use(eventsFeature).missedBy);
+  return {
+    board,
+    context: { [portMember]: (turn) => portFor(turn, runtime, board) },
+    onPartition: (partition, leads) => {
+      if (!leads) board.partitionEnded(partition);
+    },
+  } satisfies Hooks & { board: ConnectorBoard };
+};
+
+function portFor(turn: Turn, runtime: Runtime, board: ConnectorBoard): ConnectorPort {
+  const { registry, values, partitions } = runtime;
+  const { address, input } = turn.request;
+  const draft = turn.draft!;
+  const count = draft.outbox.entries.length;
+  return {
+    outbox: { count, room: sendsMax - count },
+    inputBytes: input.length,
+    send(target, key, handler, given) {
+      checkKey(key);
+      const call = { functionName: registry.nameOf(target), key, operation: onPrefix + handler };
+      const request = sendRequestOf(turn, values, call, given);
+      if (!draft.canSend(request)) return false;
+      draft.send(request);
+      return true;
+    },
+    overloaded(why) {
+      throw turn.passOn(turnError(turn, "overloaded", why));
+    },
+    report(news) {
+      turn.addAfterCommit(() => board.note(address, news, partitions.isPrimary(address.partition)));
+    },
+  };
+}
