@@ -33,6 +33,9 @@ function settings(options: readonly VerbOption[]): readonly VerbOption[] {
   return options.map((option) => ({ ...option, isSetting: true }));
 }
 
+const keyPrefix: VerbOption = { flags: "--prefix <text>", says: "only keys that start with this" };
+const conditionsHelp = `CONDITIONS is a JSON object with a value or a range for each name, such as '{"customer":"ann","amount":{"gte":100}}'.`;
+
 export const verbs: readonly Verb[] = [
   {
     usage: "init <folder>",
@@ -124,6 +127,52 @@ export const verbs: readonly Verb[] = [
     options: [anyNode, { flags: "--limit <count>", says: "maximum number of keys (default: all)" }],
     examples: [["keys cart al", 'keys that start with "al"']],
     load: () => import("./verbs/keys.ts"),
+  },
+  {
+    usage: "find <function> [conditions]",
+    group: "Use",
+    summary: "Find keys by the values in a function's index",
+    details: conditionsHelp,
+    options: [
+      anyNode,
+      keyPrefix,
+      { flags: "--order <name>", says: "indexed value to sort by (default: the key)" },
+      { flags: "--descending", says: "sort from largest to smallest" },
+      { flags: "--limit <count>", says: "maximum number of keys (default: all)" },
+    ],
+    examples: [
+      [`find order '{"customer":"ann"}'`, "all of Ann's orders"],
+      ["find order --order amount --descending --limit 10", "the ten largest"],
+    ],
+    load: () => import("./verbs/find.ts"),
+  },
+  {
+    usage: "total <function> [conditions]",
+    group: "Use",
+    summary: "Count keys and add up an indexed value",
+    details: conditionsHelp,
+    options: [
+      anyNode,
+      keyPrefix,
+      { flags: "--by <name>", says: "indexed value to group by" },
+      { flags: "--sum <name>", says: "indexed number to add up" },
+    ],
+    examples: [["total order --by customer --sum amount", "what each customer has spent"]],
+    load: () => import("./verbs/total.ts"),
+  },
+  {
+    usage: "tail <function/key>",
+    group: "Use",
+    summary: "Print a key's events as they happen",
+    options: [
+      anyNode,
+      {
+        flags: "--after <cursor>",
+        says: "resume after this event, or `now` (default: the oldest kept)",
+      },
+    ],
+    examples: [["tail order/17", "until Ctrl-C"]],
+    load: () => import("./verbs/tail.ts"),
   },
   {
     usage: "where <function/key>",

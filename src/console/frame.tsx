@@ -10,6 +10,7 @@ import { NodesPage } from "./pages/nodes.tsx";
 import { OverviewPage } from "./pages/overview.tsx";
 import { PlaygroundPage } from "./pages/playground.tsx";
 import { RingPage } from "./pages/ring.tsx";
+import { SearchPage } from "./pages/search.tsx";
 import { StatePage } from "./pages/state.tsx";
 import { TimelinePage } from "./pages/timeline.tsx";
 import { UsagePage } from "./pages/usage.tsx";
@@ -26,6 +27,7 @@ const pages = [
   { title: "Usage", Page: UsagePage },
   { title: "Failures", Page: FailuresPage },
   { title: "State", Page: StatePage, isForAll: true },
+  { title: "Search", Page: SearchPage, isForAll: true },
   { title: "Playground", Page: PlaygroundPage, isForAll: true },
   { title: "Doctor", Page: DoctorPage },
 ].map((page) => ({ ...page, name: page.title.toLowerCase() }));

@@ -2,8 +2,9 @@
 import { useLayoutEffect, useState } from "preact/hooks";
 
 export type Choices = Readonly<
-  Partial<Record<"function" | "key" | "prefix" | "after" | "operation" | "node", string>>
+  Partial<Record<"function" | "key" | "prefix" | "after" | "operation" | "node" | OfSearch, string>>
 >;
+type OfSearch = "where" | "order" | "direction" | "by" | "sum";
 
 export function usePlace(): { readonly page: string; readonly choices: Choices } {
   const [hash, setHash] = useState(location.hash);

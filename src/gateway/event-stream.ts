@@ -5,9 +5,10 @@
 import { hash53 } from "../codec/hash53.ts";
 import { valueToJson } from "../codec/value-json.ts";
 import { LatticeError } from "../model/error.ts";
+import type { Principal } from "../model/principal.ts";
 import type { Value } from "../model/value.ts";
 import type { Follower } from "../features/watch/shared-watches.ts";
-import type { Timer, Timers } from "../platform/platform.ts";
+import type { Platform, Timer, Timers } from "../platform/platform.ts";
 import type { HttpAnswer } from "../transport/http.ts";
 import { problemOf, retryAfterMsDefault, statusOf } from "./problem.ts";
 
@@ -57,6 +58,22 @@ export function retryAnswer(error: LatticeError): HttpAnswer {
  * change, it is given this id, and is told to stop when it comes back with it.
  */
 export const refusedId = "refused-for-good";
+
+const timerMsMax = 2 ** 31 - 1;
+
+/** A reader has to show new credentials when the old ones expire. */
+export function endWithCredentials(
+  { clock, timers }: Pick<Platform, "clock" | "timers">,
+  { expiresAt = Infinity }: Principal,
+  stream: Pick<Follower<unknown>, "end">,
+): Timer | undefined {
+  const leftMs = expiresAt - clock.wallNow();
+  // Longer than a timer lasts, and than any connection.
+  if (leftMs > timerMsMax) return undefined;
+  return timers.after(Math.max(0, leftMs), () => {
+    stream.end(new LatticeError("unauthenticated", "your credentials have expired"));
+  });
+}
 
 export class EventStream implements AsyncIterableIterator<string>, Follower<StreamEvent> {
   readonly #timers: Timers;
@@ -131,7 +148,7 @@ export class EventStream implements AsyncIterableIterator<string>, Follower<Stre
 const over: IteratorResult<string> = Object.freeze({ value: undefined, done: true });
 
 /** Not called `error`, since browsers call a broken connection that. */
-function problemEvent(error: unknown): StreamEvent {
+export function problemEvent(error: unknown): StreamEvent {
   const problem = `event: problem\ndata: ${JSON.stringify(problemOf(error))}\n\n`;
   const end = isFinal(error) ? `event: end\nid: ${refusedId}\ndata: null\n\n` : "";
   return { id: "", text: problem + end };

@@ -17,11 +17,12 @@ import { answerExports } from "./admin/forwarded-export.ts";
 import { answerCall } from "./call-route.ts";
 import { ConsoleRoute } from "./console-route.ts";
 import { answeringPages } from "./cross-origin.ts";
+import { EventsRoute, isOfEvents } from "./events-route.ts";
 import { answerHealth } from "./health.ts";
-import { answerKeys } from "./keys-route.ts";
 import { MetricsPage } from "./metrics.ts";
 import { answerOpenApi } from "./openapi.ts";
 import { checkMethod, Router, type Route } from "./router.ts";
+import { answerSearch, isSearch } from "./search-route.ts";
 import { WatchRoute } from "./watch-route.ts";
 import { answerFetch, guardingCookies } from "./web-fetch.ts";
 import { hasWebhook, WebhookRoute } from "./webhooks/webhook-route.ts";
@@ -45,14 +46,15 @@ export class Gateway {
     this.#answerPassedOn = this.#guarded([]);
     this.#yjs = new YjsRoute(platform);
     const watches = new WatchRoute(platform);
+    const events = new EventsRoute(platform);
     this.#add("fn", (node, request) => {
       const { length } = request.path;
-      const isPlainRead = request.http.method !== "POST" && !acceptsEvents(request.http);
-      if (length === 1 && isPlainRead) return answerKeys(node, request);
+      if (isSearch(request)) return answerSearch(node, request);
       if (length !== 2 && length !== 3) {
         const form = "/fn/{function}/{key}/{handler}, with / in a key written as %2F";
         throw new LatticeError("not_found", `the path has not the form ${form}`);
       }
+      if (isOfEvents(node, request.path)) return events.answer(node, request);
       if (acceptsEvents(request.http)) return watches.follow(node, request);
       return length === 3 ? answerCall(node, request) : watches.state(node, request);
     });

@@ -10,6 +10,7 @@ import { errorCodes } from "../model/error.ts";
 import type { LatticeNode } from "../node/lattice-node.ts";
 import type { HttpAnswer } from "../transport/http.ts";
 import { SharedSchemas, type Json } from "./openapi-schemas.ts";
+import { eventPaths, searchPaths } from "./openapi-searches.ts";
 import { webhookPaths } from "./webhooks/webhook-paths.ts";
 
 /** The version that OpenAPI 3.1 uses. */
@@ -52,11 +53,8 @@ export function answerOpenApi(node: LatticeNode): HttpAnswer {
   };
 }
 
-function pathsOf(
-  { name, operations, forClients }: RegisteredFunction,
-  showsState: boolean,
-  shared: SharedSchemas,
-): Json {
+function pathsOf(of: RegisteredFunction, showsState: boolean, shared: SharedSchemas): Json {
+  const { name, operations, forClients, isStateless } = of;
   const paths: Record<string, Json> = {};
   const path = `/fn/${name}/{key}`;
   const common = { parameters: [{ $ref: "#/components/parameters/key" }] };
@@ -69,7 +67,11 @@ function pathsOf(
       : { post: posting(registered, input) };
     paths[`${path}/${operation}`] = { ...common, ...methods };
   }
-  return paths;
+  return {
+    ...paths,
+    ...(showsState && eventPaths(of, problem)),
+    ...(!isStateless && searchPaths(of, problem)),
+  };
 }
 
 function watching(name: string): Json {

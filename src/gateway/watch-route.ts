@@ -12,14 +12,19 @@ import {
 import { checkOption } from "../definition/checks/options.ts";
 import { LatticeError } from "../model/error.ts";
 import { limits } from "../model/limits.ts";
-import type { Principal } from "../model/principal.ts";
 import { SharedWatches } from "../features/watch/shared-watches.ts";
 import type { LatticeNode } from "../node/lattice-node.ts";
-import type { Clock, Platform, Timer, Timers } from "../platform/platform.ts";
+import type { Platform } from "../platform/platform.ts";
 import type { HttpAnswer } from "../transport/http.ts";
 import { demand, type AdmittedRequest } from "./admission.ts";
 import { callOptionsOf, numberOr } from "./call-headers.ts";
-import { eventOf, EventStream, refusedId, streamHeaders } from "./event-stream.ts";
+import {
+  endWithCredentials,
+  eventOf,
+  EventStream,
+  refusedId,
+  streamHeaders,
+} from "./event-stream.ts";
 import { inputOfQuery, jsonAnswer } from "./json.ts";
 import { checkMethod } from "./router.ts";
 
@@ -29,17 +34,14 @@ interface Watchable {
   watch(query?: string, input?: unknown): AsyncIterable<unknown>;
 }
 
-const timerMsMax = 2 ** 31 - 1;
 const rateParameter = "maxUpdatesPerSecond";
 
 export class WatchRoute {
-  readonly #clock: Clock;
-  readonly #timers: Timers;
+  readonly #platform: Pick<Platform, "clock" | "timers">;
   readonly #watches = new SharedWatches(eventOf);
 
-  constructor({ clock, timers }: Pick<Platform, "clock" | "timers">) {
-    this.#clock = clock;
-    this.#timers = timers;
+  constructor(platform: Pick<Platform, "clock" | "timers">) {
+    this.#platform = platform;
   }
 
   /** Follows the state, or a query. */
@@ -53,7 +55,7 @@ export class WatchRoute {
     const input = operation === undefined ? undefined : inputOfQuery(parameters.toString());
     const seenId = String(http.headers["last-event-id"] ?? "");
     if (seenId === refusedId) return { status: 204, headers: {}, body: "" };
-    const stream = new EventStream(this.#timers, seenId);
+    const stream = new EventStream(this.#platform.timers, seenId);
     // A query may look at who asks.
     const name = JSON.stringify([
       path,
@@ -63,22 +65,12 @@ export class WatchRoute {
     ]);
     const watch = (): AsyncIterable<unknown> => handle.with(options).watch(operation, input);
     const leave = this.#watches.follow(name, watch, stream);
-    const expiry = this.#endWith(principal, stream);
+    const expiry = endWithCredentials(this.#platform, principal, stream);
     stream.onEnd = () => {
       expiry?.cancel();
       leave();
     };
     return { status: 200, headers: streamHeaders, body: stream };
-  }
-
-  /** Whoever follows has to show new credentials when his end. */
-  #endWith({ expiresAt = Infinity }: Principal, stream: EventStream): Timer | undefined {
-    const leftMs = expiresAt - this.#clock.wallNow();
-    // Longer than a timer lasts, and than any connection.
-    if (leftMs > timerMsMax) return undefined;
-    return this.#timers.after(Math.max(0, leftMs), () => {
-      stream.end(new LatticeError("unauthenticated", "your credentials have expired"));
-    });
   }
 
   /** Shows the state once. */
@@ -87,7 +79,7 @@ export class WatchRoute {
     const handle = watchableOf(node, request);
     const { timeoutMs = limits.deadlineMsDefault } = checkWatchOptions(request);
     const late = new AbortController();
-    const timer = this.#timers.after(timeoutMs, () => {
+    const timer = this.#platform.timers.after(timeoutMs, () => {
       late.abort();
     });
     try {

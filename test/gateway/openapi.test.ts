@@ -68,6 +68,7 @@ test("a validator accepts the document, which has the schemas that libraries tel
   const document = await documentOf({ functions: { shop, echo } });
   assert.deepEqual(Object.keys(document.paths).sort(), [
     "/fn/echo/{key}/say",
+    "/fn/shop",
     ...["", "/buy", "/by", "/on", "/plant", "/price"].map((end) => `/fn/shop/{key}${end}`),
   ]);
   assert.deepEqual((inputOf(document, "buy") as { required: unknown }).required, ["sku"]);

@@ -63,7 +63,12 @@ export function unwrapEvent(turn: Turn, services: TurnServices): void {
   if (!follows) leave(turn, services, source, token);
 }
 
-function checkReader(registry: Registry, call: NamedCall, principal: Principal): void {
+/** @throws LatticeError `permission_denied` */
+export function checkReader(
+  registry: Registry,
+  call: Pick<NamedCall, "functionName" | "key">,
+  principal: Principal,
+): void {
   const { functionName, key } = call;
   if (!isGranted(principal, "watch", functionName, key)) {
     throw denial(principal, "watch", functionName, key);

@@ -161,6 +161,12 @@ const uses: Readonly<Record<string, (page: Page, shop: Shop) => Promise<void>>> 
     await client.get("cart", "bob").add({ sku: "tea", quantity: 2 });
     await row(page, "Changes", /count 3 5$/);
   },
+  Search: async (page) => {
+    await type(page, "Conditions", '{"count":{"gte":1}}');
+    await type(page, "Group by", "last\n");
+    await row(page, "Total", /^tea [1-9]/);
+    await row(page, "Matches", /^bob tea 5$/);
+  },
   State: async (page, { client }) => {
     await press(page, page.getByRole("link", { name: "bob" }));
     await page.getByText(`${inCart}: 3`, { exact: true }).waitFor();
@@ -179,7 +185,13 @@ const uses: Readonly<Record<string, (page: Page, shop: Shop) => Promise<void>>> 
 async function allSeenBy(page: Page, { origin }: Shop, who: string): Promise<Map<string, string>> {
   const seen = new Map<string, string>();
   const states = ["cart", "wallet&key=bob", "cart&key=bob"].map((rest) => `state?function=${rest}`);
-  for (const place of ["functions?function=cart", "failures", "timeline", ...states]) {
+  for (const place of [
+    "functions?function=cart",
+    "search?function=cart",
+    "failures",
+    "timeline",
+    ...states,
+  ]) {
     await page.goto(`${origin}/console#${place}`);
     await page.reload();
     await page.getByRole("navigation").waitFor();
@@ -194,7 +206,7 @@ async function allSeenBy(page: Page, { origin }: Shop, who: string): Promise<Map
   const admin = [...views, "usage", "failures", "refused", ...ofKeys].map(
     (view) => `admin/${view}`,
   );
-  for (const address of [...admin, "fn/cart", "fn/cart/bob", "fn/wallet/bob"]) {
+  for (const address of [...admin, "fn/cart", "fn/cart:find", "fn/cart/bob", "fn/wallet/bob"]) {
     const answer = await fetch(`${origin}/${address}`, {
       headers: { authorization: `Bearer ${who}` },
     });

@@ -12,6 +12,7 @@ const line = z.object({
 const cart = defineFunction({
   watchState: true,
   state: { items: crdt.map(crdt.counter()), last: crdt.register(""), count: crdt.counter() },
+  index: { last: (state) => state.last.value, count: (state) => state.count.value },
   handlers: {
     add: handler(line, (ctx, { sku, quantity }) => {
       ctx.state.items.at(sku).add(quantity);

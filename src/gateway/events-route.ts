@@ -1,0 +1,182 @@
+/**
+ * `GET /fn/{function}/{key}/events?after=`: one page of a key's events or, as an event stream, all that
+ * come. An event's id is its cursor, so a reader can go on at any node.
+ */
+import { valueToJson } from "../codec/value-json.ts";
+import { mergeCallOptions, noCallOptions } from "../definition/calling/call-options.ts";
+import { checkKnownNames } from "../definition/checks/known-names.ts";
+import type { EntityEvent, EventPage } from "../definition/events.ts";
+import { checkReader } from "../features/events/operations.ts";
+import { eventNamesOf } from "../features/events/declared.ts";
+import { SharedWatches, type Follower } from "../features/watch/shared-watches.ts";
+import { limits } from "../model/limits.ts";
+import { eventsOperation } from "../model/readings.ts";
+import type { Value } from "../model/value.ts";
+import type { LatticeNode } from "../node/lattice-node.ts";
+import type { Platform, Timers } from "../platform/platform.ts";
+import { acceptsEvents, type HttpAnswer } from "../transport/http.ts";
+import type { AdmittedRequest } from "./admission.ts";
+import { callOptionsOf } from "./call-headers.ts";
+import { endWithCredentials, keepAlive, keepAliveMs } from "./event-stream.ts";
+import { problemEvent, refusedId, streamHeaders } from "./event-stream.ts";
+import { jsonAnswer } from "./json.ts";
+import { checkMethod } from "./router.ts";
+
+type Ask = (after: string | undefined) => Promise<EventPage>;
+
+/** A function with events has no handler or query of that name; others may. */
+export function isOfEvents(
+  { registry }: LatticeNode,
+  [name = "", , last]: readonly string[],
+): boolean {
+  return last === "events" && eventNamesOf(registry.find(name)).length > 0;
+}
+
+export class EventsRoute {
+  readonly #platform: Pick<Platform, "clock" | "timers">;
+  /** Of the newest event of each key. */
+  readonly #watches = new SharedWatches((page) => page as EventPage);
+
+  constructor(platform: Pick<Platform, "clock" | "timers">) {
+    this.#platform = platform;
+  }
+
+  async answer(node: LatticeNode, request: AdmittedRequest): Promise<HttpAnswer> {
+    checkMethod(request, "GET");
+    const { http, principal } = request;
+    const [functionName = "", key = ""] = request.path;
+    checkReader(node.registry, { functionName, key }, principal);
+    const after = startOf(request);
+    if (after === refusedId) return { status: 204, headers: {}, body: "" };
+    const { timeoutMs = limits.deadlineMsDefault } = mergeCallOptions(
+      noCallOptions,
+      callOptionsOf(http.headers) ?? {},
+    );
+    // Linearizable: a deposed primary would not know the cursor, and tell of a gap.
+    const options = { readFrom: "linearizable", timeoutMs } as const;
+    const ask: Ask = (input) =>
+      node.reader.call({
+        functionName,
+        key,
+        operation: eventsOperation,
+        input,
+        options,
+      }) as Promise<EventPage>;
+    const found = await ask(after);
+    const page = after === "now" ? { ...found, events: [] } : found;
+    if (!acceptsEvents(http)) {
+      return jsonAnswer({ events: page.events.map(shownOf), next: page.to, hasMore: page.hasMore });
+    }
+    const stream = new FeedStream(this.#platform.timers, page, ask);
+    const watch = () =>
+      node.reader.watch({ functionName, key, query: eventsOperation, input: "now", options: {} });
+    const leave = this.#watches.follow(`${functionName}/${key}`, watch, stream);
+    const expiry = endWithCredentials(this.#platform, principal, stream);
+    stream.onEnd = () => {
+      expiry?.cancel();
+      leave();
+    };
+    return { status: 200, headers: streamHeaders, body: stream };
+  }
+}
+
+function startOf({ query, http }: AdmittedRequest): string | undefined {
+  const parameters = new URLSearchParams(query);
+  checkKnownNames("events", "parameter", [...parameters.keys()], ["after"]);
+  // An `EventSource` comes back with the same URL.
+  const after = String(http.headers["last-event-id"] ?? "") || parameters.get("after");
+  return after === null || after === "" ? undefined : after;
+}
+
+function shownOf({ type, data = null, at, cursor }: EntityEvent): Value {
+  return { type, data: data as Value, at, cursor };
+}
+
+/**
+ * The events for one reader. It asks for the next page only when the reader has taken the last, so a
+ * stuck reader costs one page and delays nobody.
+ */
+class FeedStream implements AsyncIterableIterator<string>, Follower<EventPage> {
+  /** Called once, when the reader leaves or no more will come. */
+  onEnd: (() => void) | undefined;
+  readonly #timers: Timers;
+  readonly #ask: Ask;
+  readonly #texts: AsyncGenerator<string, void>;
+  /** Not yet compared with the cursor. */
+  #newest: EventPage | undefined;
+  #ending: { readonly error: unknown } | undefined;
+  #wake: (() => void) | undefined;
+
+  constructor(timers: Timers, first: EventPage, ask: Ask) {
+    this.#timers = timers;
+    this.#ask = ask;
+    this.#texts = this.#write(first);
+  }
+
+  show(newest: EventPage): void {
+    this.#newest = newest;
+    this.#wake?.();
+  }
+
+  end(error?: unknown): void {
+    if (this.#ending !== undefined) return;
+    this.#ending = { error };
+    this.onEnd?.();
+    this.#wake?.();
+  }
+
+  next(): Promise<IteratorResult<string>> {
+    return this.#texts.next();
+  }
+
+  return(): Promise<IteratorResult<string>> {
+    this.end();
+    return this.#texts.return();
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this;
+  }
+
+  async *#write(first: EventPage): AsyncGenerator<string, void> {
+    let last = first;
+    // Even before its first event, a reader knows where to go on.
+    yield textOf(first) ?? `id: ${first.to}\n\n`;
+    while (this.#ending === undefined) {
+      const page = await this.#pageAfter(last).catch((error: unknown) => this.end(error));
+      last = page ?? last;
+      yield (page && textOf(page)) ?? keepAlive;
+    }
+    if (this.#ending.error !== undefined) yield problemEvent(this.#ending.error).text;
+  }
+
+  /** `undefined` if nothing has happened for a while. */
+  async #pageAfter({ to, hasMore }: EventPage): Promise<EventPage | undefined> {
+    if (hasMore) return this.#ask(to);
+    if (this.#newest === undefined) await this.#news();
+    const newest = this.#newest;
+    this.#newest = undefined;
+    if (newest === undefined || newest.to === to) return undefined;
+    return newest.from === to ? newest : this.#ask(to);
+  }
+
+  #news(): Promise<void> {
+    return new Promise((resolve) => {
+      const wake = (): void => {
+        timer.cancel();
+        this.#wake = undefined;
+        resolve();
+      };
+      const timer = this.#timers.after(keepAliveMs, wake);
+      this.#wake = wake;
+    });
+  }
+}
+
+/** Without a name, since an event's type could be one that an `EventSource` uses itself. */
+function textOf({ events }: EventPage): string | undefined {
+  const texts = events.map(
+    (event) => `id: ${event.cursor}\ndata: ${JSON.stringify(valueToJson(shownOf(event)))}\n\n`,
+  );
+  return texts.length === 0 ? undefined : texts.join("");
+}
