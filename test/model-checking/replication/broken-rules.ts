@@ -68,6 +68,11 @@ export const proofs: Readonly<Record<Mutant, SizedProof>> = {
       receive 0 1 0; receive 0 1 3; receive 0 3 1; takeOver 0 3; link 0 2; link 1 2;
       takeOver 0 2; call 0 2; arrive 0#1`,
   },
+  splitsTransactions: {
+    promise: "P10",
+    calls: ["transact"],
+    trace: "call 0 0; arrive 0#1; receive 0 1 0; cut 0 1; cut 0 2; crash 0",
+  },
   forwarderRestartsEnd: {
     promise: "P2",
     calls: ["plain"],

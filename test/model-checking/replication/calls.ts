@@ -104,10 +104,17 @@ function isAsking({ world, partition }: Place, { by, call }: Request): boolean {
   return partition === 0 && by === null && world.calls[call]!.kind === "ask";
 }
 
+function isTransacting({ world, partition }: Place, { by, call }: Request): boolean {
+  return partition === 0 && by === null && world.calls[call]!.kind === "transact";
+}
+
 function run(place: Place, request: Request): void {
   const copy = copyAt(place);
-  const entry = entryOf(place, request);
+  const isSplit = isTransacting(place, request) && place.world.rules.splitsTransactions === true;
+  const changesOther = isTransacting(place, request) && !isSplit;
+  const entry = { ...entryOf(place, request), changesOther };
   commit(place, entry);
+  if (isSplit) commit(place, { type: "other", id: newId(place), of: entry.id });
   const last: Answer = { request, outcome: "ok", isDegraded: false, time: 0, commit: entry.id };
   copy.waiting.push({ type: "answer", length: copy.log.length, answer: last });
   advance(place);
@@ -116,7 +123,13 @@ function run(place: Place, request: Request): void {
 function entryOf(place: Place, request: Request): RunEntry {
   const { name, call, attempt, end, client, number, settledBelow, sends } = request;
   const ran = { name, call, attempt, end, client, number, settledBelow, sends };
-  return { type: "run", id: newId(place), term: copyAt(place).promised, ...ran };
+  return {
+    type: "run",
+    id: newId(place),
+    term: copyAt(place).promised,
+    changesOther: false,
+    ...ran,
+  };
 }
 
 function newId(place: Place): string {
@@ -141,7 +154,7 @@ function serveDegraded(place: Place, request: Request): void {
     answer(place, request, "late", { time: timeAt(place) });
     return;
   }
-  if (!isKnown && isAsking(place, request)) {
+  if (!isKnown && (isAsking(place, request) || isTransacting(place, request))) {
     answer(place, request, "notRun");
     return;
   }

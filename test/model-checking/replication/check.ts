@@ -32,7 +32,19 @@ function problemOf(world: World): string | null {
   for (const { call, attempt, name } of entries) {
     if (`${call}#${attempt}` in world.notRun) return `P6 attempt ${attempt} of ${name} has run`;
   }
-  return effects(world, ran[0]!, ran[1] ?? []);
+  return torn(world) ?? effects(world, ran[0]!, ran[1] ?? []);
+}
+
+/** P10: a transaction has changed both entities, or neither. */
+function torn(world: World): string | null {
+  const { log } = copyAt({ world, partition: 0, node: leaderOf(world, 0) });
+  const half = ranIn(world, 0).find(
+    ({ id, call, changesOther }) =>
+      world.calls[call]?.kind === "transact" &&
+      !changesOther &&
+      !log.some((entry) => entry.type === "other" && entry.of === id),
+  );
+  return half === undefined ? null : `P10 only half of ${half.name} took effect`;
 }
 
 function ranIn(world: World, partition: number): RunEntry[] {

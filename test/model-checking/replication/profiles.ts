@@ -30,7 +30,7 @@ const profiles = {
       nodes: 3 + (seed % 4),
       replicas: 3,
       clients: 1 + (seed % 2),
-      calls: kindsOf(2 + (seed % 4), () => "plain"),
+      calls: kindsOf(2 + (seed % 4), (at) => (at === seed % 7 ? "transact" : "plain")),
       isWilling: seed % 3 > 0,
     },
     length: 100 + (seed % 5) * 60,

@@ -12,6 +12,7 @@ export const mutants = {
   smallBarrier: "half of the owners are enough to take over",
   newestSetDecides: "a replaced owner set has no say while its replacement is not committed",
   asksNoWitnesses: "dead members fill a majority and nobody is asked who may know better",
+  splitsTransactions: "the commits of a transaction take adjacent positions",
   // The watermark.
   forwarderRestartsEnd: "a forwarder gives a call a new end",
   answerFreesAsk: "the answer to the asker frees the record of its ask",

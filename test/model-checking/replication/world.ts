@@ -21,7 +21,10 @@ export const deliveryTicks = 4;
 /** One position of the stream of a partition. */
 export type Entry = { readonly id: string } & (
   | { readonly type: "owners"; readonly owners: readonly ProcessId[] }
-  | ({ readonly type: "run"; readonly term: Term } & RanCall)
+  /** `changesOther`: it also holds the change of a second entity of the partition. */
+  | ({ readonly type: "run"; readonly term: Term; readonly changesOther: boolean } & RanCall)
+  /** That change at a position of its own, which rule 32 forbids. */
+  | { readonly type: "other"; readonly of: string }
   /** A delivered call is taken out of the outbox. */
   | { readonly type: "sent"; readonly send: string }
   /** Nobody delivers the call any more after `end`: its record may go by then. */
@@ -196,7 +199,7 @@ export interface Answer {
   readonly commit: string;
 }
 
-export type CallKind = "plain" | "ask" | "send";
+export type CallKind = "plain" | "ask" | "send" | "transact";
 
 export interface Call {
   readonly client: number;
@@ -263,7 +266,7 @@ export function termAfter(highest: Term, process: ProcessId): Term {
 export function newWorld(bounds: Bounds): World {
   const all = [...Array(bounds.nodes).keys()];
   const owners = all.slice(0, bounds.replicas);
-  const partitionCount = bounds.calls.some((kind) => kind !== "plain") ? 2 : 1;
+  const partitionCount = bounds.calls.some((kind) => kind === "ask" || kind === "send") ? 2 : 1;
   return {
     rules: bounds.rules,
     nodes: all.map(() => ({ boot: 0, isUp: true, isPaused: false, clock: 0 })),
