@@ -95,7 +95,7 @@ exports.layers = {
   features: {
     imports: [
       ...["model", "platform", "codec", "definition", "wire", "state"],
-      ...["membership/member", "replication/replica"],
+      ...["membership/member", "replication/replica", "ring/partition"],
       ...["runtime/feature", "runtime/hooks", "runtime/operations", "runtime/scheduler"],
       ...["runtime/turns", "runtime/context", "runtime/registry", "runtime/calls"],
       ...["runtime/context/call-id", "runtime/outbox/outbox-caller", "runtime/outbox/redelivery"],
@@ -230,6 +230,7 @@ exports.featureUses = {
   expiry: ["timers"],
   search: ["watch", "migration"],
   tasks: ["timers", "events"],
+  transactions: ["events"],
   watch: ["migration"],
 };
 

@@ -75,6 +75,8 @@ export interface Scenario {
   readonly backupCount: number;
   /** Tasks that are started. */
   readonly taskCount: number;
+  /** How often some transactions are made at nearly the same time. */
+  readonly transactionBurstCount: number;
   /** How often a client falls asleep with calls under way. */
   readonly napCount: number;
   /** Calls that ask each other, once everybody is well again. */
@@ -190,6 +192,7 @@ function drawScenario(seed: number): Scenario {
     editCount: drawEdits(seededRandom(seed, "edits")),
     backupCount: drawBackups(seededRandom(seed, "backup count")),
     taskCount: drawTasks(seededRandom(seed, "task calls")),
+    transactionBurstCount: seededRandom(seed, "transaction count")() < 0.6 ? 0 : 12,
     napCount: drawNaps(seededRandom(seed, "naps")),
     crossingAskCount: drawCrossingAsks(seededRandom(seed, "crossing ask calls")),
     durationMs: 48_000 + randomBelow(random, 12_000),

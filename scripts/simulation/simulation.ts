@@ -33,6 +33,7 @@ import { scenarioOf, type FaultKind, type Scenario } from "./scenario.ts";
 import { simulatedFunctions, type Look } from "./workload/simulated-functions.ts";
 import { StormWatch } from "./judges/storm-watch.ts";
 import { TaskCalls } from "./workload/task-calls.ts";
+import { TransactionCalls } from "./workload/transaction-calls.ts";
 import { judgeTasks } from "./judges/task-judge.ts";
 import { Transcript } from "./transcript.ts";
 import { Workload, type EntityId, type SimulatedClient } from "./workload/workload.ts";
@@ -91,6 +92,7 @@ class Simulation {
   #motion: MotionCalls | undefined;
   #editors: Editors | undefined;
   readonly #backups: Backups;
+  readonly #transactions: TransactionCalls;
 
   private constructor({ scenario, cluster, records, lost, tasks }: Setting, isReadable: boolean) {
     this.#scenario = scenario;
@@ -99,6 +101,7 @@ class Simulation {
     this.#lost = lost;
     this.#backups = new Backups(cluster, scenario);
     this.#tasks = tasks;
+    this.#transactions = new TransactionCalls(cluster, scenario, this.#violations);
     this.#transcript = new Transcript(() => cluster.time.now, isReadable);
     const storms = new StormWatch(() => cluster.time.now, this.#violations);
     cluster.network.listen((from, to, frame, connection) => {
@@ -117,7 +120,7 @@ class Simulation {
         ...simulatedFunctions(),
         ...(scenario.motionCallCount > 0 && motionFunctions),
         ...(scenario.editCount > 0 && editedFunctions),
-        ...(scenario.backupCount > 0 && bankFunctions),
+        ...(scenario.backupCount + scenario.transactionBurstCount > 0 && bankFunctions),
         ...tasks.functions,
       },
       seed,
@@ -153,6 +156,7 @@ class Simulation {
         entities: workload.entities,
         call: (entity, count, withinMs) => {
           workload.burst(entity, count, withinMs);
+          this.#transactions.burst(withinMs);
         },
         resumed: sessions.readInside,
       });
@@ -175,11 +179,13 @@ class Simulation {
       this.#leases.start(clients);
       this.#backups.start(clients);
       this.#tasks.start(this.#cluster, workload.protectedClient);
+      this.#transactions.start(workload.protectedClient);
       this.#lost.begin();
       faults.start();
       observer.start();
       await time.sleep(this.#scenario.durationMs);
       workload.end();
+      this.#transactions.end();
       faults.stop();
       this.#lost.end();
       await this.#recover(workload, faults, observer);
@@ -239,7 +245,7 @@ class Simulation {
       untilAt: time.now + successLimitMs,
       condition: () =>
         workload.unansweredCount === 0 &&
-        this.#tasks.unansweredCount === 0 &&
+        this.#tasks.unansweredCount + this.#transactions.unansweredCount === 0 &&
         this.#relays?.unansweredCount === 0 &&
         this.#leases?.unansweredCount === 0,
     });
@@ -270,6 +276,7 @@ class Simulation {
     if (motion !== undefined) judgeMotion(motion, history, this.#violations);
     const isCalm = this.#scenario.lostShare === 0 && this.#scenario.faults.every(isPlannedMove);
     judgeTasks(tasks, { ...history, isCalm }, this.#violations);
+    this.#transactions.judge((name) => this.#committed(name), history);
     this.#editors?.judge(history, this.#violations);
     await this.#judgeWatchers(workload, final);
     await this.#judgeBackups(history);

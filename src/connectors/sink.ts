@@ -73,7 +73,7 @@ type Context = HandlerContext<typeof state> & {
 };
 
 /** Below the limits of a state and of a task's input. */
-export const queueBytesMax = 900 * 1024;
+const queueBytesMax = 900 * 1024;
 const entryBytes = 96;
 const batchSizeMax = 256;
 const patienceMs = 30_000;

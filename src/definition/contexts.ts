@@ -8,6 +8,7 @@
 import type { Value } from "../model/value.ts";
 import type { AskHandle } from "./calling/ask-handle.ts";
 import type { ComputeOptions } from "./compute-options.ts";
+import type { EventOf } from "./events.ts";
 import type { AnyFunction } from "./function-definition.ts";
 import type { Live, Shape, View } from "./kinds.ts";
 import type { Sender } from "./calling/sender.ts";
@@ -77,6 +78,14 @@ export interface HandlerContext<S> extends Omit<QueryContext<S>, "state"> {
    */
   readonly send: <F extends AnyFunction>(target: F, key: string) => Sender<F>;
   /**
+   * Another key to read and change in this run: all keys change, or none does. It must have the same
+   * `{tag}` as this key, both functions need `whenSplit: "refuse"`, and the handler must be synchronous.
+   *
+   * @throws LatticeError `invalid_argument` if they do not; `aborted`, which is retried, while a handler
+   *   that awaits something holds that key
+   */
+  readonly transact: <F extends AnyFunction>(target: F, key: string) => Transacted<F>;
+  /**
    * Runs a handler of this entity later, by its name. The timer is kept with the state and its
    * copies, so it survives crashes, and its handler takes effect once. A run that throws schedules
    * nothing. While no node can run it, the timer waits; a periodic one then runs once for all
@@ -134,6 +143,17 @@ export interface HandlerContext<S> extends Omit<QueryContext<S>, "state"> {
    * if the node crashes. It cannot use `ctx.state`: read what it needs beforehand.
    */
   readonly afterCommit: (run: () => void | Promise<void>) => void;
+}
+
+/** A key of the function `F` in a transaction. Its members are like those of `ctx`. */
+export interface Transacted<F extends AnyFunction> {
+  readonly key: string;
+  readonly state: Live<F["state"]>;
+  readonly emit: <N extends Exclude<EventOf<F>["type"], "gap">>(
+    name: N,
+    data: Extract<EventOf<F>, { readonly type: N }>["data"],
+  ) => void;
+  readonly delete: () => void;
 }
 
 /** The `ctx` of queries of a function without state. */

@@ -24,6 +24,7 @@ export type {
   StatelessContext,
   StatelessQueryContext,
   Trace,
+  Transacted,
 } from "../definition/contexts.ts";
 export type {
   ContextOf,

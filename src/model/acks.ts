@@ -22,6 +22,12 @@ export type OwnReadFrom = ReadFrom | 1;
 /** Whether calls are served where no majority of owners is reachable. */
 export type WhenSplit = "serve" | "refuse";
 
+/** Disks count for more than any number of copies in memory. */
+export function stricterAcks(one: Acks, other: Acks): Acks {
+  if (typeof one === "number" && typeof other === "number") return Math.max(one, other);
+  return one === "durable" || other === "durable" ? "durable" : "all";
+}
+
 /** More than half of `count`. */
 export function majority(count: number): number {
   return Math.floor(count / 2) + 1;

@@ -91,6 +91,11 @@ export const limits = {
   /** Matches of a watched search. */
   watchedMatchesMax: 10_000,
 
+  /** Of one transaction, the called key included. */
+  transactionKeysMax: 64,
+  /** Half of the largest message between nodes. */
+  transactionBytesMax: 8 * 1024 * 1024,
+
   /** The code of one deploy, with its dependencies. */
   bundleBytesMax: 64 * 1024 * 1024,
 

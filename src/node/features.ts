@@ -14,6 +14,7 @@ import { quarantineFeature } from "../features/quarantine/feature.ts";
 import { searchFeature } from "../features/search/feature.ts";
 import { tasksFeature } from "../features/tasks/feature.ts";
 import { timersFeature } from "../features/timers/feature.ts";
+import { transactionsFeature } from "../features/transactions/feature.ts";
 import { usageFeature } from "../features/usage/feature.ts";
 import { watchFeature } from "../features/watch/feature.ts";
 import type { Feature } from "../runtime/feature.ts";
@@ -31,6 +32,7 @@ export const allFeatures: readonly Feature[] = [
   memoryFeature,
   eventsFeature,
   tasksFeature,
+  transactionsFeature,
   connectorsFeature,
   failedSendsFeature,
   computeFeature,

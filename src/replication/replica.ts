@@ -307,6 +307,7 @@ export class Replica<E extends ReplicatedEntity<E>> {
   commit(commit: Commit, waiter: Waiter | undefined, now: number): Effects {
     const s = this.#state;
     if (s.degraded !== undefined && s.fork !== undefined && s.copy !== undefined) {
+      assert(commit.parts === undefined, "a fork takes no transaction");
       s.fork.add(s.copy, commit);
       s.outlet.emit({ type: "committed", entities: [commit.entity] });
       this.#releaseDegraded(waiter);

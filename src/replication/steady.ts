@@ -18,13 +18,13 @@ export type Delta = Extract<PartitionMessage, { readonly type: "delta" }>;
 
 /**
  * Rule 3, without the `ack`. The follower and its primary are a majority, so the commit is committed.
- * @returns false, with nothing done, unless this is the next commit of a steady stream
+ * @returns false, with nothing done, unless this is the next commit of a steady stream, and of one entity
  */
 export function follow(s: PartitionState, from: ProcessId, delta: Delta): boolean {
   const { copy } = s;
   const { term, position, commit, sync } = delta;
   if (!s.isSteady || s.leadership !== undefined || from !== s.primary) return false;
-  if (copy === undefined || commit === undefined) return false;
+  if (copy === undefined || commit === undefined || commit.parts !== undefined) return false;
   if (position !== copy.position + 1 || !sameTerm(copy.synced, term)) return false;
   copy.appendCommitted(commit);
   if (sync) s.disk.ask(copy.at);

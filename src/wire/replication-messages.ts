@@ -56,14 +56,17 @@ export interface Commit {
   readonly delta: Uint8Array;
   /** Set for special commits only. */
   readonly kind?: CommitKind;
+  /** Of a `transaction`: the commits that share its position. Its own fields say nothing. */
+  readonly parts?: readonly Commit[];
 }
 
 /**
  * - `begin`: the first commit of an entity that the fork's copy did not hold;
  * - `whole`: a whole entity to join, from a cluster that was bootstrapped apart (rule 20);
- * - `reap`: the entity, deleted long ago, is forgotten.
+ * - `reap`: the entity, deleted long ago, is forgotten;
+ * - `transaction`: commits of several entities (rule 32). A log holds its parts instead. Needs format 9.
  */
-export type CommitKind = "begin" | "whole" | "reap";
+export type CommitKind = "begin" | "whole" | "reap" | "transaction";
 
 /** A commit with a position in the stream that is not known to be committed. */
 export interface LogEntry {

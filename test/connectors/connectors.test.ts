@@ -183,7 +183,10 @@ test("mistakes in a definition are named, and secrets are not shown", () => {
   const from = redisStream({ url: "redis://127.0.0.1:1", stream: "s" });
   const parts = { from, to: meter, handler: "read", route: () => undefined };
   const mistakes: readonly (readonly [() => unknown, RegExp])[] = [
-    [() => defineSource({ ...parts, handler: "seen" }), /one of the handlers of `to`: read/],
+    [
+      () => defineSource({ ...parts, handler: "seen" as "read" }),
+      /one of the handlers of `to`: read/,
+    ],
     [() => defineSource({ ...parts, to: "meter" } as never), /to must be the definition/],
     [() => defineSink({ to: meter } as never), /to must be an adapter that publishes/],
     [

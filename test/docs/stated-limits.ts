@@ -43,6 +43,8 @@ export const statedLimits: Readonly<Record<string, string>> = {
   "idempotency key": `${count(idempotencyKeyLengthMax)} characters`,
   "lifetime of an idempotency key after the call ends": seconds(idempotencyKeyMs),
   "nested `ctx.get` calls, or stages of a chain": count(limits.callDepthMax),
+  "keys in a transaction": count(limits.transactionKeysMax),
+  "encoded changes of a transaction": bytes(limits.transactionBytesMax),
   "session token": bytes(limits.tokenLengthMax),
   "partitions that one reply adds to a session": count(limits.seenPositionsMax),
   "timer id": `${count(timerIdLengthMax)} characters`,

@@ -96,6 +96,13 @@ export class MemoryStore implements Store {
     this.#hold(turn);
   }
 
+  commitAll(_: EntityAddress, commits: readonly StateCommit[], acks: Acks, turn: Confirmed): void {
+    this.commits.push(...commits);
+    this.commitAcks.push(acks);
+    for (const commit of commits) this.entity(commit.entity).apply(commit);
+    this.#hold(turn);
+  }
+
   confirm(_address: EntityAddress, acks: Acks, turn: Confirmed): void {
     this.confirmAcks.push(acks);
     this.#hold(turn);

@@ -1,6 +1,7 @@
 /** Arbitrary messages of every type, within what the wire accepts. */
 import { noSlot } from "../../src/codec/key-table.ts";
 import fc from "fast-check";
+import { transactionOf } from "../../src/wire/transaction.ts";
 import type { Acks, OwnReadFrom, WhenSplit } from "../../src/model/acks.ts";
 import { errorCodes } from "../../src/model/error.ts";
 import type { Term } from "../../src/model/term.ts";
@@ -136,10 +137,11 @@ const owners: fc.Arbitrary<Owners> = record<Owners>(
   },
   {},
 );
-const commit: fc.Arbitrary<Commit> = record<Commit>(
+const commit: fc.Arbitrary<Commit> = record<Omit<Commit, "parts">>(
   { entity: text, writer: count, sequence: count, delta: bytes },
   { kind: fc.constantFrom("begin" as const, "whole" as const, "reap" as const) },
 );
+const transaction = listOf(commit).map(transactionOf);
 const standing: fc.Arbitrary<Standing> = record<Standing>(
   {
     ...{ promised: maybe(term), synced: maybe(term), position: count },
@@ -185,7 +187,7 @@ const partitionMessages: Partitions = {
     term,
     position: count,
     committed: count,
-    commit: maybe(commit),
+    commit: maybe(fc.oneof(commit, transaction)),
     owners: maybe(owners),
     watermark: maybe(plain({ time: count, deliveryDeadline: count })),
     sync: flag,

@@ -7,7 +7,7 @@ import type { LatticeNode } from "../../../src/node/lattice-node.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 import { timersWaiting, unrest } from "../../../src/testing/unrest.ts";
 import { accountKeys } from "../workload/backups.ts";
-import { bankFunctions } from "../workload/bank-functions.ts";
+import { bankFunctions, tillsOf, tillTags } from "../workload/bank-functions.ts";
 import type { Violations } from "./invariants.ts";
 
 const laterMs = 3 * 24 * 3_600_000;
@@ -53,6 +53,9 @@ export async function judgeBackup(
 
 async function moneyIn(node: LatticeNode): Promise<number> {
   let sum = 0;
+  for (const key of tillTags.flatMap(tillsOf)) {
+    sum += await node.get<typeof bankFunctions.till>("till", key).balance();
+  }
   for (const key of accountKeys) {
     sum += await node.get<typeof bankFunctions.account>("account", key).balance();
     sum += await node.get<typeof bankFunctions.safe>("safe", key).balance();

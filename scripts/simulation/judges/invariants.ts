@@ -47,6 +47,7 @@ export const invariants = {
   C30: "a task that was started ends once, and each of its calls takes effect once",
   C31: "no recorded step of a task runs again, and all attempts of a step have one idempotency key",
   C32: "while nodes only join and leave, no step of a task is repeated unless it has failed",
+  C33: "a transaction takes effect once on all its keys or on none, and no copy holds a part of one",
   L1: "after the faults stop every call succeeds within 30 s",
   L2: "after the faults stop calls that ask each other are answered within 10 s",
   B1: "every queue stays within its bound",

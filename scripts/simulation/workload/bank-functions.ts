@@ -90,4 +90,35 @@ const account = defineFunction({
   queries: { balance: (ctx) => ctx.state.balance.value },
 });
 
-export const bankFunctions = { account, clerk, safe, wire };
+export const tillTags = ["p", "q", "r"];
+export const tillsOf = (tag: string): string[] => ["a", "b", "c"].map((end) => `{${tag}}${end}`);
+
+/** The called till pays the amount to each of the others. */
+export type Move = { readonly id: string; readonly to: readonly string[]; readonly amount: number };
+
+/** The tills of a tag pay each other in transactions, so they add up to 0 at every position. */
+const till = defineFunction({
+  whenSplit: "refuse",
+  state: { balance: crdt.counter(), moves: crdt.map(crdt.counter()) },
+  handlers: {
+    move(ctx, { id, to, amount }: Move): void {
+      ctx.state.moves.at(id).add(1);
+      for (const key of to) {
+        const { state } = ctx.transact(till, key);
+        state.moves.at(id).add(1);
+        state.balance.add(amount);
+        ctx.state.balance.add(-amount);
+      }
+      if (amount % 8 === 0) ctx.fail("failed_precondition", "declined");
+    },
+    /** Holds its key, and would undo a transaction that got past it. */
+    async count(ctx) {
+      const before = ctx.state.balance.value;
+      await ctx.sleep(50);
+      ctx.state.balance.add(before - ctx.state.balance.value);
+    },
+  },
+  queries: { balance: (ctx) => ctx.state.balance.value },
+});
+
+export const bankFunctions = { account, clerk, safe, till, wire };

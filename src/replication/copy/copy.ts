@@ -293,17 +293,22 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
    * Takes the next position for a commit; it stays in the log until `advance` passes it.
    * @param slot the place of its entity
    */
-  append(commit: Commit, slot: Slot<E> = this.place(commit.entity)): void {
+  append(commit: Commit, slot?: Slot<E>): void {
     this.#position++;
+    if (commit.parts === undefined) this.#enter(commit, slot);
+    else for (const part of commit.parts) this.#enter(part);
+    this.#note(commit, undefined, undefined);
+  }
+
+  #enter(commit: Commit, slot: Slot<E> = this.place(commit.entity)): void {
     this.#touch(slot);
     slot.pending++;
     this.#log.push({ position: this.#position, commit, slot });
-    this.#note(commit, undefined, undefined);
   }
 
   /**
    * Takes the next position for a commit that is committed by being there, as is all before it. If
-   * it cannot be applied, this throws, and nothing has changed.
+   * it cannot be applied, this throws, and nothing has changed. Not for transactions.
    */
   appendCommitted(commit: Commit): void {
     const { entity: name } = commit;
@@ -369,7 +374,8 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     watermark,
   }: Extract<JournalEntry, { type: "position" }>): void {
     if (commit !== undefined) {
-      if (committed > this.#position + 1 && this.#committed > this.#position) {
+      const isCommitted = committed > this.#position + 1 && this.#committed > this.#position;
+      if (isCommitted && commit.parts === undefined) {
         this.#replayCommitted(commit);
         return;
       }

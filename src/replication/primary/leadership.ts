@@ -16,6 +16,7 @@ import type {
   PreviousOwners,
   StreamPosition,
 } from "../../wire/replication-messages.ts";
+import { deltaBytesOf } from "../../wire/transaction.ts";
 import type { Copy } from "../copy/copy.ts";
 import type { DiskState } from "../../wire/messages.ts";
 import { FollowerLink } from "./follower-link.ts";
@@ -267,6 +268,7 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
 
   /** Rule 4: gives a commit the next position. @param sync its answer waits for disks */
   commit(commit: Commit, now: number, sync = false): void {
+    if (commit.parts !== undefined) return this.#transact(commit, commit.parts, now, sync);
     if (this.isAlone && this.isCommitted) {
       this.tips.unite(commit.entity);
       this.#copy.appendCommitted(commit);
@@ -279,6 +281,23 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
     this.tips.apply(commit, slot);
     this.#copy.append(commit, slot);
     this.#stream({ commit, sync }, commit.delta.byteLength, now);
+  }
+
+  /** Rule 32: all parts take one position. */
+  #transact(commit: Commit, parts: readonly Commit[], now: number, sync: boolean): void {
+    const copy = this.#copy;
+    if (!this.isAlone || !this.isCommitted) {
+      for (const part of parts) this.tips.apply(part, copy.place(part.entity));
+      copy.append(commit);
+      this.#stream({ commit, sync }, deltaBytesOf(commit), now);
+      return;
+    }
+    for (const { entity } of parts) this.tips.unite(entity);
+    const entities: EntityName[] = [];
+    copy.append(commit);
+    copy.advance(copy.position + 1, entities);
+    if (sync) this.#disk.ask(copy.at);
+    this.#outlet.emit({ type: "committed", entities });
   }
 
   /** Rule 4 while `canCommitLocally`, for an entity that has commits. */

@@ -27,7 +27,12 @@ import {
 export { newestFormat };
 
 /** What needs the newest format, in the words in which operators are told. */
-export const unlockedByNewestFormat: readonly string[] = ["consistent backups", "tasks", "deploys"];
+export const unlockedByNewestFormat: readonly string[] = [
+  "consistent backups",
+  "tasks",
+  "transactions",
+  "deploys",
+];
 
 export interface ClusterFormatOptions {
   readonly platform: Pick<Platform, "clock" | "logger">;

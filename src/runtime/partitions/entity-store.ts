@@ -15,6 +15,8 @@ import type { Replica } from "../../replication/replica.ts";
 import { timing } from "../../replication/timing.ts";
 import type { StateCommit } from "../../state/commit.ts";
 import { Entity } from "../../state/entity.ts";
+import type { Commit } from "../../wire/replication-messages.ts";
+import { transactionOf } from "../../wire/transaction.ts";
 import type { MinCopies } from "../cluster/min-copies.ts";
 import type { Partitions } from "./partitions.ts";
 
@@ -84,9 +86,22 @@ export class EntityStore implements Store {
       turn.released(alone);
       return;
     }
+    this.#append(address, commit, acks, turn);
+  }
+
+  commitAll(
+    address: EntityAddress,
+    commits: readonly StateCommit[],
+    acks: Acks,
+    turn: Confirmed,
+  ): void {
+    this.#append(address, transactionOf(commits), acks, turn);
+  }
+
+  #append(address: EntityAddress, commit: Commit, acks: Acks, turn: Confirmed): void {
     const now = this.#clock.now();
     const waiter = { acks, token: turn, deadlineAt: now + timing.standstillMs };
-    this.#partitions.perform(partition, this.#replica(address).commit(commit, waiter, now));
+    this.#partitions.perform(address.partition, this.#replica(address).commit(commit, waiter, now));
   }
 
   writesDisks({ partition }: EntityAddress): boolean {

@@ -135,6 +135,8 @@ export class Incoming {
 }
 
 function timeOf({ commit }: Delta): HybridTime {
+  if (commit?.parts !== undefined)
+    return Math.max(...commit.parts.map(({ delta }) => stampOf(delta)));
   // The stamps of a whole entity are history.
   return commit === undefined || commit.kind === "whole" ? 0 : stampOf(commit.delta);
 }

@@ -10,6 +10,7 @@
  * partition has not been sent yet. If a link breaks, what waits for it is dropped: replicas send it
  * again, or something newer, when the link is back.
  */
+import { deltaBytesOf } from "../../wire/transaction.ts";
 import type { LatticeError } from "../../model/error.ts";
 import type { PartitionId, ProcessId } from "../../model/ids.ts";
 import type { Timers } from "../../platform/platform.ts";
@@ -227,7 +228,7 @@ function pieceEnd(entries: readonly OutgoingEntry[]): number {
 function bytesOf(message: OutgoingEntry["message"]): number {
   switch (message.type) {
     case "delta":
-      return entryBytes + (message.commit?.delta.byteLength ?? 0);
+      return entryBytes + (message.commit === undefined ? 0 : deltaBytesOf(message.commit));
     case "snapshot":
     case "copy":
       return entryBytes + imageBytes(message.copy);

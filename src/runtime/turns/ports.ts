@@ -35,6 +35,13 @@ export interface Store {
    * change.
    */
   commit(address: EntityAddress, commit: StateCommit, acks: Acks, turn: Confirmed): void;
+  /** The same for changes of several entities of its partition, which stay or go together. */
+  commitAll(
+    address: EntityAddress,
+    commits: readonly StateCommit[],
+    acks: Acks,
+    turn: Confirmed,
+  ): void;
   /** A majority of the owners writes down what it holds. */
   writesDisks(address: EntityAddress): boolean;
   /** Tells `turn` when enough copies hold everything up to the present state of the entity. */

@@ -52,6 +52,10 @@ export class StatelessStore implements Store {
     assert(false, "a function without state has made a change");
   }
 
+  commitAll(): void {
+    this.commit();
+  }
+
   writesDisks(): boolean {
     return true;
   }

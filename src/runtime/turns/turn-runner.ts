@@ -21,7 +21,7 @@ import { Draft } from "../../state/draft.ts";
 import type { Entity } from "../../state/entity.ts";
 import { callDigest, okOutcome } from "../../state/envelope/outcome.ts";
 import type { Outcome } from "../../state/envelope/outcome.ts";
-import type { HookLists, Prelude } from "../hooks.ts";
+import type { Admission, HookLists, Prelude } from "../hooks.ts";
 import type { OpenEntity } from "./entity-address.ts";
 import type { Release, TurnOutcome } from "./ports.ts";
 import { comesUntil, failsUntil } from "./retention.ts";
@@ -46,6 +46,9 @@ export interface TurnEnds {
   /** Measures parts of a turn that run outside `begin`, `complete` and `fail`. */
   readonly meter: Pick<TurnMeter, "run" | "failures">;
 }
+
+/** Of the turn's entity, or of several. */
+type Change = StateCommit | StateCommit[];
 
 export class TurnRunner {
   readonly #services: TurnServices;
@@ -89,12 +92,35 @@ export class TurnRunner {
       const result = this.#wrapped(turn, this.#run, open.entity);
       // It may have caused its own cancellation.
       if (!isInPhase(turn, "running")) return undefined;
-      if (isThenable(result)) return Promise.resolve(result);
+      if (isThenable(result)) return awaited(turn, result);
       this.#finish(turn, result);
     } catch (error) {
       this.fail(turn, error);
     }
     return undefined;
+  }
+
+  /**
+   * Gives the stand-in for another entity its draft, as `begin` would.
+   * @throws LatticeError why it cannot be changed now
+   */
+  join(other: Turn, now: number): void {
+    const open = this.#services.store.open(other.request.address);
+    if (open === undefined) throw failures.notServed(other);
+    if (open.degraded) throw failures.splitRefused(other);
+    const refusal = refusalTo(other, open, this.#services);
+    if (refusal?.type === "failed") throw refusal.error;
+    const admission = this.#admissionOf(other, open);
+    if (admission?.type === "refused") throw admission.error;
+    if (admission?.type === "prelude") throw failures.isHeld(other);
+    other.phase = "running";
+    other.draft = draftOf(
+      other,
+      open,
+      this.#services.store.hybridTime(now),
+      admission !== undefined,
+    );
+    for (const beforeHandler of this.#hooks.beforeHandler) beforeHandler(other, open.entity);
   }
 
   /** The promise of an operation was fulfilled. */
@@ -132,16 +158,21 @@ export class TurnRunner {
   }
 
   /** Asks the hooks how the turn may see its entity, if it may run now. */
-  #admit(turn: Turn, { entity, degraded }: OpenEntity): "whole" | "empty" | "not now" {
+  #admit(turn: Turn, open: OpenEntity): "whole" | "empty" | "not now" {
+    const admission = this.#admissionOf(turn, open);
+    if (admission === undefined) return "whole";
+    if (admission.type === "empty") return "empty";
+    if (admission.type === "refused") this.#ends.settle(turn, failed(admission.error));
+    else this.#ends.runFirst(turn, admission);
+    return "not now";
+  }
+
+  #admissionOf(turn: Turn, { entity, degraded }: OpenEntity): Admission | undefined {
     for (const admit of this.#hooks.admit) {
       const admission = admit(turn, entity, degraded);
-      if (admission === undefined) continue;
-      if (admission.type === "empty") return "empty";
-      if (admission.type === "refused") this.#ends.settle(turn, failed(admission.error));
-      else this.#ends.runFirst(turn, admission);
-      return "not now";
+      if (admission !== undefined) return admission;
     }
-    return "whole";
+    return undefined;
   }
 
   /** Answers a call that has run before, or that must not run. */
@@ -236,8 +267,10 @@ export class TurnRunner {
       return;
     }
     checkUnsaved(turn, this.#services);
+    if (turn.joined !== undefined)
+      for (const other of turn.joined) checkUnsaved(other, this.#services);
     const value = this.#encodeResult(turn, result);
-    let commit: StateCommit | undefined;
+    let commit: Change | undefined;
     try {
       if (turn.isProtected) {
         // The answer to an outbox carries no value, so none is kept for its retries.
@@ -245,12 +278,29 @@ export class TurnRunner {
         draft.recordResult(recordOf(turn, okOutcome(kept, turn.seenByAsks)));
       }
       for (const beforeCommit of this.#hooks.beforeCommit) beforeCommit(turn, value);
-      commit = draft.finish(this.#services.settings);
+      const own = draft.finish(this.#services.settings);
+      commit = turn.joined === undefined ? own : this.#finishJoined(turn, turn.joined, own);
     } catch (error) {
       throw refusalOf(turn, error);
     }
     turn.revoke();
     this.#release(turn, value, commit, false);
+  }
+
+  #finishJoined(
+    turn: Turn,
+    joined: readonly Turn[],
+    own: StateCommit | undefined,
+  ): Change | undefined {
+    const others = joined.flatMap((other) => {
+      for (const beforeCommit of this.#hooks.beforeCommit) beforeCommit(other, noBytes);
+      return other.draft!.finish(this.#services.settings) ?? [];
+    });
+    if (others.length === 0) return own;
+    const all = own === undefined ? others : [own, ...others];
+    const bytes = all.reduce((sum, { delta }) => sum + delta.length, 0);
+    if (bytes > limits.transactionBytesMax) throw failures.transactionTooLarge(turn);
+    return all;
   }
 
   #encodeResult(turn: Turn, result: unknown): Uint8Array {
@@ -267,12 +317,7 @@ export class TurnRunner {
   }
 
   /** Commits, or just confirms what was seen, and answers when enough copies hold it. */
-  #release(
-    turn: Turn,
-    value: Uint8Array,
-    commit: StateCommit | undefined,
-    fromDedupe: boolean,
-  ): void {
+  #release(turn: Turn, value: Uint8Array, commit: Change | undefined, fromDedupe: boolean): void {
     const hasCommit = commit !== undefined;
     turn.answer = { value, error: undefined, fromDedupe, hasCommit };
     this.#hold(turn, commit);
@@ -310,12 +355,12 @@ export class TurnRunner {
     this.#releaseFailure(turn, error, commit);
   }
 
-  #hold(turn: Turn, commit: StateCommit | undefined): void {
+  #hold(turn: Turn, commit: Change | undefined): void {
     const { store } = this.#services;
     const { address } = turn.request;
     turn.phase = "confirming";
     try {
-      if (commit !== undefined) store.commit(address, commit, this.#commitAcks(turn), turn);
+      if (commit !== undefined) this.#commit(turn, commit);
       else if (turn.heldBy > 0)
         turn.released({ type: "ok", copies: turn.heldBy, synced: false, degraded: false });
       else if (mustBeFresh(turn)) store.confirmTerm(address, this.#confirmAcks(turn), turn);
@@ -326,6 +371,15 @@ export class TurnRunner {
     }
     for (const afterTurn of this.#hooks.afterTurn) afterTurn(turn);
     if (isInPhase(turn, "confirming")) this.#ends.isConfirming(turn);
+  }
+
+  #commit(turn: Turn, change: Change): void {
+    const { store } = this.#services;
+    const { address } = turn.request;
+    if (!Array.isArray(change)) return store.commit(address, change, this.#commitAcks(turn), turn);
+    store.commitAll(address, change, this.#commitAcks(turn), turn);
+    for (const afterTurn of this.#hooks.afterTurn)
+      for (const other of turn.joined!) afterTurn(other);
   }
 
   /** Enough copies hold what the turn did or saw, or the outcome is unknown. */
@@ -420,6 +474,14 @@ export class TurnRunner {
 const noBytes = new Uint8Array(0);
 const unconfirmed =
   "it ran, but too few copies confirmed it in time: its outcome is unknown; a protected retry is safe";
+
+/** A turn locks only its own entity, so it must be done with others before anything else runs. */
+function awaited(turn: Turn, result: PromiseLike<unknown>): Promise<unknown> {
+  const promise = Promise.resolve(result);
+  if (turn.joined === undefined) return promise;
+  promise.catch(() => undefined);
+  throw turn.refuse(failures.awaitsWhileJoined(turn));
+}
 
 /** The state that this node leads, or a follower's copy for a query that any owner can answer. */
 function openFor(turn: Turn, { store }: TurnServices): OpenEntity | undefined {

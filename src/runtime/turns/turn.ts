@@ -8,7 +8,7 @@
  * or saw. An aborted turn settles at once, and its context is revoked: the handler cannot be
  * stopped, but can change nothing any more.
  */
-import type { Acks } from "../../model/acks.ts";
+import { stricterAcks, type Acks } from "../../model/acks.ts";
 import type { Trace } from "../../definition/contexts.ts";
 import { callId, type EntityName } from "../../model/ids.ts";
 import { LatticeError } from "../../model/error.ts";
@@ -79,7 +79,7 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
   ageTime: number;
   ageId: string;
   /** Copies to wait for. */
-  readonly acks: Acks;
+  acks: Acks;
   draft: Draft | undefined = undefined;
   /** Its answer once that is confirmed. */
   answer: ConfirmingAnswer | undefined = undefined;
@@ -198,6 +198,16 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
     this.#open().hadPrelude = true;
   }
 
+  /** Stand-ins for the other entities that it changes (`Turns.join`). */
+  get joined(): readonly Turn[] | undefined {
+    return this.#extras?.joined;
+  }
+
+  addJoined(other: Turn): void {
+    (this.#open().joined ??= []).push(other);
+    this.acks = stricterAcks(this.acks, other.acks);
+  }
+
   /** Set by a hook before the handler runs. */
   get relayed(): Relayed | undefined {
     return this.#extras?.relayed;
@@ -261,6 +271,7 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
 
   /** Notifies everything that waits inside the handler that its run is over. */
   #tell(extras: TurnExtras, reason: LatticeError | undefined): void {
+    if (extras.joined !== undefined) for (const other of extras.joined) other.revoke(reason);
     if (reason !== undefined) {
       extras.abort?.abort(reason);
       for (const { call } of [...extras.asks]) call?.cancel(reason);
@@ -403,6 +414,7 @@ class TurnExtras {
   afterCommit: (() => void | Promise<void>)[] | undefined = undefined;
   endedBecause: LatticeError | undefined = undefined;
   hadPrelude = false;
+  joined: Turn[] | undefined = undefined;
   relayed: Relayed | undefined = undefined;
   seen: readonly SeenPosition[] | undefined = undefined;
   trace: Trace | undefined = undefined;

@@ -11,6 +11,7 @@
  * A call that is sent twice waits behind its first attempt and is then answered from the dedupe
  * table.
  */
+import { assert } from "../../model/assert.ts";
 import { callId, type EntityName } from "../../model/ids.ts";
 import { acksFor } from "../../model/call-metadata.ts";
 import { LatticeError, ofCall } from "../../model/error.ts";
@@ -176,6 +177,39 @@ export class Turns implements TurnWatcher, TurnEnds {
     this.#inFlightCount += 1;
     if (this.#isStopped) this.settle(turn, failed(failures.stopped(turn)));
     else this.#arrive(turn);
+  }
+
+  /**
+   * Lets a turn that runs change another entity of its partition, in the same commit. Nothing waits for
+   * that entity, so nothing deadlocks.
+   * @returns a stand-in that has the entity's draft, and goes through the hooks as a turn does
+   * @throws LatticeError `aborted` if the entity is held, or as a call of it would fail
+   */
+  join(turn: Turn, address: EntityAddress): Turn {
+    if (this.#queues.get(turn.name)?.running === turn) throw failures.awaitsWhileJoined(turn);
+    const { metadata, arrivedAt, deadlineAt } = turn.request;
+    if (metadata.chain.includes(address.name)) throw reentry(address.name, metadata.chain);
+    const name = "ctx.transact";
+    const registered = this.#services.registry.find(address.functionName);
+    const other = this.#turnOf(
+      ownTurn({
+        address,
+        operation: name,
+        input: noBytes,
+        metadata,
+        arrivedAt,
+        deadlineAt,
+        settle: neverSettled,
+      }),
+      { ...turn.operation, name, function: registered, mayCreate: true },
+    );
+    if (this.#queues.get(address.name)?.running !== undefined) {
+      this.#abortedCount += 1;
+      throw failures.isHeld(other);
+    }
+    this.#runner.join(other, this.#now());
+    turn.addJoined(other);
+    return other;
   }
 
   /**
@@ -507,5 +541,9 @@ const alreadyOver: SubmittedTurn = Object.freeze({
     return;
   },
 });
+
+function neverSettled(): void {
+  assert(false, "a stand-in ends with the turn that it has joined");
+}
 
 const noBytes = new Uint8Array(0);

@@ -58,7 +58,13 @@ export const term: Field<Term> = {
 };
 
 /** By index: the first is by far the most common. */
-const kinds: readonly (CommitKind | undefined)[] = [undefined, "begin", "whole", "reap"];
+const kinds: readonly (CommitKind | undefined)[] = [
+  undefined,
+  "begin",
+  "whole",
+  "reap",
+  "transaction",
+];
 
 const commit: Field<Commit> = {
   bytesMin: 5,
@@ -86,6 +92,19 @@ const commit: Field<Commit> = {
 };
 
 const commits = list(commit, itemsMax);
+
+/** Only a position can be a transaction, so they do not nest. */
+const commitOrTransaction: Field<Commit> = {
+  bytesMin: commit.bytesMin,
+  write(to, value) {
+    commit.write(to, value);
+    if (value.parts !== undefined) commits.write(to, value.parts);
+  },
+  read(from) {
+    const read = commit.read(from);
+    return read.kind === "transaction" ? { ...read, parts: commits.read(from) } : read;
+  },
+};
 
 export const owners: Field<Owners> = struct<Owners>({
   processes,
@@ -134,7 +153,7 @@ const mergedCommit = struct<MergedCommit>({ entity, writer: varint, sequence: va
 type Content = NonNullable<Extract<PartitionMessage, { readonly type: "digest" }>["content"]>;
 const content = struct<Content>({ share: varint, sum: float });
 
-export const commitIfAny = optional(commit);
+export const commitIfAny = optional(commitOrTransaction);
 export const ownersIfAny = optional(owners);
 export const watermarkIfAny = optional(watermark);
 

@@ -15,6 +15,7 @@ import { hasFreshDocument } from "./events-and-texts/fill.ts";
 import * as events from "./events-and-texts/functions.ts";
 import { functionsThat, partitionCount } from "./functions.ts";
 import * as tasks from "./tasks/functions.ts";
+import * as transactions from "./transactions/functions.ts";
 
 const formats = (await readdir(import.meta.dirname)).filter((name) => name.startsWith("format-"));
 
@@ -81,6 +82,16 @@ for (const format of formats.filter((name) => name !== "format-1")) {
       ...{ retrying: "größer once 2", running: "größer once 2", sleeping: "größer once 1" },
       waiting: "größer once 1 go",
     });
+  });
+
+  test(`transactions and connectors go on from data folders of ${format}`, async (t) => {
+    const functions = transactions.functionsThat({ isOpen: true });
+    const [node] = await open(t, `transactions/${format}`, functions);
+    await until("all is published", patienceMs, () => transactions.published.includes(300));
+    const balanceOf = (key: string) =>
+      node!.get<typeof functions.till>("till", key).with({ timeoutMs: patienceMs }).balance();
+    assert.deepEqual([await balanceOf("{shop}ann"), await balanceOf("{shop}bob")], [-321, 321]);
+    assert.deepEqual([...new Set(transactions.published)], [1, 20, 300]);
   });
 }
 

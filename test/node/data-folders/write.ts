@@ -1,7 +1,8 @@
 /**
  * Writes what the disks of a cluster of two hold after a power cut:
  * `node --import tsx test/node/data-folders/write.ts format-2`, and the same with
- * `events-and-texts/format-2` and `tasks/format-2`. Every format that was released has its folders.
+ * `events-and-texts/format-2`, `tasks/format-2` and `transactions/format-2`.
+ * Every format that was released has its folders.
  */
 import { cpSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -16,12 +17,14 @@ import { functionsThat as eventFunctionsThat } from "./events-and-texts/function
 import { functionsThat, partitionCount, type Known } from "./functions.ts";
 import { fill as fillTasks } from "./tasks/fill.ts";
 import { functionsThat as taskFunctionsThat } from "./tasks/functions.ts";
+import * as transactions from "./transactions/functions.ts";
 
 const [format = "format-1"] = process.argv.slice(2);
 const samples = {
   ".": { functionsThat, fill: fillKinds },
   "events-and-texts": { functionsThat: eventFunctionsThat, fill },
   tasks: { functionsThat: taskFunctionsThat, fill: fillTasks },
+  transactions,
 };
 const sample = samples[path.dirname(format) as keyof typeof samples];
 const folder = mkdtempSync(path.join(tmpdir(), "data-folders-"));

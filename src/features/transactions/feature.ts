@@ -1,0 +1,64 @@
+/** Transactions within a tag: `ctx.transact`. `Turns.join` does the work, and rule 32 keeps it whole. */
+import type { AnyFunction } from "../../definition/function-definition.ts";
+import { LatticeError } from "../../model/error.ts";
+import { limits } from "../../model/limits.ts";
+import { routingKey } from "../../ring/partition.ts";
+import { checkEnd, writing } from "../../runtime/context/member-checks.ts";
+import type { ContextMember } from "../../runtime/context/turn-context.ts";
+import type { Feature, Runtime } from "../../runtime/feature.ts";
+import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
+import { turnError } from "../../runtime/turns/turn-failures.ts";
+import type { Turn } from "../../runtime/turns/turn.ts";
+import { eventsFeature } from "../events/feature.ts";
+
+export const transactionsFeature: Feature = (runtime) => {
+  const { registry, addresses } = runtime;
+  const emitOf: ContextMember = runtime.use(eventsFeature).context["emit"]!;
+  return {
+    context: {
+      transact:
+        (turn) =>
+        (definition: AnyFunction, key: string, ...extra: unknown[]) => {
+          writing(turn, "transact");
+          checkEnd("transact", key, extra, "write ctx.transact(definition, key).state");
+          const other = join(turn, addresses.of(registry.nameOf(definition), key), runtime);
+          const draft = other.draft!;
+          return { key, state: draft.live, emit: emitOf(other), delete: () => draft.delete() };
+        },
+    },
+  };
+};
+
+function join(turn: Turn, address: EntityAddress, runtime: Runtime): Turn {
+  const known = [turn, ...(turn.joined ?? [])].find(({ name }) => name === address.name);
+  if (known !== undefined) return known;
+  try {
+    const problem = problemOf(turn, address, runtime);
+    if (problem !== undefined)
+      throw turnError(turn, "invalid_argument", `ctx.transact: ${problem}`);
+    runtime.format.require("a transaction");
+    return runtime.turns.join(turn, address);
+  } catch (error) {
+    throw error instanceof LatticeError ? turn.letPass(error) : error;
+  }
+}
+
+function problemOf(turn: Turn, other: EntityAddress, { registry }: Runtime): string | undefined {
+  const own = turn.request.address;
+  for (const { name, isStateless, settings } of [
+    turn.operation.function,
+    registry.find(other.functionName),
+  ]) {
+    if (isStateless) return `${name} has no state`;
+    if (settings.whenSplit !== "refuse") return `give ${name} the option whenSplit: "refuse"`;
+  }
+  if (routingKey(own.functionName, own.key) !== routingKey(other.functionName, other.key)) {
+    const advice =
+      'give the keys the same part in braces, as in "{shop}ann" and "{shop}bob", or use ctx.send';
+    return `${other.name} has another tag than this key: ${advice}`;
+  }
+  const isFull = (turn.joined?.length ?? 0) + 1 >= limits.transactionKeysMax;
+  return isFull
+    ? `a transaction can have ${limits.transactionKeysMax} keys: use ctx.send for the rest`
+    : undefined;
+}
