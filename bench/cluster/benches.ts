@@ -4,6 +4,7 @@
  */
 import type { ClusterBench } from "../lib/cluster-bench.ts";
 import { closed, open } from "../lib/load.ts";
+import { roundSize } from "../lib/transfers.ts";
 import { copiesBench } from "./copies-bench.ts";
 import type { Work } from "../lib/parts.ts";
 
@@ -440,6 +441,15 @@ export const clusterBenches: readonly ClusterBench[] = [
       to: [plain, counted],
       atLeast: 0.5,
     })),
+  },
+  {
+    name: "transfers",
+    title:
+      "Transfers among 100,000 accounts, 3 nodes; the processor time includes checking the balances",
+    subjects: ["latticework-bank-by-transact", "latticework-bank-by-send", "redis-bank"],
+    references: ["redis-bank"],
+    loads: ["uniform", "zipf"].map((operation) => closed(256, { operation, callCount: roundSize })),
+    targets: [],
   },
   {
     name: "task-memory",

@@ -55,5 +55,6 @@ export async function countedLoop(
   };
   await Promise.all(Array.from({ length: load.concurrency }, work));
   const callsPerS = (callsInAll / (performance.now() - begunAt)) * 1_000;
+  await caller.check?.();
   return { callsPerS, callsInAll, ...latencies.summary() };
 }

@@ -41,6 +41,10 @@ export class MapStore implements Store {
     return undefined;
   }
 
+  commitAll(): never {
+    throw new Error("no bench of bare turns has transactions");
+  }
+
   writesDisks(): boolean {
     return false;
   }

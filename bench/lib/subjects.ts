@@ -6,6 +6,7 @@ const product = () => import("../cluster/latticework.ts");
 const tasks = () => import("../cluster/tasks.ts");
 const copies = async (options: Copies) => (await import("../cluster/copies.ts")).copies(options);
 const stream = () => import("../cluster/stream.ts");
+const transfers = () => import("../cluster/transfers.ts");
 const redis = () => import("../peers/redis.ts");
 
 /** How many server processes each has: none where all runs inside the load generator. */
@@ -29,6 +30,8 @@ const subjects = {
   "latticework-sleeping": [1, async () => (await tasks()).sleeping],
   "latticework-stream": [1, async () => (await stream()).streaming(1)],
   "latticework-replicated-stream": [3, async () => (await stream()).streaming(3)],
+  "latticework-bank-by-transact": [3, async () => (await transfers()).bank("transact")],
+  "latticework-bank-by-send": [3, async () => (await transfers()).bank("send")],
   "latticework-in-process": [0, async () => (await product()).inOneProcess],
   "one-node": [1, () => copies({ nodeCount: 1 })],
   "three-nodes": [3, () => copies({ nodeCount: 3 })],
@@ -55,6 +58,7 @@ const subjects = {
   redis: [1, async () => (await redis()).redis],
   "redis-replicated": [3, async () => (await redis()).redisReplicated],
   "redis-durable": [2, async () => (await redis()).redisDurable],
+  "redis-bank": [3, async () => (await redis()).redisBank],
   "redis-read": [1, async () => (await redis()).redisRead],
   "redis-get-set": [1, async () => (await redis()).redisGetSet],
   "redis-compare-and-set": [1, async () => (await redis()).redisCompareAndSet],

@@ -8,6 +8,7 @@ const needs: Partial<Record<SubjectName, readonly Need[]>> = {
   redis,
   "redis-replicated": redis,
   "redis-durable": redis,
+  "redis-bank": redis,
   "redis-read": redis,
   "redis-get-set": redis,
   "redis-compare-and-set": redis,

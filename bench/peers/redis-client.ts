@@ -6,6 +6,8 @@ export interface Redis {
   xadd(stream: string, id: string, ...fields: string[]): Promise<string>;
   /** Resolves with the number of replicas that have all earlier changes of this connection. */
   wait(replicas: number, timeoutMs: number): Promise<number>;
+  function(...words: string[]): Promise<unknown>;
+  fcall(name: string, keyCount: number, ...keys: string[]): Promise<unknown>;
   get(key: string): Promise<string | null>;
   set(key: string, value: string | number): Promise<unknown>;
   watch(key: string): Promise<unknown>;

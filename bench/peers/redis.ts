@@ -5,6 +5,7 @@
 import { profile, type Profile } from "../cluster/functions.ts";
 import { keyCount, keyOf } from "../lib/load.ts";
 import type { Caller, Subject } from "../lib/subject.ts";
+import { openingBalance, transferring } from "../lib/transfers.ts";
 import { bestOf } from "./best-of.ts";
 import { openRedis, type Redis } from "./redis-client.ts";
 import { startRedis, type RedisOptions } from "./redis-server.ts";
@@ -66,6 +67,34 @@ export const redisReplicated: Subject = {
 export const redisDurable: Subject = {
   ...redisReplicated,
   serve: ([primary]) => serveRedis({ primary, isDurable: true }),
+};
+
+const transferCode = `#!lua name=bank
+redis.register_function("transfer", function(keys)
+  if ${openingBalance} + tonumber(redis.call("GET", keys[1]) or 0) < 1 then return redis.error_reply("too little") end
+  redis.call("DECR", keys[1])
+  return redis.call("INCR", keys[2])
+end)`;
+
+/** A function and `WAIT 1` on a primary with two replicas, over 16 connections. */
+export const redisBank: Subject = {
+  ...redisReplicated,
+  async connect([address = ""]) {
+    const clients = Array.from({ length: 16 }, () => openRedis(address));
+    await clients[0]!.function("LOAD", "REPLACE", transferCode);
+    let next = 0;
+    return transferring({
+      async transfer(from, to) {
+        const client = clients[next++ % clients.length]!;
+        const [, replicas] = await Promise.all([
+          client.fcall("transfer", 2, from, to),
+          client.wait(1, 0),
+        ]);
+        if (replicas < 1) throw new Error("no replica has the change");
+      },
+      gainOf: async (key) => Number(await clients[0]!.get(key)),
+    });
+  },
 };
 
 function waitingCaller(address: string, count: number): Caller {
