@@ -53,7 +53,7 @@ export class TransactionCalls {
   start({ client }: SimulatedClient): void {
     const { transactionBurstCount, durationMs, latencyMs } = this.#scenario;
     if (transactionBurstCount === 0) return;
-    this.#tills = client as Tills;
+    this.#tills = client;
     for (let i = 0; i < transactionBurstCount; i++) {
       this.#cluster.time.timers.after(this.#random() * durationMs, () => this.burst(4 * latencyMs));
     }
