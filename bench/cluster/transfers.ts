@@ -1,7 +1,7 @@
 /** A bank on three nodes, in both ways of moving money. */
 import { setTimeout as pause } from "node:timers/promises";
 import { connect } from "../../src/entry/client.ts";
-import { crdt, defineFunction } from "../../src/entry/main.ts";
+import { crdt, defineFunction, LatticeError } from "../../src/entry/main.ts";
 import { startNode, type NodeStatus } from "../../src/entry/node.ts";
 import type { Subject } from "../lib/subject.ts";
 import { openingBalance, transferring } from "../lib/transfers.ts";
@@ -42,7 +42,7 @@ export function bank(way: "transact" | "send"): Subject {
     async connect(nodes) {
       const client = await connect<typeof functions>({ nodes });
       return transferring({
-        transfer: (from, to) => client.get("account", tag + from)[way](tag + to),
+        transfer: (from, to) => patiently(() => client.get("account", tag + from)[way](tag + to)),
         gainOf: (key) => client.get("account", tag + key).gain(),
         async landed() {
           for (const address of nodes)
@@ -51,6 +51,20 @@ export function bank(way: "transact" | "send"): Subject {
       });
     },
   };
+}
+
+/** A hot account sends faster than its deposits land, and refuses calls while its outbox is full. */
+async function patiently(call: () => Promise<void>): Promise<void> {
+  for (;;) {
+    try {
+      return await call();
+    } catch (error) {
+      const isRefused =
+        error instanceof LatticeError && error.code === "overloaded" && !error.indeterminate;
+      if (!isRefused) throw error;
+      await pause(error.retryAfterMs ?? lookMs);
+    }
+  }
 }
 
 async function outboxDepthOf(address: string): Promise<number> {
