@@ -1,4 +1,4 @@
-/** Transfers among many accounts, the same for every bank. A call is a whole round of them. */
+/** Transfers among many accounts, the same for every bank. */
 import { keyOf } from "./load.ts";
 import type { Caller } from "./subject.ts";
 
@@ -16,7 +16,7 @@ export const roundSize = 10_240;
 const accountCount = 100_000;
 const concurrency = 256;
 
-/** Its operations are `uniform` and `zipf`. */
+/** A plain call, as the warm-up makes it, is one transfer; one of `uniform` or `zipf` is a whole round. */
 export function transferring(bank: Bank): Caller {
   const gains = new Map<string, number>();
   const touched = new Set<string>();
@@ -24,15 +24,16 @@ export function transferring(bank: Bank): Caller {
     gains.set(key, (gains.get(key) ?? 0) + gain);
     touched.add(key);
   };
+  const transfer = (draw: () => number): Promise<unknown> => {
+    const [from, to] = [keyOf(draw()), keyOf(draw())];
+    note(from, -1);
+    note(to, 1);
+    return bank.transfer(from, to);
+  };
   const by = (draw: () => number): Caller => ({
     weight: roundSize,
     async call() {
-      await each(Array.from({ length: roundSize }), () => {
-        const [from, to] = [keyOf(draw()), keyOf(draw())];
-        note(from, -1);
-        note(to, 1);
-        return bank.transfer(from, to);
-      });
+      await each(Array.from({ length: roundSize }), () => transfer(draw));
       await bank.landed?.();
     },
     // Each balance, which is more than their sum.
@@ -45,9 +46,12 @@ export function transferring(bank: Bank): Caller {
       touched.clear();
     },
   });
-  const uniform = by(() => Math.floor(Math.random() * accountCount));
-  const zipf = by(zipfDraw(1.5));
-  return { ...uniform, of: (operation) => (operation === "zipf" ? zipf : uniform) };
+  const uniform = (): number => Math.floor(Math.random() * accountCount);
+  const zipf = zipfDraw(1.5);
+  return {
+    call: () => transfer(uniform),
+    of: (operation) => by(operation === "zipf" ? zipf : uniform),
+  };
 }
 
 async function each<T>(items: readonly T[], work: (item: T) => Promise<unknown>): Promise<void> {
