@@ -57,7 +57,8 @@ export function bank(way: "transact" | "send"): Subject {
 async function patiently(call: () => Promise<void>): Promise<void> {
   for (;;) {
     try {
-      return await call();
+      await call();
+      return;
     } catch (error) {
       const isRefused =
         error instanceof LatticeError && error.code === "overloaded" && !error.indeterminate;
