@@ -4,10 +4,13 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { test } from "node:test";
+import { crdt, defineFunction } from "latticework";
+import { defineSink, defineSource, redisStream } from "latticework/connectors";
 import type { NodeStatus } from "latticework/node";
 import { addressesOf } from "../../src/cli/addresses.ts";
 import { copiesMade } from "../../src/cli/dev/copies-made.ts";
 import { EnvFile } from "../../src/cli/dev/env-file.ts";
+import { exampleCall } from "../../src/cli/dev/example-call.ts";
 import { logText } from "../../src/cli/dev/log-text.ts";
 import { readableFields } from "../../src/platform/readable-fields.ts";
 
@@ -40,6 +43,18 @@ test("an error is printed with the user's frames and its cause, and cannot steer
     "      at add (/shop/cart.ts:3:9)",
     `    caused by "empty"`,
   ]);
+});
+
+test("the suggested first call is not one to a source or a sink", () => {
+  const stream = redisStream({ url: "redis://127.0.0.1:1", stream: "readings" });
+  const meter = defineFunction({
+    state: { count: crdt.counter() },
+    handlers: { read: (ctx) => ctx.state.count.add(1) },
+  });
+  const route = () => ({ key: "a" });
+  const readings = defineSource({ from: stream, to: meter, handler: "read", route });
+  const functions = { readings, peaks: defineSink({ to: stream }), meter };
+  assert.deepEqual(exampleCall(functions), ["call", "meter/alice", "read"]);
 });
 
 test("the wait for copies ends with what is missing, even if a node never answers", async () => {
