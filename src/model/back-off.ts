@@ -21,7 +21,15 @@ export const clientDialBackOff: BackOff = { baseMs: 250, maxMs: 30_000 };
 
 /** Milliseconds to wait before attempt `attempt` + 1 (`attempt` ≥ 0 have failed in a row before). */
 export function fullJitterMs(backOff: BackOff, attempt: number, random: Random): number {
+  return random() * ceilingMs(backOff, attempt);
+}
+
+/** The same, but at least half the ceiling: for those with few attempts, which must not go at once. */
+export function equalJitterMs(backOff: BackOff, attempt: number, random: Random): number {
+  return (ceilingMs(backOff, attempt) * (1 + random())) / 2;
+}
+
+function ceilingMs({ baseMs, maxMs }: BackOff, attempt: number): number {
   // 2^31 is far above any ceiling; the bound keeps the power finite for ever-failing callers.
-  const ceiling = Math.min(backOff.maxMs, backOff.baseMs * 2 ** Math.min(attempt, 31));
-  return random() * ceiling;
+  return Math.min(maxMs, baseMs * 2 ** Math.min(attempt, 31));
 }

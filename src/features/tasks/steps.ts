@@ -4,6 +4,7 @@ import type { Fail } from "../../definition/contexts.ts";
 import type { TaskError } from "../../definition/task-view.ts";
 import type { Step, Task, Tasks } from "../../definition/tasks.ts";
 import { timerDelayMsMax } from "../../definition/timers.ts";
+import { equalJitterMs } from "../../model/back-off.ts";
 import { LatticeError } from "../../model/error.ts";
 import { splitEntityName } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
@@ -226,8 +227,8 @@ class Execution {
     logThrown(this.#log.child({ step: name, attempt }), "a step failed", thrown);
     if (attempt >= attempts) return { state: "failed", error };
     const { clusterNow, platform } = this.#runtime;
-    const ceilingMs = backoffMs * 2 ** Math.min(attempt - 1, doublingsMax);
-    const until = Math.ceil(clusterNow() + (ceilingMs * (1 + platform.random())) / 2);
+    const backOff = { baseMs: backoffMs, maxMs: backoffMs * 2 ** doublingsMax };
+    const until = Math.ceil(clusterNow() + equalJitterMs(backOff, attempt - 1, platform.random));
     return { state: "retrying", attempt, error, until };
   }
 
