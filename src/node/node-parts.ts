@@ -30,7 +30,7 @@ import { OutboxDriver } from "../runtime/outbox/outbox-driver.ts";
 import { Bootstrap } from "../runtime/cluster/bootstrap.ts";
 import { ClusterDriver, type ClusterEvents } from "../runtime/cluster/cluster-driver.ts";
 import { ClusterFormat } from "../runtime/cluster/cluster-format.ts";
-import { featureOf } from "../runtime/cluster/format-stage.ts";
+import { featuresOf } from "../runtime/cluster/format-stage.ts";
 import { RestartRecovery } from "../runtime/cluster/restart-recovery.ts";
 import { MinCopies } from "../runtime/cluster/min-copies.ts";
 import { Primaries } from "../runtime/cluster/primaries.ts";
@@ -237,9 +237,15 @@ export class NodeParts {
       const members = [...this.cluster.members.values()].filter(
         (member) => member.id !== identity.id && isLive(member),
       );
-      disk.noteMembers(
-        members.map(({ id, boot, address, zone, weight }) => ({ id, boot, address, zone, weight })),
-      );
+      disk.note({
+        members: members.map(({ id, boot, address, zone, weight }) => ({
+          id,
+          boot,
+          address,
+          zone,
+          weight,
+        })),
+      });
     });
   }
 
@@ -255,7 +261,7 @@ export class NodeParts {
       cluster,
       partitionCount,
       members: disk.owner?.members ?? [],
-      stage: this.format.stage,
+      ...this.format.stages,
     };
     await disk.begin({ ...owner, lives: [...lives, identity.boot] }, this.#wiring.diskEvents(this));
   }
@@ -531,7 +537,7 @@ export class NodeParts {
   }
 
   #local(): LocalIdentity {
-    const features = [featureOf(this.format.stage)];
+    const features = featuresOf(this.format.stages);
     return { cluster: this.settings.cluster, node: this.foundation.identity, features };
   }
 

@@ -10,6 +10,7 @@ import type { NodeId, PartitionId } from "../model/ids.ts";
 import { version } from "../model/version.ts";
 import { lostLinesOf } from "../platform/steady-logger.ts";
 import { readableText } from "../platform/readable-fields.ts";
+import { newestFormat } from "../runtime/cluster/format-stage.ts";
 import type { NodeParts } from "./node-parts.ts";
 import type { NodeFigures, NodeStatus } from "./status.ts";
 import { underReplicated } from "./under-replicated.ts";
@@ -27,6 +28,7 @@ export function statusOf(
     cluster: parts.settings.cluster,
     version,
     format: parts.format.current,
+    newestFormat,
     ready: life.ready,
     leaving: life.leaving,
     members: [...parts.cluster.members.values()].map((member) => ({

@@ -12,8 +12,10 @@ export interface NodeStatus {
   readonly cluster: string;
   /** Of Latticework on this node. Nodes of version 0.1.0 report neither this nor `format`. */
   readonly version?: string;
-  /** Of the cluster: 8 until `latticework upgrade finish`, then 9. New clusters begin with 9. */
+  /** The cluster's format. New clusters have the newest; others get it by `latticework upgrade finish`. */
   readonly format?: number;
+  /** The newest cluster format that this node knows. Nodes before version 0.3.0 do not report it. */
+  readonly newestFormat?: number;
   /** The cluster exists, and at least `minNodes` nodes are alive. */
   readonly ready: boolean;
   readonly leaving: boolean;

@@ -8,8 +8,8 @@ import type { ProcessId } from "../model/ids.ts";
 import type { ReplicationMessage } from "../wire/replication-messages.ts";
 
 export interface Buggify {
-  /** Nodes begin in this format, as if they had replaced those of the last release. */
-  readonly format?: 8 | undefined;
+  /** Nodes begin in this format, as if they had replaced those of an earlier release. */
+  readonly format?: 8 | 9 | undefined;
   /** After how many restarts nodes take no partitions, and for how long. */
   readonly damping?: DampingRules | undefined;
   /** Copies of partitions are sent in pieces of so many bytes. */

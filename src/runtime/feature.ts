@@ -56,7 +56,7 @@ export interface Runtime extends TurnServices {
   readonly routes: Pick<Routes, "primaryOf" | "partitionCount">;
   readonly cluster: Pick<ClusterDriver, "members">;
   /** What may be stored and sent while nodes of the last release may still be members. */
-  readonly format: Pick<ClusterFormat, "current" | "require" | "isUpgraded">;
+  readonly format: Pick<ClusterFormat, "current" | "require" | "speaks">;
   readonly clients: Pick<ClientSessions, "isConnected" | "push" | "hasRoom">;
 
   /** Runs other definitions from the next turn on. */

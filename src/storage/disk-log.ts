@@ -19,7 +19,7 @@ import type { Platform } from "../platform/platform.ts";
 import { Backlog, type Group } from "./backlog.ts";
 import { Cleaning } from "./cleaning.ts";
 import { isFull, storageFailure } from "./failure.ts";
-import { firstVersion, formatVersion } from "./format.ts";
+import { firstVersion } from "./format.ts";
 import { findLogs, findSegments, partOf, removeLeftovers } from "./log-folders.ts";
 import type { ReadOutcome, RecordKind, RecordVisitor } from "./records.ts";
 import { newMarker, recover, type LogPlace } from "./recovery.ts";
@@ -192,8 +192,8 @@ export class DiskLog {
   }
 
   /** Once the next record is on the disk, older programs refuse this log. That cannot be undone. */
-  raiseVersion(): void {
-    this.#version = formatVersion;
+  raiseVersion(version: number): void {
+    this.#version = Math.max(this.#version, version);
   }
 
   /** Somebody waits for what has been appended. */

@@ -13,9 +13,9 @@ import { crc32 } from "node:zlib";
 
 /**
  * The newest version, and that in which a log begins. Their bytes differ only in this number, which keeps
- * the last release from opening a log whose records it may not understand.
+ * an earlier release from opening a log whose records it may not understand.
  */
-export const formatVersion = 2;
+export const formatVersion = 3;
 export const firstVersion = 1;
 
 const magic = Buffer.from("lattice\n");

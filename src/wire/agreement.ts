@@ -10,9 +10,14 @@ import type { ClusterSettings, NodeIdentity, RefusalCode, RefusedMessage } from 
  * message and what the messages mean; each release speaks those of earlier releases as well.
  */
 export const protocolMin = 7;
-export const protocolMax = 9;
-/** Between nodes. Version 7 stores state in another form, so it is only spoken with clients. */
-export const nodeProtocolMin = 8;
+export const protocolMax = 10;
+/** The oldest version between nodes: that of the last release. Older ones are only spoken with clients. */
+export const nodeProtocolMin = 9;
+
+/** The way out for nodes that speak only versions before `nodeProtocolMin`. */
+export const tooOldAdvice =
+  "nodes older than version 0.2.0 must be upgraded to 0.2.0 first, one at a time; or stop them " +
+  "all, and start the new version on their data folders or restore a backup into it";
 
 export interface ProtocolRange {
   readonly protocolMin: number;
@@ -55,7 +60,9 @@ export function agree(mine: LocalSide, theirs: RemoteSide): RefusedMessage | und
   };
   if (negotiate(theirs, spoken) === undefined) {
     const range = `${span(theirs)}, this node ${span(spoken)}`;
-    return refuse("protocol_mismatch", `you speak protocol ${range}: upgrade the older side`);
+    const isTooOld = theirs.node !== undefined && theirs.protocolMax < nodeProtocolMin;
+    const advice = isTooOld ? tooOldAdvice : "upgrade the older side";
+    return refuse("protocol_mismatch", `you speak protocol ${range}: ${advice}`);
   }
   const isAnyCluster = theirs.node === undefined && theirs.cluster === "";
   if (!isAnyCluster && theirs.cluster !== mine.cluster) {

@@ -53,14 +53,20 @@ export interface DiskMessage {
 /** Whether a node writes down what its copies hold; `fails`: it should, and cannot at present. */
 export type DiskState = "none" | "works" | "fails";
 
-/** Steps toward the newest cluster format, in rising order (`runtime/cluster/format-stage.ts`). */
+/** The stages of a step from one cluster format to the next, in rising order (`runtime/cluster/format-stage.ts`). */
 export const formatStages = ["fresh", "upgrading", "promised", "native", "finished"] as const;
 export type FormatStage = (typeof formatStages)[number];
 
-/** From a node, first on a new link and whenever its stage changes. */
-export interface FormatMessage {
-  readonly type: "format";
+export interface FormatStages {
+  /** The stage of the step from format 8 to 9. */
   readonly stage: FormatStage;
+  /** The stage of the step from format 9 to 10. */
+  readonly stage10: FormatStage;
+}
+
+/** A node sends this first on a new link, and whenever one of its stages changes. */
+export interface FormatMessage extends FormatStages {
+  readonly type: "format";
 }
 
 export type ChannelName = "control" | "data" | "bulk";

@@ -231,7 +231,7 @@ test("a log keeps its first version until that is raised, and the raised one for
   const registers = await stage.started();
   await change(registers);
   assert.deepEqual(versions(), [1]);
-  registers.log.raiseVersion();
+  registers.log.raiseVersion(2);
   await change(registers);
   assert.deepEqual(versions(), [1, 2]);
   const next = await stage.started();

@@ -35,7 +35,7 @@ test("equals agree", () => {
 });
 
 test("a protocol without a common version is refused first", () => {
-  const refused = agree(mine, { ...theirs, protocolMin: 10, protocolMax: 11, cluster: "other" });
+  const refused = agree(mine, { ...theirs, protocolMin: 11, protocolMax: 12, cluster: "other" });
   assert.equal(refused?.code, "protocol_mismatch");
   assert.match(refused.message, /^you speak protocol 10 to 11, this node 8 to 9: upgrade/);
 });

@@ -251,7 +251,10 @@ function flagsOf({ flags, seen }: Omit<MessageOf<"reply">, "type">): number {
 
 const fields: Fields = {
   disk: plain({ state: fc.constantFrom("none", "works", "fails"), lives: listOf(count) }),
-  format: plain({ stage: fc.constantFrom(...formatStages) }),
+  format: plain({
+    stage: fc.constantFrom(...formatStages),
+    stage10: fc.constantFrom(...formatStages),
+  }),
   hello: record<Omit<MessageOf<"hello">, "type">>(
     {
       protocolMin: count,

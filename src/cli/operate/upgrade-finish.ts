@@ -12,8 +12,9 @@ interface Finished {
 
 export const run: RunVerb = async (invocation, terminal) => {
   const operator = await Operator.reach(invocation);
-  const { node, format } = await operator.status();
-  if (format === undefined) {
+  const { node, format, newestFormat } = await operator.status();
+  // A node of version 0.2.0 can take the step from format 8 to 9, but no other.
+  if (newestFormat === undefined && format !== 8) {
     const message = `cannot finish the upgrade yet: ${node} runs an older version: upgrade it`;
     throw new LatticeError("failed_precondition", message);
   }

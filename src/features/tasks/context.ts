@@ -71,7 +71,7 @@ function start(turn: Turn, runtime: Runtime, request: StartRequest): string {
   const draft = turn.draft!;
   try {
     checkStart(turn.operation.function, request);
-    runtime.format.require("a task");
+    runtime.format.require(9, "a task");
   } catch (error) {
     throw turn.letPass(error);
   }

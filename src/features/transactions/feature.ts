@@ -36,7 +36,7 @@ function join(turn: Turn, address: EntityAddress, runtime: Runtime): Turn {
     const problem = problemOf(turn, address, runtime);
     if (problem !== undefined)
       throw turnError(turn, "invalid_argument", `ctx.transact: ${problem}`);
-    runtime.format.require("a transaction");
+    runtime.format.require(9, "a transaction");
     return runtime.turns.join(turn, address);
   } catch (error) {
     throw error instanceof LatticeError ? turn.letPass(error) : error;

@@ -26,7 +26,7 @@ export async function answerCut(
   { query }: AdmittedRequest,
   id: string,
 ): Promise<TakenCut | { readonly id: string }> {
-  node.parts.format.require("a consistent backup");
+  node.parts.format.require(9, "a consistent backup");
   if (id !== "") {
     if (new URLSearchParams(query).has("end")) node.backups.endCut(id);
     else node.backups.keepCut(id);
@@ -46,7 +46,7 @@ export function restoreLines(node: LatticeNode, request: AdmittedRequest): Promi
     const wanted = `step= one of ${restoreSteps.join(", ")}, and backup= the sha256 of its manifest`;
     throw new LatticeError("invalid_argument", `add ${wanted}`);
   }
-  format.require("restoring a consistent backup");
+  format.require(9, "restoring a consistent backup");
   return writeLines(node, request, async (text) => {
     const entry = entryOf(text);
     if (!("image" in entry)) throw new LatticeError("invalid_argument", "it has no image");

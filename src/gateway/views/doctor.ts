@@ -28,7 +28,7 @@ export async function doctorOf(node: LatticeNode, principal: Principal): Promise
     ...(troubles.length === 0 ? [well] : troubles),
     ...quarantineRemarks(quarantine).map((remark) => ({ isGood: false, ...remark })),
     ...setupFindingsOf(setup),
-    upgradeFindingOf(node.parts.format.stage, health),
+    upgradeFindingOf(node.parts.format.stages, health),
     refusedSends(refused),
   ];
   return {

@@ -31,7 +31,7 @@ export async function overviewOf(node: LatticeNode, principal: Principal): Promi
   ];
   const functions = [...load.values()].flatMap((report) => report.functions);
   const { format } = node.parts;
-  const { isGood: _, ...upgrade } = upgradeFindingOf(format.stage, health);
+  const { isGood: _, ...upgrade } = upgradeFindingOf(format.stages, health);
   return {
     cluster: node.parts.settings.cluster,
     healthy: troubles.length === 0,

@@ -1,15 +1,15 @@
 /** Which versions run, and what is left of an upgrade. */
 import type { NodeStatus } from "../../node/status.ts";
-import { unlockedByNewestFormat } from "../../runtime/cluster/cluster-format.ts";
-import { newestFormat, previousFormat } from "../../runtime/cluster/format-stage.ts";
+import { unlockedBy } from "../../runtime/cluster/cluster-format.ts";
+import { formatAt, newestFormat } from "../../runtime/cluster/format-stage.ts";
 import type { Finding } from "../../views/views.ts";
 import { counted } from "../../views/wording.ts";
-import type { FormatStage } from "../../wire/messages.ts";
+import type { FormatStages } from "../../wire/messages.ts";
 import type { Survey } from "./survey.ts";
 
 const command = ["upgrade", "finish"];
 
-/** The last release does not report its version. */
+/** Version 0.1.0 does not report its version. */
 export function versionOf({ version = "0.1.0" }: NodeStatus): string {
   return version;
 }
@@ -18,9 +18,10 @@ export function versionOf({ version = "0.1.0" }: NodeStatus): string {
  * Has advice as long as the upgrade is unfinished. That is no problem in itself: operators wait to see
  * whether they want to go back.
  */
-export function upgradeFindingOf(stage: FormatStage, health: Survey<"health">): Finding {
+export function upgradeFindingOf(stages: FormatStages, health: Survey<"health">): Finding {
   const versions = versionsText(health);
-  if (stage === "promised") {
+  const format = formatAt(stages);
+  if (stages.stage === "promised" || stages.stage10 === "promised") {
     return {
       isGood: false,
       what: `${versions}; the upgrade to cluster format ${newestFormat} was interrupted`,
@@ -28,15 +29,18 @@ export function upgradeFindingOf(stage: FormatStage, health: Survey<"health">): 
       command,
     };
   }
-  if (stage !== "upgrading") {
+  if (format === newestFormat) {
     return { isGood: true, what: `${versions}; cluster format ${newestFormat}` };
   }
-  const old = [...health].filter(([, { status }]) => status.format === undefined);
+  const old = [...health].filter(([, { status }]) => status.newestFormat === undefined);
   const first = old.length === 0 ? "" : `upgrade ${old.map(([id]) => id).join(", ")}, then `;
-  const unlocked = new Intl.ListFormat("en").format(unlockedByNewestFormat);
+  const unlocked = new Intl.ListFormat("en").format([
+    ...(format < 9 ? unlockedBy[9] : []),
+    ...unlockedBy[10],
+  ]);
   return {
     isGood: true,
-    what: `${versions}; cluster format ${previousFormat}, so you can still go back to the old version`,
+    what: `${versions}; cluster format ${format}, so you can still go back to the old version`,
     advice: `to unlock ${unlocked}, ${first}finish the upgrade`,
     command,
   };

@@ -4,6 +4,7 @@ import { processId } from "../../model/ids.ts";
 import type { LinkEvents } from "../../runtime/links/link-events.ts";
 import { RefusalLog } from "../../runtime/links/refusal-log.ts";
 import { unansweredRedialMs } from "../../runtime/partitions/peer-book.ts";
+import { tooOldAdvice } from "../../wire/agreement.ts";
 import type { NodeParts } from "../node-parts.ts";
 import { receive } from "./node-messages.ts";
 
@@ -80,7 +81,9 @@ function refusalEvents(
   const { logger, clock } = parts.foundation.platform;
   const refusals = new RefusalLog(clock, logger);
   return {
-    refused: (address, code, message) => {
+    refused: (address, code, reason) => {
+      // A node that is too old to link does not know the way out.
+      const message = code === "protocol_mismatch" ? `${reason} (${tooOldAdvice})` : reason;
       if (code === "duplicate_node") {
         parts.foundation.fatal(new LatticeError("failed_precondition", message));
       } else if (code === "leaving" || code === "same_node") {

@@ -33,7 +33,7 @@ export function receive(parts: NodeParts, peer: NodeIdentity, message: Message):
       parts.partitions.peersChanged();
       return;
     case "format":
-      parts.format.heard(peer.id, message.stage);
+      parts.format.heard(peer.id, message);
       return;
     case "memory":
       parts.memory.heard(peer.id, message);

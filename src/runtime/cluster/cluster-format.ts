@@ -9,140 +9,148 @@
 import { LatticeError } from "../../model/error.ts";
 import type { NodeId } from "../../model/ids.ts";
 import type { Platform } from "../../platform/platform.ts";
-import type { FormatStage, RefusedMessage } from "../../wire/messages.ts";
+import type { FormatStages, RefusedMessage } from "../../wire/messages.ts";
 import type { Buggify } from "../buggify.ts";
 import type { NodeDisk } from "../disk/node-disk.ts";
 import { refusal, type Greeting } from "../links/handshake.ts";
 import type { Links } from "../links/links.ts";
 import { RefusalLog } from "../links/refusal-log.ts";
 import {
-  admitsPrevious,
-  commonStage,
+  commonStages,
   formatAt,
+  formatDemandedAt,
   newestFormat,
-  previousFormat,
-  stageIn,
+  stagesIn,
+  stagesOf,
+  type Format,
 } from "./format-stage.ts";
 
-export { newestFormat };
-
-/** What needs the newest format, in the words in which operators are told. */
-export const unlockedByNewestFormat: readonly string[] = [
-  "consistent backups",
-  "tasks",
-  "transactions",
-  "deploys",
-];
+/** What needs each format, in the words that `status` shows to operators. */
+export const unlockedBy = {
+  9: ["consistent backups", "tasks", "transactions", "deploys"],
+  10: ["very large keys and partitions"],
+} as const;
 
 export interface ClusterFormatOptions {
   readonly platform: Pick<Platform, "clock" | "logger">;
   readonly links: Pick<Links, "link" | "upLinks">;
-  readonly disk: Pick<NodeDisk, "owner" | "noteStage"> | undefined;
+  readonly disk: Pick<NodeDisk, "owner" | "note"> | undefined;
   readonly buggify: Buggify | undefined;
 }
 
 export class ClusterFormat {
   readonly #options: ClusterFormatOptions;
   readonly #refusals: RefusalLog;
-  #stage: FormatStage;
+  #stages: FormatStages;
 
   constructor(options: ClusterFormatOptions) {
     const { platform, disk, buggify } = options;
     this.#options = options;
     this.#refusals = new RefusalLog(platform.clock, platform.logger);
-    const isEmpty = disk?.owner === undefined && buggify?.format === undefined;
-    this.#stage = disk?.owner?.stage ?? (isEmpty ? "fresh" : "upgrading");
+    this.#stages = disk?.owner ? stagesOf(disk.owner) : firstStages(buggify?.format);
   }
 
-  get stage(): FormatStage {
-    return this.#stage;
+  get stages(): FormatStages {
+    return this.#stages;
   }
 
-  /** For choosing between an old way and a new one. The new one still begins with `require`. */
-  get current(): number {
-    return formatAt(this.#stage);
+  /** The newest format that `require` would grant. Code that chooses the new way still calls `require`. */
+  get current(): Format {
+    return formatAt(this.#stages);
   }
 
   /**
-   * To be called before anything is written or begun that needs the newest format. From then on the
-   * format never falls.
+   * Call this before anything is written or begun that needs a format. From then on the cluster never
+   * falls below that format.
    * @param what the subject of the error's sentence, such as "a consistent backup"
    * @throws LatticeError `failed_precondition` until the upgrade is finished
    */
-  require(what: string): void {
-    if (this.#stage === "fresh") this.advance("native");
-    if (this.current === newestFormat) return;
-    throw new LatticeError(
-      "failed_precondition",
-      `${what} needs cluster format ${newestFormat}, and this cluster has format ${this.current}: ` +
-        "upgrade every node, then run `latticework upgrade finish`",
-    );
+  require(format: 9 | 10, what: string): void {
+    if (this.current < format) {
+      throw new LatticeError(
+        "failed_precondition",
+        `${what} needs cluster format ${format}, and this cluster has format ${this.current}: ` +
+          "upgrade every node, then run `latticework upgrade finish`",
+      );
+    }
+    this.advance(format === 9 ? { stage: "native" } : { stage: "native", stage10: "native" });
   }
 
-  /** Whether a node is linked and reads the messages of the newest protocol, whatever the format. */
-  isUpgraded(node: NodeId): boolean {
-    return (this.#options.links.link(node)?.data?.protocol ?? 0) >= newestFormat;
+  /** Whether another node is linked and reads the messages of a protocol, whatever the format. */
+  speaks(node: NodeId, protocol: number): boolean {
+    return (this.#options.links.link(node)?.data?.protocol ?? 0) >= protocol;
   }
 
-  /** Takes on the stage of a node that is about to be linked. @returns the refusal, if it must not be */
+  /** Takes on the stages of a node that is about to be linked. @returns the refusal, if it must not be */
   admit({ node, protocol, features }: Greeting): RefusedMessage | undefined {
-    const isShutOut = protocol < newestFormat && !admitsPrevious(this.#stage);
-    if (!isShutOut && this.advance(stageIn(features))) return undefined;
-    const refused = refusalAt(this.#stage);
+    const theirs = stagesIn(features);
+    const isShutOut = protocol < formatDemandedAt(this.#stages);
+    if (!isShutOut && this.advance(theirs)) return undefined;
+    const refused = (isShutOut && refuseOlder(this.#stages)) || refuseMerge(this.#stages, theirs);
     const { id, address } = node;
     const fields = { peer: id, address, message: refused.message };
     this.#refusals.warn("refused a node of another cluster format", address, fields);
     return refused;
   }
 
-  /** The stage may have changed since the handshake. To be called before anything else is sent. */
+  /** Tells a node the stages, which may have changed since the handshake. Nothing may be sent before. */
   linkUp(node: NodeId): void {
-    if (!this.isUpgraded(node)) return;
-    this.#options.links.link(node)?.send("data", { type: "format", stage: this.#stage });
+    const link = this.#options.links.link(node);
+    if (!this.speaks(node, formatDemandedAt(this.#stages))) link?.terminate();
+    else link?.send("data", { type: "format", ...this.#stages });
   }
 
-  /** A linked node has reached a stage. */
-  heard(node: NodeId, stage: FormatStage): void {
-    if (!this.advance(stage)) this.#options.links.link(node)?.terminate();
+  /** A linked node has reached these stages. */
+  heard(node: NodeId, stages: FormatStages): void {
+    if (!this.advance(stages)) this.#options.links.link(node)?.terminate();
   }
 
-  /** Goes on to a stage, unless it is there or beyond. @returns false if it cannot get there */
-  advance(to: FormatStage): boolean {
-    const stage = commonStage(this.#stage, to);
-    if (stage === undefined) return false;
-    if (stage === this.#stage) return true;
+  /** Moves each given step on to a stage, unless it is there or beyond. @returns false if one cannot */
+  advance(to: Partial<FormatStages>): boolean {
+    const before = this.#stages;
+    const stages = commonStages(before, to);
+    if (stages === undefined) return false;
+    if (stages.stage === before.stage && stages.stage10 === before.stage10) return true;
     const { platform, disk, links } = this.#options;
-    this.#stage = stage;
-    disk?.noteStage(stage);
-    for (const link of [...links.upLinks()]) {
-      if (this.isUpgraded(link.identity.id)) link.send("data", { type: "format", stage });
-      else if (!admitsPrevious(stage)) link.terminate();
-    }
-    platform.logger.info(`the cluster uses format ${this.current}`, { stage });
+    this.#stages = stages;
+    disk?.note(stages);
+    for (const link of [...links.upLinks()]) this.linkUp(link.identity.id);
+    platform.logger.info(`the cluster uses format ${this.current}`, { ...stages });
     return true;
   }
 }
 
-/** Only a cluster whose upgrade is finished gives a mismatch, which ends a node of the last release. */
-function refusalAt(stage: FormatStage): RefusedMessage {
-  if (stage === "finished") {
+/** The stages of a node without data. A simulation may begin in an older format. */
+function firstStages(format: Format = newestFormat): FormatStages {
+  return {
+    stage: format >= 9 ? "fresh" : "upgrading",
+    stage10: format >= 10 ? "fresh" : "upgrading",
+  };
+}
+
+/** Only a finished upgrade gives a mismatch, at which a joining node of the last release exits. */
+function refuseOlder({ stage10 }: FormatStages): RefusedMessage | undefined {
+  if (stage10 === "finished") {
     return refusal(
       "protocol_mismatch",
-      `this cluster has finished its upgrade to format ${newestFormat}, and your version of ` +
-        `latticework only knows format ${previousFormat}: upgrade this node`,
+      `this cluster has finished its upgrade to format ${newestFormat}, which your version of ` +
+        "latticework does not know: upgrade this node",
     );
   }
-  if (stage === "promised") {
-    return refusal(
-      "not_ready",
-      `this cluster is finishing its upgrade to format ${newestFormat}: start your node with the ` +
-        "new version of latticework, and run `latticework upgrade finish` again",
-    );
-  }
+  if (stage10 !== "promised") return undefined;
   return refusal(
     "not_ready",
-    `a cluster that was created in format ${newestFormat} cannot merge with one in format ` +
-      `${previousFormat}: restart the nodes of the newer cluster without data and with --join, or ` +
-      "upgrade the older cluster and run `latticework upgrade finish` there",
+    `this cluster is finishing its upgrade to format ${newestFormat}: start your node with the ` +
+      "new version of latticework, and run `latticework upgrade finish` again",
+  );
+}
+
+function refuseMerge(mine: FormatStages, theirs: FormatStages): RefusedMessage {
+  const formats = [formatAt(mine), formatAt(theirs)];
+  return refusal(
+    "not_ready",
+    `a cluster that was created in format ${Math.max(...formats)} cannot merge with one in format ` +
+      `${Math.min(...formats)}: restart the nodes of the newer cluster without data and with --join, ` +
+      "or upgrade the older cluster and run `latticework upgrade finish` there",
   );
 }

@@ -1,5 +1,5 @@
 /**
- * Raises the format of the cluster, in two rounds that can be repeated. First every member promises, on
+ * Raises the cluster to the newest format, in two rounds that can be repeated. First every member promises, on
  * its disk, to keep the last release out; then all switch. So by the time anything is written in the new
  * format, no member can go back to a version that cannot read it.
  */
@@ -7,13 +7,14 @@ import { isFinal } from "../../membership/member.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { NodeId } from "../../model/ids.ts";
 import type { Clock } from "../../platform/platform.ts";
-import type { FormatStage } from "../../wire/messages.ts";
+import type { FormatStage, FormatStages } from "../../wire/messages.ts";
 import type { NodeRequests } from "../calls/node-requests.ts";
 import type { NodeDisk } from "../disk/node-disk.ts";
 import type { Links } from "../links/links.ts";
 import type { NodeRequest, Operations } from "../operations.ts";
 import type { ClusterDriver } from "./cluster-driver.ts";
-import { newestFormat, type ClusterFormat } from "./cluster-format.ts";
+import type { ClusterFormat } from "./cluster-format.ts";
+import { newestFormat } from "./format-stage.ts";
 
 const operation = "(format)";
 /** For one node to write a stage to its disk and answer. */
@@ -50,13 +51,13 @@ export async function finishUpgrade(node: Upgrading): Promise<FinishedUpgrade> {
   if (changed) {
     await checkMembers(node);
     await gatherPromises(node);
-    node.format.advance("finished");
+    node.format.advance({ stage: "finished", stage10: "finished" });
   }
   const members = membersOf(node);
   // An empty node that is alone may have replaced a member, whose cluster has yet to dial it.
-  if (node.format.stage === "fresh" && members.length > 1) node.format.advance("native");
-  const { stage } = node.format;
-  const answers = await Promise.allSettled(members.map((id) => ask(node, id, stage)));
+  if (members.length > 1) node.format.require(newestFormat, "finishing the upgrade");
+  const { stages } = node.format;
+  const answers = await Promise.allSettled(members.map((id) => ask(node, id, stages)));
   const unconfirmed = members.filter((_, at) => answers[at]!.status === "rejected");
   return { format: newestFormat, changed, unconfirmed };
 }
@@ -66,7 +67,10 @@ export function answerUpgrades(node: Upgrading, operations: Operations): void {
   const { format, foundation } = node;
   const respond = async ({ input, isWanted }: NodeRequest): Promise<NodeId[]> => {
     const { disk, identity } = foundation;
-    const isStored = format.advance(input as FormatStage) && (await disk?.ownerSynced(isWanted));
+    // Version 0.2.0 knows only the step to format 9, and sends its stage alone.
+    const asked = input as FormatStage | Partial<FormatStages>;
+    const stages = typeof asked === "string" ? { stage: asked } : asked;
+    const isStored = format.advance(stages) && (await disk?.ownerSynced(isWanted));
     if (isStored !== false) return membersOf(node);
     const why = disk?.failure?.message ?? "it takes too long";
     throw new LatticeError("unavailable", `${identity.id} cannot write to its disk (${why})`);
@@ -79,7 +83,7 @@ async function checkMembers(node: Upgrading): Promise<void> {
   const { format, links, foundation } = node;
   const others = membersOf(node).filter((id) => id !== foundation.identity.id);
   const lost = others.filter((id) => links.link(id) === undefined);
-  const old = others.filter((id) => !lost.includes(id) && !format.isUpgraded(id));
+  const old = others.filter((id) => !lost.includes(id) && !format.speaks(id, newestFormat));
   const obstacles = [
     ...old.map((id) => `${id} runs an older version: upgrade it`),
     ...lost.map(
@@ -88,9 +92,7 @@ async function checkMembers(node: Upgrading): Promise<void> {
     ),
   ];
   if (obstacles.length === 0) {
-    const answers = await Promise.allSettled(
-      membersOf(node).map((id) => ask(node, id, "upgrading")),
-    );
+    const answers = await Promise.allSettled(membersOf(node).map((id) => ask(node, id, {})));
     for (const answer of answers) {
       if (answer.status === "rejected") obstacles.push((answer.reason as LatticeError).message);
     }
@@ -102,11 +104,14 @@ async function checkMembers(node: Upgrading): Promise<void> {
 
 /** Also of members that only others know: a node may be joining. */
 async function gatherPromises(node: Upgrading): Promise<void> {
+  // A cluster in format 9 keeps its first stage, so that what needs format 9 works throughout.
+  const promise: Partial<FormatStages> =
+    node.format.current < 9 ? { stage: "promised", stage10: "promised" } : { stage10: "promised" };
   const promised = new Set<NodeId>();
   let missing = membersOf(node);
   try {
     while (missing.length > 0) {
-      const known = await Promise.all(missing.map((id) => ask(node, id, "promised")));
+      const known = await Promise.all(missing.map((id) => ask(node, id, promise)));
       for (const id of missing) promised.add(id);
       missing = [...new Set(known.flat())].filter((id) => !promised.has(id));
     }
@@ -120,15 +125,19 @@ async function gatherPromises(node: Upgrading): Promise<void> {
   }
 }
 
-/** Resolves when the member has this stage, or a later one, on its disk. */
-async function ask(node: Upgrading, member: NodeId, stage: FormatStage): Promise<NodeId[]> {
+/** Resolves when the member has these stages, or later ones, on its disk. */
+async function ask(
+  node: Upgrading,
+  member: NodeId,
+  stages: Partial<FormatStages>,
+): Promise<NodeId[]> {
   const { identity, platform } = node.foundation;
-  if (member !== identity.id && !node.format.isUpgraded(member)) {
+  if (member !== identity.id && !node.format.speaks(member, newestFormat)) {
     throw new LatticeError("unavailable", `${member} does not answer`);
   }
   const until = platform.clock.now() + timeoutMs;
   const isWanted = (): boolean => platform.clock.now() < until;
-  const request = { operation, functionName: "", input: stage, timeoutMs, isWanted };
+  const request = { operation, functionName: "", input: stages, timeoutMs, isWanted };
   return node.requests.ask<NodeId[]>(member, request);
 }
 

@@ -1,46 +1,69 @@
 /**
- * How far a node is on the way from the format of the last release to the newest. Nodes that meet both
- * take the later of their stages, so a split or a crash can only delay a change.
+ * How far a node is on the way to the newest cluster format. There are two steps, from 8 to 9 and from 9
+ * to 10, and each passes through the same stages. Nodes that meet both take the later of their stages, so
+ * a split or a crash can only delay a change.
  *
  *   fresh ──▶ upgrading ──▶ promised ──▶ finished
  *     └─────▶ native ───────────────────────┘
  *
  * An empty node cannot know whether it founds a cluster or replaces a member of an older one that has
- * not dialled it yet. So it stays `fresh`, and writes nothing new, until a feature needs the newest
+ * not dialled it yet. So it stays `fresh`, and writes nothing new, until a feature needs the step's
  * format. After that it is `native`, and must not finish the upgrade of a cluster that it happens to meet.
  */
-import { formatStages, type FormatStage } from "../../wire/messages.ts";
+import { formatStages, type FormatStage, type FormatStages } from "../../wire/messages.ts";
 
-/** The format of the last release, and the newest. Each came with the protocol of the same number. */
-export const previousFormat = 8;
-export const newestFormat = 9;
+/** Each cluster format came with the protocol of the same number. */
+export type Format = 8 | 9 | 10;
+export const newestFormat = 10;
 
-/** Followed by the stage, in the hello and the welcome of a node. */
-const stageFeature = "stage=";
+/** The stages that two nodes have once they are linked; `undefined` if they must not link. */
+export function commonStages(a: FormatStages, b: Partial<FormatStages>): FormatStages | undefined {
+  const stage = commonStage(a.stage, b.stage ?? a.stage);
+  const stage10 = commonStage(a.stage10, b.stage10 ?? a.stage10);
+  return stage && stage10 && { stage, stage10 };
+}
 
-/** The stage that two nodes have once they are linked; `undefined` if they must not link. */
-export function commonStage(a: FormatStage, b: FormatStage): FormatStage | undefined {
-  const isUnfinished = formatAt(a) === previousFormat || formatAt(b) === previousFormat;
-  if (isUnfinished && (a === "native" || b === "native")) return undefined;
+/** The newest format that a node may use at these stages. */
+export function formatAt({ stage, stage10 }: FormatStages): Format {
+  if (isUnfinished(stage)) return 8;
+  return isUnfinished(stage10) ? 9 : 10;
+}
+
+/** The format that a version must know to link with a node at these stages, or to open its data folder. */
+export function formatDemandedAt({ stage, stage10 }: FormatStages): Format {
+  if (!isReversible(stage10)) return 10;
+  return isReversible(stage) ? 8 : 9;
+}
+
+/** Completes the stages that a release has stored or sent: a step that it does not know is `upgrading`. */
+export function stagesOf(stated: {
+  readonly [Step in keyof FormatStages]?: FormatStage | undefined;
+}): FormatStages {
+  return { stage: stated.stage ?? "upgrading", stage10: stated.stage10 ?? "upgrading" };
+}
+
+/** The features by which a hello or a welcome states the stages. */
+export function featuresOf({ stage, stage10 }: FormatStages): string[] {
+  return [`stage=${stage}`, `stage10=${stage10}`];
+}
+
+/** The stages that a hello or a welcome states. */
+export function stagesIn(features: readonly string[]): FormatStages {
+  const stated = (step: keyof FormatStages): FormatStage | undefined =>
+    formatStages.find((stage) => features.includes(`${step}=${stage}`));
+  return stagesOf({ stage: stated("stage"), stage10: stated("stage10") });
+}
+
+function commonStage(a: FormatStage, b: FormatStage): FormatStage | undefined {
+  const isEitherNative = a === "native" || b === "native";
+  if (isEitherNative && (isUnfinished(a) || isUnfinished(b))) return undefined;
   return formatStages.indexOf(a) > formatStages.indexOf(b) ? a : b;
 }
 
-/** The format that a node may use at this stage. */
-export function formatAt(stage: FormatStage): number {
-  return stage === "upgrading" || stage === "promised" ? previousFormat : newestFormat;
+function isUnfinished(stage: FormatStage): boolean {
+  return stage === "upgrading" || stage === "promised";
 }
 
-/** Whether the last release may still link with a node at this stage, and open its data folder. */
-export function admitsPrevious(stage: FormatStage): boolean {
+function isReversible(stage: FormatStage): boolean {
   return stage === "fresh" || stage === "upgrading";
-}
-
-/** How a greeting names a stage. */
-export function featureOf(stage: FormatStage): string {
-  return stageFeature + stage;
-}
-
-/** The stage that a greeting names. The last release names none, and is `upgrading`. */
-export function stageIn(features: readonly string[]): FormatStage {
-  return formatStages.find((stage) => features.includes(featureOf(stage))) ?? "upgrading";
 }

@@ -15,8 +15,8 @@ import { DiskLog, type LogFigures } from "../../storage/disk-log.ts";
 import { isFull } from "../../storage/failure.ts";
 import { ofNode, type ReadOutcome } from "../../storage/records.ts";
 import type { MemberIdentity } from "../../wire/membership-messages.ts";
-import type { FormatStage } from "../../wire/messages.ts";
-import { admitsPrevious } from "../cluster/format-stage.ts";
+import type { FormatStages } from "../../wire/messages.ts";
+import { formatDemandedAt, stagesOf } from "../cluster/format-stage.ts";
 import { encodeEntry } from "./entry-codec.ts";
 import { PartitionRecords } from "./partition-records.ts";
 
@@ -31,9 +31,11 @@ const imagePauseMs = 10;
 const progressMs = 2_000;
 /** Lives that are remembered although no copy names them. */
 const livesMin = 16;
+/** The version of the log that keeps out all releases before a cluster format. */
+const logVersions = { 8: 1, 9: 2, 10: 3 };
 
 /** Who wrote a disk, and whom to look for. */
-export interface DiskIdentity {
+export interface DiskIdentity extends Partial<FormatStages> {
   readonly node: NodeId;
   readonly cluster: string;
   readonly partitionCount: number;
@@ -41,8 +43,6 @@ export interface DiskIdentity {
   readonly lives: readonly BootId[];
   /** The others, as they were last. */
   readonly members: readonly MemberIdentity[];
-  /** The last release writes none. */
-  readonly stage?: FormatStage;
 }
 
 /** What the disk needs of the node, once there is one. */
@@ -226,17 +226,10 @@ export class NodeDisk {
     return lives.filter((boot, index) => named.has(boot) || index >= lives.length - livesMin);
   }
 
-  /** Where to look for the others next time. */
-  noteMembers(members: readonly MemberIdentity[]): void {
+  /** Records what the node's next process must know of the cluster, ahead of all later entries. */
+  note(changes: Partial<DiskIdentity>): void {
     if (this.#owner === undefined) return;
-    this.#owner = { ...this.#owner, members };
-    this.#writeOwner();
-  }
-
-  /** From a stage that keeps the last release out of the cluster, it cannot open this folder either. */
-  noteStage(stage: FormatStage): void {
-    if (this.#owner === undefined) return;
-    this.#owner = { ...this.#owner, stage };
+    this.#owner = { ...this.#owner, ...changes };
     this.#writeOwner();
   }
 
@@ -351,7 +344,7 @@ export class NodeDisk {
   }
 
   #writeOwner(): number {
-    if (!admitsPrevious(this.#owner?.stage ?? "upgrading")) this.#log.raiseVersion();
+    this.#log.raiseVersion(logVersions[formatDemandedAt(stagesOf(this.#owner ?? {}))]);
     const bytes = encodeValue(this.#owner as unknown as Value);
     this.#ownerMark = this.#log.append(ofNode, bytes, "image");
     return this.#ownerMark;

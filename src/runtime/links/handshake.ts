@@ -70,8 +70,8 @@ export function refuseMisfit(
   remoteAddress: string,
 ): RefusedMessage | undefined {
   const refused = agree(local, hello) ?? refuseAddress(hello.node, remoteAddress);
-  // A node of protocol 8 ends at any mismatch. One new node with a wrong flag, at the address of a
-  // member, would stop all the others as they dial it.
+  // A node of protocol 8 ends at any mismatch. One new node at the address of a member
+  // would stop all the others as they dial it.
   const wouldEnd = hello.node !== undefined && hello.protocolMax === 8;
   return refused !== undefined && wouldEnd ? refusal("not_ready", refused.message) : refused;
 }

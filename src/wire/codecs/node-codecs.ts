@@ -9,7 +9,7 @@ import {
   writeFailure,
   writeReply,
 } from "./call-codec.ts";
-import { list, name, oneOf, varint } from "./field.ts";
+import { list, name, oneOf, since, varint } from "./field.ts";
 import type { FrameLimits } from "./link-codec.ts";
 import { membershipField } from "./membership-fields.ts";
 import { sharedLayouts, tableOf, type Layouts } from "./message-codecs.ts";
@@ -26,7 +26,7 @@ export const nodeCodecs = tableOf({
   memory: { level: oneOf(["ample", "tight", "full"]), percent: varint },
   membership: { message: membershipField },
   disk: { state: oneOf(["none", "works", "fails"]), lives: list(varint, livesMax) },
-  format: { stage: oneOf(formatStages) },
+  format: { stage: oneOf(formatStages), stage10: since(10, oneOf(formatStages), "upgrading") },
   replication: { from: name, to: name, message: replicationField },
   functions: functionsFields,
 } satisfies Layouts);

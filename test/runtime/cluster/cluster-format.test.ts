@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { placementVersion } from "../../../src/ring/placement.ts";
 import { finishUpgrade } from "../../../src/runtime/cluster/finish-upgrade.ts";
-import { commonStage, formatAt } from "../../../src/runtime/cluster/format-stage.ts";
-import { formatStages, type HelloMessage } from "../../../src/wire/messages.ts";
+import { commonStages, formatAt } from "../../../src/runtime/cluster/format-stage.ts";
+import { formatStages, type FormatStage, type HelloMessage } from "../../../src/wire/messages.ts";
 import { dialRaw, type RawPeer } from "../../node/support/raw-peer.ts";
 import { VirtualCluster } from "../../node/support/virtual-cluster.ts";
 
@@ -16,7 +16,13 @@ let greetingCount = 0;
 async function greet(cluster: VirtualCluster, changes: Partial<HelloMessage> = {}) {
   const peer = await dialRaw(cluster, `old-${String((greetingCount += 1))}`, "a", true);
   peer.channel.send({
-    ...{ type: "hello", protocolMin: 8, protocolMax: 8, features: [], channel: "control" },
+    ...{
+      type: "hello",
+      protocolMin: 8,
+      protocolMax: 9,
+      features: ["stage=native"],
+      channel: "control",
+    },
     ...{ cluster: "default", node: old, ...changes },
   });
   await cluster.until("an answer comes", () => peer.received.length > 0);
@@ -28,27 +34,28 @@ function answerTo({ received: [first] }: RawPeer): string | undefined {
 }
 
 test("two nodes agree on their stage, and only a fresh one ever lowers its format", () => {
-  for (const a of formatStages) {
-    for (const b of formatStages) {
-      const common = commonStage(a, b);
-      assert.equal(common, commonStage(b, a));
-      if (a !== "fresh") assert.ok(formatAt(common ?? a) >= formatAt(a), `${a} meets ${b}`);
-      if (formatAt(a) < formatAt(common ?? a)) assert.equal(b, "finished");
+  const at = (stage10: FormatStage) => ({ stage: "native", stage10 }) as const;
+  for (const a of formatStages.map(at)) {
+    for (const b of formatStages.map(at)) {
+      const common = commonStages(a, b);
+      assert.deepEqual(common, commonStages(b, a));
+      if (formatAt(common ?? a) < formatAt(a)) assert.equal(a.stage10, "fresh");
+      if (formatAt(a) < formatAt(common ?? a)) assert.equal(b.stage10, "finished");
     }
   }
 });
 
 for (const [stage, answer, format] of [
-  ["fresh", "welcome", 8],
-  ["upgrading", "welcome", 8],
-  ["promised", "not_ready", 8],
-  ["native", "not_ready", 9],
-  ["finished", "protocol_mismatch", 9],
+  ["fresh", "welcome", 9],
+  ["upgrading", "welcome", 9],
+  ["promised", "not_ready", 9],
+  ["native", "not_ready", 10],
+  ["finished", "protocol_mismatch", 10],
 ] as const) {
   test(`a node that is ${stage} answers the last release with ${answer}`, async () => {
     const cluster = new VirtualCluster();
     const { node } = await cluster.start("a");
-    node.parts.format.advance(stage);
+    node.parts.format.advance({ stage10: stage });
     assert.equal(answerTo(await greet(cluster)), answer);
     assert.equal(node.status().format, format);
     const isLogged = cluster.lines("warn").some(({ fields }) => fields["peer"] === "old");
@@ -57,19 +64,29 @@ for (const [stage, answer, format] of [
   });
 }
 
-test("the last release is not told of other settings as a mismatch, which would end it", async () => {
+test("a node of protocol 8 is told the way out, and never by a mismatch, which would end it", async () => {
   const cluster = new VirtualCluster();
-  await cluster.start("a");
-  const node = { ...old, settings: { ...settings, replicas: 2 } };
-  for (const changes of [{ cluster: "other" }, { node }]) {
-    assert.equal(answerTo(await greet(cluster, changes)), "not_ready");
-    assert.match(answerTo(await greet(cluster, { ...changes, protocolMax: 9 }))!, /_mismatch$/);
+  const { format } = (await cluster.start("a")).node.parts;
+  for (const stage of ["fresh", "finished"] as const) {
+    format.advance({ stage, stage10: stage });
+    const peer = await greet(cluster, { protocolMax: 8, features: [] });
+    assert.equal(answerTo(peer), "not_ready");
+    assert.match(JSON.stringify(peer.received), /upgraded to 0\.2\.0 first/);
+    assert.equal(format.current, 10);
   }
-  assert.equal(cluster.node("a").parts.format.stage, "fresh");
   await cluster.end();
 });
 
-test("a linked node of the last release holds the upgrade up, and is sent nothing new", async () => {
+test("a new cluster that has only used format 9 still lets the last release in", async () => {
+  const cluster = new VirtualCluster();
+  const { format } = (await cluster.start("a")).node.parts;
+  format.require(9, "a task");
+  assert.equal(answerTo(await greet(cluster)), "welcome");
+  assert.deepEqual(format.stages, { stage: "native", stage10: "upgrading" });
+  await cluster.end();
+});
+
+test("a linked node of the last release holds the upgrade up, and is cut off by a promise", async () => {
   const cluster = new VirtualCluster();
   const { parts } = (await cluster.start("a")).node;
   await greet(cluster);
@@ -77,21 +94,20 @@ test("a linked node of the last release holds the upgrade up, and is sent nothin
   await cluster.until("it is a member", () => parts.cluster.members.has("old"));
   await assert.rejects(cluster.settled(finishUpgrade(parts)), /old runs an older version/);
   // As if it had joined just after the members were checked.
-  parts.format.advance("promised");
+  parts.format.advance({ stage10: "promised" });
   await cluster.until("it is cut off", () => data.closed !== undefined);
   assert.ok(data.received.some(({ type }) => type === "functions"));
-  assert.ok(data.received.every(({ type }) => type !== "format"));
   await cluster.end();
 });
 
 /** `a` and `b` are upgrading; then `c` founds a cluster at an address that they dial now and then. */
 async function withFounder(): Promise<VirtualCluster> {
   const cluster = new VirtualCluster();
-  await cluster.form(["a", "b", "c"], { buggify: { format: 8 } });
+  await cluster.form(["a", "b", "c"], { buggify: { format: 9 } });
   cluster.crash("c");
   await cluster.sleep(20_000);
   await cluster.start("c", { join: [] });
-  assert.equal(cluster.node("c").status().format, 9);
+  assert.equal(cluster.node("c").status().format, 10);
   return cluster;
 }
 
@@ -99,18 +115,18 @@ test("an empty founder takes the format of the cluster that finds it, even after
   const cluster = await withFounder();
   assert.equal((await cluster.settled(finishUpgrade(cluster.node("c").parts))).changed, false);
   await cluster.until("they have merged", () => cluster.isWhole, 120_000);
-  for (const { node } of cluster.nodes.values()) assert.equal(node.status().format, 8);
+  for (const { node } of cluster.nodes.values()) assert.equal(node.status().format, 9);
   await cluster.end();
 });
 
 test("a founder that has used the new format does not finish another cluster's upgrade", async () => {
   const cluster = await withFounder();
-  cluster.node("c").parts.format.require("a marvel");
+  cluster.node("c").parts.format.require(10, "a marvel");
   await cluster.sleep(90_000);
-  const stages = [...cluster.nodes.values()].map(({ node }) => node.parts.format.stage);
+  const stages = [...cluster.nodes.values()].map(({ node }) => node.parts.format.stages.stage10);
   assert.deepEqual(stages, ["upgrading", "upgrading", "native"]);
   for (const host of ["a", "c"]) {
-    assert.match(JSON.stringify(cluster.lines("warn", host)), /created in format 9 cannot merge/);
+    assert.match(JSON.stringify(cluster.lines("warn", host)), /created in format 10 cannot merge/);
   }
   await cluster.end();
 });
@@ -118,9 +134,9 @@ test("a founder that has used the new format does not finish another cluster's u
 test("the first use of the new format fixes it on all nodes of a new cluster", async () => {
   const cluster = new VirtualCluster();
   await cluster.form(["a", "b"]);
-  cluster.node("b").parts.format.require("a marvel");
+  cluster.node("b").parts.format.require(10, "a marvel");
   await cluster.sleep(100);
   assert.equal(answerTo(await greet(cluster)), "not_ready");
-  assert.equal((await cluster.start("c")).node.parts.format.stage, "native");
+  assert.equal((await cluster.start("c")).node.parts.format.stages.stage10, "native");
   await cluster.end();
 });

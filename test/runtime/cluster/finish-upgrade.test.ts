@@ -6,9 +6,10 @@ import { LatticeError } from "../../../src/model/error.ts";
 import { randomBelow } from "../../../src/model/random.ts";
 import type { NodeParts } from "../../../src/node/node-parts.ts";
 import { finishUpgrade } from "../../../src/runtime/cluster/finish-upgrade.ts";
-import { admitsPrevious } from "../../../src/runtime/cluster/format-stage.ts";
+import { formatDemandedAt } from "../../../src/runtime/cluster/format-stage.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 import { unrest } from "../../../src/testing/unrest.ts";
+import { formatStages, type FormatStage } from "../../../src/wire/messages.ts";
 import { isThorough } from "../../support/is-thorough.ts";
 
 const tally = defineFunction({
@@ -20,13 +21,13 @@ const tally = defineFunction({
 const functions = { tally };
 const ids = ["a", "b", "c"];
 
-/** Three nodes with disks, which have replaced those of the last release. */
-async function upgraded(seed = 1): Promise<SimulatedCluster> {
+/** Three nodes with disks, which have replaced those of the last release at one of its stages. */
+async function upgraded(seed = 1, stage: FormatStage = "native"): Promise<SimulatedCluster> {
   const options = { functions, seed, partitionCount: 8, hasDisks: true };
   const cluster = await SimulatedCluster.create(options);
   cluster.start("a", { join: [] });
   await atRest(cluster);
-  partsOf(cluster, "a").format.advance("upgrading");
+  partsOf(cluster, "a").format.advance({ stage, stage10: "upgrading" });
   for (const id of ["b", "c"]) cluster.start(id, { join: ["a"] });
   await atRest(cluster);
   return cluster;
@@ -37,7 +38,7 @@ function partsOf(cluster: SimulatedCluster, id: string): NodeParts {
 }
 
 function stagesOf(cluster: SimulatedCluster): string[] {
-  return cluster.running().map(({ parts }) => parts.format.stage);
+  return cluster.running().map(({ parts }) => parts.format.stages.stage10);
 }
 
 async function atRest(cluster: SimulatedCluster): Promise<void> {
@@ -53,19 +54,34 @@ function finish(cluster: SimulatedCluster, id = "a") {
   return cluster.time.settled(finishUpgrade(partsOf(cluster, id)));
 }
 
-test("a feature of the new format is refused until the upgrade is finished, on every node", async () => {
-  const cluster = await upgraded();
-  assert.throws(() => partsOf(cluster, "c").format.require("a marvel"), {
-    code: "failed_precondition",
-    message: /^a marvel needs cluster format 9.*`latticework upgrade finish`$/,
+for (const stage of formatStages) {
+  test(`a cluster that the last release left ${stage} gets the newest format by one finish`, async () => {
+    const cluster = await upgraded(1, stage);
+    const { format } = partsOf(cluster, "c");
+    assert.equal(format.current, stage === "upgrading" || stage === "promised" ? 8 : 9);
+    assert.throws(() => format.require(10, "a marvel"), {
+      code: "failed_precondition",
+      message: /^a marvel needs cluster format 10.*`latticework upgrade finish`$/,
+    });
+    assert.deepEqual(await finish(cluster), { format: 10, changed: true, unconfirmed: [] });
+    for (const node of cluster.running()) {
+      node.parts.format.require(10, "a marvel");
+      assert.equal(node.status().format, 10);
+    }
+    assert.deepEqual(await finish(cluster, "b"), { format: 10, changed: false, unconfirmed: [] });
   });
-  assert.deepEqual(await finish(cluster), { format: 9, changed: true, unconfirmed: [] });
-  for (const node of cluster.running()) {
-    node.parts.format.require("a marvel");
-    assert.equal(node.status().format, 9);
-  }
-  assert.deepEqual(await finish(cluster, "b"), { format: 9, changed: false, unconfirmed: [] });
-});
+}
+
+for (const stage of ["fresh", "native", "finished"] as const) {
+  test(`what needs format 9 works in the middle of a finish from ${stage}`, async () => {
+    const cluster = await upgraded(1, stage);
+    cluster.disks.get("b")!.failsNextSync = true;
+    await assert.rejects(finish(cluster), /interrupted/);
+    for (const { parts } of cluster.running()) parts.format.require(9, "a task");
+    await cluster.time.sleep(10_000);
+    assert.equal((await finish(cluster)).changed, true);
+  });
+}
 
 test("a finished upgrade outlasts a power cut of all nodes, and so does an unfinished one", async () => {
   const cluster = await upgraded();
@@ -119,7 +135,7 @@ test("neither side of a split can finish, and nothing changes by trying", async 
 test("a disk that fails is named before any node has promised", async () => {
   const cluster = await upgraded();
   cluster.disks.get("b")!.problem = "EIO";
-  partsOf(cluster, "b").foundation.disk!.noteMembers([]);
+  partsOf(cluster, "b").foundation.disk!.note({});
   await cluster.time.sleep(1_000);
   await assert.rejects(
     finish(cluster),
@@ -133,7 +149,7 @@ test("nobody switches while one promise is not on its disk; the command can be r
   cluster.disks.get("b")!.failsNextSync = true;
   await assert.rejects(finish(cluster), { code: "unavailable", message: /interrupted.*again$/ });
   assert.deepEqual(stagesOf(cluster), ["promised", "promised", "promised"]);
-  assert.throws(() => partsOf(cluster, "a").format.require("a marvel"));
+  assert.throws(() => partsOf(cluster, "a").format.require(10, "a marvel"));
   await cluster.time.sleep(10_000);
   assert.equal((await finish(cluster, "c")).changed, true);
 });
@@ -169,12 +185,14 @@ async function disturbFinish(cluster: SimulatedCluster, seed: number): Promise<s
   await time.sleep(6 * time.random());
   faults[seed % faults.length]!(cluster, ids[randomBelow(time.random, ids.length)]!);
   await time.settled(Promise.race([finishing, time.sleep(30_000)]));
-  const hasSwitched = cluster.allLives.some(({ node }) => node?.parts.format.stage === "finished");
+  const hasSwitched = cluster.allLives.some(
+    ({ node }) => node?.parts.format.stages.stage10 === "finished",
+  );
   for (const id of ids) cluster.powerOff(id);
   cluster.network.split(...[...cluster.lives.keys()].map((id) => [id]));
   for (const id of ids) cluster.start(id, { join: [] });
   await time.sleep(1_000);
-  const mayGoBack = ids.filter((id) => admitsPrevious(partsOf(cluster, id).format.stage));
+  const mayGoBack = ids.filter((id) => formatDemandedAt(partsOf(cluster, id).format.stages) < 10);
   if (hasSwitched) assert.deepEqual(mayGoBack, [], `seed ${String(seed)}`);
   return hasSwitched ? "switched" : mayGoBack.length < ids.length ? "halfway" : "not begun";
 }
@@ -182,7 +200,10 @@ async function disturbFinish(cluster: SimulatedCluster, seed: number): Promise<s
 test("whatever strikes during a finish, no member can go back once one has switched", async () => {
   const outcomes = new Set<string>();
   for (let seed = 1; seed <= (isThorough ? 500 : 30); seed++) {
-    const cluster = await upgraded(seed);
+    const cluster = await upgraded(
+      seed,
+      formatStages[Math.floor(seed / faults.length) % formatStages.length],
+    );
     const count = () => cluster.life("a").node!.get<typeof tally>("tally", "k");
     await cluster.time.settled(count().add());
     outcomes.add(await disturbFinish(cluster, seed));

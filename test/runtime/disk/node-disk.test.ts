@@ -27,7 +27,7 @@ test("a damaged disk speaks for nobody, and is still that of its node", async ()
   assert.ok(file instanceof StoredFile);
   const { byteCount } = file;
   for (let group = 0; group < 2; group++) {
-    first.noteMembers([]);
+    first.note({ members: [] });
     await time.sleep(100);
   }
   await time.settled(first.close());
