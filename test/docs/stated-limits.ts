@@ -106,7 +106,7 @@ export const statedLimits: Readonly<Record<string, string>> = {
   "members in a client's routing table": count(maxTableMembers),
   "keys that `stats()` tracks individually": count(meteredKeysMax),
   "keys that `stats()` lists per function": count(topKeysMax),
-  "a [deployed](serverless.md#deploy) bundle": bytes(limits.bundleBytesMax),
+  "a [deployed](deploy.md) bundle": bytes(limits.bundleBytesMax),
 };
 
 function count(value: number): string {
