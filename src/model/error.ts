@@ -46,6 +46,20 @@ const retryableCodes: ReadonlySet<ErrorCode> = new Set([
   "not_owner",
 ]);
 
+let observer: ((error: LatticeError) => void) | undefined;
+
+/**
+ * Reports every `LatticeError` that is created until the result is called, which must happen before
+ * the current synchronous code ends. A transaction learns this way of errors that its handler catches.
+ */
+export function observeErrors(observe: (error: LatticeError) => void): () => void {
+  const outer = observer;
+  observer = observe;
+  return () => {
+    observer = outer;
+  };
+}
+
 export class LatticeError extends Error {
   override readonly name = "LatticeError";
   readonly code: ErrorCode;
@@ -76,6 +90,7 @@ export class LatticeError extends Error {
     this.key = details.key;
     this.call = details.call;
     this.data = details.data;
+    observer?.(this);
   }
 }
 

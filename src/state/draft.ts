@@ -130,6 +130,11 @@ export class Draft<S extends Shape = Shape> {
     this.#code = options.code;
   }
 
+  /** Whether this turn has written to the state, deleted it, sent a call or emitted an event. */
+  get hasChanges(): boolean {
+    return this.#scope.isWritten || this.#scope.isDeleted || this.#envelope?.hasOutput === true;
+  }
+
   /** Without the changes of this turn. */
   get entity(): Entity {
     return this.#scope.entity;

@@ -100,7 +100,7 @@ function follow(turn: Turn, services: TurnServices, source: EntityName): Promise
   // The other side would end a subscription that it does not know.
   if (isFork) {
     const message = "ctx.follow needs a majority of the owners: try again later";
-    throw turn.passOn(new LatticeError("unavailable", message));
+    throw turn.passOnRefusedWrite(new LatticeError("unavailable", message));
   }
   const token = (followed.get(source) as string | undefined) ?? platform.ids.unique();
   const input = followOf(address, token, true);
@@ -129,8 +129,7 @@ function send(turn: Turn, { values }: TurnServices, source: EntityName, input: F
   try {
     turn.draft!.send(followCall(source, input, values));
   } catch (error) {
-    turn.passOn(error);
-    throw error;
+    throw turn.passOnRefusedWrite(error);
   }
 }
 

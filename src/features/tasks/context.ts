@@ -135,5 +135,7 @@ function reserve(turn: Turn, { length }: Uint8Array): void {
 
 function overloaded(turn: Turn, limit: string): LatticeError {
   const advice = "wait until some end, or spread them over more keys";
-  return turn.passOn(new LatticeError("overloaded", `${turn.name}: ${limit}: ${advice}`));
+  return turn.passOnRefusedWrite(
+    new LatticeError("overloaded", `${turn.name}: ${limit}: ${advice}`),
+  );
 }

@@ -113,8 +113,7 @@ function set(turn: Turn, setting: TimerSetting): string {
     if (timer.lease === undefined) turn.draft!.timers.set(timer);
     else turn.draft!.timers.setLeased(timer);
   } catch (error) {
-    turn.passOn(error);
-    throw error;
+    throw turn.passOnRefusedWrite(error);
   }
   return setting.id;
 }

@@ -1,6 +1,6 @@
 /** Transactions within a tag: `ctx.transact`. `Turns.join` does the work, and rule 32 keeps it whole. */
 import type { AnyFunction } from "../../definition/function-definition.ts";
-import { LatticeError } from "../../model/error.ts";
+import { LatticeError, observeErrors } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
 import { routingKey } from "../../ring/partition.ts";
 import { checkEnd, writing } from "../../runtime/context/member-checks.ts";
@@ -20,14 +20,25 @@ export const transactionsFeature: Feature = (runtime) => {
         (turn) =>
         (definition: AnyFunction, key: string, ...extra: unknown[]) => {
           writing(turn, "transact");
-          checkEnd("transact", key, extra, "write ctx.transact(definition, key).state");
-          const other = join(turn, addresses.of(registry.nameOf(definition), key), runtime);
+          const other = orRollBack(turn, () => {
+            checkEnd("transact", key, extra, "write ctx.transact(definition, key).state");
+            return join(turn, addresses.of(registry.nameOf(definition), key), runtime);
+          });
           const draft = other.draft!;
           return { key, state: draft.live, emit: emitOf(other), delete: () => draft.delete() };
         },
     },
   };
 };
+
+/** A handler that catches the error may already have changed its own key, so the turn must not commit. */
+function orRollBack(turn: Turn, open: () => Turn): Turn {
+  try {
+    return open();
+  } catch (error) {
+    throw turn.rollBack(error);
+  }
+}
 
 function join(turn: Turn, address: EntityAddress, runtime: Runtime): Turn {
   const known = [turn, ...(turn.joined ?? [])].find(({ name }) => name === address.name);
@@ -37,7 +48,11 @@ function join(turn: Turn, address: EntityAddress, runtime: Runtime): Turn {
     if (problem !== undefined)
       throw turnError(turn, "invalid_argument", `ctx.transact: ${problem}`);
     runtime.format.require(9, "a transaction");
-    return runtime.turns.join(turn, address);
+    const isFirst = turn.joined === undefined;
+    const other = runtime.turns.join(turn, address);
+    // The rest of the turn is synchronous. Any write that is refused in it would leave a part undone.
+    if (isFirst) turn.onRevoke(observeErrors((error) => turn.rollBack(error)));
+    return other;
   } catch (error) {
     throw error instanceof LatticeError ? turn.letPass(error) : error;
   }

@@ -46,7 +46,7 @@ export function ask(turn: Turn, services: TurnServices, call: TurnAsk): Promise<
       if (mayChange && hasNotRun) turn.countChangingAsk(-1);
       let hasSucceeded = false;
       try {
-        if (end.type === "failed") throw turn.passOn(end.error);
+        if (end.type === "failed") throw passOnFailure(turn, end.error);
         hasSucceeded = true;
         turn.checkActive();
         resolve(end.value.length === 0 ? undefined : services.values.decode(end.value));
@@ -55,6 +55,13 @@ export function ask(turn: Turn, services: TurnServices, call: TurnAsk): Promise<
       }
     });
   });
+}
+
+/** `aborted` breaks a deadlock: the handler must give up its key and run again, even if it catches. */
+function passOnFailure(turn: Turn, error: LatticeError): LatticeError {
+  const canCommit = !turn.isStateless && !turn.operation.isQuery;
+  if (error.code === "aborted" && canCommit) turn.rollBack(error);
+  return turn.passOn(error);
 }
 
 function requestOf(turn: Turn, services: TurnServices, call: TurnAsk): AskRequest {

@@ -206,8 +206,7 @@ export class TurnContext implements Partial<HandlerContext<Shape>> {
     try {
       turn.draft!.send(request);
     } catch (error) {
-      turn.passOn(error);
-      throw error;
+      throw turn.passOnRefusedWrite(error);
     }
   }
 }

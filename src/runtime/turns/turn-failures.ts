@@ -36,7 +36,8 @@ export function turnError(
   details: ErrorDetails = {},
 ): LatticeError {
   const { functionName, key } = turn.request.address;
-  return new LatticeError(code, `${turn.label}: ${what}`, {
+  const prefix = `${turn.label}: `;
+  return new LatticeError(code, what.startsWith(prefix) ? what : prefix + what, {
     function: functionName,
     key,
     call: turn.callId,

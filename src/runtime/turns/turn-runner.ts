@@ -143,7 +143,7 @@ export class TurnRunner {
   fail(turn: Turn, thrown: unknown): void {
     if (turn.phase !== "running") return;
     turn.revoke();
-    const error = this.#errorOf(turn, thrown);
+    const error = this.#errorOf(turn, turn.rollback?.isRetried ? turn.rollback.error : thrown);
     if (error.retryable || error.indeterminate || !turn.hasRun) {
       this.#ends.settle(turn, failed(error));
       return;
@@ -266,6 +266,7 @@ export class TurnRunner {
       this.#release(turn, value, undefined, false);
       return;
     }
+    if (turn.rollback !== undefined) throw turn.rollback.error;
     checkUnsaved(turn, this.#services);
     if (turn.joined !== undefined)
       for (const other of turn.joined) checkUnsaved(other, this.#services);

@@ -58,6 +58,13 @@ export interface Relayed {
   readonly input: Uint8Array | undefined;
 }
 
+/** Why a turn must not commit. */
+interface Rollback {
+  readonly error: unknown;
+  /** The turn only has to run again, so `error` also replaces whatever the handler throws instead. */
+  readonly isRetried: boolean;
+}
+
 /** An ask without an answer so far. */
 export interface OpenAsk {
   call: Ask | undefined;
@@ -377,6 +384,29 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
     return error;
   }
 
+  /**
+   * Like `passOn`, for a send, timer or task that has no room just now. The changes that the handler has
+   * made so far may depend on it, so they are rolled back.
+   */
+  passOnRefusedWrite<E>(error: E): E {
+    const isTemporary = error instanceof LatticeError && error.retryable;
+    if (isTemporary && this.draft!.hasChanges) this.rollBack(error);
+    return this.passOn(error);
+  }
+
+  /** Makes the turn fail instead of commit, even if its handler catches this error. */
+  rollBack<E>(error: E): E {
+    if (!this.#isRevoked && this.rollback?.isRetried !== true) {
+      const isRetried = error instanceof LatticeError && error.code === "aborted";
+      this.#open().rollback = { error, isRetried };
+    }
+    return error;
+  }
+
+  get rollback(): Rollback | undefined {
+    return this.#extras?.rollback;
+  }
+
   isRefusal(error: unknown): error is LatticeError {
     return error !== undefined && error === this.#extras?.refusal;
   }
@@ -413,6 +443,7 @@ class TurnExtras {
   onRevoke: Set<(reason: LatticeError) => void> | undefined = undefined;
   afterCommit: (() => void | Promise<void>)[] | undefined = undefined;
   endedBecause: LatticeError | undefined = undefined;
+  rollback: Rollback | undefined = undefined;
   hadPrelude = false;
   joined: Turn[] | undefined = undefined;
   relayed: Relayed | undefined = undefined;

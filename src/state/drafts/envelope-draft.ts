@@ -25,6 +25,11 @@ export class EnvelopeDraft {
     this.#scope = scope;
   }
 
+  /** Whether the turn has sent a call or emitted an event. */
+  get hasOutput(): boolean {
+    return this.#sends > 0 || this.emitted.length > 0;
+  }
+
   /** See `Draft.endCalls`. */
   endCalls(ended: Omit<EndOperation, "type">): void {
     this.#add({ type: "end", ...ended });

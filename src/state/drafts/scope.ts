@@ -24,6 +24,8 @@ export class Scope {
   isBlank: boolean;
   /** Whether this turn has deleted the entity. */
   isDeleted = false;
+  /** Whether this turn has begun a write to a field. */
+  isWritten = false;
   #isRevoked = false;
   #growth = 0;
 
@@ -55,6 +57,7 @@ export class Scope {
   /** @throws LatticeError `cancelled` after `revoke`, `invalid_argument` through a view */
   checkWritable(isWritable: boolean): void {
     this.checkReadable();
+    this.isWritten ||= isWritable;
     if (isWritable) return;
     const problem = "queries cannot write; change state in a handler";
     throw new DataError("invalid_argument", this.entity.name, problem);

@@ -259,7 +259,7 @@ test("a failed ask that may be tried again fails the turn alike, any other as ha
     const caught = s.call("shop/b catching", "b");
     await s.pass();
     assert.equal(call.end, end);
-    assert.equal(caught.end, `"${code}"`);
+    assert.equal(caught.end, code === "aborted" ? code : `"${code}"`);
     assert.equal(s.call("shop/a total").end, "0");
   }
 });
