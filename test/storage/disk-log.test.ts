@@ -206,12 +206,12 @@ test("a log of a later version is left as it is", async () => {
   registers.change(1);
   await stage.time.settled(registers.log.close());
   const header = Buffer.from(stage.file("log-1", 0).bytes.buffer, 0, 24);
-  header.writeUInt32LE(3, 8);
+  header.writeUInt32LE(4, 8);
   header.writeUInt32LE(crc32(header.subarray(0, 20)), 20);
   for (let count = 0; count < 2; count++) {
     const after = stage.start();
     const outcome = await stage.time.settled(after.read());
-    assert.deepEqual(outcome, { type: "newer", version: 3, known: 2 });
+    assert.deepEqual(outcome, { type: "newer", version: 4, known: 3 });
     after.change(1);
     await stage.time.sleep(100);
     assert.deepEqual([after.synced.size, stage.names], [0, ["log-1"]]);
