@@ -31,6 +31,7 @@ import { Bootstrap } from "../runtime/cluster/bootstrap.ts";
 import { ClusterDriver, type ClusterEvents } from "../runtime/cluster/cluster-driver.ts";
 import { ClusterFormat } from "../runtime/cluster/cluster-format.ts";
 import { featuresOf } from "../runtime/cluster/format-stage.ts";
+import { GenerationFence } from "../runtime/cluster/generation.ts";
 import { RestartRecovery } from "../runtime/cluster/restart-recovery.ts";
 import { MinCopies } from "../runtime/cluster/min-copies.ts";
 import { Primaries } from "../runtime/cluster/primaries.ts";
@@ -82,6 +83,7 @@ export class NodeParts {
   readonly peers: PeerBook;
   readonly links: Links;
   readonly format: ClusterFormat;
+  readonly fence: GenerationFence;
   readonly silence: SilenceWatch;
   readonly cluster: ClusterDriver;
   readonly routes: Routes;
@@ -186,6 +188,7 @@ export class NodeParts {
       look: (partition) => this.partitions.look(partition),
     });
     this.partitions = this.#makePartitions();
+    this.fence = this.#makeFence();
     this.memory = this.#watchMemory();
     this.attempts = new Attempts(this.links);
     const { clusterClock, scheduler: timers, links, attempts, partitions, hooks } = this;
@@ -257,6 +260,7 @@ export class NodeParts {
     const lives = disk.livesToKeep(identity.id);
     this.peers.selfDisk = { type: "disk", state: "works", lives };
     const owner = {
+      ...disk.owner,
       node: identity.id,
       cluster,
       partitionCount,
@@ -368,9 +372,22 @@ export class NodeParts {
       events: this.#wiring.linkEvents(this),
       local: () => this.#local(),
       judgeHello: (peer) => this.cluster.judgeHello(peer),
-      admit: (greeting) => this.format.admit(greeting),
+      refuseOrigin: (peer, features) => this.fence.refuse(peer, features),
+      admit: (greeting) => {
+        const { node, features } = greeting;
+        const refused = this.fence.refuse(node, features) ?? this.format.admit(greeting);
+        if (refused === undefined) this.fence.admitted(features);
+        return refused;
+      },
       acceptClient: (channel, hello, known) => this.clients.accept(channel, hello, known),
     });
+  }
+
+  #makeFence(): GenerationFence {
+    const { links, format, partitions, cluster } = this;
+    const { platform, disk } = this.foundation;
+    const isAlone = (): boolean => cluster.members.size + cluster.unheard.size === 1;
+    return new GenerationFence({ platform, disk, links, format, partitions, isAlone });
   }
 
   #watchMemory(): MemoryWatch {
@@ -537,7 +554,7 @@ export class NodeParts {
   }
 
   #local(): LocalIdentity {
-    const features = featuresOf(this.format.stages);
+    const features = [...featuresOf(this.format.stages), ...this.fence.features];
     return { cluster: this.settings.cluster, node: this.foundation.identity, features };
   }
 

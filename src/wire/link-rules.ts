@@ -59,7 +59,7 @@ const answersToClients: readonly MessageType[] = [
 /** Messages between clients and nodes that came with a later protocol version. */
 const newWithClients = { echo: 8, time: 8, credentials: 8, renew: 8 };
 /** The same between nodes. */
-const newBetweenNodes = { format: 9 };
+const newBetweenNodes = { format: 9, generation: 10 };
 
 const betweenNodes = {
   messageBytesMax: limits.nodeFrameBytesMax - frameSlackBytes,

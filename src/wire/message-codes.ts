@@ -29,4 +29,5 @@ export const messageCodes: Readonly<Record<MessageType, number>> = {
   replication: 49,
   disk: 50,
   format: 51,
+  generation: 52,
 };

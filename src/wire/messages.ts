@@ -33,6 +33,7 @@ export type Message =
   | WatchEndMessage
   | DiskMessage
   | FormatMessage
+  | GenerationMessage
   | { readonly type: "membership"; readonly message: MembershipMessage }
   | {
       readonly type: "replication";
@@ -67,6 +68,19 @@ export interface FormatStages {
 /** A node sends this first on a new link, and whenever one of its stages changes. */
 export interface FormatMessage extends FormatStages {
   readonly type: "format";
+}
+
+/** Marks a cluster that was filled from a copy (`runtime/cluster/generation.ts`). */
+export interface Generation {
+  /** The id that the cluster got when it was created. */
+  readonly genesis: string;
+  /** The wall time at which the filling began. */
+  readonly restoredAt: number;
+}
+
+/** A node that has a generation sends this on a new link, and on all links when it gets one. */
+export interface GenerationMessage extends Generation {
+  readonly type: "generation";
 }
 
 export type ChannelName = "control" | "data" | "bulk";

@@ -251,6 +251,7 @@ function flagsOf({ flags, seen }: Omit<MessageOf<"reply">, "type">): number {
 
 const fields: Fields = {
   disk: plain({ state: fc.constantFrom("none", "works", "fails"), lives: listOf(count) }),
+  generation: plain({ genesis: name, restoredAt: count }),
   format: plain({
     stage: fc.constantFrom(...formatStages),
     stage10: fc.constantFrom(...formatStages),

@@ -115,6 +115,10 @@ const orders: Readonly<Record<string, Page>> = {
   cancel: async (node, { query }, name) =>
     json({ cancelled: await cancelTask(node, name.join("/"), query) }),
   import: async (node, request) => json(await importLines(node, request)),
+  generation: ({ parts }) => {
+    parts.fence.begin();
+    return json({});
+  },
   cut: async (node, request, [id = ""]) => json(await answerCut(node, request, id)),
   restore: async (node, request) => json(await restoreLines(node, request)),
   deploy: async (node, request) => json(await deploy(node, request)),

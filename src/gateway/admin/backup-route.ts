@@ -47,6 +47,7 @@ export function restoreLines(node: LatticeNode, request: AdmittedRequest): Promi
     throw new LatticeError("invalid_argument", `add ${wanted}`);
   }
   format.require(9, "restoring a consistent backup");
+  node.parts.fence.begin();
   return writeLines(node, request, async (text) => {
     const entry = entryOf(text);
     if (!("image" in entry)) throw new LatticeError("invalid_argument", "it has no image");

@@ -16,6 +16,7 @@ export function linkEvents(parts: NodeParts): LinkEvents {
     linkUp: (peer) => {
       parts.wasLinked = true;
       parts.format.linkUp(peer.id);
+      parts.fence.linkUp(peer.id);
       // From now on these parts are not built anew (`LatticeNode`, boot ids).
       parts.foundation.disk?.releaseRestored();
       const isNew = parts.peers.linkUp(processId(peer.id, peer.boot));

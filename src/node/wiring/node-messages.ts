@@ -35,6 +35,9 @@ export function receive(parts: NodeParts, peer: NodeIdentity, message: Message):
     case "format":
       parts.format.heard(peer.id, message);
       return;
+    case "generation":
+      parts.fence.heard(message);
+      return;
     case "memory":
       parts.memory.heard(peer.id, message);
       return;

@@ -47,6 +47,11 @@ export interface BootstrapOptions {
   giveUp(error: LatticeError): void;
 }
 
+/** The wall time at which a cluster was created. Its genesis id begins with that time. */
+export function createdAtOf(genesis: string): number {
+  return Number.parseInt(genesis, 36);
+}
+
 export class Bootstrap {
   readonly #options: BootstrapOptions;
   /** Join addresses that did not turn out to be other names of this node. */

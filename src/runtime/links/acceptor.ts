@@ -38,6 +38,11 @@ export interface AcceptorOptions {
   /** Whether nodes have to prove that they know the cluster's secret. */
   readonly hasSecret: boolean;
   local(): LocalIdentity;
+  /**
+   * Returns the refusal for a node of another generation. This comes before the id is judged, because
+   * two clusters may use the same ids, and a node that is refused for its id exits.
+   */
+  refuseOrigin(peer: NodeIdentity, features: readonly string[]): RefusedMessage | undefined;
   /** Whether a node that says hello may use its node id. */
   judgeHello(peer: NodeIdentity): HelloJudgement;
   /** The last word on a node that fits otherwise. @returns the refusal, if its format does not */
@@ -230,7 +235,9 @@ export class Acceptor {
         }
       },
     };
-    waiting.judge();
+    const refused = options.refuseOrigin(peer, hello.features);
+    if (refused === undefined) waiting.judge();
+    else this.#refuse(channel, refused);
   }
 
   #refuse(channel: MessageChannel, refused: RefusedMessage, peer?: NodeIdentity): void {

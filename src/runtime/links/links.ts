@@ -43,7 +43,15 @@ const soundLinkMs = 1_000;
 
 export interface LinksOptions extends Pick<
   AcceptorOptions,
-  "platform" | "timers" | "keys" | "hasSecret" | "local" | "judgeHello" | "admit" | "acceptClient"
+  | "platform"
+  | "timers"
+  | "keys"
+  | "hasSecret"
+  | "local"
+  | "refuseOrigin"
+  | "judgeHello"
+  | "admit"
+  | "acceptClient"
 > {
   readonly transport: Transport;
   readonly events: LinkEvents;
@@ -358,7 +366,9 @@ export class Links {
     const isFree = this.#options.judgeHello(peer).type === "accept";
     const greeting = { node: peer, protocol: channel.protocol, features };
     if (!isFree || this.#options.admit(greeting) !== undefined) {
-      const why = isFree ? "another cluster format" : "another process has this node id";
+      const why = isFree
+        ? "another cluster format or generation"
+        : "another process has this node id";
       channel.close(closeCodes.normal, why);
       if (this.#isSought(address)) this.#dialler.dialLater(address);
       return;

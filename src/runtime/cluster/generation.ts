@@ -1,0 +1,147 @@
+/**
+ * Keeps a restored cluster apart from the cluster that its data came from. Clusters that meet normally
+ * merge (rule 20 of `replication/README.md`), and the same history would then count twice.
+ *
+ * Filling a cluster from a copy begins a generation, which every node stores and passes on. From then on
+ * the cluster links only with its own nodes, with empty ones, and with clusters that were created later:
+ * a node that is restarted without data and without join addresses creates one of those.
+ */
+import type { NodeId } from "../../model/ids.ts";
+import type { Platform } from "../../platform/platform.ts";
+import type { Generation, NodeIdentity, RefusedMessage } from "../../wire/messages.ts";
+import type { DiskIdentity } from "../disk/node-disk.ts";
+import { refusal } from "../links/handshake.ts";
+import type { Links } from "../links/links.ts";
+import { RefusalLog } from "../links/refusal-log.ts";
+import type { Partitions } from "../partitions/partitions.ts";
+import { createdAtOf } from "./bootstrap.ts";
+import type { ClusterFormat } from "./cluster-format.ts";
+
+/** Where the data of a node comes from. Without a genesis, the node brings nothing along. */
+interface Origin {
+  readonly genesis: string | undefined;
+  /** Set if the node belongs to a generation. */
+  readonly restoredAt?: number | undefined;
+}
+
+type Stored = Partial<DiskIdentity> & { readonly generation?: Generation };
+
+export interface GenerationFenceOptions {
+  readonly platform: Pick<Platform, "clock" | "logger">;
+  readonly disk: { readonly owner: Stored | undefined; note(changes: Stored): void } | undefined;
+  readonly links: Pick<Links, "link" | "upLinks">;
+  readonly format: ClusterFormat;
+  readonly partitions: Pick<Partitions, "held">;
+  /** Whether this node knows of no other member, alive or not. */
+  isAlone(): boolean;
+}
+
+const refusalText =
+  "one of these nodes belongs to a cluster that was filled from a backup or an export, and the other " +
+  "to a cluster from before that; merging them would count the same data twice: stop the node that " +
+  "you no longer want, or start it with an empty data folder";
+
+export class GenerationFence {
+  readonly #options: GenerationFenceOptions;
+  readonly #refusals: RefusalLog;
+  #generation: Generation | undefined;
+  /** The genesis of the first node that this one met. An empty node must not connect two clusters. */
+  #joined: string | undefined;
+
+  constructor(options: GenerationFenceOptions) {
+    this.#options = options;
+    this.#refusals = new RefusalLog(options.platform.clock, options.platform.logger);
+    this.#generation = options.disk?.owner?.generation;
+  }
+
+  /** The features by which a hello or a welcome states this node's origin. */
+  get features(): string[] {
+    const { genesis, restoredAt } = this.#origin;
+    if (genesis === undefined) return [];
+    return [`genesis=${genesis}`, ...(restoredAt === undefined ? [] : [`restored=${restoredAt}`])];
+  }
+
+  /**
+   * Call this before the cluster is filled from a copy. It does nothing if the cluster has a generation,
+   * or has not finished its upgrade: the last release would not keep the fence.
+   */
+  begin(): void {
+    const { format, platform } = this.#options;
+    const genesis = this.#genesis;
+    if (genesis === undefined || format.current < 10) return;
+    format.require(10, "a generation");
+    this.#adopt({ genesis, restoredAt: Math.floor(platform.clock.wallNow()) });
+  }
+
+  /** Returns the refusal for a node that must not be linked, and logs it. */
+  refuse({ id, address }: NodeIdentity, features: readonly string[]): RefusedMessage | undefined {
+    if (mayLink(this.#origin, originIn(features))) return undefined;
+    const fields = { peer: id, address, message: refusalText };
+    this.#refusals.warn("refused a node of another generation", address, fields);
+    return refusal("cluster_mismatch", refusalText);
+  }
+
+  /** Takes on the origin of a node that is about to be linked. */
+  admitted(features: readonly string[]): void {
+    const { genesis, restoredAt } = originIn(features);
+    this.#joined ??= genesis;
+    if (genesis !== undefined && restoredAt !== undefined) this.#adopt({ genesis, restoredAt });
+  }
+
+  /** Tells a node the generation, which may have begun since the handshake. */
+  linkUp(node: NodeId): void {
+    const { links, format } = this.#options;
+    if (this.#generation === undefined || !format.speaks(node, 10)) return;
+    links.link(node)?.send("data", { type: "generation", ...this.#generation });
+  }
+
+  /** A linked node has told its generation. Linked nodes are one cluster, even while they merge. */
+  heard({ genesis, restoredAt }: Generation): void {
+    this.#adopt({ genesis, restoredAt });
+  }
+
+  #adopt(generation: Generation): void {
+    if (this.#generation !== undefined) return;
+    this.#generation = generation;
+    this.#options.disk?.note({ generation });
+    for (const link of this.#options.links.upLinks()) this.linkUp(link.identity.id);
+  }
+
+  get #origin(): Origin {
+    return this.#generation ?? { genesis: this.#bringsNothing ? this.#joined : this.#genesis };
+  }
+
+  get #genesis(): string | undefined {
+    for (const [, { standing }] of this.#options.partitions.held()) {
+      if (standing.genesis !== "") return standing.genesis;
+    }
+    return this.#joined;
+  }
+
+  /** A node that was started before the others may have created an empty cluster of its own. */
+  get #bringsNothing(): boolean {
+    if (!this.#options.isAlone()) return false;
+    for (const [, replica] of this.#options.partitions.held()) {
+      if (replica.entityCount > 0) return false;
+    }
+    return true;
+  }
+}
+
+function mayLink(a: Origin, b: Origin): boolean {
+  if (a.genesis === undefined || b.genesis === undefined || a.genesis === b.genesis) return true;
+  if (a.restoredAt !== undefined) {
+    return b.restoredAt === undefined && createdAtOf(b.genesis) > a.restoredAt;
+  }
+  return b.restoredAt === undefined || mayLink(b, a);
+}
+
+function originIn(features: readonly string[]): Origin {
+  const valueOf = (prefix: string): string | undefined =>
+    features.find((feature) => feature.startsWith(prefix))?.slice(prefix.length);
+  const restored = valueOf("restored=");
+  return {
+    genesis: valueOf("genesis="),
+    restoredAt: restored === undefined ? undefined : Number(restored),
+  };
+}
