@@ -13,16 +13,26 @@ import type { FunctionOptions } from "./function-options.ts";
 
 /** A request to `/webhooks/{name}`, as it arrived. */
 export interface WebhookRequest {
-  /** `POST`, or `GET`, with which some providers test an address. */
-  readonly method: "GET" | "POST";
+  /**
+   * Some providers test an address with `GET`. `OPTIONS` is the handshake of CloudEvents, which only
+   * `verify` sees.
+   */
+  readonly method: "GET" | "POST" | "OPTIONS";
+  /** The path and query as sent, for signatures over the address: `/webhooks/sms?to=a@b.org`. */
+  readonly target: string;
   /** By names in lower case. */
   readonly headers: Readonly<Record<string, string>>;
   readonly query: URLSearchParams;
   /** The bytes that were sent, 1 MiB at most: compute signatures from these. */
-  readonly body: Uint8Array;
+  readonly body: NodeBuffer;
   /** The body, read as UTF-8. */
   readonly text: string;
 }
+
+/** The `Buffer` of Node.js, or `Uint8Array` in a project without Node's types. */
+type NodeBuffer = typeof globalThis extends { Buffer: { alloc(size: number): infer B } }
+  ? B
+  : Uint8Array;
 
 /** What a webhook may call of one function: the names of handlers and queries, internal ones too. */
 export interface WebhookCalls<F extends AnyFunction = AnyFunction> {

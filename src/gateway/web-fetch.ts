@@ -36,6 +36,7 @@ export async function answerFetch(
   const { status, headers, body } = await handler({
     method,
     target: routed(pathname) + search,
+    originalTarget: pathname + search,
     headers: { host, ...Object.fromEntries(request.headers) },
     remoteAddress: "",
     readBody: (bytesMax, onChunk) => readBody(request, bytesMax, onChunk),

@@ -10,8 +10,10 @@ export type HttpHeaders = Readonly<Record<string, string | string[] | undefined>
 export interface HttpRequest {
   /** In capitals. */
   readonly method: string;
-  /** Path and query, as sent. */
+  /** Path and query, below the path at which an application has mounted the node. */
   readonly target: string;
+  /** Path and query as sent, including that mount path. */
+  readonly originalTarget: string;
   readonly headers: HttpHeaders;
   /** `host:port`, or "" if an application has passed it on, and knows who sent it. */
   readonly remoteAddress: string;

@@ -6,6 +6,7 @@ import { after, test } from "node:test";
 import { getRequestListener } from "@hono/node-server";
 import { Validator } from "@seriousme/openapi-schema-validator";
 import express from "express";
+import { Webhook } from "standardwebhooks";
 import { connect } from "../../src/entry/client.ts";
 import { crdt, defineFunction, defineWebhook, internal } from "../../src/entry/main.ts";
 import type { Functions, WebhookContext, WebhookRequest } from "../../src/entry/main.ts";
@@ -102,6 +103,10 @@ const shared = await start({
       .with({ idempotencyKey: undefined as never })
       .paid(1),
   ),
+  keyless: open((ctx) => ctx.get(order, undefined as never).paid(1)),
+  dated: open((ctx) => ctx.get(order, "dated").paid(new Date() as never)),
+  wordy: open(() => new Response("x".repeat(2 * limits.clientPayloadBytesMax))),
+  target: open((_, { target }) => new Response(target)),
   plain: open(() => ({ status: 400 })),
   endless: open(() => new Promise(() => undefined), 20),
   vague: defineWebhook({ verify: () => "yes" as never, calls: [], handle: () => assert.fail() }),
@@ -109,7 +114,7 @@ const shared = await start({
 after(() => shared.node.leave());
 const read = (key: string) => shared.node.get("order", key).read();
 
-test("a signed request needs no token at any entrance, and its retries take effect once", async () => {
+test("a signed request needs no token at any entrance, keeps its address, and its retries take effect once", async () => {
   const application = createServer(express().use(express.json()));
   shared.node.attach(application);
   using attached = await listen(application);
@@ -120,6 +125,8 @@ test("a signed request needs no token at any entrance, and its retries take effe
       const { status, text } = await deliver(`${base}/webhooks/payments`, payment(id, "1"));
       assert.deepEqual([status, text], [200, ""]);
     }
+    const address = `${base}/webhooks/target/?to=a@b.org&next=%2fx,y+z&flag`;
+    assert.equal(new URL(base).origin + (await deliver(address, "")).text, address);
   }
   assert.deepEqual(await read("1"), [20, "webhook:payments"]);
 });
@@ -147,6 +154,36 @@ test("a request that fails the check is refused, creates no key, and is logged o
   assert.equal(own.log().match(/refused a request payments verify returned false/g)?.length, 1);
   assert.equal(own.log().match(/verify threw: .*same byte length/g)?.length, 1);
   assert.equal(own.node.stats().functions.find(({ name }) => name === "payments")?.failures, 4);
+});
+
+test("the library of Standard Webhooks, which Svix uses, takes the body", async () => {
+  const library = new Webhook(btoa("a secret"));
+  const standard = defineWebhook({
+    verify: ({ body, headers }) => (library.verify(body, headers), true),
+    calls: [],
+    handle: () => undefined,
+  });
+  await using own = await start({ standard });
+  const [body, now] = [payment("1", "1"), new Date()];
+  const headers = {
+    "webhook-id": "1",
+    "webhook-timestamp": String(Math.floor(now.getTime() / 1_000)),
+    "webhook-signature": library.sign("1", now, body),
+  };
+  const url = `${own.origin}/webhooks/standard`;
+  assert.equal((await fetch(url, { method: "POST", headers, body })).status, 200);
+  assert.equal((await fetch(url, { method: "POST", headers, body: "{}" })).status, 403);
+});
+
+test("verify decides the handshake of CloudEvents, and handle does not run", async () => {
+  const ask = async (name: string, headers: Record<string, string>) => {
+    const answer = await fetch(`${shared.origin}/webhooks/${name}`, { method: "OPTIONS", headers });
+    return [answer.status, answer.headers.get("webhook-allowed-origin")];
+  };
+  const sender = { "webhook-request-origin": "events.example.org" };
+  assert.deepEqual(await ask("refusing", sender), [200, "events.example.org"]);
+  assert.deepEqual(await ask("payments", sender), [403, null]);
+  assert.deepEqual(await ask("refusing", {}), [405, null]);
 });
 
 test("only true passes the check", async () => {
@@ -202,6 +239,9 @@ test("mistakes in a webhook fail the request, and only the log says why", async 
     ["payments", /SyntaxError/],
     ["plain", /handle returned .*: return nothing, new Response/],
     ["nameless", /idempotencyKey is undefined/],
+    ["keyless", /TypeError: .*\bkey\b/],
+    ["dated", /Date/],
+    ["wordy", /returned a body above/],
   ] as const) {
     const { status, text } = await shared.post(name, "not JSON");
     assert.equal(status, 500, name);

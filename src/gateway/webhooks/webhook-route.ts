@@ -15,7 +15,7 @@ import type { TurnOutcome } from "../../runtime/turns/ports.ts";
 import { ownTurn } from "../../runtime/turns/turn-request.ts";
 import type { HttpAnswer, HttpHeaders } from "../../transport/http.ts";
 import { checkMethod, type RoutedRequest } from "../router.ts";
-import { webhookOperation, webhookTurn, type Delivery } from "./webhook-turn.ts";
+import { senderHeader, webhookOperation, webhookTurn, type Delivery } from "./webhook-turn.ts";
 
 /** A turn has a key, though a webhook keeps nothing under it. */
 const key = "webhook";
@@ -30,7 +30,7 @@ export class WebhookRoute {
 
   async answer(node: LatticeNode, request: RoutedRequest): Promise<HttpAnswer> {
     const name = webhookNameIn(node, request.path);
-    checkMethod(request, "GET", "POST");
+    const method = methodOf(request);
     const { http, query } = request;
     let ownBytes = 0;
     try {
@@ -40,9 +40,9 @@ export class WebhookRoute {
         this.#heldBytes += byteCount;
         ownBytes += byteCount;
       });
-      const method = http.method === "POST" ? "POST" : "GET";
+      const target = http.originalTarget;
       const headers = joinedHeaders(http.headers);
-      return answerOf(await submit(node, name, { method, headers, query, body }));
+      return answerOf(await submit(node, name, { method, target, headers, query, body }));
     } finally {
       this.#heldBytes -= ownBytes;
     }
@@ -59,6 +59,14 @@ function webhookNameIn(node: LatticeNode, path: readonly string[]): string {
   if (hasWebhook(node, name)) return name;
   const advice = "add the result of defineWebhook({ … }) to `functions` under that name";
   throw new LatticeError("not_found", `there is no webhook ${quote(name)}: ${advice}`);
+}
+
+/** @throws HttpProblem 405, also for an `OPTIONS` that is not the handshake of CloudEvents */
+function methodOf(request: RoutedRequest): Delivery["method"] {
+  const { method, headers } = request.http;
+  if (method === "OPTIONS" && senderHeader in headers) return method;
+  checkMethod(request, "GET", "POST");
+  return method === "POST" ? "POST" : "GET";
 }
 
 function submit({ parts }: LatticeNode, name: string, delivery: Delivery): Promise<TurnOutcome> {

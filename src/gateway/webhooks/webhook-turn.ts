@@ -1,6 +1,8 @@
 /** One request to a webhook, as a turn without state: `verify`, then `handle`, then the answer. */
 import { webhookOf, type Webhook, type WebhookRequest } from "../../definition/webhook.ts";
+import { DataError } from "../../model/data-error.ts";
 import { LatticeError } from "../../model/error.ts";
+import { limits } from "../../model/limits.ts";
 import { shown } from "../../model/shown.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
 import { TurnContext } from "../../runtime/context/turn-context.ts";
@@ -11,12 +13,15 @@ import type { HttpAnswer } from "../../transport/http.ts";
 import { WebhookCaller } from "./webhook-caller.ts";
 
 export const webhookOperation = "(webhook)";
+/** The header in which a sender of CloudEvents names itself. */
+export const senderHeader = "webhook-request-origin";
 
 /** A request as a value: the input of the turn. */
-export interface Delivery extends Pick<WebhookRequest, "method" | "body"> {
+export interface Delivery extends Pick<WebhookRequest, "method" | "target"> {
   /** Pairs, because a stranger chooses the names. */
   readonly headers: readonly (readonly [string, string])[];
   readonly query: string;
+  readonly body: Uint8Array;
 }
 
 const decoder = new TextDecoder();
@@ -39,6 +44,7 @@ export function webhookTurn(node: LatticeNode): TurnOperation {
       const message = `the webhook ${name} could not verify this request; the node's log says why`;
       throw turn.refuse(new LatticeError("permission_denied", message));
     }
+    if (request.method === "OPTIONS") return consentTo(request);
     const caller = new WebhookCaller(node, turn, webhook);
     const { signal, log, trace, now, fail } = context;
     const result = await webhook.handle(
@@ -58,18 +64,21 @@ export function webhookTurn(node: LatticeNode): TurnOperation {
       return {
         ...{ function: registered, name: webhookOperation, schema: undefined, quickRuns: 0 },
         ...{ isQuery: false, isInternal: false, isForClients: false, mayCreate: false },
-        run: (context, input) => run(webhook, context as TurnContext, input as Delivery),
+        run: (context, input) =>
+          run(webhook, context as TurnContext, input as Delivery).catch(rethrowAsBug),
       };
     },
   };
 }
 
-function requestOf({ method, headers, query, body }: Delivery): WebhookRequest {
+function requestOf({ method, target, headers, query, body }: Delivery): WebhookRequest {
   return {
     method,
+    target,
     headers: Object.fromEntries(headers),
     query: new URLSearchParams(query),
-    body,
+    // The libraries of several providers refuse a plain Uint8Array.
+    body: Buffer.from(body),
     text: decoder.decode(body),
   };
 }
@@ -89,6 +98,24 @@ async function reasonToRefuse(
   }
 }
 
+/** Allows the sender to deliver: "HTTP 1.1 Web Hooks for Event Delivery" of CloudEvents, 4.2. */
+function consentTo(request: WebhookRequest): HttpAnswer {
+  const headers = {
+    allow: "GET, POST",
+    "webhook-allowed-origin": request.headers[senderHeader]!,
+    "webhook-allowed-rate": "*",
+  };
+  return { status: 200, headers, body: "" };
+}
+
+/**
+ * A turn blames an invalid key or value on its caller, with a 4xx. In a webhook it is a bug of
+ * `handle`, and the provider must send the event again.
+ */
+function rethrowAsBug(thrown: unknown): never {
+  throw DataError.is(thrown) ? new TypeError(thrown.message, { cause: thrown }) : thrown;
+}
+
 async function answerOf(result: unknown): Promise<HttpAnswer> {
   if (result === undefined) return { status: 200, headers: {}, body: "" };
   if (!isResponse(result)) {
@@ -97,6 +124,9 @@ async function answerOf(result: unknown): Promise<HttpAnswer> {
   }
   const headers = [...result.headers].filter(([name]) => !ofTransfer.includes(name));
   const body = new Uint8Array(await result.arrayBuffer());
+  if (body.length > limits.clientPayloadBytesMax) {
+    throw new RangeError(`handle returned a body above ${limits.clientPayloadBytesMax} bytes`);
+  }
   return {
     status: result.status,
     headers: Object.fromEntries(headers),

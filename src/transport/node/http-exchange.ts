@@ -45,7 +45,7 @@ export async function answerExchange(
 }
 
 class IncomingRequest implements HttpRequest {
-  readonly #request: IncomingMessage;
+  readonly #request: IncomingMessage & { readonly originalUrl?: string };
 
   constructor(request: IncomingMessage) {
     this.#request = request;
@@ -57,6 +57,10 @@ class IncomingRequest implements HttpRequest {
 
   get target(): string {
     return this.#request.url ?? "";
+  }
+
+  get originalTarget(): string {
+    return this.#request.originalUrl ?? this.target;
   }
 
   get headers(): HttpHeaders {

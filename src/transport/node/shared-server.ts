@@ -59,7 +59,7 @@ export function shareServer(
     const url = below(path, request.url ?? "");
     // The application's 404 would end an EventSource for good, before the next node is attached.
     if (url === undefined || !(isShared || acceptsEvents(request))) return emit(event, ...args);
-    request.url = url;
+    Object.assign(request, { url, originalUrl: request.url });
     inUse.add(args[1] as ServerResponse | Duplex);
     if (event === "request") takeRequest(takers, request, args[1] as ServerResponse);
     else takeUpgrade(takers, request, args[1] as Duplex, args[2] as Buffer);
