@@ -15,4 +15,6 @@ export interface ComputeRun {
   /** Encoded; empty for none. */
   readonly input: Uint8Array;
   readonly signal: AbortSignal;
+  /** Called when the run stops waiting and gets a thread. */
+  readonly onBegin?: () => void;
 }

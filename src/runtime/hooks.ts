@@ -10,6 +10,7 @@ import type { Entity } from "../state/entity.ts";
 import type { Message } from "../wire/messages.ts";
 import type { ConnectedClient } from "./clients/connected-client.ts";
 import { contextClass, type ContextMember } from "./context/turn-context.ts";
+import type { Charge } from "./metering/charge.ts";
 import { Operations, type InternalOperation } from "./operations.ts";
 import type { TurnOutcome } from "./turns/ports.ts";
 import type { OwnCall } from "./turns/turn-request.ts";
@@ -44,6 +45,8 @@ interface Callbacks {
   readonly onSettled: (turn: Turn, outcome: TurnOutcome) => void;
   /** The turn has used so much processor time. This can come several times, and after `onSettled`. */
   readonly onSpent: (turn: Turn, ms: number) => void;
+  /** Users' code has run outside a turn. */
+  readonly onCharge: (charge: Charge) => void;
 
   /** What callers may see of an entity that this node serves has changed. */
   readonly onCommit: (partition: PartitionId, entity: Entity, cause: CommitCause) => void;
@@ -101,6 +104,7 @@ type NodeChange =
 
 const callbackNames: readonly (keyof Callbacks)[] = [
   ...(["admit", "beforeHandler", "beforeCommit", "afterTurn", "onSettled", "onSpent"] as const),
+  "onCharge" as const,
   ...(["onCommit", "onPartition", "onNode", "hasWork", "finish"] as const),
   ...(["onMessage", "onConnection"] as const),
 ];
@@ -115,6 +119,7 @@ export class HookLists {
   readonly afterTurn: Callbacks["afterTurn"][] = [];
   readonly onSettled: Callbacks["onSettled"][] = [];
   readonly onSpent: Callbacks["onSpent"][] = [];
+  readonly onCharge: Callbacks["onCharge"][] = [];
   readonly onCommit: Callbacks["onCommit"][] = [];
   readonly onPartition: Callbacks["onPartition"][] = [];
   readonly onNode: Callbacks["onNode"][] = [];

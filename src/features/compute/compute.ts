@@ -7,11 +7,12 @@ import { limits } from "../../model/limits.ts";
 import { parseUrl } from "../../model/parse-url.ts";
 import { checkOptionalValue } from "../../model/value-check.ts";
 import type { Value } from "../../model/value.ts";
+import type { ComputeRun } from "../../platform/compute.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import { TurnPromise } from "../../runtime/context/turn-promise.ts";
 
-export type ComputeServices = Pick<Runtime, "compute" | "platform" | "values">;
+export type ComputeServices = Pick<Runtime, "compute" | "platform" | "turns" | "values">;
 
 interface TurnComputation {
   /** Unchecked, like the others. */
@@ -52,7 +53,11 @@ async function perform(
         abort.abort(tooLate(url, timeoutMs));
       });
     }
-    const result = await services.compute.run({ module: url, input: bytes, signal: abort.signal });
+    const result = await runBilled(turn, services, {
+      module: url,
+      input: bytes,
+      signal: abort.signal,
+    });
     turn.checkActive();
     return result.length === 0 ? undefined : services.values.decode(result);
   } catch (error) {
@@ -60,6 +65,22 @@ async function perform(
   } finally {
     forget();
     timer?.cancel();
+  }
+}
+
+/** Bills the time for which the run holds a thread, even if it fails or is terminated. */
+async function runBilled(
+  { request: { address, metadata } }: Turn,
+  services: ComputeServices,
+  run: ComputeRun,
+): Promise<Uint8Array> {
+  const { clock } = services.platform;
+  let beganAt = Infinity;
+  try {
+    return await services.compute.run({ ...run, onBegin: () => (beganAt = clock.now()) });
+  } finally {
+    const cpuMs = clock.now() - beganAt;
+    if (cpuMs > 0) services.turns.meter.bill({ address, principal: metadata.principal, cpuMs });
   }
 }
 

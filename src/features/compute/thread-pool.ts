@@ -40,13 +40,14 @@ export class ThreadPool implements Compute {
     this.#threads = threads;
   }
 
-  async run({ module, input, signal }: ComputeRun): Promise<Uint8Array> {
+  async run({ module, input, signal, onBegin }: ComputeRun): Promise<Uint8Array> {
     if (this.#isClosed) throw new LatticeError("unavailable", "ctx.compute: this node is stopping");
     await this.#room(signal);
     try {
       signal.throwIfAborted();
       this.#pool ??= this.#open(runModuleFile());
       const pool = await this.#pool;
+      onBegin?.();
       return resultOf(await pool.run({ module, input: input.slice() }, { signal }));
     } catch (error) {
       signal.throwIfAborted();

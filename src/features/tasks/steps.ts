@@ -20,6 +20,7 @@ import { requestTimeoutMs } from "./messages.ts";
 import type { Run } from "./run.ts";
 import { checkName, decoded, encoded, isOutcome } from "./stored-task.ts";
 import type { OpenStep, Outcome, Start, StepRecord } from "./stored-task.ts";
+import { TaskMeter } from "./task-meter.ts";
 import { errorOf } from "./task-turns.ts";
 
 /** What a run starts from. It keeps this code, whatever is deployed meanwhile. */
@@ -49,6 +50,7 @@ class Execution {
   readonly #runtime: Runtime;
   readonly #run: Run;
   readonly #replay: Replay;
+  readonly #meter: TaskMeter;
   readonly #names = new Set<string>();
   /** What `task.fail` has thrown. */
   readonly #refusals = new WeakSet<object>();
@@ -59,12 +61,15 @@ class Execution {
     this.#runtime = runtime;
     this.#run = run;
     this.#replay = replay;
+    this.#meter = new TaskMeter(runtime, run.name.entity, replay.start.principal);
   }
 
   async toEnd(): Promise<void> {
     const { code, start } = this.#replay;
     try {
-      const result = await code(this.#task(), decoded(start.input) as never);
+      const result = await this.#meter.time(() =>
+        code(this.#task(), decoded(start.input) as never),
+      );
       this.#run.end(this.#done(result, undefined));
     } catch (thrown) {
       this.#failWith(this.#errorOf(thrown, undefined), thrown);
@@ -123,11 +128,11 @@ class Execution {
       outcomeOf().then(
         (outcome) => {
           if (this.#run.isOver) return;
-          if (outcome.state === "done") resolve(decoded(outcome.result));
-          else
-            reject(
-              new LatticeError(outcome.error.code, outcome.error.message, detailsOf(outcome.error)),
-            );
+          this.#meter.timeContinuation(() => {
+            if (outcome.state === "done") return resolve(decoded(outcome.result));
+            const { error } = outcome;
+            reject(new LatticeError(error.code, error.message, detailsOf(error)));
+          });
         },
         (thrown: unknown) => this.#failWith(this.#named(thrown, name), thrown),
       );
@@ -187,7 +192,8 @@ class Execution {
       run.attempts.add(abort);
       this.#inside = name;
       const start = async (): Promise<unknown> => await body(this.#stepOf(name, attempt, abort));
-      start().then(
+      this.#meter.count("calls");
+      this.#meter.time(start).then(
         (result) => end({ result }),
         (thrown: unknown) => end({ thrown }),
       );
@@ -222,6 +228,7 @@ class Execution {
     attempt: number,
     { attempts, backoffMs }: { readonly attempts: number; readonly backoffMs: number },
   ): StepRecord {
+    this.#meter.count("failures");
     const error = this.#errorOf(thrown, name);
     if (this.#refusals.has(thrown as object)) return { state: "failed", error };
     logThrown(this.#log.child({ step: name, attempt }), "a step failed", thrown);

@@ -17,6 +17,7 @@ export function reportingUsage(settings: UsageSettings): Feature {
     return {
       onSettled: (turn, outcome) => windows.ended(turn, outcome),
       onSpent: (turn, ms) => windows.spent(turn, ms),
+      onCharge: (charge) => windows.charge(charge),
       onNode: ({ type }) => {
         if (type === "started") windows.start();
         else if (type === "leaving") windows.close(true);

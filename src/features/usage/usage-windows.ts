@@ -1,6 +1,7 @@
 /** Counts what turns use, and closes a window at each multiple of its length. */
 import { isoTime } from "../../platform/iso-time.ts";
 import type { Runtime } from "../../runtime/feature.ts";
+import type { Charge } from "../../runtime/metering/charge.ts";
 import type { TurnOutcome } from "../../runtime/turns/ports.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import { StoredBytesScan } from "./stored-bytes.ts";
@@ -62,6 +63,14 @@ export class UsageWindows {
 
   spent(turn: Turn, ms: number): void {
     if (isBilled(turn)) this.#rowOf(turn).cpuMs += ms;
+  }
+
+  charge({ address, principal, calls = 0, failures = 0, cpuMs = 0 }: Charge): void {
+    const row = this.#open.of(address.functionName, principal);
+    row.calls += calls;
+    row.failures += failures;
+    row.cpuMs += cpuMs;
+    if (this.#open.rows.length >= rowsMax) this.close();
   }
 
   start(): void {

@@ -12,6 +12,7 @@ export interface Usage {
    * Milliseconds that the event loop was busy with them: decoding the input, the handler or query
    * up to its first `await`, encoding the result, making the change. Later parts of an asynchronous
    * handler cannot be told apart from other work, and `ctx.compute` runs in another thread.
+   * Tasks and their steps count like handlers.
    * Measured by the clock, so on a busy machine it includes time that other processes took.
    */
   readonly cpuMs: number;

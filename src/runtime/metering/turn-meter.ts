@@ -11,6 +11,7 @@
 import type { LatticeError } from "../../model/error.ts";
 import type { Clock } from "../../platform/platform.ts";
 import type { HookLists } from "../hooks.ts";
+import type { Charge } from "./charge.ts";
 import { HandlerFailures } from "./handler-failures.ts";
 import { Metering } from "./metering.ts";
 import type { Turn } from "../turns/turn.ts";
@@ -39,9 +40,11 @@ export class TurnMeter {
   #groupSize = 0;
   readonly #group: (Turn | undefined)[] = [];
   readonly #onSpent: HookLists["onSpent"];
+  readonly #onCharge: HookLists["onCharge"];
 
-  constructor({ platform }: Pick<TurnServices, "platform">, onSpent: HookLists["onSpent"]) {
+  constructor({ platform }: Pick<TurnServices, "platform">, { onSpent, onCharge }: HookLists) {
     this.#onSpent = onSpent;
+    this.#onCharge = onCharge;
     this.metering = new Metering(platform.clock.wallNow());
     this.failures = new HandlerFailures(platform.clock);
     this.#clock = platform.clock;
@@ -117,6 +120,11 @@ export class TurnMeter {
       this.#beganAt = Math.min(now, this.#beganAt + (now - beganAt));
       this.#spent(turn, now - beganAt);
     }
+  }
+
+  /** Adds work outside turns to the bill. */
+  bill(charge: Charge): void {
+    for (const onCharge of this.#onCharge) onCharge(charge);
   }
 
   #mayJoin(turn: Turn): boolean {

@@ -76,7 +76,7 @@ export class Turns implements TurnWatcher, TurnEnds {
     this.#runner = new TurnRunner(services, hooks, this);
     const store = new StatelessStore(services.store);
     this.#statelessRunner = new TurnRunner({ ...services, store }, hooks, this);
-    this.meter = new TurnMeter(services, hooks.onSpent);
+    this.meter = new TurnMeter(services, hooks);
   }
 
   readonly spanBelow = (parent: string): Trace => spanBelow(parent, this.#services);

@@ -1,0 +1,47 @@
+/** Bills a run of a task to the principal who started the task. */
+import type { EntityName } from "../../model/ids.ts";
+import type { Runtime } from "../../runtime/feature.ts";
+import type { Charge } from "../../runtime/metering/charge.ts";
+
+export class TaskMeter {
+  readonly #runtime: Runtime;
+  readonly #payer: Pick<Charge, "address" | "principal">;
+
+  constructor(runtime: Runtime, entity: EntityName, principal: string) {
+    this.#runtime = runtime;
+    this.#payer = { address: runtime.addresses.ofName(entity), principal };
+  }
+
+  /** Each attempt of a step counts as a call. */
+  count(counter: "calls" | "failures"): void {
+    this.#runtime.turns.meter.bill({ ...this.#payer, [counter]: 1 });
+  }
+
+  /** Runs users' code, and times it up to its first `await`. */
+  time<T>(code: () => T): T {
+    const beganAt = this.#runtime.platform.clock.now();
+    try {
+      return code();
+    } finally {
+      this.#spentSince(beganAt);
+    }
+  }
+
+  /**
+   * Times the code that awaits the promise which `settle` settles. Microtasks run in the order in which
+   * they were queued, so exactly that code runs between the two that read the clock.
+   */
+  timeContinuation(settle: () => void): void {
+    let beganAt = 0;
+    void Promise.resolve().then(() => (beganAt = this.#runtime.platform.clock.now()));
+    settle();
+    void Promise.resolve().then(() => this.#spentSince(beganAt));
+  }
+
+  #spentSince(beganAt: number): void {
+    const { platform, turns } = this.#runtime;
+    const cpuMs = platform.clock.now() - beganAt;
+    turns.meter.metering.spent(this.#payer.address, cpuMs);
+    turns.meter.bill({ ...this.#payer, cpuMs });
+  }
+}
