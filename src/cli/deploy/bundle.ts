@@ -4,69 +4,136 @@
  * (`features/deploy/load-bundle.ts`).
  */
 import { existsSync } from "node:fs";
-import { createRequire, isBuiltin } from "node:module";
+import { createRequire } from "node:module";
 import path from "node:path";
 import type * as Esbuild from "esbuild";
+import { limits } from "../../model/limits.ts";
 import { UsageError } from "../usage-error.ts";
+import {
+  bindFileUses,
+  computedNameMessages,
+  fileDefines,
+  filesDeclaration,
+  markComputedNames,
+  type FileUse,
+} from "./file-uses.ts";
+import { hostModules } from "./host-modules.ts";
+import { prelude } from "./prelude.ts";
 
-/** Nodes have these, and there must be only one copy of each. */
-const ofHost = ["latticework", "yjs"];
+const buildOptions = {
+  bundle: true,
+  write: false,
+  metafile: true,
+  outfile: "bundle.js",
+  format: "esm",
+  platform: "node",
+  target: "node20",
+  // By default esbuild prefers the condition "module", which Node.js does not know.
+  conditions: ["module-sync"],
+  keepNames: true,
+  sourcemap: "external",
+  sourcesContent: false,
+  banner: { js: `${prelude}\n${filesDeclaration}` },
+  define: fileDefines,
+  supported: { "import-meta": false, "dynamic-import": false },
+  logLevel: "silent",
+  logOverride: { "empty-import-meta": "error", ...computedNameMessages },
+} satisfies Esbuild.BuildOptions;
+
+type Built = Esbuild.BuildResult<typeof buildOptions>;
 
 /**
  * @param external packages that are installed on the nodes
+ * @param warn is told of code that may need files which the bundle does not have
  * @throws UsageError that says what is wrong with the file
  */
-export async function bundleOf(file: string, external: readonly string[]): Promise<string> {
+export async function bundleOf(
+  file: string,
+  external: readonly string[],
+  warn?: (warning: string) => void,
+): Promise<string> {
   if (!existsSync(file)) throw new UsageError(`there is no file ${file}`);
-  const esbuild = await loadEsbuild();
-  const entry = JSON.stringify(path.resolve(file));
-  try {
-    const { outputFiles } = await esbuild.build({
-      stdin: {
-        contents: `import * as all from ${entry}; latticeworkHost.exports = all;`,
-        resolveDir: process.cwd(),
-      },
-      ...{ bundle: true, write: false, format: "esm", platform: "node", target: "node20" },
-      supported: { "import-meta": false, "dynamic-import": false },
-      logLevel: "silent",
-      logOverride: { "empty-import-meta": "error" },
-      plugins: [hostModules([...ofHost, ...external])],
-    });
-    return outputFiles[0]!.text;
-  } catch (error) {
+  const refusal = (problems: readonly string[]): UsageError =>
+    new UsageError([`${file} cannot be bundled:`, ...new Set(problems)].join("\n  "));
+  const { outputFiles, metafile } = await build(file, external).catch((error: unknown) => {
     const { errors } = error as Partial<Esbuild.BuildFailure>;
-    if (errors === undefined) throw error;
-    throw new UsageError(`${file} cannot be bundled:\n${errors.map(problemOf).join("\n")}`);
+    throw errors === undefined ? error : refusal(errors.map(problemOf));
+  });
+  const textOf = (end: string): string => outputFiles.find((each) => each.path.endsWith(end))!.text;
+  const { code, uses } = bindFileUses(withOptionalExtensions(textOf(".js")), metafile);
+  // Many packages need their files only for a feature that few use, so they get a warning.
+  const refused = uses.filter((use) => use.needsFiles && packageOf(use.file) === undefined);
+  if (refused.length > 0)
+    throw refusal(refused.map((use) => `${use.file}: ${cannotUse(use.what, use.file)}`));
+  const byOwner = new Map(uses.map((use) => [packageOf(use.file) ?? use.file, use]));
+  for (const use of byOwner.values()) warn?.(warningOf(use));
+  const map = Buffer.from(textOf(".js.map")).toString("base64");
+  const mapped = `${code}//# sourceMappingURL=data:application/json;base64,${map}\n`;
+  if (Buffer.byteLength(mapped) <= limits.bundleBytesMax) return mapped;
+  warn?.("the bundle has no room for its source map, so stack traces will not name your files");
+  return code;
+}
+
+async function build(file: string, external: readonly string[], mayAwait = true): Promise<Built> {
+  const esbuild = await loadEsbuild();
+  const stdin = {
+    contents: `import * as all from ${JSON.stringify(path.resolve(file))}; latticeworkHost.exports = all;`,
+    resolveDir: process.cwd(),
+  };
+  const buildWith = (...plugins: Esbuild.Plugin[]): Promise<Built> =>
+    esbuild.build({
+      ...buildOptions,
+      stdin,
+      plugins: [hostModules(external, mayAwait), ...plugins],
+    });
+  try {
+    const built = await buildWith();
+    const computed = built.warnings.filter(({ id }) => id in computedNameMessages);
+    if (computed.length === 0) return built;
+    return await buildWith(markComputedNames(computed.map(({ location }) => location!)));
+  } catch (error) {
+    // A module that is loaded with require() cannot await its external imports.
+    if (mayAwait && external.length > 0) return build(file, external, false);
+    throw error;
   }
 }
 
-function hostModules(packages: readonly string[]): Esbuild.Plugin {
-  const isOfHost = (name: string): boolean =>
-    isBuiltin(name) || packages.some((each) => name === each || name.startsWith(`${each}/`));
-  return {
-    name: "host",
-    setup(build) {
-      build.onResolve({ filter: /^[^./]/ }, ({ path: name }) =>
-        isOfHost(name) ? { path: name, namespace: "host" } : undefined,
-      );
-      build.onLoad({ filter: /./, namespace: "host" }, ({ path: name }) => ({
-        contents: `module.exports = latticeworkHost.require(${JSON.stringify(name)});`,
-      }));
-    },
-  };
+/**
+ * For `require("./locales/" + name)`, esbuild bundles all files that match, but its helper finds them
+ * only by their full names. This lets the helper try the endings that `require` tries.
+ */
+function withOptionalExtensions(output: string): string {
+  const lookup = /^(var __glob\d* = .*\n +var \w+ = )(\w+)\[(\w+)\];/m;
+  const endings = JSON.stringify(["", ".js", ".json", ".ts", "/index.js", "/index.ts"]);
+  return output.replace(lookup, `$1${endings}.map((end) => $2[$3 + end]).find((found) => found);`);
 }
 
 function problemOf({ id, text, location }: Esbuild.Message): string {
-  const place = location === null ? "" : `${location.file}:${location.line}: `;
-  const needsFiles = id === "empty-import-meta" || text.includes('".node"');
-  if (!needsFiles) return `  ${place}${text}`;
-  const what = id === "empty-import-meta" ? "import.meta" : "a native addon";
-  const name = /.*node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(location?.file ?? "")?.[1];
-  const way =
-    name === undefined
-      ? "name files by their paths on the nodes, or use a rolling restart"
-      : `install ${name} on the nodes, and add --external ${name}`;
-  return `  ${place}deployed code has no files of its own, so it cannot use ${what}: ${way}`;
+  if (location === null) return text;
+  const { file, line } = location;
+  if (id === "empty-import-meta") return `${file}:${line}: ${cannotUse("import.meta", file)}`;
+  if (text.includes('".node"')) return `${file}:${line}: ${cannotUse("a native addon", file)}`;
+  return `${file}:${line}: ${text}${packageOf(file) === undefined ? "" : `: ${cureFor(file)}`}`;
+}
+
+function cannotUse(what: string, file: string): string {
+  return `deployed code has no files of its own, so it cannot use ${what}: ${cureFor(file)}`;
+}
+
+function warningOf({ file, what }: FileUse): string {
+  const who = packageOf(file) ?? file;
+  return `${who} uses ${what}, which finds only files on the nodes. If it needs any, ${cureFor(file)}`;
+}
+
+function cureFor(file: string): string {
+  const name = packageOf(file);
+  return name === undefined
+    ? "import files by fixed names, name them by their paths on the nodes, or use a rolling restart"
+    : `install ${name} on the nodes, and add --external ${name}`;
+}
+
+function packageOf(file: string): string | undefined {
+  return /.*node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(file)?.[1];
 }
 
 /** Beside this package, or else in the user's project. */

@@ -4,6 +4,7 @@
  */
 import { createRequire } from "node:module";
 import path from "node:path";
+import { format } from "node:util";
 import { compileFunction, runInNewContext } from "node:vm";
 import type { Functions } from "../../definition/function-definition.ts";
 import { checkFunctionSet, functionsIn } from "../../definition/function-set.ts";
@@ -13,6 +14,7 @@ import { lacksYjs } from "../../state/lacks-yjs.ts";
 import { loadedYjs, loadYjs } from "../../state/yjs.ts";
 import { codeFunction } from "./code-store.ts";
 import type { Bundle } from "./releases.ts";
+import { deployedFrameOf, mapStackTraces, traceNameOf, type LazyMap } from "./stack-traces.ts";
 
 /** The entries of this package, by the names under which they are imported. */
 export type OwnModules = Readonly<Record<string, unknown>>;
@@ -22,14 +24,17 @@ type Require = (name: string) => unknown;
 /** What a bundle knows as `latticeworkHost`. */
 interface Host {
   readonly require: Require;
+  /** The bundle's functions keep the host alive, so the map lasts as long as they do. */
+  readonly sourceMap: LazyMap | undefined;
   exports?: Exports;
 }
 
-const loadMsMax = 20_000;
+/** The time that a bundle's top level may take. */
+export const loadMsMax = 20_000;
 
 /** @throws Error that says why it does not load */
 export async function loadBundle(
-  { sha256 }: Bundle,
+  bundle: Bundle,
   source: Uint8Array,
   modules: OwnModules,
   timers: Timers,
@@ -40,14 +45,15 @@ export async function loadBundle(
   const installed = createRequire(path.resolve("package.json"));
   const host: Host = {
     require: (name): unknown => (name === "yjs" ? loadedYjs() : modules[name]) ?? installed(name),
+    sourceMap: mapStackTraces(bundle, text),
   };
-  const filename = `deployed-${sha256.slice(0, 8)}.js`;
+  const filename = `${traceNameOf(bundle)}.js`;
   try {
     const body = `"use strict"; return (async () => { ${text}\n})();`;
     const run = compileFunction(body, ["latticeworkHost", "require"], { filename });
     await inTime(run.bind(undefined, host, host.require) as () => Promise<void>, timers);
   } catch (cause) {
-    throw new Error(reasonOf(cause, filename), { cause });
+    throw new Error(describeError(cause), { cause });
   }
   const functions = functionsIn(host.exports ?? {});
   if (functions === undefined) {
@@ -70,9 +76,11 @@ function inTime(run: () => Promise<void>, timers: Timers): Promise<void> {
   });
 }
 
-/** With the place that threw, and redacted as in the log. */
-function reasonOf(error: unknown, filename: string): string {
-  const { message = String(error), stack } = Object(error) as Partial<Error>;
-  const place = stack?.split("\n").find((line) => /^\s+at /.test(line) && line.includes(filename));
-  return readableText(place === undefined ? message : `${message}, ${place.trim()}`);
+/** The message and the place in deployed code that threw, redacted as in the log. */
+export function describeError(error: unknown): string {
+  const { message, code } = Object(error) as Partial<NodeJS.ErrnoException>;
+  // A connection that fails at several addresses has a code, but an empty message.
+  const what = (message === "" ? code : message) ?? format("%s", error);
+  const place = deployedFrameOf(error);
+  return readableText(place === undefined ? what : `${what}, ${place}`);
 }

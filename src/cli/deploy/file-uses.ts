@@ -1,0 +1,95 @@
+/**
+ * Handles code that depends on where its file is: `__dirname`, `__filename`, `require.resolve`, and
+ * `require()` or `import()` of a computed name. esbuild's parser finds them, so strings and comments are
+ * left alone. Each becomes a property of a placeholder, which `bindFileUses` then replaces with the
+ * file's place on the node (`prelude.ts`).
+ */
+import { readFile } from "node:fs/promises";
+import path from "node:path";
+import type { Location, Metafile, Plugin } from "esbuild";
+
+/** Its replacement is padded to the same length, which keeps the source map right. */
+const placeholder = "latticeworkFilePlaceholder";
+
+const spellings = {
+  dirname: "__dirname",
+  filename: "__filename",
+  resolve: "require.resolve",
+  require: "require() of a computed name",
+  import: "import() of a computed name",
+};
+
+export interface FileUse {
+  /** The path from the working directory. */
+  readonly file: string;
+  readonly what: string;
+  /** False if the code may do without its own files: it tests with `typeof`, or may load a package. */
+  readonly needsFiles: boolean;
+}
+
+/** For esbuild's option `define`. */
+export const fileDefines = {
+  __dirname: `${placeholder}.dirname`,
+  __filename: `${placeholder}.filename`,
+  "require.resolve": `${placeholder}.resolve`,
+};
+
+/** The messages by which esbuild reports a computed name. */
+export const computedNameMessages = {
+  "unsupported-require-call": "warning",
+  "unsupported-dynamic-import": "warning",
+} as const;
+
+/** Puts the placeholder before each `require` or `import` that an earlier build has reported. */
+export function markComputedNames(places: readonly Location[]): Plugin {
+  return {
+    name: "computed-names",
+    setup(build) {
+      build.onLoad({ filter: /./, namespace: "file" }, async ({ path: file }) => {
+        const own = places.filter((place) => path.resolve(place.file) === file);
+        if (own.length === 0) return undefined;
+        const lines = (await readFile(file, "utf8")).split(/(?<=[\n\u2028\u2029]|\r(?!\n))/);
+        for (const { line, column } of own.sort((one, other) => other.column - one.column)) {
+          // esbuild counts columns in bytes.
+          const bytes = Buffer.from(lines[line - 1]!);
+          const rest = bytes.toString("utf8", column);
+          const marked = rest.replace(/^(?:module\.)?(require|import)\b/, `${placeholder}.$1`);
+          lines[line - 1] = bytes.toString("utf8", 0, column) + marked;
+        }
+        return { contents: lines.join(""), loader: "default" };
+      });
+    },
+  };
+}
+
+/** Replaces the placeholders in esbuild's output, where a comment names the file of each part. */
+export function bindFileUses(
+  output: string,
+  { inputs }: Metafile,
+): { readonly code: string; readonly uses: readonly FileUse[] } {
+  const pattern = new RegExp(`^// (.+)$|(typeof )?${placeholder}(?=\\.(\\w+))`, "gm");
+  const indexes = new Map<string, number>();
+  const testing = new Set<string>();
+  const uses: FileUse[] = [];
+  let file = "";
+  const bind = (match: string, comment?: string, test?: string, property?: string): string => {
+    if (comment !== undefined) {
+      if (Object.hasOwn(inputs, comment)) file = comment;
+      return match;
+    }
+    if (test !== undefined) testing.add(file);
+    // An ES module has none of these names, and its test must say so.
+    if (test !== undefined && inputs[file]?.format === "esm")
+      return "typeof {}".padEnd(match.length);
+    const needsFiles = !testing.has(file) && property !== "require" && property !== "import";
+    uses.push({ file, what: spellings[property as keyof typeof spellings], needsFiles });
+    if (!indexes.has(file)) indexes.set(file, indexes.size);
+    return `${test ?? ""}latticeworkFiles[${indexes.get(file)!}]`.padEnd(match.length);
+  };
+  const bound = output.replace(pattern, bind);
+  const files = JSON.stringify([...indexes.keys()]);
+  return { code: bound.replace(filesDeclaration, (line) => line.replace("[]", () => files)), uses };
+}
+
+/** The line after the prelude, whose list `bindFileUses` fills in. */
+export const filesDeclaration = "const latticeworkFiles = [].map(latticeworkFileAt);";
