@@ -180,6 +180,7 @@ exports.layers = {
     imports: [
       "model",
       "platform",
+      "platform/node/exit-guard",
       "platform/node/processors",
       "codec",
       "definition",

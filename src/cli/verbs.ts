@@ -297,13 +297,17 @@ export const verbs: readonly Verb[] = [
     group: "Operate",
     summary: "Run new code on all nodes, without a restart",
     details:
-      "FILE is a TypeScript or JavaScript module, as for dev. It is bundled with esbuild, and every node loads it before any switches. The nodes must run with --accept-deploys, and keep the auth of their start file. Exits with code 5 if a node does not run the code yet.",
+      "FILE is a TypeScript or JavaScript module, as for dev. It is bundled with esbuild, one node tries it, and every node loads it before any switches. The nodes must run with --accept-deploys, and keep the auth of their start file. Exits with code 5 if a node does not run the code yet.",
     options: [
       anyNode,
       {
         flags: "--external <package>",
         says: "leave out this package, which is installed on the nodes; repeatable",
         isList: true,
+      },
+      {
+        flags: "--trial <time>",
+        says: "how long one node tries the code first, from 0s to 2m; 10s by default, 1s for a single node",
       },
     ],
     examples: [

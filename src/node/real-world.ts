@@ -43,7 +43,7 @@ export async function launchRealNode(
 ): Promise<{ readonly node: LatticeNode; readonly transport: WebSocketTransport }> {
   const { platform, gateway, connectToWatch } = surroundings;
   const { fd, idle, dataDir, computeThreads: threads } = given;
-  const { features, functions } = await featuresOf(given, surroundings);
+  const { features, functions, close } = await featuresOf(given, surroundings);
   const inherited = fd === undefined ? undefined : await InheritedSocket.take(fd);
   const { address: host, port } = inherited?.address ?? { address: given.host, port: given.port };
   const settings = { ...given, functions, host, port };
@@ -65,15 +65,21 @@ export async function launchRealNode(
     return { node, transport };
   } catch (error) {
     inherited?.close();
+    close?.();
     throw error;
   }
 }
 
-/** With the functions that the node begins with. */
+/** Also returns the functions that the node begins with, and what to call if it cannot start. */
 async function featuresOf(
   settings: NodeSettings,
   { platform, ownModules }: Surroundings,
-): Promise<Pick<NodeSettings, "functions"> & { readonly features: readonly Feature[] }> {
+): Promise<
+  Pick<NodeSettings, "functions"> & {
+    readonly features: readonly Feature[];
+    readonly close?: () => void;
+  }
+> {
   const { usage, cluster } = settings;
   const watchdog = watchdogFeature(settings, realWatchdog(settings, platform.logger));
   const features = [...allFeatures, watchdog];
@@ -85,5 +91,5 @@ async function featuresOf(
   const { world, functions } = await realCode(settings, platform, await ownModules());
   // Before the hooks of all others, which run users' code.
   features.splice(features.indexOf(deployFeature) + 1, 0, acceptingDeploys(world));
-  return { features, functions };
+  return { features, functions, close: world.close };
 }

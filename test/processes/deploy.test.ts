@@ -1,5 +1,7 @@
 /** Deploys to real nodes, with real bundles. */
 import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
 import { cpSync, readFileSync, rmSync } from "node:fs";
 import path from "node:path";
 import { describe, test } from "node:test";
@@ -8,6 +10,8 @@ import { patienceMs } from "../../scripts/cluster/patience.ts";
 import { until } from "../../scripts/cluster/until.ts";
 import { startNode } from "../../src/entry/node.ts";
 import type { Overview } from "../../src/views/views.ts";
+import { pickPorts } from "../support/pick-ports.ts";
+import { requires } from "../support/requires.ts";
 import { runNode } from "../support/run-command.ts";
 import { httpOf, Project, type ProjectNode } from "./project.ts";
 
@@ -52,10 +56,17 @@ describe("deploys", { concurrency: 2 }, () => {
       }
     });
     assert.match(
-      (await project.run(["deploy", "two.ts", "--node", first.address])).stdout,
+      (await project.run(["deploy", "two.ts", "--trial", "0s", "--node", first.address])).stdout,
       /runs on 3 nodes/,
     );
-    const deployed = await project.run(["deploy", "three.ts", "--node", first.address]);
+    const deployed = await project.run([
+      "deploy",
+      "three.ts",
+      "--trial",
+      "0s",
+      "--node",
+      first.address,
+    ]);
     assert.equal((await victim.process.ended).how, "SIGKILL");
     assert.match(
       deployed.stdout,
@@ -78,7 +89,10 @@ describe("deploys", { concurrency: 2 }, () => {
   });
 
   test("code that ends its process costs one node, and changes nothing", async (t) => {
-    const project = new Project(t, { ...files, "exit.ts": code('"never"', "process.exit(1);") });
+    const project = new Project(t, {
+      ...files,
+      "exit.ts": code('"never"', 'setTimeout(() => process.kill(process.pid, "SIGKILL"), 500);'),
+    });
     const [first, ...others] = (await project.startThree("--accept-deploys")) as [
       ProjectNode,
       ProjectNode,
@@ -248,6 +262,40 @@ describe("deploys", { concurrency: 2 }, () => {
     assert.match(insecure.stderr, /anybody on the network could run code/);
   });
 
+  test(
+    "without auth, nginx cannot deploy although it adds no header",
+    requires("nginx"),
+    async (t) => {
+      const project = new Project(t, files);
+      const [[port], node] = await Promise.all([pickPorts(1), project.start("--accept-deploys")]);
+      const sites = {
+        plain: "",
+        newer: "proxy_http_version 1.1;",
+        sockets: "proxy_http_version 1.1; proxy_set_header Connection upgrade;",
+      };
+      const locations = Object.entries(sites).map(
+        ([name, rules]) => `location /${name}/ { proxy_pass ${httpOf(node, "")}; ${rules} }`,
+      );
+      const paths = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map(
+        (kind) => `${kind}_temp_path ${kind};`,
+      );
+      project.write(
+        "nginx.conf",
+        `daemon off; master_process off; pid nginx.pid; events {}
+      http { access_log off; ${paths.join(" ")} server { listen 127.0.0.1:${port!}; ${locations.join(" ")} } }`,
+      );
+      const nginx = spawn("nginx", ["-p", project.folder, "-c", "nginx.conf", "-e", "stderr"]);
+      const ended = once(nginx, "close");
+      project.atEnd(() => (nginx.kill(), ended));
+      const base = `http://127.0.0.1:${port!}`;
+      await until("nginx listens", patienceMs, () => fetch(base).then(Boolean, () => false));
+      for (const name of Object.keys(sites)) {
+        const answer = await fetch(`${base}/${name}/admin/rollback?to=0`, { method: "POST" });
+        assert.match(await answer.text(), /not through a proxy/, name);
+      }
+    },
+  );
+
   test("200 deploys leave the heap level", async (t) => {
     const script = `
       import { startNode } from "latticework/node";
@@ -257,7 +305,7 @@ describe("deploys", { concurrency: 2 }, () => {
       const used = [];
       for (let count = 1; count <= 200; count++) {
         const body = bundle.replace("VERSION", count);
-        const answer = await fetch(node.address.replace("ws", "http") + "/admin/deploy", { method: "POST", body });
+        const answer = await fetch(node.address.replace("ws", "http") + "/admin/deploy?trialMs=0", { method: "POST", body });
         await answer.text();
         if ((await node.get("greeter", "a").greet()).join() !== count + "," + count) throw new Error("old code");
         if (count % 50 !== 0) continue;

@@ -25,7 +25,7 @@ export interface ReleaseOrder {
 }
 
 /** Longer than the nodes give themselves for all steps. */
-const timeoutMs = 180_000;
+const timeoutMs = 290_000;
 /** Other nodes know by then of a release that a dying node has made. */
 const inquireMs = 15_000;
 const inquireEveryMs = 500;
@@ -42,7 +42,9 @@ export async function orderRelease(
   const id = randomUUID();
   const target = `${page}?${String(new URLSearchParams({ ...query, id, by: userName() }))}`;
   const send = (to: Operator): Promise<Deployed> => to.send(target, body, timeoutMs);
-  terminal.progress("waiting for all nodes …");
+  terminal.progress(
+    page === "deploy" ? "trying it on one node, then on all …" : "waiting for all nodes …",
+  );
   const deployed = await send(operator).catch(async (error: unknown) => {
     const isOpen = error instanceof LatticeError && (error.retryable || isUnknown(error));
     if (!isOpen) throw error;

@@ -2,10 +2,11 @@
  * What a handler leaves behind must not end the node that runs everybody else's handlers: a rejected
  * promise that nobody waits for, or a use of its context after its turn, which throws into its own
  * timer. Any other exception may have left something half done: that ends the process, as it does by
- * default.
+ * default, unless a new release is on probation.
  */
 import { format } from "node:util";
 import { LatticeError } from "latticework";
+import { isExitGuarded } from "../../platform/node/exit-guard.ts";
 
 export function outliveHandlers(): void {
   // Nor must output that cannot be written: it often goes to a file on the disk that has filled up.
@@ -20,6 +21,7 @@ export function outliveHandlers(): void {
       say("a handler used its context after it had finished:", error);
       return;
     }
+    if (isExitGuarded()) return;
     say(error);
     process.exit(1);
   });

@@ -2,7 +2,7 @@
  * Makes a release, on whichever node is asked. Only the move changes what anybody runs, so an interrupted
  * deploy has happened everywhere or nowhere.
  *
- *     store the bundle ─▶ this node loads it ─▶ all load it ─▶ move the history ─▶ all switch
+ *     store the bundle ─▶ this node tries it ─▶ all load it ─▶ move the history ─▶ all switch
  */
 import { isFinal } from "../../membership/member.ts";
 import { LatticeError } from "../../model/error.ts";
@@ -13,6 +13,7 @@ import { newerOf, numberOf, withDeploy, withRollback } from "./releases.ts";
 import type { Bundle, History, Order, Release } from "./releases.ts";
 import { ask } from "./requests.ts";
 import type { CodeWorld, RunningCode } from "./running-code.ts";
+import { defaultTrialMs, problemInTrial } from "./trial.ts";
 
 export interface Deployed {
   readonly release: Release;
@@ -35,15 +36,19 @@ export class Deploys {
     this.running = running;
   }
 
-  /** @throws LatticeError `failed_precondition` if it is refused; others if the cluster is in trouble */
-  deploy(order: Order, file: string, source: Uint8Array): Promise<Deployed> {
-    const { platform, clusterNow } = this.#runtime;
+  /**
+   * @param trialMs how long only this node has the code loaded
+   * @throws LatticeError `failed_precondition` if it is refused; others if the cluster is in trouble
+   */
+  deploy(order: Order, file: string, source: Uint8Array, trialMs?: number): Promise<Deployed> {
+    const { platform, clusterNow, requests } = this.#runtime;
+    const usualMs = requests.peers.length === 0 ? defaultTrialMs.alone : defaultTrialMs.cluster;
     return this.#release(order, async (history, publish) => {
       const id = `${numberOf(history) + 1}-${platform.ids.unique()}`;
       const bundle = { id, sha256: this.#world.sha256(source), bytes: source.length, file };
       try {
         await this.#store.put(bundle, source);
-        await this.#verify(bundle);
+        await this.#verify(bundle, trialMs ?? usualMs);
       } catch (error) {
         // Else the next deploy sweeps it up.
         await this.#store.drop(bundle).catch(() => undefined);
@@ -57,7 +62,8 @@ export class Deploys {
   rollBack(order: Order, to: number | undefined): Promise<Deployed> {
     return this.#release(order, async (history, publish) => {
       const next = withRollback(history, order, to, this.#runtime.clusterNow());
-      await this.#verify(next[0]!.bundle);
+      // The code has had its trial, and a rollback is urgent.
+      await this.#verify(next[0]!.bundle, 0);
       return publish(next);
     });
   }
@@ -98,7 +104,7 @@ export class Deploys {
   }
 
   /** This node goes first: code that blocks or ends a process must cost only one. */
-  async #verify(bundle: Bundle | undefined): Promise<void> {
+  async #verify(bundle: Bundle | undefined, trialMs: number): Promise<void> {
     const { self, requests, cluster, scheduler } = this.#runtime;
     const verifyOn = async (node: NodeId): Promise<void> => {
       let problem: string | null;
@@ -117,6 +123,8 @@ export class Deploys {
       if (problem !== "") throw refusal(`on ${node}, the code ${problem}`);
     };
     await verifyOn(self);
+    const problem = bundle && (await problemInTrial(this.#runtime, this.#world, bundle, trialMs));
+    if (problem !== undefined) throw refusal(`on ${self}, the code ${problem}`);
     await Promise.all(requests.peers.map(verifyOn));
   }
 }

@@ -59,6 +59,7 @@ export function acceptingDeploys(world: CodeWorld): Feature {
       onNode: ({ type }) => {
         if (type === "started") running.start();
         else if (type === "linked") void running.look();
+        else if (type === "stopped") world.close();
       },
     };
   };

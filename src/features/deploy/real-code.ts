@@ -6,9 +6,12 @@
 import { readFile, rename, writeFile } from "node:fs/promises";
 import path from "node:path";
 import type { Functions } from "../../definition/function-definition.ts";
+import { residentBytes } from "../../platform/node/crash-witness.ts";
 import { sha256 } from "../../platform/node/sha256.ts";
 import type { Platform } from "../../platform/platform.ts";
-import { loadBundle, type OwnModules } from "./load-bundle.ts";
+import { CrashRecord, holdMs } from "./crash-record.ts";
+import { loadBundle, loadMsMax, type OwnModules } from "./load-bundle.ts";
+import { Probation } from "./probation.ts";
 import type { History } from "./releases.ts";
 import type { CodeWorld, Running } from "./running-code.ts";
 
@@ -20,13 +23,25 @@ interface CodeSettings {
 /** @returns also the functions that the node begins with */
 export async function realCode(
   { functions: own, dataDir }: CodeSettings,
-  { timers, logger }: Platform,
+  platform: Platform,
   modules: OwnModules,
 ): Promise<{ readonly world: CodeWorld; readonly functions: Functions }> {
   const file = dataDir === undefined ? undefined : path.resolve(dataDir, "deployed-code");
+  const { logger } = platform;
+  const probation = new Probation(platform);
+  const crashes = file === undefined ? undefined : new CrashRecord(`${file}.crashes`, platform);
   const world: CodeWorld = {
-    ...{ own, sha256, remembered: undefined },
-    load: (bundle, source) => loadBundle(bundle, source, modules, timers),
+    own,
+    sha256,
+    residentBytes,
+    probation,
+    crashes,
+    remembered: undefined,
+    load: loaderOf(modules, platform),
+    close: () => {
+      probation.close();
+      crashes?.close();
+    },
     remember: async (running) => {
       if (file === undefined) return;
       await write(file, running).catch((error: unknown) => {
@@ -37,7 +52,13 @@ export async function realCode(
   try {
     if (file === undefined) return { world, functions: own };
     const remembered = await read(file);
-    const bundle = remembered.history[0]?.bundle;
+    const [release] = remembered.history;
+    if (release !== undefined && crashes?.keepsDyingOf(release) === true) {
+      logger.error(`this node keeps dying of release ${release.number}: run latticework rollback`);
+      return { world, functions: own };
+    }
+    if (release !== undefined) crashes?.watch(release);
+    const bundle = release?.bundle;
     const functions = bundle === undefined ? own : await world.load(bundle, remembered.source);
     return { world: { ...world, remembered }, functions };
   } catch (error) {
@@ -45,6 +66,22 @@ export async function realCode(
       logger.warn("the deployed code in the data folder is ignored", { error });
     return { world, functions: own };
   }
+}
+
+/** Pauses between tries of a bundle that fails slowly, which would leave no time for a rollback. */
+function loaderOf(modules: OwnModules, { timers, clock }: Platform): CodeWorld["load"] {
+  let failed: { readonly id: string; readonly at: number; readonly error: unknown } | undefined;
+  return async (bundle, source) => {
+    const beganAt = clock.now();
+    if (failed?.id === bundle.id && beganAt < failed.at + holdMs) throw failed.error;
+    try {
+      return await loadBundle(bundle, source, modules, timers);
+    } catch (error) {
+      const at = clock.now();
+      if (at - beganAt > loadMsMax / 2) failed = { id: bundle.id, at, error };
+      throw error;
+    }
+  };
 }
 
 async function read(file: string): Promise<Running> {

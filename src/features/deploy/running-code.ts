@@ -3,7 +3,9 @@ import type { Functions } from "../../definition/function-definition.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import { pieceCountOf, pieceOf, type CodeStore } from "./code-store.ts";
-import { newerOf, numberOf, type Bundle, type History } from "./releases.ts";
+import type { CrashRecord } from "./crash-record.ts";
+import type { Probation } from "./probation.ts";
+import { newerOf, numberOf, type Bundle, type History, type Release } from "./releases.ts";
 import { ask, type Answers } from "./requests.ts";
 
 /** What running deployed code needs of a real process. */
@@ -17,6 +19,12 @@ export interface CodeWorld {
   readonly load: (bundle: Bundle, source: Uint8Array) => Promise<Functions>;
   /** Never rejects. */
   readonly remember: (running: Running) => Promise<void>;
+  readonly residentBytes: () => number;
+  readonly probation: Pick<Probation, "begin" | "faultOf">;
+  /** Absent without a data folder. */
+  readonly crashes?: Pick<CrashRecord, "holds" | "watch"> | undefined;
+  /** Stops watching the process, when the node has stopped or could not start. */
+  readonly close: () => void;
 }
 
 export interface Running {
@@ -38,13 +46,13 @@ const noSource = new Uint8Array(0);
 export class RunningCode {
   /** The newest that it knows of. */
   history: History;
-  /** Why it does not run the first release of that; "" if it does. */
-  problem = "";
   /** `broken`: it has started, but the code does not load. */
   phase: "starting" | "broken" | "running" = "starting";
   readonly #runtime: Runtime;
   readonly #store: CodeStore;
   readonly #world: CodeWorld;
+  /** Why this node does not run the newest release; "" if it does. */
+  #loadProblem = "";
   #running: Running | undefined;
   /** Kept from `verify` to the switch, so that the module runs once. */
   #verified: { readonly id: string; readonly loaded: Loaded } | undefined;
@@ -62,6 +70,14 @@ export class RunningCode {
   /** The number of the release that it runs. */
   get release(): number {
     return numberOf(this.#running?.history ?? []);
+  }
+
+  /** What is wrong with the newest release on this node, or "". */
+  get problem(): string {
+    const bundle = this.#running?.history[0]?.bundle;
+    const fault = bundle && this.#world.probation.faultOf(bundle);
+    if (this.#loadProblem !== "" || fault === undefined) return this.#loadProblem;
+    return `release ${this.release} would have ended the process: ${fault}`;
   }
 
   readonly answers: Answers = {
@@ -105,15 +121,44 @@ export class RunningCode {
     this.history = known.reduce(newerOf, this.history);
     try {
       if (this.history !== this.#running?.history) await this.#switchTo(this.history);
+      if (this.phase === "starting") this.#mentionOverride();
       this.phase = "running";
-      this.problem = "";
+      this.#loadProblem = "";
     } catch (error) {
       await this.#failed(error);
     }
   }
 
+  /** Said at every start, because a node cannot know whether something that its file imports has changed. */
+  #mentionOverride(): void {
+    const bundle = this.history[0]?.bundle;
+    if (bundle === undefined) return;
+    this.#runtime.platform.logger.info(
+      `deployed release ${this.release} (${bundle.file}) overrides the start file: changes to the ` +
+        "functions there take effect only after latticework rollback 0",
+    );
+  }
+
+  /** @throws Error if this node keeps dying of the release, and is needed for the rollback */
+  async #checkCrashes(release: Release): Promise<void> {
+    const { crashes } = this.#world;
+    if (
+      crashes?.holds(release) === true &&
+      (this.phase === "broken" || !(await this.#isRunElsewhere()))
+    ) {
+      throw new Error("this node keeps dying of it, and waits a minute for latticework rollback");
+    }
+    crashes?.watch(release);
+  }
+
+  async #isRunElsewhere(): Promise<boolean> {
+    const others = await this.#historiesOfPeers();
+    return others.some(([release]) => release?.id === this.history[0]?.id);
+  }
+
   async #switchTo(history: History): Promise<void> {
     const [release] = history;
+    if (release !== undefined) await this.#checkCrashes(release);
     const verified = this.#verified;
     this.#verified = undefined;
     const isVerified = verified !== undefined && verified.id === release?.bundle?.id;
@@ -133,18 +178,17 @@ export class RunningCode {
    */
   async #failed(error: unknown): Promise<void> {
     const problem = `release ${numberOf(this.history)} ${reasonOf(error)}`;
-    if (problem !== this.problem) this.#runtime.platform.logger.error(problem);
-    this.problem = problem;
+    if (problem !== this.#loadProblem) this.#runtime.platform.logger.error(problem);
+    this.#loadProblem = problem;
     if (this.phase !== "starting") return;
-    const others = await this.#historiesOfPeers();
-    const isRunElsewhere = others.some(([release]) => release?.id === this.history[0]?.id);
-    if (!isRunElsewhere) this.phase = "broken";
+    if (!(await this.#isRunElsewhere())) this.phase = "broken";
     else if (!isPassing(error)) this.#runtime.fatal(new LatticeError("incompatible", problem));
   }
 
   /** @throws LatticeError `unavailable` */
   async #verify(bundle: Bundle | undefined): Promise<string> {
     try {
+      if (bundle !== undefined) this.#world.probation.begin(bundle);
       const loaded = await this.#load(bundle);
       // A node that serves nothing may still have the definitions of its start file.
       if (this.phase === "running") this.#runtime.registry.checkReplacement(loaded.functions);

@@ -2,6 +2,7 @@
  * Who may bring code into the cluster, and how:
  *
  *   POST /admin/deploy?file=functions.ts     the body is a bundle
+ *          &trialMs=…                        how long one node tries it first
  *   POST /admin/rollback?to=3                without `to`, one release back
  *          &id=…                             a repeated order makes no second release
  *          &by=…                             who it is, where there is no `auth`
@@ -18,11 +19,25 @@ import { hasRelayHeader } from "../../transport/node/port-policy.ts";
 import { demand, type AdmittedRequest } from "../admission.ts";
 
 const nameLengthMax = 256;
+/** HTTP clients do not wait much longer for an answer. */
+const trialMsMax = 120_000;
 
 export async function deploy(node: LatticeNode, request: AdmittedRequest): Promise<Deployed> {
   const deploys = demandDeploy(node, request);
   const source = await request.http.readBody(limits.bundleBytesMax);
-  return deploys.deploy(orderOf(node, request), wordOf(request, "file") ?? "", source);
+  return deploys.deploy(
+    orderOf(node, request),
+    wordOf(request, "file") ?? "",
+    source,
+    trialMsOf(request),
+  );
+}
+
+function trialMsOf(request: AdmittedRequest): number | undefined {
+  const word = wordOf(request, "trialMs");
+  if (word === undefined) return undefined;
+  if (Number(word) >= 0 && Number(word) <= trialMsMax) return Number(word);
+  throw new LatticeError("invalid_argument", `a trial lasts from 0 to ${trialMsMax / 1_000} s`);
 }
 
 export function rollBack(node: LatticeNode, request: AdmittedRequest): Promise<Deployed> {
@@ -64,7 +79,8 @@ function demandDeploy(node: LatticeNode, request: AdmittedRequest): Deploys {
     throw new LatticeError("permission_denied", "a web page may not deploy code");
   }
   if (node.access.isOpen && !isOfThisMachine(request.http)) {
-    const message = "without the option auth, code can only be deployed from the node's machine";
+    const message =
+      "without the option auth, code can only be deployed from the node's machine, and not through a proxy";
     throw new LatticeError("permission_denied", message);
   }
   if (node.deploys !== undefined) return node.deploys;
@@ -72,10 +88,23 @@ function demandDeploy(node: LatticeNode, request: AdmittedRequest): Deploys {
   throw new LatticeError("failed_precondition", message);
 }
 
-function isOfThisMachine({ remoteAddress, headers }: HttpRequest): boolean {
+function isOfThisMachine(request: HttpRequest): boolean {
+  const { remoteAddress, headers } = request;
   const address = remoteAddress.replace(/:\d+$/, "");
   const isNamed = isLoopbackHostHeader(String(headers["host"]));
-  return isLoopbackAddress(address) && isNamed && !hasRelayHeader(headers);
+  return isLoopbackAddress(address) && isNamed && !showsProxy(request);
+}
+
+/**
+ * Unless told to, nginx adds no header that names it. But it speaks HTTP/1.0 or replaces `Connection`,
+ * which `fetch`, and so the command, sets to keep-alive. A proxy that changes nothing cannot be seen.
+ */
+function showsProxy({ headers }: HttpRequest): boolean {
+  if (hasRelayHeader(headers) || "x-real-ip" in headers || "x-forwarded-proto" in headers)
+    return true;
+  const connection = String(headers["connection"]).toLowerCase();
+  const isFetch = "sec-fetch-mode" in headers;
+  return connection === "upgrade" || (isFetch && connection !== "keep-alive");
 }
 
 function orderOf({ parts }: LatticeNode, request: AdmittedRequest): Order {

@@ -30,11 +30,23 @@ function newStage(seed = 1) {
   const cluster = new VirtualCluster(seed);
   /** Hosts on which no bundle loads. */
   const broken = new Set<string>();
+  /** The hosts that have loaded a bundle, and what the test makes their processes report. */
+  const health = {
+    loadedOn: [] as string[],
+    fault: undefined as string | undefined,
+    bytesPerMs: 0,
+  };
   let orderCount = 0;
   cluster.settings = { functions: own, partitionCount: 16 };
   cluster.features = (host) => {
     const world: CodeWorld = {
-      ...{ own, sha256, remembered: undefined, remember: () => Promise.resolve() },
+      own,
+      sha256,
+      remembered: undefined,
+      remember: () => Promise.resolve(),
+      close: () => undefined,
+      residentBytes: () => cluster.time.now * health.bytesPerMs,
+      probation: { begin: () => void health.loadedOn.push(host), faultOf: () => health.fault },
       load: (_, source) =>
         broken.has(host)
           ? Promise.reject(new Error("no database"))
@@ -50,11 +62,14 @@ function newStage(seed = 1) {
       return partitions.isPrimary(partitions.partitionOf(historyName));
     })!;
   return Object.assign(cluster, {
-    ...{ broken, greet, keeper },
+    broken,
+    health,
+    greet,
+    keeper,
     /** In two pieces. */
     deploy(host: string, word: string, id = `order-${++orderCount}`) {
       const source = new TextEncoder().encode(word.padStart(600_000));
-      return cluster.node(host).deploys!.deploy({ id, by: "ann" }, `${word}.ts`, source);
+      return cluster.node(host).deploys!.deploy({ id, by: "ann" }, `${word}.ts`, source, 0);
     },
     /** What the keys answer. */
     async words(host: string): Promise<string[]> {
@@ -136,6 +151,20 @@ test("code that one node cannot load, or that changes a kind, changes nothing", 
   await stage.start("plain");
   await assert.rejects(stage.settled(stage.deploy("a", "new")), /plain does not accept deploys/);
   assert.deepEqual([await stage.words("a"), stage.pieceCount()], [["own"], 0]);
+  await stage.end();
+});
+
+test("code that fails late or keeps taking memory is loaded by one node only", async () => {
+  const stage = await three();
+  const deploy = (id: string) =>
+    stage.settled(stage.node("a").deploys!.deploy({ id, by: "ann" }, "new.ts", Buffer.from("new")));
+  stage.time.timers.after(9_000, () => (stage.health.fault = "no rates"));
+  await assert.rejects(deploy("1"), /on a, the code would have ended the process: no rates/);
+  Object.assign(stage.health, { fault: undefined, bytesPerMs: 10_000 });
+  await assert.rejects(deploy("2"), /keeps taking memory/);
+  assert.deepEqual(stage.health.loadedOn, ["a", "a"]);
+  stage.time.timers.after(12_000, () => (stage.health.bytesPerMs = 0));
+  assert.deepEqual((await deploy("3")).nodes, ["a", "b", "c"]);
   await stage.end();
 });
 

@@ -1,0 +1,72 @@
+/**
+ * A deploy runs the same top level on all nodes at once, so a late exception or `process.exit` would end
+ * them all at once. For some time after a deploy, the process survives both, and reports them as faults.
+ */
+import { LatticeError } from "../../model/error.ts";
+import { guardExit } from "../../platform/node/exit-guard.ts";
+import type { Platform, Timers } from "../../platform/platform.ts";
+import { describeError } from "./load-bundle.ts";
+import type { Bundle } from "./releases.ts";
+import { traceNameIn, traceNameOf } from "./stack-traces.ts";
+
+/** How long a release counts as new after it was loaded. */
+export const probationMs = 600_000;
+const faultsKept = 100;
+
+export class Probation {
+  readonly #platform: Platform;
+  /** The first fault of each bundle that has had one, by the bundle's id. */
+  readonly #faults = new Map<string, string>();
+  /** Faults that came after a first one. They may recur, and say nothing about the next bundle. */
+  readonly #recurring = new Set<string>();
+  /** The bundles that this process has loaded for a deploy or a rollback, the newest first. */
+  #bundles: readonly Bundle[] = [];
+  #timer: ReturnType<Timers["after"]> | undefined;
+  #endGuard: (() => void) | undefined;
+
+  constructor(platform: Platform) {
+    this.#platform = platform;
+  }
+
+  /** To be called before the bundle is loaded. */
+  begin(bundle: Bundle): void {
+    this.#bundles = [bundle, ...this.#bundles].slice(0, faultsKept);
+    this.#faults.delete(bundle.id);
+    this.#endGuard ??= guardExit({
+      refuses: (call) => traceNameIn(call) !== undefined,
+      survived: (error) => this.#survived(error),
+    });
+    this.#timer?.cancel();
+    this.#timer = this.#platform.timers.after(probationMs, () => {
+      // The timers of faulty code run until the process ends, even after a rollback.
+      if (this.#faults.size + this.#recurring.size === 0) this.close();
+    });
+  }
+
+  /** How the bundle would have ended the process, if it would have. */
+  faultOf({ id }: Bundle): string | undefined {
+    return this.#faults.get(id);
+  }
+
+  close(): void {
+    this.#timer?.cancel();
+    this.#endGuard?.();
+    this.#endGuard = undefined;
+  }
+
+  #survived(error: unknown): void {
+    // A handler has used its context too late, which `start` always survives.
+    if (error instanceof LatticeError && error.code === "cancelled") return;
+    const fault = describeError(error);
+    const name = traceNameIn(error);
+    const isKnown = this.#recurring.has(fault);
+    if (!isKnown)
+      this.#platform.logger.error("deployed code would have ended this node", { error });
+    // The stack of a failed connection names no code, so the newest bundle gets the blame.
+    const blamed = this.#bundles.find((bundle) =>
+      name === undefined ? !isKnown : name === traceNameOf(bundle),
+    );
+    if (blamed !== undefined && !this.#faults.has(blamed.id)) this.#faults.set(blamed.id, fault);
+    else if (this.#recurring.size < faultsKept) this.#recurring.add(fault);
+  }
+}

@@ -1,0 +1,32 @@
+/** Watches the one node that has loaded a new bundle, before any other node loads it. */
+import type { Runtime } from "../../runtime/feature.ts";
+import type { Bundle } from "./releases.ts";
+import type { CodeWorld } from "./running-code.ts";
+
+/** A node without peers has nobody to protect, and only waits for what fails at once. */
+export const defaultTrialMs = { cluster: 10_000, alone: 1_000 };
+
+const lookEveryMs = 100;
+/** The trial is extended while memory grows by more than this from one period to the next. */
+const growthBytesMax = 32 * 2 ** 20;
+const extensionMs = 5_000;
+const extensionsMax = 4;
+
+/** @returns what is wrong with the code, to follow the words "the code" */
+export async function problemInTrial(
+  { scheduler }: Runtime,
+  world: CodeWorld,
+  bundle: Bundle,
+  trialMs: number,
+): Promise<string | undefined> {
+  for (let period = 0; period <= extensionsMax; period++) {
+    const bytesBefore = world.residentBytes();
+    for (let leftMs = period === 0 ? trialMs : extensionMs; leftMs > 0; leftMs -= lookEveryMs) {
+      await new Promise<void>((resolve) => scheduler.after(lookEveryMs, resolve));
+      const fault = world.probation.faultOf(bundle);
+      if (fault !== undefined) return `would have ended the process: ${fault}`;
+    }
+    if (world.residentBytes() - bytesBefore <= growthBytesMax) return undefined;
+  }
+  return "keeps taking memory: restart that node. If the growth is expected, deploy with --trial 0s";
+}

@@ -1,0 +1,72 @@
+/** Leaves evidence in a file that tells a crash of this process from a power cut or a plain kill. */
+import { writeFileSync } from "node:fs";
+import { getHeapStatistics } from "node:v8";
+import { Worker } from "node:worker_threads";
+
+export interface WitnessOptions {
+  readonly file: string;
+  /** What the file holds while the process is well. */
+  readonly well: string;
+  /** What it holds after a crash. */
+  readonly crashed: string;
+  /** Called inside `process.exit`, or after an uncaught exception. */
+  readonly isCrash: (exitCode: number) => boolean;
+  /** Whether dying while blocked or short of memory is noticed too, which takes a thread. */
+  readonly watchesHealth: boolean;
+}
+
+const beatMs = 50;
+const missedBeatsMax = 6;
+const heapShareMax = 0.5;
+const growthBytesMax = 256 * 2 ** 20;
+
+/** The thread counts up, and a healthy main thread keeps resetting the count. */
+const threadCode = `
+  const { file, well, crashed, missed } = process.getBuiltinModule("worker_threads").workerData;
+  let written = well;
+  setInterval(() => {
+    const text = Atomics.add(missed, 0, 1) < ${missedBeatsMax} ? well : crashed;
+    if (text !== written) process.getBuiltinModule("fs").writeFileSync(file, (written = text));
+  }, ${beatMs});`;
+
+/** The memory that this process occupies. */
+export function residentBytes(): number {
+  return process.memoryUsage.rss();
+}
+
+/** @returns a function that ends the watch and empties the file */
+export function witnessCrash(options: WitnessOptions): () => void {
+  const write = (text: string): void => {
+    try {
+      writeFileSync(options.file, text);
+    } catch {
+      // A node keeps serving when its disk fails.
+    }
+  };
+  const onExit = (code: number): void => write(options.isCrash(code) ? options.crashed : "");
+  write(options.well);
+  process.on("exit", onExit);
+  const endThread = options.watchesHealth ? watchHealth(options) : undefined;
+  return () => {
+    process.off("exit", onExit);
+    endThread?.();
+    write("");
+  };
+}
+
+function watchHealth({ file, well, crashed }: WitnessOptions): () => void {
+  const missed = new Int32Array(new SharedArrayBuffer(4));
+  const workerData = { file, well, crashed, missed };
+  const thread = new Worker(threadCode, { eval: true, execArgv: [], workerData });
+  thread.on("error", () => undefined).unref();
+  const bytesMax = residentBytes() + growthBytesMax;
+  const beat = setInterval(() => {
+    const { used_heap_size: used, heap_size_limit: limit } = getHeapStatistics();
+    const isShort = used > limit * heapShareMax || residentBytes() > bytesMax;
+    Atomics.store(missed, 0, isShort ? missedBeatsMax : 0);
+  }, beatMs).unref();
+  return () => {
+    clearInterval(beat);
+    void thread.terminate();
+  };
+}
