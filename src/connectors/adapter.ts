@@ -49,12 +49,19 @@ export interface BatchEntry<M> {
 export interface Loss {
   /** What has happened, for operators. */
   readonly lost: string;
+  /** The id of the last message that was read. Without it, operators are shown the position. */
+  readonly lastId?: string;
+  /** The id to `seek` to, so that all remaining messages are read and none twice. @default "oldest" */
+  readonly resumeAfter?: string;
 }
 
 export interface SinkAdapter {
   /**
    * Resolves when the other side has stored the message. If it throws, the same message comes again later.
    * The messages of one key come one after the other.
+   *
+   * An error may have the property `retryAfterMs`: the least time until the key's next attempt, up to a
+   * day. `Infinity` stops the key until an operator calls `resend`.
    */
   publish(message: OutgoingMessage, signal: AbortSignal): Promise<Rejection | void>;
 }
@@ -71,7 +78,7 @@ export interface OutgoingMessage {
   readonly json: string;
 }
 
-/** The other side will never take this message. It is skipped. */
+/** The other side refuses this message. The sink sets it aside and publishes the next one. */
 export interface Rejection {
   /** Why, for operators. */
   readonly rejected: string;

@@ -4,12 +4,12 @@
  */
 import { valueToJson } from "../codec/value-json.ts";
 import { checkOptions, hidden, integer, isRecord } from "../definition/checks/options.ts";
-import { markConnector, portOf } from "../definition/connector.ts";
+import { markConnector, portOf, type ConnectorNews } from "../definition/connector.ts";
 import type { HandlerContext, QueryContext } from "../definition/contexts.ts";
 import { defineFunction } from "../definition/define-function.ts";
 import { event, type EventType, type Subscription } from "../definition/events.ts";
 import type { FunctionDefinition } from "../definition/function-definition.ts";
-import { internal, type Internal } from "../definition/internal.ts";
+import { forOperators, internal, type Internal } from "../definition/internal.ts";
 import { crdt, type Shape } from "../definition/kinds.ts";
 import type { StartOptions, TaskEnd } from "../definition/tasks.ts";
 import { fullJitterMs } from "../model/back-off.ts";
@@ -23,7 +23,10 @@ export interface SinkParts<D> {
   readonly to: SinkAdapter;
   /** The events to publish: a list of `on(event, (data) => key, "put")`. */
   readonly follows?: readonly Subscription<unknown, "put">[] | undefined;
-  /** The id of a message, by which receivers recognize repeats. @default a unique one */
+  /**
+   * The id of a message, by which receivers recognize repeats. Different messages need different ids.
+   * @default a unique one, which is also used if this function returns none
+   */
   readonly id?: ((data: D) => string) | undefined;
   /** How many keys may publish at the same time, on each node. @default 64 */
   readonly concurrency?: number | undefined;
@@ -34,7 +37,9 @@ export interface SinkParts<D> {
 export interface SinkStatus {
   /** Messages that wait in this key. */
   readonly lag: number;
-  /** Why they do; "" if nothing is wrong. */
+  /** Rejected and skipped messages, which wait for `resend` or `discard`. Absent if there are none. */
+  readonly setAside?: number;
+  /** Why messages wait or are set aside; "" if nothing is wrong. */
   readonly problem: string;
 }
 
@@ -49,14 +54,28 @@ export interface Unpublishable {
 /** Each of its keys publishes its messages in order. */
 export type SinkDefinition<D> = FunctionDefinition<
   Shape,
-  { readonly put: Internal<never, [data: D], void> },
+  {
+    readonly put: Internal<never, [data: D], void>;
+    /** Queues the messages that were set aside, and ends any wait for the next attempt. */
+    readonly resend: (ctx: never) => SinkStatus;
+    /** Sets aside the message that keeps failing. Fails with `failed_precondition` if none does. */
+    readonly skip: (ctx: never) => SinkStatus;
+    /** Deletes the messages that were set aside. */
+    readonly discard: (ctx: never) => SinkStatus;
+  },
   { readonly status: (ctx: never) => SinkStatus }
 > & { readonly events: { readonly rejected: EventType<Unpublishable> } };
 
 type Queued = readonly [id: string, at: number, bytes: number, data: Value];
 type Job = readonly [delayMs: number, messages: readonly Queued[]];
 /** The first `count` messages are done with. A rejection is that of the last of them. */
-type Outcome = Readonly<{ count: number; rejection?: string; problem?: string }>;
+type Outcome = Readonly<{
+  count: number;
+  rejection?: string;
+  problem?: string;
+  retryAfterMs?: number;
+  stops?: boolean;
+}>;
 
 const state = {
   /** By their numbers, from `first` on. */
@@ -66,10 +85,20 @@ const state = {
   problem: crdt.register(""),
   /** In a row. */
   failures: crdt.register(0),
+
+  // The remaining fields need format 10: version 0.2.0 deletes a key as soon as its queue is empty.
+  /** Rejected and skipped messages, numbered from 0. They share `queueBytesMax` with the queue. */
+  aside: crdt.map<Queued>(),
+  asideBytes: crdt.counter(),
+  /** Whether the receiver has asked for no more messages. */
+  isStopped: crdt.register(false),
+  /** The ids of tasks whose message was skipped. Their outcomes no longer apply to the queue. */
+  abandoned: crdt.set<string>(),
 };
 type Context = HandlerContext<typeof state> & {
   readonly emit: (name: "rejected", data: Unpublishable) => void;
   readonly start: (name: "publish", job: Job, options: StartOptions) => string;
+  readonly cancelTask: (id: string) => boolean;
 };
 
 /** Below the limits of a state and of a task's input. */
@@ -81,6 +110,11 @@ const patienceMs = 30_000;
 const batchMs = 2_000;
 const heartbeatMs = 30_000;
 const afterFailure = { baseMs: 250, maxMs: 30_000 };
+const retryAfterMsMax = 24 * 3_600_000;
+/** What a missing or mistyped field turns into. Many messages would share such an id. */
+const accidentalIds = ["", "undefined", "null", "NaN", "[object Object]", "[object Promise]"].map(
+  encodeURI,
+);
 
 const rules = {
   to: {
@@ -103,10 +137,8 @@ const rules = {
  */
 export function defineSink<D = Value>(parts: SinkParts<D>): SinkDefinition<D> {
   const places = new Places(checkOptions("defineSink", parts, rules, "{ to }").concurrency);
-  const put = (ctx: Context, data: Value = null): void => {
-    const id = parts.id === undefined ? ctx.callId : encodeURI(parts.id(data as D));
-    enqueue(ctx, id ?? ctx.trace.traceId + ctx.trace.spanId, data);
-  };
+  const put = (ctx: Context, data: Value = null): void =>
+    enqueue(ctx, idOf(ctx, parts, data as D), data);
   const definition = defineFunction({
     ...{ state, whenSplit: "refuse", eventsKept: 1_000, description: parts.description },
     events: { rejected: event<Unpublishable>() },
@@ -123,14 +155,26 @@ export function defineSink<D = Value>(parts: SinkParts<D>): SinkDefinition<D> {
       put: markConnector("sink", internal(put)),
       published: internal(published),
       resume: internal(resume),
+      resend: forOperators(resend),
+      skip: forOperators(skip),
+      discard: forOperators(discard),
     },
     queries: { status: statusOf },
   });
   return definition as unknown as SinkDefinition<D>;
 }
 
+function idOf<D>(ctx: Context, parts: SinkParts<D>, data: D): string {
+  if (parts.id !== undefined) {
+    const id = encodeURI(parts.id(data));
+    if (!accidentalIds.includes(id)) return id;
+    ctx.log.warn("a sink's id function returned no id: using a unique one", { got: decodeURI(id) });
+  }
+  return ctx.callId ?? ctx.trace.traceId + ctx.trace.spanId;
+}
+
 function enqueue(ctx: Context, id: string, data: Value): void {
-  const { queue, first, bytes } = ctx.state;
+  const { queue, bytes, asideBytes } = ctx.state;
   const port = portOf(ctx);
   const size = port.inputBytes + id.length + entryBytes;
   if (size > queueBytesMax) {
@@ -141,8 +185,10 @@ function enqueue(ctx: Context, id: string, data: Value): void {
     );
   }
   if (bytes.value + size > queueBytesMax) port.overloaded("its queue is full");
-  queue.set(String(first.value + queue.size), [id, Math.floor(ctx.now()), size, data]);
-  bytes.add(size);
+  if (asideBytes.value + bytes.value + size > queueBytesMax) {
+    port.overloaded("messages that were set aside fill its queue: call resend or discard");
+  }
+  append(ctx, [id, Math.floor(ctx.now()), size, data]);
   if (queue.size === 1) {
     startJob(ctx, 0);
     ctx.schedule("resume", { every: heartbeatMs });
@@ -150,18 +196,55 @@ function enqueue(ctx: Context, id: string, data: Value): void {
   report(ctx, 0, []);
 }
 
-/** An import, for one, brings a queue without its task. */
+/** Starts a task if the queue lacks one, as it does after an import. */
 function resume(ctx: Context): void {
-  if (ctx.tasks().length === 0) startJob(ctx, 0);
+  if (currentJobs(ctx).length === 0) startJob(ctx, 0);
   report(ctx, 0, []);
 }
 
-function report(ctx: Context, passedCount: number, rejections: readonly string[]): void {
-  portOf(ctx).report({ state: "publishing", ...statusOf(ctx), passedCount, rejections });
+function resend(ctx: Context): SinkStatus {
+  for (const message of takeAside(ctx)) append(ctx, message);
+  // The end of a cancelled task starts the next one without delay.
+  if (ctx.state.failures.value > 0) for (const id of currentJobs(ctx)) ctx.cancelTask(id);
+  clearFailure(ctx);
+  resume(ctx);
+  return conclude(ctx);
 }
 
+function skip(ctx: Context): SinkStatus {
+  const { failures, problem, abandoned } = ctx.state;
+  if (failures.value === 0) {
+    const why = `no message is failing; an attempt without an answer fails after ${patienceMs / 1_000} s`;
+    ctx.fail("failed_precondition", `there is nothing to skip: ${why}`);
+  }
+  portOf(ctx).format.require(10, "skipping a message");
+  for (const id of currentJobs(ctx)) {
+    ctx.cancelTask(id);
+    abandoned.add(id);
+  }
+  const rejection = reject(ctx, dequeue(ctx, 1)!, problem.value);
+  clearFailure(ctx);
+  startJob(ctx, 0);
+  return conclude(ctx, 0, [rejection]);
+}
+
+function discard(ctx: Context): SinkStatus {
+  const count = takeAside(ctx).length;
+  if (count > 0) ctx.log.warn("a sink has discarded the messages that were set aside", { count });
+  return conclude(ctx);
+}
+
+function currentJobs(ctx: Context): readonly string[] {
+  return ctx
+    .tasks()
+    .map(({ id }) => id)
+    .filter((id) => !ctx.state.abandoned.has(id));
+}
+
+/** Starts a task for the front of the queue, unless the queue is empty or stopped. */
 function startJob(ctx: Context, delayMs: number): void {
-  const { queue, first, failures } = ctx.state;
+  const { queue, first, failures, isStopped } = ctx.state;
+  if (queue.size === 0 || isStopped.value) return;
   // While the other side is away, one message is enough to find that out.
   const length = Math.min(queue.size, failures.value > 0 ? 1 : batchSizeMax);
   const messages = Array.from({ length }, (_, at) => queue.get(String(first.value + at))!);
@@ -186,28 +269,48 @@ async function publish(
     }
     return { count };
   } catch (error) {
-    return { count, problem: problemOf(error) };
+    const { retryAfterMs: asked = 0 } = Object(error) as { readonly retryAfterMs?: number };
+    const stops = asked === Infinity;
+    const retryAfterMs = asked > 0 && !stops ? Math.min(asked, retryAfterMsMax) : 0;
+    return { count, problem: problemOf(error), retryAfterMs, stops };
   }
 }
 
 function published(ctx: Context, end: TaskEnd<Outcome>): void {
-  const { queue, failures } = ctx.state;
-  const {
-    count,
-    rejection,
-    problem = "",
-  } = end.result ?? { count: 0, problem: end.error?.message };
+  const { failures, abandoned, isStopped } = ctx.state;
+  if (abandoned.has(end.id)) {
+    abandoned.delete(end.id);
+    return;
+  }
+  const outcome = end.result ?? { count: 0, problem: end.error?.message ?? "" };
+  const { count, rejection, problem = "", retryAfterMs = 0, stops = false } = outcome;
   const last = dequeue(ctx, count);
   const rejections = rejection === undefined ? [] : [reject(ctx, last!, rejection)];
-  if (problem !== "" && problem !== ctx.state.problem.value) {
-    ctx.log.warn("a sink cannot publish: trying again", { problem });
+  if (problem === "") {
+    clearFailure(ctx);
+    startJob(ctx, 0);
+  } else {
+    if (stops && takeFormat10(ctx)) isStopped.set(true);
+    if (problem !== ctx.state.problem.value) {
+      const next = isStopped.value ? "stopping until resend" : "trying again";
+      ctx.log.warn(`a sink cannot publish: ${next}`, { problem });
+    }
+    ctx.state.problem.set(problem);
+    failures.set(failures.value + 1);
+    startJob(ctx, retryAfterMs + fullJitterMs(afterFailure, failures.value - 1, ctx.random));
   }
-  ctx.state.problem.set(problem);
-  failures.set(problem === "" ? 0 : failures.value + 1);
-  report(ctx, count - rejections.length, rejections);
-  if (queue.size === 0) ctx.delete();
-  else
-    startJob(ctx, problem === "" ? 0 : fullJitterMs(afterFailure, failures.value - 1, ctx.random));
+  conclude(ctx, count - rejections.length, rejections);
+}
+
+function clearFailure({ state: { problem, failures, isStopped } }: Context): void {
+  problem.set("");
+  failures.set(0);
+  if (isStopped.value) isStopped.set(false);
+}
+
+function append({ state: { queue, first, bytes } }: Context, message: Queued): void {
+  queue.set(String(first.value + queue.size), message);
+  bytes.add(message[2]);
 }
 
 /** @returns the last one */
@@ -223,13 +326,67 @@ function dequeue({ state: { queue, first, bytes } }: Context, count: number): Qu
   return last;
 }
 
-function reject(ctx: Context, [id, , bytes, data]: Queued, error: string): string {
+/** Sets a message aside, and returns a line about it for operators. */
+function reject(ctx: Context, message: Queued, error: string): string {
+  const [id, , bytes, data] = message;
+  const { aside, asideBytes } = ctx.state;
+  const isKept = takeFormat10(ctx);
+  if (isKept) {
+    aside.set(String(aside.size), message);
+    asideBytes.add(bytes);
+  }
   const fits = bytes + 4 * error.length < limits.eventBytesMax;
   ctx.emit("rejected", { id, error, ...(fits && { data }) });
-  ctx.log.warn("a sink has skipped a message that was refused", { id, problem: error });
+  const fate = isKept ? "set aside" : "skipped";
+  ctx.log.warn(`a sink has ${fate} a message that was refused`, { id, problem: error });
   return `${id}: ${error}`;
 }
 
-function statusOf({ state: { queue, problem } }: QueryContext<typeof state>): SinkStatus {
-  return { lag: queue.size, problem: problem.value };
+/** Removes the messages that were set aside, and returns them in order. */
+function takeAside({ state: { aside, asideBytes } }: Context): readonly Queued[] {
+  const messages = Array.from({ length: aside.size }, (_, at) => aside.get(String(at))!);
+  for (const [at, [, , bytes]] of messages.entries()) {
+    aside.delete(String(at));
+    asideBytes.add(-bytes);
+  }
+  return messages;
+}
+
+/** Returns false during an upgrade, when the sink must behave as in version 0.2.0. */
+function takeFormat10(ctx: Context): boolean {
+  const { format } = portOf(ctx);
+  if (format.current < 10) return false;
+  format.require(10, "keeping a sink's rejected messages");
+  return true;
+}
+
+/** Reports how the key stands, and deletes it if it holds no messages. */
+function conclude(ctx: Context, passedCount = 0, rejections: readonly string[] = []): SinkStatus {
+  const status = statusOf(ctx);
+  report(ctx, passedCount, rejections);
+  if (ctx.state.queue.size + ctx.state.aside.size === 0) ctx.delete();
+  return status;
+}
+
+function report(ctx: Context, passedCount: number, rejections: readonly string[]): void {
+  const { lag, problem } = statusOf(ctx);
+  const state = activityOf(ctx);
+  const remedy = [state === "retrying" ? "skip" : "resend"];
+  portOf(ctx).report({ state, lag, problem, remedy, passedCount, rejections });
+}
+
+function activityOf({ state: { queue, failures, isStopped } }: Context): ConnectorNews["state"] {
+  if (isStopped.value) return "stopped";
+  if (failures.value > 0) return "retrying";
+  return queue.size > 0 ? "publishing" : "idle";
+}
+
+function statusOf(ctx: QueryContext<typeof state>): SinkStatus {
+  const { queue, problem, aside, asideBytes } = ctx.state;
+  if (aside.size === 0) return { lag: queue.size, problem: problem.value };
+  const messages = aside.size === 1 ? "1 message is" : `${aside.size} messages are`;
+  const percent = Math.ceil((100 * asideBytes.value) / queueBytesMax);
+  const kept = `${messages} set aside until resend or discard, using ${percent} % of the queue`;
+  const problems = problem.value === "" ? kept : `${problem.value}; ${kept}`;
+  return { lag: queue.size, setAside: aside.size, problem: problems };
 }

@@ -17,6 +17,7 @@ import { LatticeError } from "../model/error.ts";
 import type { Value } from "../model/value.ts";
 import type { Batch, BatchEntry, Loss, SourceAdapter } from "./adapter.ts";
 import { problemOf, within } from "./attempt.ts";
+import { withoutDetails } from "./position.ts";
 
 export interface SourceParts<M, F extends AnyFunction, H extends keyof F["handlers"]> {
   readonly from: SourceAdapter<M>;
@@ -48,6 +49,8 @@ export interface SourceStatus {
   readonly rejected: number;
   /** Why it does not go on; "" if it does. */
   readonly problem: string;
+  /** Only when stopped: what to pass to `seek` to read all remaining messages. */
+  readonly resumeAfter?: string;
 }
 
 /** The data of a source's event `rejected`. */
@@ -74,6 +77,10 @@ const state = {
   mode: crdt.register<SourceStatus["state"]>("paused"),
   /** "": the oldest message. */
   position: crdt.register(""),
+  /** The position with its details. It is outdated if a node of 0.2.0 has moved `position` since. */
+  detailedPosition: crdt.register(""),
+  /** Where to resume after a loss. It applies only while `problem` is the same. */
+  loss: crdt.register({ problem: "", resumeAfter: "oldest" }),
   lag: crdt.register(0),
   problem: crdt.register(""),
   /** Runs in a row that got nowhere. */
@@ -189,7 +196,7 @@ async function seek(ctx: Context, { from }: Parts, id: unknown): Promise<SourceS
       : await within(2 * patienceMs, ctx.signal, locate).catch((error: unknown) =>
           ctx.fail(isMistake(error) ? "invalid_argument" : "failed_precondition", problemOf(error)),
         );
-  ctx.state.position.set(position);
+  moveTo(ctx, position);
   ctx.state.problem.set("");
   if (ctx.state.mode.value !== "paused") {
     ctx.state.mode.set("reading");
@@ -199,20 +206,45 @@ async function seek(ctx: Context, { from }: Parts, id: unknown): Promise<SourceS
 }
 
 function statusOf(ctx: QueryContext<typeof state>): SourceStatus {
-  const { mode, lag, problem, read, rejected } = ctx.state;
+  const { mode, lag, problem, loss, read, rejected } = ctx.state;
+  const resumeAfter = loss.value.problem === problem.value ? loss.value.resumeAfter : "oldest";
   return {
-    ...{ state: mode.value, lag: lag.value, sending: portOf(ctx).outbox.count },
-    ...{ read: read.value, rejected: rejected.value, problem: problem.value },
+    state: mode.value,
+    lag: lag.value,
+    sending: portOf(ctx).outbox.count,
+    read: read.value,
+    rejected: rejected.value,
+    problem: problem.value,
+    ...(mode.value === "stopped" && { resumeAfter }),
   };
+}
+
+function positionOf({ state: { position, detailedPosition } }: Context): string {
+  const isCurrent = withoutDetails(detailedPosition.value) === position.value;
+  return isCurrent ? detailedPosition.value : position.value;
+}
+
+function moveTo(ctx: Context, position: string): void {
+  const plain = withoutDetails(position);
+  ctx.state.position.set(plain);
+  if (plain !== position) ctx.state.detailedPosition.set(position);
 }
 
 /** @param progress `undefined`: it does not go on */
 function conclude(ctx: Context, progress: Progress | undefined): void {
   if (progress === undefined) ctx.cancelTimer("next");
   else ctx.schedule("read", { id: "next", inMs: progress.nextInMs });
-  const { state, lag, sending, problem } = statusOf(ctx);
-  const { passedCount = 0, rejections = [] } = progress ?? {};
-  portOf(ctx).report({ state, lag: lag + sending, problem, passedCount, rejections });
+  const { state, lag, sending, problem, resumeAfter } = statusOf(ctx);
+  // There is nothing more to report, and the timer would keep the node from sleeping.
+  if (state === "paused" && sending === 0) ctx.cancelTimer("heartbeat");
+  portOf(ctx).report({
+    state: state === "reading" && problem !== "" ? "retrying" : state,
+    lag: lag + sending,
+    problem,
+    remedy: resumeAfter === undefined ? undefined : ["seek", resumeAfter],
+    passedCount: progress?.passedCount ?? 0,
+    rejections: progress?.rejections ?? [],
+  });
 }
 
 async function readBatch(
@@ -228,11 +260,12 @@ async function readBatch(
   } catch (error) {
     if (isStart && isMistake(error)) ctx.fail("invalid_argument", problemOf(error));
     noteProblem(ctx, "a source cannot read: trying again", problemOf(error));
+    // The batch may have been too large for the broker's buffers, or for a slow link.
+    ctx.state.batchSize.set(Math.ceil(ctx.state.batchSize.value / 4));
     return stall(ctx, afterFailure);
   }
   if ("lost" in batch) {
-    ctx.state.mode.set("stopped");
-    noteProblem(ctx, "a source has stopped, until seek", problemOf(batch.lost));
+    stop(ctx, batch);
     return undefined;
   }
   ctx.state.problem.set("");
@@ -243,14 +276,24 @@ async function readBatch(
   return { nextInMs, passedCount: takenCount - rejections.length, rejections };
 }
 
+function stop(ctx: Context, { lost, lastId, resumeAfter = "oldest" }: Loss): void {
+  const place = lastId ?? (ctx.state.position.value || "the beginning");
+  const problem = `${problemOf(lost)}; the source has read up to ${problemOf(place)}`;
+  ctx.state.mode.set("stopped");
+  ctx.state.loss.set({ problem, resumeAfter });
+  noteProblem(ctx, "a source has stopped, until seek", problem);
+}
+
 async function fetchBatch(
   ctx: Context,
   { from }: Parts,
   waits: boolean,
 ): Promise<Batch<unknown> | Loss> {
   const request = {
-    ...{ partition: ctx.key, after: ctx.state.position.value || undefined },
-    ...{ limit: ctx.state.batchSize.value, waitMs: waits ? waitMs : 0 },
+    partition: ctx.key,
+    after: positionOf(ctx) || undefined,
+    limit: ctx.state.batchSize.value,
+    waitMs: waits ? waitMs : 0,
   };
   waitingCount += Number(waits);
   try {
@@ -278,7 +321,7 @@ function pass(ctx: Context, parts: Parts, { entries, position, lag }: Batch<unkn
   const fullAt = entries.findIndex((entry) => !take(entry));
   const takenCount = fullAt < 0 ? entries.length : fullAt;
   const { batchSize } = ctx.state;
-  if (fullAt !== 0) ctx.state.position.set(fullAt < 0 ? position : entries[fullAt - 1]!.position);
+  if (fullAt !== 0) moveTo(ctx, fullAt < 0 ? position : entries[fullAt - 1]!.position);
   if (fullAt >= 0) batchSize.set(Math.max(1, takenCount));
   else if (takenCount === batchSize.value) batchSize.set(Math.min(batchSizeMax, 2 * takenCount));
   ctx.state.lag.set(lag + entries.length - takenCount);

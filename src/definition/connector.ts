@@ -6,11 +6,13 @@ export type ConnectorKind = "source" | "sink";
 
 /** How one key of a connector stands, and what one run has done. */
 export interface ConnectorNews {
-  readonly state: "reading" | "paused" | "stopped" | "publishing";
+  readonly state: "reading" | "paused" | "stopped" | "publishing" | "retrying" | "idle";
   /** Messages that wait. */
   readonly lag: number;
   /** Why it does not go on; "" if it does. */
   readonly problem: string;
+  /** The handler, and its input, that an operator can call to solve the problem. */
+  readonly remedy?: readonly string[] | undefined;
   readonly passedCount: number;
   /** Why each rejected message was. */
   readonly rejections: readonly string[];
@@ -29,6 +31,8 @@ export interface ConnectorPort {
   send(target: AnyFunction, key: string, handler: string, input: Value | undefined): boolean;
   /** Refuses the call for now, so that its sender keeps it. */
   overloaded(why: string): never;
+  /** The cluster's storage format. `require` throws until the upgrade to that format is finished. */
+  readonly format: { readonly current: number; require(format: 10, what: string): void };
   /** Tells operators, once the run is committed. */
   report(news: ConnectorNews): void;
 }

@@ -2,15 +2,29 @@
  * Reads a stream through a temporary consumer that acknowledges nothing. The consumer only saves work: it
  * is made anew whenever it is not exactly where the stored position is.
  */
-import type { Consumer, JetStreamManager, JsMsg, StreamInfo } from "@nats-io/jetstream";
+import type {
+  Consumer,
+  ConsumerInfo,
+  JetStreamManager,
+  JsMsg,
+  StreamInfo,
+} from "@nats-io/jetstream";
 import { invalid } from "../../definition/checks/options.ts";
 import type { Batch, BatchEntry, Loss, ReadRequest } from "../adapter.ts";
 import type { JetStreamMessage } from "./jet-stream-message.ts";
+import {
+  hasGaps,
+  identityOf,
+  isSameStream,
+  lossAtEnds,
+  lossInside,
+} from "./jet-stream-position.ts";
+import { positionAt, positionFrom, textOf, type Position } from "./jet-stream-position.ts";
 
-interface Position {
-  /** When the stream was made: a new one of the same name numbers its messages anew. */
-  readonly created: string;
-  readonly sequence: number;
+interface ReaderOptions {
+  readonly stream: string;
+  readonly allowGaps: boolean;
+  readonly messageBytesMax: number;
 }
 
 interface Cursor extends Position {
@@ -24,24 +38,32 @@ interface Cursor extends Position {
 /** The least that the client takes. */
 const expiresMs = 1_000;
 const unusedNanoseconds = 30e9;
+/** Half of what a server buffers, by default, before it cuts off a client as a slow consumer. */
+const fetchBytesMax = 32 * 1024 * 1024;
+/** A batch takes no further fetch once it is this large. */
+const batchBytes = 4 * 1024 * 1024;
 
 export class JetStreamReader {
   readonly #manager: JetStreamManager;
   readonly #stream: string;
+  readonly #allowGaps: boolean;
+  /** The client limits a fetch by count or by bytes, not both. So many messages fit at any size. */
+  readonly #fetchCountMax: number;
   #cursor: Cursor | undefined;
 
-  constructor(manager: JetStreamManager, stream: string) {
+  constructor(manager: JetStreamManager, { stream, allowGaps, messageBytesMax }: ReaderOptions) {
     this.#manager = manager;
     this.#stream = stream;
+    this.#allowGaps = allowGaps;
+    this.#fetchCountMax = Math.ceil(fetchBytesMax / messageBytesMax);
   }
 
   async locate(id: string): Promise<string> {
-    const { created, state } = await this.#info();
-    if (id === "newest") return textOf({ created, sequence: state.last_seq });
-    if (/^\d+$/.test(id) && Number(id) <= state.last_seq) {
-      return textOf({ created, sequence: Number(id) });
-    }
-    throw invalid("jetStream", `the ids of ${this.#stream} are numbers up to ${state.last_seq}`);
+    const info = await this.#info();
+    const last = info.state.last_seq;
+    if (id === "newest") return textOf(positionAt(last, info));
+    if (/^\d+$/.test(id) && Number(id) <= last) return textOf(positionAt(Number(id), info));
+    throw invalid("jetStream", `the ids of ${this.#stream} are numbers up to ${last}`);
   }
 
   async read(
@@ -50,31 +72,90 @@ export class JetStreamReader {
   ): Promise<Batch<JetStreamMessage> | Loss> {
     const cursor = await this.#cursorAt(after, filter);
     if ("lost" in cursor) return cursor;
-    const pulled = await pull(cursor, limit, waitMs);
+    const pulled = await this.#pull(cursor, limit, waitMs);
     // After the pull, so that it tells of all that was trimmed before.
     const info = await this.#info();
+    if (!isSameStream(cursor, info)) return lossAtEnds(cursor, info)!;
     const sequence = after === undefined && pulled[0] ? pulled[0].seq - 1 : cursor.sequence;
-    const messages = withoutGaps(pulled, { ...cursor, sequence }, info);
+    const from = { ...cursor, ...identityOf(info), sequence };
+    const expectsAll = !this.#allowGaps && coversStream(filter, info);
+    const messages = withoutGaps(pulled, from, info, expectsAll);
     const last = messages.at(-1);
-    if (last === undefined || info.created !== cursor.created) {
-      return this.#lossOf(cursor, info) ?? this.#idle(cursor, info);
+    if (last === undefined) {
+      // The next delivery has arrived, so what is missing before it is missing from the stream.
+      const isGap = pulled[0]?.info.deliverySequence === from.deliveredCount + 1;
+      return (
+        lossAtEnds(from, info) ??
+        (isGap ? lossInside(from, info) : this.#idle(from, info, expectsAll))
+      );
     }
     const { pending: pendingCount, deliverySequence: deliveredCount } = last.info;
+    if (
+      !expectsAll &&
+      (await this.#mayHaveOverflowed(from, messages.length + pendingCount, info))
+    ) {
+      return lossAtEnds(from, info) ?? lossInside(from, info);
+    }
     const moved = { sequence: last.seq, lastSequence: info.state.last_seq };
     if (messages.length === pulled.length) {
-      this.#cursor = { ...cursor, ...moved, pendingCount, deliveredCount };
+      this.#cursor = { ...from, ...moved, pendingCount, deliveredCount };
     }
-    const entries = messages.map((message) => entryOf(message, cursor.created));
+    const entries = messages.map((message) => entryOf(message, from));
     return { entries, position: entries.at(-1)!.position, lag: pendingCount };
   }
 
+  /** A fetch waits until it is full, so this asks for no more messages than there are. */
+  async #pull(
+    { consumer, pendingCount }: Cursor,
+    limit: number,
+    waitMs: number,
+  ): Promise<readonly JsMsg[]> {
+    if (pendingCount === 0 && waitMs < expiresMs) return [];
+    const wanted = Math.max(1, Math.min(limit, pendingCount));
+    const messages: JsMsg[] = [];
+    for (let bytes = 0; messages.length < wanted && bytes < batchBytes;) {
+      const count = Math.min(wanted - messages.length, this.#fetchCountMax);
+      const fullLength = messages.length + count;
+      for await (const message of await consumer.fetch({
+        max_messages: count,
+        expires: expiresMs,
+      })) {
+        messages.push(message);
+        bytes += message.data.length;
+      }
+      if (messages.length < fullLength) break;
+    }
+    return messages;
+  }
+
+  /**
+   * Whether the limit per subject may have removed unread messages that match the filter. The server does
+   * not say which subject a removed message had. But such a loss leaves both a gap ahead of the source,
+   * and as many unread messages as the limit allows.
+   */
+  async #mayHaveOverflowed(
+    from: Position,
+    unreadCount: number,
+    info: StreamInfo,
+  ): Promise<boolean> {
+    const limit = info.config.max_msgs_per_subject;
+    if (this.#allowGaps || limit <= 0 || unreadCount < limit || !hasGaps(info)) return false;
+    const sequence = Math.max(from.sequence, from.gapsUpTo);
+    const { name, num_pending: storedCount } = await this.#addConsumer(sequence, undefined);
+    await this.#manager.consumers.delete(this.#stream, name).catch(() => false);
+    return storedCount < info.state.last_seq - sequence;
+  }
+
   /** Moves past the messages of other subjects, or their trimming would look like a loss. */
-  async #idle(cursor: Cursor, { state }: StreamInfo): Promise<Batch<never>> {
+  async #idle(cursor: Cursor, info: StreamInfo, expectsAll: boolean): Promise<Batch<never> | Loss> {
     const { num_pending: pendingCount, delivered } = await cursor.consumer.info();
     const isInStep = delivered.consumer_seq === cursor.deliveredCount;
     const isAtEnd = isInStep && pendingCount === 0;
     const sequence = isAtEnd ? Math.max(cursor.sequence, cursor.lastSequence) : cursor.sequence;
-    const moved = { ...cursor, sequence, pendingCount, lastSequence: state.last_seq };
+    if (expectsAll && hasGaps(info) && sequence > Math.max(cursor.sequence, cursor.gapsUpTo)) {
+      return lossInside(cursor, info);
+    }
+    const moved = { ...cursor, sequence, pendingCount, lastSequence: info.state.last_seq };
     if (isInStep) this.#cursor = moved;
     return { entries: [], position: textOf(moved), lag: pendingCount };
   }
@@ -86,21 +167,28 @@ export class JetStreamReader {
     // Else the server removes it when it has been unused for a while.
     await kept?.consumer.delete().catch(() => false);
     const info = await this.#info();
-    const oldest = { created: info.created, sequence: Math.max(0, info.state.first_seq - 1) };
+    const oldest = positionAt(Math.max(0, info.state.first_seq - 1), info);
     const position = after === undefined ? oldest : positionFrom(after);
-    const loss = this.#lossOf(position, info);
+    const loss = lossAtEnds(position, info);
     if (loss !== undefined) return loss;
-    const made = await this.#manager.consumers.add(this.#stream, {
-      ...{ ack_policy: "none", deliver_policy: "by_start_sequence" },
-      opt_start_seq: position.sequence + 1,
-      ...(filter !== undefined && { filter_subject: filter }),
-      ...{ inactive_threshold: unusedNanoseconds, mem_storage: true, num_replicas: 1 },
-    });
+    const made = await this.#addConsumer(position.sequence, filter);
     return {
       ...position,
       consumer: this.#manager.jetstream().consumers.getConsumerFromInfo(made),
       ...{ deliveredCount: 0, pendingCount: made.num_pending, lastSequence: info.state.last_seq },
     };
+  }
+
+  #addConsumer(after: number, filter: string | undefined): Promise<ConsumerInfo> {
+    return this.#manager.consumers.add(this.#stream, {
+      ack_policy: "none",
+      deliver_policy: "by_start_sequence",
+      opt_start_seq: after + 1,
+      ...(filter !== undefined && { filter_subject: filter }),
+      inactive_threshold: unusedNanoseconds,
+      mem_storage: true,
+      num_replicas: 1,
+    });
   }
 
   async #info(): Promise<StreamInfo> {
@@ -109,45 +197,33 @@ export class JetStreamReader {
     const why = "removes messages when they are acknowledged, which a source never does";
     throw invalid("jetStream", `${this.#stream} ${why}: use a stream with the retention limits`);
   }
-
-  #lossOf({ created, sequence }: Position, info: StreamInfo): Loss | undefined {
-    const { first_seq: first, last_seq: last } = info.state;
-    const name = `the stream ${this.#stream}`;
-    if (created !== info.created || last < sequence) return { lost: `${name} was replaced` };
-    if (first <= sequence + 1) return undefined;
-    return {
-      lost: `${name} was trimmed, and has lost up to ${first - sequence - 1} unread messages`,
-    };
-  }
 }
 
-/** A fetch waits until it is full, so it asks for no more than there are. */
-async function pull(cursor: Cursor, limit: number, waitMs: number): Promise<readonly JsMsg[]> {
-  const { consumer, pendingCount } = cursor;
-  if (pendingCount === 0 && waitMs < expiresMs) return [];
-  const count = Math.max(1, Math.min(limit, pendingCount));
-  const messages: JsMsg[] = [];
-  for await (const message of await consumer.fetch({ max_messages: count, expires: expiresMs })) {
-    messages.push(message);
-  }
-  return messages;
+/** Whether the filter is known to match every message, so that each skipped sequence is a gap. */
+function coversStream(filter: string | undefined, { config }: StreamInfo): boolean {
+  if (filter === undefined || filter === ">") return true;
+  // Mirrors have no subjects, and a stream with sources also holds theirs.
+  const { subjects = [], sources = [] } = config as Partial<typeof config>;
+  return sources.length === 0 && subjects.length === 1 && subjects[0] === filter;
 }
 
-/** Up to the first one before which a message was lost on its way, or may have been trimmed. */
+/** The messages up to the first gap, whether it arose in the stream or on the way here. */
 function withoutGaps(
   messages: readonly JsMsg[],
-  { sequence, deliveredCount }: Cursor,
+  { sequence, deliveredCount, gapsUpTo }: Cursor,
   { state }: StreamInfo,
+  expectsAll: boolean,
 ): readonly JsMsg[] {
   const gapAt = messages.findIndex(({ seq, info }, at) => {
     const expected = (messages[at - 1]?.seq ?? sequence) + 1;
     const isTrimmed = seq > expected && state.first_seq > expected;
-    return isTrimmed || info.deliverySequence !== deliveredCount + at + 1;
+    const isRemoved = expectsAll && seq > Math.max(expected, gapsUpTo + 1);
+    return isTrimmed || isRemoved || info.deliverySequence !== deliveredCount + at + 1;
   });
   return gapAt < 0 ? messages : messages.slice(0, gapAt);
 }
 
-function entryOf(given: JsMsg, created: string): BatchEntry<JetStreamMessage> {
+function entryOf(given: JsMsg, from: Position): BatchEntry<JetStreamMessage> {
   const { subject, seq: sequence, data, headers } = given;
   const message: JetStreamMessage = {
     ...{ subject, sequence, data },
@@ -155,15 +231,5 @@ function entryOf(given: JsMsg, created: string): BatchEntry<JetStreamMessage> {
     text: () => given.string(),
     json: () => given.json(),
   };
-  return { id: String(sequence), position: textOf({ created, sequence }), message };
-}
-
-function textOf({ created, sequence }: Position): string {
-  return `${sequence} ${created}`;
-}
-
-function positionFrom(text: string): Position {
-  const [, sequence, created] = /^(\d+) (\S+)$/.exec(text) ?? [];
-  if (created === undefined) throw new Error("the stored position is not of JetStream: call seek");
-  return { created, sequence: Number(sequence) };
+  return { id: String(sequence), position: textOf({ ...from, sequence }), message };
 }

@@ -1,22 +1,37 @@
 /** NATS JetStream. `jet-stream-reader.ts` has the reading. */
+import { unescape } from "node:querystring";
 import type * as JetStream from "@nats-io/jetstream";
 import { checkOptions, hidden, invalid, isRecord } from "../../definition/checks/options.ts";
 import type { OutgoingMessage, Rejection, SinkAdapter, SourceAdapter } from "../adapter.ts";
 import { Connections } from "./connections.ts";
 import type { JetStreamMessage } from "./jet-stream-message.ts";
 import { JetStreamReader } from "./jet-stream-reader.ts";
-import { checkPartition, isText, missing, nameByKey, nameFor, type NameByKey } from "./options.ts";
+import {
+  checkPartition,
+  isText,
+  missing,
+  nameByKey,
+  nameFor,
+  preload,
+  type NameByKey,
+} from "./options.ts";
 
 export interface JetStreamOptions {
-  /** `nats://host:4222`, or several. */
+  /** `nats://host:4222`, or several. `tls://` requires TLS. `user:password@` or `token@` logs in. */
   readonly servers: string | readonly string[];
   /** The name of the stream. It must exist, and a source needs the retention `limits`. */
   readonly stream: string;
   /** For a source: which messages it reads, with wildcards. For a sink: where it publishes. */
   readonly subject?: NameByKey | undefined;
+  /** For a source: read on when messages were removed from the middle of the stream. @default false */
+  readonly allowGaps?: boolean | undefined;
+  /** The JetStream domain of the stream, if it is reached through a leaf node. */
+  readonly domain?: string | undefined;
   /** Further options for `connect` of `@nats-io/transport-node`, such as `token` or `tls`. */
   readonly connection?: Readonly<Record<string, unknown>> | undefined;
 }
+
+type Link = Awaited<ReturnType<typeof open>>;
 
 const where = "jetStream";
 const rules = {
@@ -28,6 +43,8 @@ const rules = {
   },
   stream: { default: null, wanted: "the name of a stream", accepts: isText },
   subject: nameByKey,
+  allowGaps: { wanted: "true or false", accepts: (value: unknown) => typeof value === "boolean" },
+  domain: { wanted: "the name of a JetStream domain", accepts: isText },
   connection: { wanted: "an object", accepts: isRecord, got: hidden },
 };
 const packages = "@nats-io/jetstream @nats-io/transport-node";
@@ -44,6 +61,7 @@ export function jetStream(
   options: JetStreamOptions,
 ): SourceAdapter<JetStreamMessage> & SinkAdapter {
   const { stream, subject } = checkOptions(where, options, rules, "{ servers, stream }");
+  preload(load);
   const connections = new Connections(
     () => open(options),
     ({ nats }) => nats.close(),
@@ -70,18 +88,51 @@ export function jetStream(
   };
 }
 
-async function open({ servers, stream, connection }: JetStreamOptions) {
-  const [library, { connect }] = await Promise.all([
-    import("@nats-io/jetstream"),
-    import("@nats-io/transport-node"),
-  ]).catch(missing(where, packages));
-  const nats = await connect({ ...connection, servers: [servers].flat(), reconnect: false });
-  const manager = await library.jetstreamManager(nats, { checkAPI: false });
-  return { nats, client: manager.jetstream(), reader: new JetStreamReader(manager, stream) };
+function load() {
+  const modules = Promise.all([import("@nats-io/jetstream"), import("@nats-io/transport-node")]);
+  return modules.catch(missing(where, packages));
+}
+
+async function open({ servers, stream, allowGaps = false, domain, connection }: JetStreamOptions) {
+  const [library, { connect }] = await load();
+  // The client ignores the scheme and the credentials of an address.
+  const addresses = [servers].flat().map(partsOf);
+  const needsTls = addresses.some(({ scheme }) => scheme === "tls");
+  const nats = await connect({
+    ...addresses.find(({ login }) => login !== undefined)?.login,
+    ...connection,
+    ...(needsTls && !isRecord(connection?.["tls"]) && { tls: {} }),
+    servers: addresses.map(({ host }) => host),
+    reconnect: false,
+  });
+  const manager = await library.jetstreamManager(nats, {
+    checkAPI: false,
+    ...(domain !== undefined && { domain }),
+  });
+  const reader = new JetStreamReader(manager, {
+    stream,
+    allowGaps,
+    messageBytesMax: nats.info!.max_payload,
+  });
+  return { nats, manager, client: manager.jetstream(), reader };
+}
+
+/** Unlike `URL`, this takes addresses without a scheme, and passwords that are not escaped. */
+function partsOf(address: string) {
+  const [, scheme, user, pass, host] = /^(?:(\w+):\/\/)?(?:([^:]*)(?::(.*))?@)?(.*)$/s.exec(
+    address.trim(),
+  )!;
+  const name = unescape(user ?? "");
+  const login = pass === undefined ? { token: name } : { user: name, pass: unescape(pass) };
+  return {
+    scheme: scheme?.toLowerCase(),
+    host: host!,
+    login: user === undefined ? undefined : login,
+  };
 }
 
 async function publish(
-  { nats, client }: Awaited<ReturnType<typeof open>>,
+  { nats, manager, client }: Link,
   streamName: string,
   subject: string,
   { id, json }: OutgoingMessage,
@@ -92,11 +143,25 @@ async function publish(
     return { rejected: `the server takes messages of up to ${bytesMax} bytes` };
   }
   try {
-    await client.publish(subject, data, { msgID: id, expect: { streamName } });
-    return undefined;
+    const ack = await client.publish(subject, data, { msgID: id, expect: { streamName } });
+    if (!ack.duplicate) return undefined;
+    // If the earlier message is gone, or this user may not read it, the id is all there is to go by.
+    const earlier = await manager.streams
+      .getMessage(streamName, { seq: ack.seq })
+      .catch(() => null);
+    if (earlier === null || (earlier.subject === subject && data.equals(earlier.data)))
+      return undefined;
+    return { rejected: `${streamName} has a different message with the same id, at ${ack.seq}` };
   } catch (error) {
-    const { code, message } = error as JetStream.JetStreamApiError;
+    const { code, name, message } = error as JetStream.JetStreamApiError;
     if (code === tooLargeCode) return { rejected: message };
+    // The client gives this name to any message that nobody listens for.
+    if (name === "JetStreamNotEnabled") {
+      throw invalid(
+        where,
+        `no stream takes the subject ${subject}: check that ${streamName} is up and lists it`,
+      );
+    }
     throw new Error(`${streamName} has not stored a message on ${subject}`, { cause: error });
   }
 }

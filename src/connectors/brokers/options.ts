@@ -42,3 +42,11 @@ export function missing(where: string, packages: string): (cause: unknown) => ne
     throw invalid(where, `the nodes need its client: npm install ${packages}`);
   };
 }
+
+/**
+ * Loads a broker's client when its adapter is defined. Loading blocks the process for a moment, which
+ * must not count against a handler. A failure is reported when the adapter connects.
+ */
+export function preload(load: () => Promise<unknown>): void {
+  load().catch(() => undefined);
+}

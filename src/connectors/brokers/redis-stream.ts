@@ -2,29 +2,39 @@
  * Redis Streams, without consumer groups. Redis does not mark what it has trimmed, so a position also
  * counts the entries that were added up to it.
  */
-import { checkOptions, integer, invalid } from "../../definition/checks/options.ts";
+import { isUtf8 } from "node:buffer";
+import {
+  checkOptions,
+  hidden,
+  integer,
+  invalid,
+  isRecord,
+} from "../../definition/checks/options.ts";
 import type { Batch, Loss, ReadRequest, SinkAdapter, SourceAdapter } from "../adapter.ts";
-import { Connections } from "./connections.ts";
-import { checkPartition, missing, nameByKey, nameFor, urlRule, type NameByKey } from "./options.ts";
+import { checkPartition, nameByKey, nameFor, urlRule, type NameByKey } from "./options.ts";
+import { RedisConnections, type Client } from "./redis-connections.ts";
 
 export interface RedisStreamOptions {
-  /** `redis://user:password@host:6379`, or `rediss://…` for TLS. */
+  /** `redis://user:password@host:6379`, or `rediss://…` for TLS. For Redis Cluster, any of its nodes. */
   readonly url: string;
   /** The name of the stream. */
   readonly stream: NameByKey;
   /** For a sink: trim the stream to about so many entries. @default it is not trimmed */
   readonly maxLength?: number | undefined;
+  /** For `rediss://`: options of Node's `tls.connect`, such as `ca`, `cert`, `key` and `servername`. */
+  readonly tls?: Readonly<Record<string, unknown>> | undefined;
 }
 
 export interface RedisMessage {
   readonly id: string;
   readonly stream: string;
-  /** Read as UTF-8. */
+  /** The fields as text. Reading one that is not valid UTF-8 throws. */
   readonly fields: Readonly<Record<string, string>>;
+  /** The same fields as bytes. */
+  readonly bytes: Readonly<Record<string, Uint8Array>>;
 }
 
-type Client = Awaited<ReturnType<typeof open>>;
-type Entry = readonly [id: string, fields: readonly string[]];
+type Entry = readonly [id: Buffer, fields: readonly Buffer[]];
 
 interface Position {
   readonly id: string;
@@ -46,6 +56,7 @@ const rules = {
   url: urlRule("redis", "rediss"),
   stream: { ...nameByKey, default: null },
   maxLength: integer(1),
+  tls: { wanted: "an object", accepts: isRecord, got: hidden },
 };
 const beginning: Position = { id: "0-0", count: 0 };
 const pageSize = 1_000;
@@ -57,38 +68,30 @@ const pageSize = 1_000;
 export function redisStream(
   options: RedisStreamOptions,
 ): SourceAdapter<RedisMessage> & SinkAdapter {
-  const { url, stream, maxLength } = checkOptions(where, options, rules, "{ url, stream }");
-  const connections = new Connections(
-    () => open(url),
-    (client) => client.destroy(),
-  );
+  const { url, stream, maxLength, tls } = checkOptions(where, options, rules, "{ url, stream }");
+  const connections = new RedisConnections(url, tls);
   const streamOf = (partition: string): string => {
     checkPartition(where, "stream", stream, partition);
     return nameFor(stream, partition);
   };
   const trimming = maxLength === undefined ? [] : ["MAXLEN", "~", String(maxLength)];
   return {
-    // A read that waits blocks its connection.
-    read: (request) =>
-      connections.use(`read ${request.partition}`, request.signal, (client) =>
-        read(client, streamOf(request.partition), request),
-      ),
-    locate: (id, { partition, signal }) =>
-      connections.use("", signal, (client) => locate(client, streamOf(partition), id)),
+    async read(request) {
+      const { partition, signal } = request;
+      // A read that waits blocks its connection.
+      const use = { stream: streamOf(partition), name: `read ${partition}`, signal };
+      return connections.use(use, (client) => read(client, use.stream, request));
+    },
+    async locate(id, { partition, signal }) {
+      const use = { stream: streamOf(partition), name: "", signal };
+      return connections.use(use, (client) => locate(client, use.stream, id));
+    },
     async publish({ id, key, json }, signal) {
-      const fields = ["id", id, "key", key, "data", json];
-      const command = ["XADD", nameFor(stream, key), ...trimming, "*", ...fields];
-      await connections.use("", signal, (client) => client.sendCommand(command));
+      const use = { stream: nameFor(stream, key), name: "", signal };
+      const command = ["XADD", use.stream, ...trimming, "*", "id", id, "key", key, "data", json];
+      await connections.use(use, (client) => client.sendCommand(command));
     },
   };
-}
-
-async function open(url: string) {
-  const { createClient } = await import("@redis/client").catch(missing(where, "@redis/client"));
-  const client = createClient({ url, RESP: 2, socket: { reconnectStrategy: false } });
-  // Commands fail with the same error.
-  client.on("error", () => undefined);
-  return client.connect();
 }
 
 async function read(
@@ -115,23 +118,49 @@ function batchOf(
   const { end, length } = snapshot;
   const from = given ?? { ...beginning, count: end.count - length };
   const lost = lossOf(from, snapshot);
-  if (lost !== undefined) return { lost: `the stream ${stream} ${lost}` };
-  const entries = snapshot.entries.map(([id, fields], at) => ({
-    id,
-    position: textOf({ id, count: from.count + at + 1 }),
-    message: { id, stream, fields: recordOf(fields) },
-  }));
+  if (lost !== undefined) {
+    const resumeAfter = resumptionOf(from, snapshot);
+    return { lost: `the stream ${stream} ${lost}`, lastId: from.id, resumeAfter };
+  }
+  const entries = snapshot.entries.map((entry, at) => {
+    const message = messageOf(stream, entry);
+    const { id } = message;
+    return { id, position: textOf({ id, count: from.count + at + 1 }), message };
+  });
   // Entries that were deleted one by one put the count off, and the end sets it right.
   const isAtEnd = entries.length < limit || entries.at(-1)!.id === end.id;
   if (isAtEnd) return { entries, position: textOf(end), lag: 0 };
-  return { entries, position: entries.at(-1)!.position, lag: end.count - from.count - limit };
+  const lag = Math.max(1, end.count - from.count - limit);
+  return { entries, position: entries.at(-1)!.position, lag };
+}
+
+function messageOf(stream: string, [id, pairs]: Entry): RedisMessage {
+  const bytes = recordOf(pairs);
+  const named = Object.entries(bytes);
+  const fields = Object.fromEntries(named.map(([name, value]) => [name, value.toString()]));
+  for (const [name] of named.filter(([, value]) => !isUtf8(value))) {
+    Object.defineProperty(fields, name, {
+      get() {
+        throw new Error(`the field ${name} is not UTF-8: read it from message.bytes`);
+      },
+    });
+  }
+  // A route that passes on the whole message should not send each field twice.
+  const message = { id: id.toString(), stream, fields, bytes };
+  return Object.defineProperty(message, "bytes", { enumerable: false });
+}
+
+/** A stream that is back from a snapshot still has entries that were read, which "oldest" would repeat. */
+function resumptionOf(from: Position, { end, firstId }: Snapshot): string {
+  if (firstId === undefined || isBefore(from.id, firstId)) return "oldest";
+  return isBefore(end.id, from.id) ? end.id : from.id;
 }
 
 function lossOf(from: Position, { end, length, firstId }: Snapshot): string | undefined {
   const isAllUnread = firstId === undefined || isBefore(from.id, firstId);
   const missingCount = isAllUnread ? end.count - from.count - length : 0;
   if (end.count < from.count || isBefore(end.id, from.id) || missingCount < 0) {
-    return "was deleted or replaced";
+    return "was deleted or replaced, or has lost its newest entries";
   }
   return missingCount > 0 ? `was trimmed, and has lost ${missingCount} unread messages` : undefined;
 }
@@ -147,7 +176,7 @@ async function locate(client: Client, stream: string, wanted: string): Promise<s
     const command = ["XRANGE", stream, `(${id}`, end.id, "COUNT", String(pageSize)];
     const page: readonly Entry[] = await client.sendCommand<Entry[]>(command);
     count -= page.length;
-    id = page[pageSize - 1]?.[0];
+    id = page[pageSize - 1]?.[0].toString();
   }
   return textOf({ id: wanted, count });
 }
@@ -175,7 +204,7 @@ async function snapshotOf(
   return {
     end: { id: String(info["last-generated-id"]), count: Number(info["entries-added"]) },
     length: Number(info["length"]),
-    firstId: (info["first-entry"] as Entry | null)?.[0],
+    firstId: (info["first-entry"] as Entry | null)?.[0].toString(),
     entries,
   };
 }

@@ -14,7 +14,7 @@ export interface WebhookOptions {
   readonly type?: string | undefined;
   /** Of the CloudEvents. @default "/latticework" */
   readonly source?: string | undefined;
-  /** Further ones, such as `authorization`. */
+  /** Further headers, such as `authorization`. A `content-type` replaces that of CloudEvents. */
   readonly headers?: Readonly<Record<string, string>> | undefined;
 }
 
@@ -43,18 +43,21 @@ export function webhook(options: WebhookOptions): SinkAdapter {
     throw invalid("webhook", "url cannot hold a password: put it in headers.authorization");
   }
   const keys = [secret].flat().map((one) => Buffer.from(secretForm.exec(one)![1]!, "base64"));
+  const commonHeaders = headersOf(options);
   return {
     async publish({ id, key, at, json }, signal) {
       const attributes = { specversion: "1.0", id, source, type, subject: key, time: isoTime(at) };
       const head = JSON.stringify({ ...attributes, datacontenttype: "application/json" });
       const body = `${head.slice(0, -1)},"data":${json}}`;
       const timestamp = String(Math.floor(Date.now() / 1_000));
+      // Dots separate the parts that are signed, so the id must have none.
+      const signedId = id.replaceAll(".", "%2E");
       const sign = (bytes: Buffer): string =>
-        `v1,${createHmac("sha256", bytes).update(`${id}.${timestamp}.${body}`).digest("base64")}`;
+        `v1,${createHmac("sha256", bytes).update(`${signedId}.${timestamp}.${body}`).digest("base64")}`;
       const headers = {
-        ...options.headers,
-        "content-type": "application/cloudevents+json",
-        ...{ "webhook-id": id, "webhook-timestamp": timestamp },
+        ...commonHeaders,
+        "webhook-id": signedId,
+        "webhook-timestamp": timestamp,
         "webhook-signature": keys.map(sign).join(" "),
       };
       const response = await fetch(url, {
@@ -68,7 +71,26 @@ export function webhook(options: WebhookOptions): SinkAdapter {
       if (response.ok) return undefined;
       const problem = `${host} answered with status ${response.status}`;
       if (finalStatuses.includes(response.status)) return { rejected: problem };
-      throw new Error(problem);
+      throw Object.assign(new Error(problem), { retryAfterMs: retryAfterMsOf(response) });
     },
   };
+}
+
+function headersOf({ headers }: WebhookOptions): Record<string, string> {
+  try {
+    const inLowerCase = Object.fromEntries(new Headers(headers));
+    return { "content-type": "application/cloudevents+json", ...inLowerCase };
+  } catch {
+    // The original error quotes the value, which may be a password.
+    throw invalid("webhook", "headers has a name or value that HTTP does not allow");
+  }
+}
+
+/** 410 asks the sender to stop. `Retry-After` is in seconds, or a date on the receiver's clock. */
+function retryAfterMsOf({ status, headers }: Response): number {
+  if (status === 410) return Infinity;
+  const value = headers.get("retry-after") ?? "0";
+  if (Number.isFinite(Number(value))) return Number(value) * 1_000;
+  const now = Date.parse(headers.get("date") ?? "") || Date.now();
+  return Date.parse(value) - now || 0;
 }

@@ -1,5 +1,5 @@
 /**
- * How the connectors stand on this node. It is kept in memory only: a key that has anything to show
+ * How the connectors stand on this node. It is kept in memory only: a key with work or a problem
  * runs, and so reports, at least every half minute.
  */
 import { connectorKindOf } from "../../definition/connector.ts";
@@ -15,12 +15,13 @@ export interface ConnectorFigures {
   /** How many of the keys that are led here are in each state. */
   readonly states: Readonly<Partial<Record<ConnectorNews["state"], number>>>;
   readonly lag: number;
-  /** Keys that do not go on, and the first of them. */
+  /** The number of keys with a problem, and the most urgent of them. */
   readonly failingCount: number;
   readonly failing?: {
     readonly key: string;
     readonly problem: string;
     readonly isStopped: boolean;
+    readonly remedy?: readonly string[];
   };
   readonly passed: number;
   readonly rejected: number;
@@ -29,7 +30,7 @@ export interface ConnectorFigures {
   readonly dropped: number;
 }
 
-type Standing = Pick<ConnectorNews, "state" | "lag" | "problem"> & {
+type Standing = Pick<ConnectorNews, "state" | "lag" | "problem" | "remedy"> & {
   readonly address: EntityAddress;
 };
 type Counters = { -readonly [N in "passed" | "rejected" | "lastRejection"]: ConnectorFigures[N] };
@@ -48,7 +49,7 @@ export class ConnectorBoard {
   }
 
   note(address: EntityAddress, news: ConnectorNews, isLedHere: boolean): void {
-    const { state, lag, problem, passedCount, rejections } = news;
+    const { state, lag, problem, remedy, passedCount, rejections } = news;
     const counters = this.#counters.get(address.functionName) ?? { ...noCounts };
     this.#counters.set(address.functionName, counters);
     counters.passed += passedCount;
@@ -57,8 +58,8 @@ export class ConnectorBoard {
     if (!isLedHere) return;
     const standings = this.#standings.get(address.partition) ?? new Map<EntityName, Standing>();
     this.#standings.set(address.partition, standings);
-    if (state === "publishing" && lag === 0) standings.delete(address.name);
-    else standings.set(address.name, { address, state, lag, problem });
+    if (state === "idle" && problem === "") standings.delete(address.name);
+    else standings.set(address.name, { address, state, lag, problem, remedy });
   }
 
   partitionEnded(partition: PartitionId): void {
@@ -81,7 +82,10 @@ function summaryOf(standings: readonly Standing[]) {
   const states: Partial<Record<Standing["state"], number>> = {};
   for (const { state } of standings) states[state] = (states[state] ?? 0) + 1;
   const failing = standings.filter(({ problem }) => problem !== "");
-  const first = failing.find(({ state }) => state === "stopped") ?? failing[0];
+  const first =
+    failing.find(({ state }) => state === "stopped") ??
+    failing.find(({ state }) => state === "retrying") ??
+    failing[0];
   return {
     states,
     lag: standings.reduce((sum, { lag }) => sum + lag, 0),
@@ -91,6 +95,7 @@ function summaryOf(standings: readonly Standing[]) {
         key: first.address.key,
         problem: first.problem,
         isStopped: first.state === "stopped",
+        ...(first.remedy && { remedy: first.remedy }),
       },
     }),
   };

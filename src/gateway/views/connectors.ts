@@ -33,11 +33,15 @@ function viewOf(figures: readonly ConnectorFigures[], seesData: boolean): Connec
     sum(figures, (each) => each[of]);
   const states = [...new Set(figures.flatMap(({ states }) => Object.keys(states)))].sort();
   const rejection = figures.find(({ lastRejection }) => lastRejection !== "")?.lastRejection;
+  const failing = failingOf(figures);
+  // If messages are merely set aside, the reason for that says more than their number.
+  const isFlowing =
+    failing === undefined || (failing.remedy?.[0] === "resend" && !failing.isStopped);
   return {
     ...{ name, kind, lag: total("lag"), passed: total("passed") },
     ...{ rejected: total("rejected"), dropped: total("dropped") },
     state: states.join(", ") || (kind === "source" ? "not started" : "idle"),
-    lastError: failingOf(figures)?.problem ?? (seesData ? rejection : undefined) ?? "",
+    lastError: (isFlowing && seesData ? rejection : undefined) ?? failing?.problem ?? "",
   };
 }
 
@@ -47,14 +51,23 @@ function troubleOf(figures: readonly ConnectorFigures[], seesData: boolean): rea
   const { name, kind } = figures[0]!;
   const count = sum(figures, ({ failingCount }) => failingCount);
   const problem = printable(failing.problem);
+  const target = `${name}/${seesData ? printable(failing.key) : "KEY"}`;
+  // Nodes of version 0.2.0 report no remedy.
+  const { remedy = failing.isStopped ? ["seek", "oldest"] : [] } = failing;
+  const command = ["call", target, ...remedy.map((word) => printable(word))];
   if (failing.isStopped) {
-    const target = `${name}/${seesData ? printable(failing.key) : "KEY"}`;
-    const advice = "to go on with what the stream still has, run";
-    const command = ["call", target, "seek", "oldest"];
+    const advice = `to go on with what the ${kind === "source" ? "stream" : "sink"} still has, run`;
     return [{ what: `${target} has stopped: ${problem}`, advice, command }];
   }
-  const what = `${counted(count, "key")} of ${name} cannot ${kind === "source" ? "read" : "publish"}`;
-  return [{ what: `${what}: ${problem}`, advice: "it keeps trying, and the messages wait" }];
+  const verb = kind === "source" ? "read" : "publish";
+  const what = `${counted(count, "key")} of ${name} cannot ${verb}: ${problem}`;
+  const waiting = "it keeps trying, and the messages wait";
+  if (remedy.length === 0) return [{ what, advice: waiting }];
+  const advice =
+    remedy[0] === "skip"
+      ? `${waiting}; if only the first message is at fault, run`
+      : "when the receiver is ready for them, run";
+  return [{ what, advice, command }];
 }
 
 function failingOf(figures: readonly ConnectorFigures[]): ConnectorFigures["failing"] {
