@@ -5,6 +5,7 @@ import { crdt, defineFunction, event, on } from "latticework";
 import { defineSink, defineSource, redisStream, webhook } from "latticework/connectors";
 import type { OutgoingMessage, SinkAdapter, SourceAdapter } from "latticework/connectors";
 import { createTestCluster, type TestCluster } from "latticework/testing";
+import { VirtualCluster } from "../node/support/virtual-cluster.ts";
 
 function pipeline(padding = "") {
   const broker = { log: [] as string[], first: 0, fetchedCount: 0, isAway: false };
@@ -141,9 +142,20 @@ test("a source waits for its broker, stops at a loss, and obeys pause and seek",
   assert.deepEqual(await after(() => add(3)), ["paused", 3]);
   broker.first = 4;
   assert.deepEqual(await after(() => source.start()), ["stopped", 3]);
+  assert.equal((await source.status()).problem, "it was trimmed; the source has read up to 3");
   assert.deepEqual(await after(() => source.seek("oldest")), ["reading", 5]);
   assert.deepEqual(await after(() => source.seek(5)), ["reading", 6]);
   await assert.rejects(source.seek(null as never), { code: "invalid_argument" });
+});
+
+test("a paused source leaves no timer that would wake its node", async () => {
+  const { functions } = pipeline();
+  const cluster = new VirtualCluster();
+  await cluster.form(["a"], { functions, partitionCount: 16 });
+  const source = cluster.node("a").get<typeof functions.readings>("readings", "0");
+  await cluster.settled(source.start());
+  await cluster.settled(source.pause());
+  assert.equal(cluster.node("a").status().timers, 0);
 });
 
 test("large messages are not fetched over and over", async () => {
@@ -194,6 +206,12 @@ test("mistakes in a definition are named, and secrets are not shown", () => {
       /begins with redis:\/\/ or rediss:\/\/$/,
     ],
     [() => webhook({ url: "https://a.example", secret: "hunter2" }), /openssl rand -base64 32$/],
+    [
+      () =>
+        webhook({ url: "https://a.example", secret: "A".repeat(32), headers: { a: "hun\nter2" } }),
+      /HTTP does not allow$/,
+    ],
+    [() => redisStream({ url: "redis://127.0.0.1:1", stream: "s", tls: {} }), /tls needs a url/],
   ];
   for (const [make, message] of mistakes)
     assert.throws(make, { code: "invalid_argument", message });

@@ -151,6 +151,7 @@ describe("operators of connectors", requires("redis-server"), () => {
     ]);
     await redis.kill();
     await statusSays(/1 key of readings cannot read: .*ECONNREFUSED/);
+    await statusSays(/readings +source +retrying/);
     await run("call", "readings/0", "pause");
     await redis.start();
     for (const n of ["4", "8"]) await redis.client.xAdd("readings", "*", { n });
@@ -160,6 +161,30 @@ describe("operators of connectors", requires("redis-server"), () => {
     await run("call", "readings/0", "seek", "oldest");
     await statusSays(/readings +source +reading +0 +3 /);
     assert.equal((await run("call", "meter/all", "sum")).stdout.trim(), "11");
+  });
+
+  test("are told how to skip a failing message, and to resend it", async (t) => {
+    let status = 500;
+    const { url, events } = await startReceiver(t, () => status);
+    const project = new Project(t, {
+      "functions.mjs": `${imports}
+        export const out = defineSink({ to: webhook({ url: "${url}", secret: "${secret}" }) });
+        export const shop = defineFunction({ state: {}, handlers: { tell: (ctx) => ctx.send(out, "a").put(1) } });`,
+    });
+    const node = await project.start();
+    const run = (...words: string[]) => project.run([...words, "--node", node.address]);
+    const followAdvice = async (handler: string) => {
+      await until(`status suggests ${handler}`, patienceMs, async () => {
+        const { stdout, stderr } = await run("status");
+        return (stdout + stderr).includes(`call out/a ${handler}`);
+      });
+      await run("call", "out/a", handler);
+    };
+    await run("call", "shop/1", "tell");
+    await followAdvice("skip");
+    status = 204;
+    await followAdvice("resend");
+    await until("the message arrives", patienceMs, () => events.length > 0);
   });
 
   test("need the grant operate, by WebSocket and by HTTP", async (t) => {

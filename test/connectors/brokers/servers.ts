@@ -2,7 +2,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
-import { createServer } from "node:http";
+import { createServer, type RequestListener } from "node:http";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import path from "node:path";
@@ -18,7 +18,7 @@ import { pickPorts } from "../../support/pick-ports.ts";
 type Ends = Pick<TestContext, "after">;
 
 /** It keeps its port and its folder when it is started again. */
-async function serve(
+export async function serve(
   t: Ends,
   command: string,
   wordsOf: (port: string, folder: string) => readonly string[],
@@ -26,12 +26,12 @@ async function serve(
 ) {
   const [port] = await pickPorts(1);
   const folder = mkdtempSync(path.join(tmpdir(), "latticework-broker-"));
-  let kill = (): Promise<unknown> => Promise.resolve();
+  let kill: (signal: NodeJS.Signals) => Promise<unknown> = () => Promise.resolve();
   const start = (): Promise<void> =>
     new Promise((resolve, reject) => {
       const child = spawn(command, wordsOf(String(port), folder));
       const closed = once(child, "close");
-      kill = () => (child.kill("SIGKILL"), closed);
+      kill = (signal) => (child.kill(signal), closed);
       let said = "";
       for (const stream of [child.stdout, child.stderr]) {
         stream.on("data", (more: Buffer) => {
@@ -41,20 +41,29 @@ async function serve(
       closed.then(() => reject(new Error(`${command} has ended: ${said}`)), reject);
     });
   t.after(async () => {
-    await kill();
+    await kill("SIGKILL");
     rmSync(folder, { recursive: true });
   });
   await start();
-  return { port: port!, start, kill: () => kill() };
+  return { port: port!, start, kill: () => kill("SIGKILL"), stop: () => kill("SIGINT") };
 }
 
 /** What it has answered is on its disk. */
-export async function startRedis(t: Ends) {
+export async function startRedis(t: Ends, flags: readonly string[] = []) {
   const durable = ["--save", "", "--appendonly", "yes", "--appendfsync", "always"];
   const server = await serve(
     t,
     "redis-server",
-    (port, folder) => ["--bind", "127.0.0.1", "--port", port, "--dir", folder, ...durable],
+    (port, folder) => [
+      "--bind",
+      "127.0.0.1",
+      "--port",
+      port,
+      "--dir",
+      folder,
+      ...durable,
+      ...flags,
+    ],
     "Ready to accept connections",
   );
   const url = `redis://127.0.0.1:${server.port}`;
@@ -68,15 +77,29 @@ export async function startRedis(t: Ends) {
   return { ...server, url, client, entriesOf };
 }
 
-export async function startNats(t: Ends) {
+export async function startNats(t: Ends, flags: readonly string[] = [], connection: object = {}) {
   const server = await serve(
     t,
     "nats-server",
-    (port, folder) => ["--addr", "127.0.0.1", "--port", port, "--jetstream", "--store_dir", folder],
+    (port, folder) => [
+      "--addr",
+      "127.0.0.1",
+      "--port",
+      port,
+      "--jetstream",
+      "--store_dir",
+      folder,
+      ...flags,
+    ],
     "Server is ready",
   );
   const servers = `nats://127.0.0.1:${server.port}`;
-  const nats = await connect({ servers, maxReconnectAttempts: -1, reconnectTimeWait: 100 });
+  const nats = await connect({
+    servers,
+    maxReconnectAttempts: -1,
+    reconnectTimeWait: 100,
+    ...connection,
+  });
   t.after(() => nats.close());
   const manager = await jetstreamManager(nats);
   return { ...server, servers, streams: manager.streams, client: manager.jetstream() };
@@ -90,7 +113,7 @@ export async function startReceiver(
   statusFor: (event: CloudEvent<unknown>) => number = () => 204,
 ) {
   const events: CloudEvent<unknown>[] = [];
-  const server = createServer((request, response) => {
+  const server = await listen(t, (request, response) => {
     text(request)
       .then((body) => {
         const { headers } = request;
@@ -105,8 +128,13 @@ export async function startReceiver(
       .then((status) => response.writeHead(status, { location: "/elsewhere" }).end())
       .catch(() => undefined);
   });
+  return { ...server, events };
+}
+
+export async function listen(t: Ends, listener: RequestListener) {
+  const server = createServer(listener);
   await once(server.listen(0, "127.0.0.1"), "listening");
   const close = (): void => server.close().closeAllConnections();
   t.after(close);
-  return { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}/in`, events, close };
+  return { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}/in`, close };
 }

@@ -1,0 +1,122 @@
+/** What a sink does with messages that its receiver rejects or fails on, on virtual time. */
+import assert from "node:assert/strict";
+import { test, type TestContext } from "node:test";
+import { defineFunction } from "latticework";
+import { defineSink, type OutgoingMessage, type Rejection } from "latticework/connectors";
+import { createTestCluster } from "latticework/testing";
+import { VirtualCluster } from "../node/support/virtual-cluster.ts";
+
+type Answer = (data: unknown) => Rejection | Error | undefined;
+
+type IdOf = (data: string) => string;
+
+function shopWithSink(answer: Answer, id?: IdOf) {
+  const receiver = { answer, attempts: [] as OutgoingMessage[], taken: [] as unknown[] };
+  const publish = (message: OutgoingMessage) => {
+    receiver.attempts.push(message);
+    const given = receiver.answer(message.data);
+    if (given === undefined) receiver.taken.push(message.data);
+    return given instanceof Error ? Promise.reject(given) : Promise.resolve(given);
+  };
+  const out = defineSink<string>({ to: { publish }, id });
+  const shop = defineFunction({
+    state: {},
+    handlers: { tell: (ctx, data: string) => ctx.send(out, "a").put(data) },
+  });
+  return { functions: { shop, out }, receiver };
+}
+
+async function start(t: TestContext, answer: Answer, options: { id?: IdOf; nodes?: number } = {}) {
+  const { functions, receiver } = shopWithSink(answer, options.id);
+  const cluster = await createTestCluster({ functions, nodes: options.nodes ?? 1 });
+  t.after(() => cluster[Symbol.asyncDispose]());
+  const put = async (...all: string[]) => {
+    for (const data of all) await cluster.client.get("shop", "1").tell(data);
+    await cluster.advance(5_000);
+  };
+  return { cluster, receiver, put, sink: cluster.client.get("out", "a") };
+}
+
+const waitFor = (retryAfterMs: number) => Object.assign(new Error("busy"), { retryAfterMs });
+
+test("rejected messages outlast a crash, and are resent in order with their ids", async (t) => {
+  const { cluster, receiver, put, sink } = await start(t, () => ({ rejected: "no" }), { nodes: 3 });
+  await put("a", "b", "c");
+  cluster.crash(cluster.primaryOf("out", "a"));
+  await cluster.advance(40_000);
+  assert.match((await sink.status()).problem, /^3 messages are set aside/);
+  receiver.answer = () => undefined;
+  await sink.resend();
+  await put("d");
+  assert.deepEqual(receiver.taken, ["a", "b", "c", "d"]);
+  assert.deepEqual(receiver.attempts.slice(3, 6), receiver.attempts.slice(0, 3));
+  for await (const key of cluster.client.keys("out")) assert.fail(`${key} is left`);
+});
+
+test("skip sets aside only the failing message, also the last of a queue", async (t) => {
+  const { receiver, put, sink } = await start(t, (data) =>
+    data === "bad" ? new Error("500") : undefined,
+  );
+  await put("a", "bad", "b", "bad");
+  assert.equal((await sink.skip()).setAside, 1);
+  await put();
+  assert.equal((await sink.skip()).setAside, 2);
+  await assert.rejects(sink.skip(), { code: "failed_precondition" });
+  await put("c");
+  receiver.answer = () => undefined;
+  await sink.resend();
+  await put();
+  assert.deepEqual(receiver.taken, ["a", "b", "c", "bad", "bad"]);
+});
+
+test("when rejected messages fill a key, later ones wait until discard", async (t) => {
+  const { cluster, receiver, put, sink } = await start(t, () => ({ rejected: "too large" }));
+  await put(...["a", "b", "c"].map((letter) => letter.repeat(400_000)));
+  assert.match((await sink.status()).problem, /^2 messages .* 87 %/);
+  receiver.answer = () => undefined;
+  assert.deepEqual(await sink.discard(), { lag: 0, problem: "" });
+  await cluster.advance(60_000);
+  assert.deepEqual(receiver.taken, ["c".repeat(400_000)]);
+});
+
+test("a sink waits as long as its receiver asks, or until resend", async (t) => {
+  for (const [ms, attemptCount] of [
+    [100_000, 2],
+    [Infinity, 1],
+  ] as const) {
+    const { cluster, receiver, put, sink } = await start(t, () => waitFor(ms));
+    await put("a", "b");
+    await cluster.advance(150_000);
+    assert.equal(receiver.attempts.length, attemptCount);
+    receiver.answer = () => undefined;
+    await sink.resend();
+    await put();
+    assert.deepEqual(receiver.taken, ["a", "b"]);
+  }
+});
+
+test("during an upgrade, a sink keeps nothing that version 0.2.0 would delete", async () => {
+  const answer: Answer = (data) => (data === "a" ? { rejected: "no" } : waitFor(Infinity));
+  const { functions, receiver } = shopWithSink(answer);
+  const cluster = new VirtualCluster();
+  await cluster.form(["a"], { functions, partitionCount: 16, buggify: { format: 9 } });
+  const shop = cluster.node("a").get<typeof functions.shop>("shop", "1");
+  const sink = cluster.node("a").get<typeof functions.out>("out", "a");
+  for (const data of ["a", "b"]) await cluster.settled(shop.tell(data));
+  await cluster.sleep(5_000);
+  assert.deepEqual(await cluster.settled(sink.status()), { lag: 1, problem: "busy" });
+  assert.ok(receiver.attempts.length > 2);
+  await assert.rejects(cluster.settled(sink.skip()), {
+    code: "failed_precondition",
+    message: /upgrade finish/,
+  });
+});
+
+test("messages whose id is missing do not share one", async (t) => {
+  const id = (data: string) => (JSON.parse(data) as { id: string }).id;
+  const { receiver, put } = await start(t, () => undefined, { id });
+  const lacking = ["{}", '{"id":null}', '{"id":""}', '{"id":{}}'];
+  await put('{"id":0}', ...lacking, ...lacking);
+  const ids = receiver.attempts.map((message) => message.id);
+  assert.deepEqual([ids[0], new Set(ids).size], ["0", 9]);
+});
