@@ -14,7 +14,7 @@ import type { NodePlatform } from "../platform/platform.ts";
 import { placementVersion } from "../ring/placement.ts";
 import type { Connection, ConnectionHandlers, Transport } from "../transport/transport.ts";
 import type { NodeIdentity } from "../wire/messages.ts";
-import { Access } from "../runtime/clients/access.ts";
+import { Access, type Authenticate } from "../runtime/clients/access.ts";
 import { advertisedAddress } from "./advertised-address.ts";
 import { OwnWatches, type WatchingClient } from "./own-watches.ts";
 import { Defects } from "../runtime/diagnostics/defects.ts";
@@ -101,7 +101,8 @@ export async function beginNode(
     if (world.folder !== undefined) disk = await NodeDisk.open({ folder: world.folder, platform });
     const storedCount = given.takesStoredCount ? disk?.owner?.partitionCount : undefined;
     const settings = { ...given, partitionCount: storedCount ?? given.partitionCount };
-    const access = new Access(settings.auth, platform);
+    const auth = settings.auth && watched(settings.auth, () => node!);
+    const access = new Access(auth, platform);
     const identity = identityOf(settings, listener.address, platform, disk?.owner);
     checkOwner(settings, identity, disk?.owner, world.folder);
     node = new LatticeNode(settings, {
@@ -125,6 +126,19 @@ export async function beginNode(
     await listener.close();
     throw error;
   }
+}
+
+/** Runs `auth` under the watchdog of a node, which is made later. */
+function watched(auth: Authenticate, node: () => LatticeNode): Authenticate {
+  return async (credentials) => {
+    const lifetime = { isOver: false };
+    const site = { entity: undefined, operation: "[auth]", lifetime } as const;
+    try {
+      return await node().registry.userCode.watch(site, () => auth(credentials));
+    } finally {
+      lifetime.isOver = true;
+    }
+  };
 }
 
 /** A disk keeps its node's id, at whatever address it comes back. */

@@ -14,13 +14,24 @@ export interface StallWatcher {
   stalled(stall: StallSample): void;
   /** The event loop turns again. */
   resumed(): void;
+  /** Called on top of the code that ends the process by `process.exit` or an uncaught exception. */
+  exiting(exit: ProcessExit): void;
   /** Nothing is watched any more. */
   failed(error: unknown): void;
+}
+
+export interface ProcessExit {
+  /** Where the exception was made or `process.exit` was called, innermost first. */
+  readonly stack: readonly string[];
+  /** Has the monitor's own thread run its task, and blocks until it is done, or for a few seconds. */
+  runTask(input: unknown): void;
 }
 
 export interface StallSample {
   /** Time in which the whole process was suspended does not count. */
   readonly stalledMs: number;
+  /** During this stall, the process has used up much of the memory that it had left. */
+  readonly isFillingMemory: boolean;
   /** The blocking code, innermost first, as `name (file:line:column)`. */
   stack(): readonly string[];
   /**

@@ -32,7 +32,7 @@ after(() => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-const source = `import { crdt, defineFunction } from "${pathToFileURL(built("main.js")).href}";
+const source = `import { crdt, defineFunction, defineWebhook } from "${pathToFileURL(built("main.js")).href}";
 import { existsSync } from "node:fs";
 function spin(until) { while (!existsSync(until)); }
 const later = async (ctx, until) => { await ctx.sleep(1); spin(until); };
@@ -55,7 +55,20 @@ export const patient = defineFunction({
   deadlineMs: 300000,
   state: { n: crdt.counter() },
   handlers: { compute(ctx, until) { spin(until); ctx.state.n.add(1); return ctx.state.n.value; } },
-});`;
+});
+const harms = {
+  loop() { for (;;); },
+  exit() { process.exit(3); },
+  uncaught: () => new Promise(() => setTimeout(() => { throw new Error("lost"); })),
+  memory() { for (const kept = []; ; ) kept.push({ at: [kept.length] }); },
+};
+export const worker = defineFunction({
+  deadlineMs: 5000,
+  state: { n: crdt.counter() },
+  tasks: { work: (task, harm) => task.step("only", async () => { await null; await harms[harm](); }) },
+  handlers: { order(ctx, harm) { ctx.start("work", harm); } },
+});
+export const hook = defineWebhook({ deadlineMs: 5000, calls: [], verify: () => true, handle: harms.loop });`;
 const file = path.join(folder, "functions.mjs");
 writeFileSync(file, source);
 
@@ -71,7 +84,10 @@ let fileCount = 0;
 const newSignal = (): string => path.join(folder, `signal-${++fileCount}`);
 
 async function start(t: TestContext, ...flags: readonly string[]): Promise<StartedNode> {
-  const env = { LATTICEWORK_SECRET: "only-the-nodes-of-these-tests-know-this-secret" };
+  const env = {
+    LATTICEWORK_SECRET: "only-the-nodes-of-these-tests-know-this-secret",
+    NODE_OPTIONS: "--max-old-space-size=512",
+  };
   const node = new CliProcess(["start", file, ...flags], { file: program, env });
   t.after(() => (node.signal("SIGKILL"), node.ended));
   const [, address = ""] = await node.said(/(ws:\S+) {2}cluster/);
@@ -178,6 +194,22 @@ describe("in a cluster of three", sideBySide, () => {
     });
   }
 
+  for (const harm of ["loop", "exit", "uncaught", "memory"]) {
+    test(`a step of a task costs one node: ${harm}`, async (t) => {
+      const nodes = await startThree(t);
+      const job = await clientOf(t, nodes);
+      await job("bad", "worker")("order", harm);
+      const lost = await Promise.race(nodes.map((node) => node.process.ended.then(() => node)));
+      await Promise.all(keys.map((key) => job(key)("add")));
+      for (const node of nodes.filter((each) => each !== lost)) {
+        const { calls } = await admin<QuarantineView>(node, "quarantine");
+        const names = calls.map((call) => `${call.function}/${call.key!} ${call.operation}`);
+        assert.deepEqual(names, ["worker/bad [task work]"]);
+        assert.match(calls[0]!.stack!.join(), /functions\.mjs/);
+      }
+    });
+  }
+
   test("a pause raises no alarm, and a long computation works and leaves nothing behind", async (t) => {
     const nodes = await startThree(t);
     const job = await clientOf(t, nodes);
@@ -224,6 +256,14 @@ describe("alone", sideBySide, () => {
     assert.match((await node.process.ended).stderr, /"operation":"loopOfPromises".*is killed/);
     const job = await clientOf(t, [await start(t, ...flags)]);
     await assert.rejects(job("a")("loopOfPromises"), /quarantined/);
+  });
+
+  test("a loop in a webhook is named and ends the process, but shuts nobody out", async (t) => {
+    const flags = ["--port", "0", "--data-dir", newSignal()];
+    const node = await start(t, ...flags);
+    fetch(`${node.address.replace("ws", "http")}/webhooks/hook`).catch(() => undefined);
+    assert.match((await node.process.ended).stderr, /"function":"hook".*is killed/);
+    assert.equal((await admin<NodeStatus>(await start(t, ...flags), "status")).quarantinedCalls, 0);
   });
 
   test("process 1 of a container ends too", requires("pidns"), async (t) => {

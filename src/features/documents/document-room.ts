@@ -1,6 +1,14 @@
 /** The editors of one document, and what each of them is shown. It lives in memory only. */
 import type { View, Shape } from "../../definition/kinds.ts";
-import { allows, documentsOf, sharedFieldsOf, undecided, viewOf, type Subject } from "./editing.ts";
+import {
+  allows,
+  documentsOf,
+  rulesSite,
+  sharedFieldsOf,
+  undecided,
+  viewOf,
+  type Subject,
+} from "./editing.ts";
 import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import { DocumentLog } from "./document-log.ts";
@@ -33,7 +41,7 @@ export interface Editor {
   readonly principal: string;
   /** It has the grant to. */
   writes: boolean;
-  /** What it was told last. */
+  /** What it was told last. @throws LatticeError if they are quarantined */
   canWrite: boolean;
   /** When it last joined, polled or was answered. */
   seenAt: number;
@@ -126,7 +134,9 @@ export class DocumentRoom {
 
   /** As the rules say now, whatever it was told last. */
   mayWrite(editor: Editor): boolean {
-    return this.#canWrite(editor, this.#look().subject) === true;
+    const canWrite = this.#canWrite(editor, this.#look().subject);
+    if (canWrite instanceof LatticeError && canWrite.retryable) throw canWrite;
+    return canWrite === true;
   }
 
   /** An editor has one client id at a time, and cannot take that of another principal. */
@@ -198,8 +208,13 @@ export class DocumentRoom {
 
   #canWrite({ principal, writes }: Editor, subject: Subject): boolean | LatticeError {
     const { read, write } = documentsOf(this.registered);
-    if (allows(read, principal, subject)) return writes && allows(write, principal, subject);
-    return new LatticeError("permission_denied", "you may not open this document");
+    const { userCode } = this.registered;
+    const site = rulesSite(this.address.name);
+    const judge = (): boolean | LatticeError => {
+      if (allows(read, principal, subject)) return writes && allows(write, principal, subject);
+      return new LatticeError("permission_denied", "you may not open this document");
+    };
+    return userCode.refusal(site) ?? userCode.watch(site, judge);
   }
 }
 

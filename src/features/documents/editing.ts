@@ -22,6 +22,7 @@ import type { Entity } from "../../state/entity.ts";
 import { documentIdOf } from "../../state/documents/refit.ts";
 import { migrate } from "../migration/migration.ts";
 import type { RegisteredFunction, Registry } from "../../runtime/registry/registry.ts";
+import type { CodeSite } from "../../runtime/registry/user-code.ts";
 import { TurnContext } from "../../runtime/context/turn-context.ts";
 import { logThrown } from "../../runtime/turns/turn-failures.ts";
 
@@ -60,6 +61,11 @@ export function viewOf(entity: Entity, registered: RegisteredFunction): View<Sha
   const draft = new Draft({ entity, shape, writer: 0, hybridTime: entity.hybridTime, code });
   migrate(draft, entity, registered);
   return draft.view;
+}
+
+/** The name under which the rules `read` and `write` are watched. */
+export function rulesSite(entity: string): CodeSite {
+  return { entity, operation: "[documents]" };
 }
 
 /** A rule that fails allows nothing. */
@@ -101,7 +107,10 @@ function edit(context: TurnContext, request: EditRequest): readonly string[] {
   try {
     const { read, write } = documentsOf(turn.operation.function);
     const mayEdit = (): boolean =>
-      allows(read, principal, subject) && allows(write, principal, subject);
+      turn.operation.function.userCode.run(
+        rulesSite(turn.name),
+        () => allows(read, principal, subject) && allows(write, principal, subject),
+      );
     if (!mayEdit()) throw new LatticeError("permission_denied", notAllowed);
     if (document !== 0 && (draft.hasExpired || document !== documentIdOf(draft.entity)))
       throw rejection("stale");

@@ -6,6 +6,7 @@ import type { EntityName } from "../../model/ids.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Draft } from "../../state/draft.ts";
 import { needsPump, type EventServices } from "./pump.ts";
+import { routesOf } from "./routes.ts";
 
 /** After a commit that failed. */
 const retryMs = 100;
@@ -15,10 +16,16 @@ export class FeedDriver {
   readonly #services: EventServices;
   /** Entities that are being looked at, and whether they have changed meanwhile. */
   readonly #busy = new Map<EntityName, boolean>();
+  /** Entities whose events wait for the end of a quarantine. */
+  readonly #held = new Set<EntityName>();
 
   constructor(runtime: Runtime, services: EventServices) {
     this.#runtime = runtime;
     this.#services = services;
+    runtime.registry.userCode.onRelease.push(() => {
+      for (const name of this.#held) this.changed(name);
+      this.#held.clear();
+    });
   }
 
   get busyCount(): number {
@@ -38,7 +45,10 @@ export class FeedDriver {
     const isNews = this.#busy.get(name) === true && partitions.isPrimary(partition);
     const entity = isNews ? partitions.replica(partition)?.tip(name, false) : undefined;
     this.#busy.delete(name);
-    if (entity === undefined || !needsPump(entity, address, this.#services)) return;
+    if (entity === undefined) return;
+    if (routesOf(address, this.#services).some((route) => route.isQuarantined))
+      this.#held.add(name);
+    if (!needsPump(entity, address, this.#services)) return;
     this.#busy.set(name, false);
     turns.runInternal(address, useFeed, ({ type }) => {
       if (type !== "ok") this.#busy.set(name, true);

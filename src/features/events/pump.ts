@@ -79,7 +79,8 @@ export function needsPump(
   if (feed.hasUnplaced) return true;
   if (!feed.isNeeded) return false;
   if (!feed.isEmpty(tables.untold) && windowToSources(entity, services).isHalfEmpty) return true;
-  return routesOf(address, services).some(({ follower }, _, { length }) => {
+  return routesOf(address, services).some(({ follower, isQuarantined }, _, { length }) => {
+    if (isQuarantined) return false;
     const isBehind =
       (feed.cursors.get(follower)?.next ?? feed.next) < feed.next ||
       !feed.isEmpty(tables.enrolments(follower));
@@ -181,7 +182,7 @@ class Delivery {
     const { feed } = this.#draft;
     const { follower } = this.#route;
     this.#enrol();
-    if (!feed.isEmpty(tables.enrolments(follower))) return;
+    if (this.#route.isQuarantined || !feed.isEmpty(tables.enrolments(follower))) return;
     while (this.#window.room > 0 && this.#passNext());
   }
 

@@ -16,6 +16,8 @@ export interface Route {
   /** The name of the function. */
   readonly follower: string;
   readonly hearsGaps: boolean;
+  /** The code that chooses the recipients must not run, so the events wait. */
+  readonly isQuarantined: boolean;
   /** By a name of the recipient which stays the same: an event may take several commits. */
   calls(feed: Feed, event: StoredEvent, number: number): ReadonlyMap<string, () => SendRequest>;
 }
@@ -43,8 +45,11 @@ function sourceRoute(
   [follower, subscriptions]: readonly [string, readonly Subscription[]],
   services: RouteServices,
 ): Route {
+  const { userCode } = services.registry;
+  const site = { entity: source.name, operation: `[route to ${follower}]` } as const;
   return {
     follower,
+    isQuarantined: userCode.refusal(site) !== undefined,
     hearsGaps: subscriptions.some(({ event }) => event.name === gapEvent),
     calls(feed, { type, data }, number) {
       const calls = new Map<string, () => SendRequest>();
@@ -55,7 +60,9 @@ function sourceRoute(
           operation: messages.onPrefix + handler,
           input: data,
         };
-        for (const key of keysOf(subscription, data, source, services)) {
+        for (const key of userCode.watch(site, () =>
+          keysOf(subscription, data, source, services),
+        )) {
           calls.set(`${handler} ${key}`, () => ({ ...toKey, key }));
         }
         if (recipients !== undefined) continue;
@@ -100,6 +107,7 @@ function relayRoute(relay: EntityAddress, { values }: RouteServices): Route {
   return {
     follower,
     hearsGaps: false,
+    isQuarantined: false,
     calls(feed, event) {
       const [source, handler, number, data] = values.decode(event.data) as Relayed;
       const operation = messages.heardPrefix + handler;

@@ -7,7 +7,7 @@ import { logThrown, messageOf, nothing, turnError } from "../../runtime/turns/tu
 import { turnLogger } from "../../runtime/turns/turn-log.ts";
 import { isUnattended } from "../../runtime/turns/turn-request.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
-import { migrate } from "./migration.ts";
+import { migrate, migrationSite } from "./migration.ts";
 
 export function migrationFeature({
   platform,
@@ -20,6 +20,9 @@ export function migrationFeature({
       if (!registered.code.migrates || isInternal) return;
       const from = turn.draft!.outdatedSince;
       if (from === undefined) return;
+      const deadlineAt = isUnattended(turn.request) ? Infinity : turn.request.deadlineAt;
+      const refusal = registered.userCode.refusal(migrationSite(entity), deadlineAt);
+      if (refusal !== undefined) throw turn.refuse(refusal);
       // Whether it fails depends on the state, as with a handler.
       turn.hasRun = true;
       try {

@@ -18,8 +18,9 @@ import type { AnyKind } from "../../state/drafts/draft-node.ts";
 import type { Entity } from "../../state/entity.ts";
 import { describedTag, fieldKey, tagOf } from "../../state/crdt/field-tag.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
+import type { CodeSite } from "../../runtime/registry/user-code.ts";
 
-type Migrated = Pick<RegisteredFunction, "shape" | "code" | "definition">;
+type Migrated = Pick<RegisteredFunction, "shape" | "code" | "definition" | "userCode">;
 
 /** Relative difference of two sums that are the same but for rounding. */
 const roundingMax = 1e-9;
@@ -29,7 +30,11 @@ const roundingMax = 1e-9;
  * @param entity that the draft was made of
  * @throws whatever `migrate` throws; DataError for a change that would lose something
  */
-export function migrate(draft: Draft, entity: Entity, { shape, definition }: Migrated): void {
+export function migrate(
+  draft: Draft,
+  entity: Entity,
+  { shape, definition, userCode }: Migrated,
+): void {
   const { migrate: run } = definition;
   const from = draft.outdatedSince;
   if (from === undefined || run === undefined) return;
@@ -42,8 +47,7 @@ export function migrate(draft: Draft, entity: Entity, { shape, definition }: Mig
     result.then(undefined, ignore);
     throw refused("state", notAtOnce);
   };
-  const once = runOnce();
-  const twice = runOnce();
+  const [once, twice] = userCode.run(migrationSite(entity), () => [runOnce(), runOnce()] as const);
   for (const [field, value] of once) {
     if (!isAddedTo(shape[field]!, value, twice.get(field))) continue;
     throw refused(
@@ -52,6 +56,10 @@ export function migrate(draft: Draft, entity: Entity, { shape, definition }: Mig
         "state.total.add(wanted - state.total.value)",
     );
   }
+}
+
+export function migrationSite({ name }: Entity): CodeSite {
+  return { entity: name, operation: "[migrate]" };
 }
 
 /**

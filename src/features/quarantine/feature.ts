@@ -10,8 +10,11 @@ import { quarantineOperation } from "./warning.ts";
 export const quarantineFeature = (runtime: Runtime) => {
   const quarantine = new Quarantine(runtime);
   const overruns = new Overruns(runtime.platform.clock);
+  runtime.registry.userCode.refusal = (site, deadlineAt) =>
+    quarantine.siteRefusal(site, deadlineAt);
   return {
-    ...{ quarantine, overruns },
+    quarantine,
+    overruns,
     operations: {
       [quarantineOperation]: {
         runsOn: "node",
@@ -32,8 +35,12 @@ export const quarantineFeature = (runtime: Runtime) => {
     onSettled: (turn, outcome) => {
       overruns.ended(turn, outcome);
     },
+    onPartition: (partition, leads) => {
+      if (leads) quarantine.tookOver(partition);
+    },
     onNode: (event) => {
       if (event.type === "linked") quarantine.linkedTo(event.node);
+      else if (event.type === "started") quarantine.pardon();
       else if (event.type === "reloaded") quarantine.reloaded();
     },
   } satisfies Hooks & { quarantine: Quarantine; overruns: Overruns };

@@ -1,22 +1,42 @@
 /** Tells a function's code from the code that blocked a node, on any machine. */
 import { hash53 } from "../../codec/hash53.ts";
 import { unwrapped } from "../../definition/handler.ts";
-import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
+import type { RegisteredFunction, Registry } from "../../runtime/registry/registry.ts";
+import type { CallName } from "./quarantine-table.ts";
 
-const known = new WeakMap<RegisteredFunction, string>();
+const known = new WeakMap<RegisteredFunction, Record<"ofTurns" | "ofSites", string>>();
 
-/** Of its `version` and the text of its handlers, queries and `migrate`; not of what these call. */
-export function fingerprintOf(registered: RegisteredFunction): string {
-  let fingerprint = known.get(registered);
-  if (fingerprint === undefined) {
+/**
+ * A hash of the function's `version` and source text, but not of what that text calls. For turns it
+ * covers handlers, queries and `migrate`, and must stay as older nodes compute it.
+ * @returns "" if this node lacks the function
+ */
+export function fingerprintOf(registry: Registry, { functionName, operation }: CallName): string {
+  if (!registry.has(functionName)) return "";
+  const registered = registry.find(functionName);
+  let prints = known.get(registered);
+  if (prints === undefined) {
     const { operations, definition, settings } = registered;
-    const { migrate } = definition;
-    const code = [...operations.values()].map(({ run }) => unwrapped(run));
-    const texts = [...code, ...(migrate === undefined ? [] : [migrate])].map((each) =>
-      Function.prototype.toString.call(each),
-    );
-    fingerprint = hash53(JSON.stringify([settings.version, texts])).toString(36);
-    known.set(registered, fingerprint);
+    const { migrate, tasks = {}, index = {}, documents } = definition;
+    const handlers = [...operations.values()].map(({ run }) => unwrapped(run));
+    const routes = registry.names
+      .toSorted()
+      .flatMap((name) => registry.find(name).definition.follows ?? [])
+      .filter(({ event }) => event.source() === definition)
+      .map(({ recipients }) => recipients);
+    const others = [...routes, ...Object.values(tasks), ...Object.values(index)];
+    prints = {
+      ofTurns: hashOf(settings.version, [...handlers, migrate]),
+      ofSites: hashOf(settings.version, [...others, migrate, documents?.read, documents?.write]),
+    };
+    known.set(registered, prints);
   }
-  return fingerprint;
+  return operation.startsWith("[") ? prints.ofSites : prints.ofTurns;
+}
+
+function hashOf(version: number, parts: readonly unknown[]): string {
+  const texts = parts
+    .filter((part) => typeof part === "function")
+    .map((code) => Function.prototype.toString.call(code));
+  return hash53(JSON.stringify([version, texts])).toString(36);
 }

@@ -1,7 +1,7 @@
 /**
  * The calls that have blocked a node, as every node knows them. Pure. Tables merge in any order: a
- * record is added once and ends once, and its end is remembered, so that a late warning or a node that
- * was cut off does not bring it back.
+ * record is added, may be confirmed, and ends once. Its end is remembered, so that a late warning or a
+ * node that was cut off does not bring it back.
  */
 import { isRecord } from "../../definition/checks/options.ts";
 import type { NodeId } from "../../model/ids.ts";
@@ -11,8 +11,13 @@ export const stallsMax = 256;
 const endedMax = 1_024;
 /** A record of this age is no ordinary computation: its node has been replaced. */
 const seriousMs = 3_000;
+/** The pause after a call's second strike. Each further strike makes it four times as long. */
+const firstPauseMs = 60_000;
+const pauseMsMax = 3_600_000;
+/** A strike counts for so long after its pause. */
+const strikeKeptMs = 600_000;
 
-/** One run of a handler or query that blocked its node. */
+/** One run of user code that blocked or ended its node. */
 export interface StallRecord {
   readonly id: string;
   readonly node: NodeId;
@@ -29,6 +34,14 @@ export interface StallRecord {
   readonly at: number;
   /** Until then it may be a long computation. */
   readonly overdueAt: number;
+  /** The run may be honest: it has not reached its deadline, filled the memory or ended the process. */
+  readonly isTentative?: boolean;
+  /** The run ended the process, by `process.exit` or an uncaught exception. */
+  readonly hasExited?: boolean;
+  /** The run is not lost when its key moves to another node. This is true of tasks. */
+  readonly survivesTakeover?: boolean;
+  /** Makes the record a strike: a lost run that is over, and holds its call back only until then. */
+  readonly pausedUntil?: number;
 }
 
 /** A table, or what is new in one: as it is sent and stored. */
@@ -48,7 +61,7 @@ export interface QuarantineChange extends QuarantineNews {
 export type CallName = Pick<StallRecord, "functionName" | "key" | "operation">;
 
 export class QuarantineTable {
-  /** Oldest first. */
+  /** Oldest first, with the strikes behind all others. */
   #stalls: readonly StallRecord[] = [];
   readonly #ended = new Set<string>();
 
@@ -64,11 +77,19 @@ export class QuarantineTable {
     const ended = [...new Set(news.ended)].filter((id) => !this.#ended.has(id));
     for (const id of ended) this.#ended.add(id);
     const before = this.#stalls;
-    const byId = new Map([...news.stalls, ...before].map((stall) => [stall.id, stall]));
-    this.#stalls = [...byId.values()]
+    const byId = new Map(before.map((stall) => [stall.id, stall]));
+    for (const stall of news.stalls) {
+      const known = byId.get(stall.id);
+      const confirms = known?.isTentative === true && stall.isTentative !== true;
+      if (known === undefined || confirms) byId.set(stall.id, stall);
+    }
+    const open = [...byId.values()]
       .filter(({ id }) => !this.#ended.has(id))
-      .sort((a, b) => a.at - b.at || (a.id < b.id ? -1 : 1))
-      .slice(-stallsMax);
+      .sort((a, b) => a.at - b.at || (a.id < b.id ? -1 : 1));
+    this.#stalls = [
+      ...open.filter((stall) => !isStrike(stall)).slice(-stallsMax),
+      ...open.filter(isStrike).slice(-stallsMax),
+    ];
     for (const id of this.#ended) if (this.#ended.size > endedMax) this.#ended.delete(id);
     return {
       stalls: this.#stalls.filter((stall) => !before.includes(stall)),
@@ -95,9 +116,46 @@ export function causeOf(
 
 /** Whether the operation is held back for all keys: if two have blocked nodes, the fault is not in a key. */
 export function isWide(stalls: readonly StallRecord[], call: CallName, now: number): boolean {
-  const [oldest, ...later] = ofOperation(stalls, call);
+  const [oldest, ...later] = ofOperation(stalls, call).filter((stall) => !isStrike(stall));
   if (oldest === undefined || now - oldest.at < seriousMs) return false;
   return later.some(({ key }) => key !== oldest.key);
+}
+
+export function isStrike({ pausedUntil }: StallRecord): boolean {
+  return pausedUntil !== undefined;
+}
+
+/** All nodes give the strike for one run the same id. */
+export function strikeIdOf({ id }: StallRecord): string {
+  return `${id}/strike`;
+}
+
+/** The latest strike of the same call, if it still counted when this run began. */
+export function strikeBefore(
+  stalls: readonly StallRecord[],
+  run: StallRecord,
+): StallRecord | undefined {
+  return ofOperation(stalls, run).findLast(
+    ({ id, key, code, pausedUntil = -Infinity }) =>
+      id !== strikeIdOf(run) &&
+      key === run.key &&
+      code === run.code &&
+      run.at < pausedUntil + strikeKeptMs,
+  );
+}
+
+/** The strike for a lost run. The first strike of a call brings no pause. */
+export function strikeFor(
+  stalls: readonly StallRecord[],
+  run: StallRecord,
+  now: number,
+): StallRecord {
+  const strike = { ...run, id: strikeIdOf(run), isTentative: false, at: now, overdueAt: now };
+  const last = strikeBefore(stalls, run);
+  // The start of the run is in the past for every node, even if their clocks differ a little.
+  if (last === undefined) return { ...strike, pausedUntil: run.at };
+  const pauseMs = Math.max(firstPauseMs, 4 * (last.pausedUntil! - last.at));
+  return { ...strike, pausedUntil: now + Math.min(pauseMs, pauseMsMax) };
 }
 
 function ofOperation(stalls: readonly StallRecord[], call: CallName): readonly StallRecord[] {
@@ -107,11 +165,19 @@ function ofOperation(stalls: readonly StallRecord[], call: CallName): readonly S
   );
 }
 
-/** `undefined` for anything but what `JSON.stringify` makes of news. */
+/** Strikes get a list of their own, which version 0.2 ignores: it would hold their calls for ever. */
+export function encodeNews({ stalls, ended }: QuarantineNews): string {
+  const strikes = stalls.filter(isStrike);
+  return JSON.stringify({ stalls: stalls.filter((stall) => !isStrike(stall)), ended, strikes });
+}
+
+/** `undefined` for anything but what `encodeNews` of any version makes. */
 export function parseNews(json: unknown): QuarantineNews | undefined {
   try {
-    const { stalls, ended } = JSON.parse(json as string) as Record<string, unknown>;
-    return isListOf(stalls, isStall) && isListOf(ended, isText) ? { stalls, ended } : undefined;
+    const { stalls, ended, strikes = [] } = JSON.parse(json as string) as Record<string, unknown>;
+    const isNews =
+      isListOf(stalls, isStall) && isListOf(strikes, isStall) && isListOf(ended, isText);
+    return isNews ? { stalls: [...stalls, ...strikes], ended } : undefined;
   } catch {
     return undefined;
   }
@@ -122,7 +188,7 @@ function isStall(value: unknown): value is StallRecord {
   const { id, node, boot, functionName, key, operation, code, stack, at, overdueAt } = value;
   return (
     [id, node, functionName, key, operation, code].every(isText) &&
-    [boot, at, overdueAt].every(Number.isFinite) &&
+    [boot, at, overdueAt, value["pausedUntil"] ?? 0].every(Number.isFinite) &&
     isListOf(stack, isText)
   );
 }

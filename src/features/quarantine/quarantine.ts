@@ -2,18 +2,29 @@
  * Holds back the calls that have blocked a node, and keeps that knowledge the same on all nodes: each
  * passes on what is new to it, and tells everything to a node that it links to.
  */
+import { connectorKindOf } from "../../definition/connector.ts";
+import { isLive } from "../../membership/member.ts";
 import { LatticeError } from "../../model/error.ts";
-import { entityName, type NodeId } from "../../model/ids.ts";
+import { entityName, type NodeId, type PartitionId } from "../../model/ids.ts";
 import type { Runtime } from "../../runtime/feature.ts";
+import type { CodeSite } from "../../runtime/registry/user-code.ts";
+import { newJob } from "../../runtime/scheduler/scheduler.ts";
 import { turnError } from "../../runtime/turns/turn-failures.ts";
 import { isUnattended } from "../../runtime/turns/turn-request.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
+import { nameOf } from "./code-run.ts";
 import { fingerprintOf } from "./fingerprint.ts";
 import {
   causeOf,
+  encodeNews,
+  isStrike,
   isWide,
   parseNews,
   QuarantineTable,
+  strikeBefore,
+  strikeFor,
+  strikeIdOf,
+  type CallName,
   type QuarantineNews,
   type StallRecord,
 } from "./quarantine-table.ts";
@@ -21,6 +32,10 @@ import { quarantineOperation } from "./warning.ts";
 
 const retryMs = 250;
 const tellTimeoutMs = 2_000;
+/** Time for a restarted node to get its copies back, before another node risks the same call. */
+const rejoinMs = 5_000;
+/** Both of these handlers of a source run its `route`. */
+const routingHandlers = ["start", "read"];
 
 /** Synchronous, because it is also written while the event loop is blocked. Both may throw. */
 export interface QuarantineFile {
@@ -34,6 +49,9 @@ export class Quarantine {
   readonly #table = new QuarantineTable();
   /** The records that are about the code of this node. */
   #active: readonly StallRecord[] = [];
+  /** The ids of records whose node was replaced while it was blocked, so that the run is lost. */
+  readonly #lost = new Set<string>();
+  readonly #pauseEnd = newJob(() => this.#update());
   #file: QuarantineFile | undefined;
 
   constructor(runtime: Runtime) {
@@ -49,25 +67,59 @@ export class Quarantine {
   /** Why a turn must not run, if so. */
   refusal(turn: Turn): LatticeError | undefined {
     if (this.#active.length === 0) return undefined;
-    const { functionName, key } = turn.request.address;
-    const call = { functionName, key, operation: turn.operation.name };
+    const call = nameOf(turn);
+    const routes =
+      routingHandlers.includes(call.operation) &&
+      connectorKindOf(turn.operation.function.definition) === "source";
+    for (const operation of routes ? routingHandlers : [call.operation]) {
+      const cause = causeOf(this.#active, { ...call, operation }, this.#runtime.clusterNow());
+      if (cause === undefined) continue;
+      const deadlineAt = isUnattended(turn.request) ? Infinity : turn.request.deadlineAt;
+      const retryAfterMs = this.#retryAfterMs(deadlineAt, cause);
+      return turnError(turn, "unavailable", explain(cause, call), { retryAfterMs });
+    }
+    return undefined;
+  }
+
+  /** Why other user code must not run, if so. */
+  siteRefusal(site: CodeSite, deadlineAt = Infinity): LatticeError | undefined {
+    if (this.#active.length === 0) return undefined;
+    const call = nameOf(site);
     const cause = causeOf(this.#active, call, this.#runtime.clusterNow());
     if (cause === undefined) return undefined;
-    const [why, target] =
-      cause.key === key
-        ? [`it blocked the event loop of ${cause.node}`, turn.name]
-        : ["it blocked the event loops of nodes with several other keys", functionName];
-    const advice = `deploy a fix, or run: latticework release ${target}`;
-    return turnError(turn, "unavailable", `quarantined, because ${why}; ${advice}`, {
-      retryAfterMs: this.#retryAfterMs(turn, cause),
-    });
+    const message = `${entityName(call.functionName, call.key)} ${call.operation}: ${explain(cause, call)}`;
+    const retryAfterMs = this.#retryAfterMs(deadlineAt, cause);
+    return new LatticeError("unavailable", message, { retryAfterMs });
   }
 
   /** Another node, or its watchdog, tells what it knows. @throws LatticeError `invalid_argument` */
   heard(json: unknown): void {
     const news = parseNews(json);
     if (news === undefined) throw new LatticeError("invalid_argument", "this is no quarantine");
+    // A blocked node repeats its warning every second.
+    for (const { id, node } of this.#active) {
+      const member = this.#runtime.cluster.members.get(node);
+      if (member !== undefined && !isLive(member)) this.#lost.add(id);
+    }
     void this.#take(news);
+    if (news.stalls.some((stall) => this.#wasCutShort(stall))) {
+      this.#runtime.scheduler.after(rejoinMs, () => this.pardon());
+    }
+  }
+
+  /** This node has begun to lead a partition. */
+  tookOver(partition: PartitionId): void {
+    for (const { id, functionName, key } of this.#active) {
+      const name = entityName(functionName, key);
+      if (this.#runtime.partitions.partitionOf(name) === partition) this.#lost.add(id);
+    }
+  }
+
+  /** Gives one more try to the runs that were cut short when this node was killed or lost power. */
+  pardon(): void {
+    const { stalls } = this.#table;
+    const runs = stalls.filter((run) => this.#wasCutShort(run) && !strikeBefore(stalls, run));
+    void this.#take({ stalls: this.#strikesFor(runs), ended: runs.map(({ id }) => id) });
   }
 
   linkedTo(node: NodeId): void {
@@ -89,12 +141,13 @@ export class Quarantine {
       ({ functionName, key }) =>
         target === functionName || target === entityName(functionName, key),
     );
-    if (released.length === 0) {
+    const count = released.filter((stall) => this.#isInForce(stall)).length;
+    if (count === 0) {
       const what = `no call of '${target.slice(0, 128)}' is quarantined`;
       throw new LatticeError("not_found", `${what}; latticework status lists those that are`);
     }
-    await this.end(released.map(({ id }) => id));
-    return released.length;
+    await this.#forgive(released);
+    return count;
   }
 
   /**
@@ -102,8 +155,8 @@ export class Quarantine {
    * released. The other records stay for the nodes that have yet to reload.
    */
   reloaded(): void {
-    this.#select();
-    void this.end(this.#active.map(({ id }) => id));
+    this.#update();
+    void this.#forgive(this.#active);
   }
 
   /** Writes the file, with what the watchdog knows beyond the table. */
@@ -114,7 +167,7 @@ export class Quarantine {
     table.merge(this.#table.all);
     table.merge(news);
     try {
-      this.#file.write(JSON.stringify(table.all));
+      this.#file.write(encodeNews(table.all));
     } catch (error) {
       logger.warn("the quarantine cannot be written to the data folder", { error });
     }
@@ -136,39 +189,75 @@ export class Quarantine {
     }
   }
 
+  /** Ends records so that no node makes a strike of them. */
+  #forgive(stalls: readonly StallRecord[]): Promise<void> {
+    return this.end(stalls.flatMap((stall) => [stall.id, strikeIdOf(stall)]));
+  }
+
+  #wasCutShort({ node, boot, isTentative }: StallRecord): boolean {
+    return isTentative === true && node === this.#runtime.self && boot !== this.#runtime.boot;
+  }
+
+  #strikesFor(runs: readonly StallRecord[]): readonly StallRecord[] {
+    return runs.map((run) => strikeFor(this.#table.stalls, run, this.#runtime.clusterNow()));
+  }
+
   async #take(news: QuarantineNews): Promise<void> {
     const { stalls, ended, removed } = this.#table.merge(news);
     if (stalls.length + ended.length === 0) return;
+    const lost = removed.filter(
+      (run) => this.#lost.has(run.id) && !isStrike(run) && run.survivesTakeover !== true,
+    );
+    const strikes = this.#table.merge({ stalls: this.#strikesFor(lost), ended: [] }).stalls;
+    const told = this.#tell(this.#runtime.requests.peers, {
+      stalls: [...stalls, ...strikes],
+      ended,
+    });
+    this.store();
+    this.#update();
+    await told;
+  }
+
+  /** Applies the table, and announces what that changes. */
+  #update(): void {
     const before = this.#active;
     this.#select();
-    const told = this.#tell(this.#runtime.requests.peers, { stalls, ended });
-    this.store();
-    for (const stall of removed) {
-      if (before.includes(stall)) this.#announce("quarantine.ended", stall);
+    const ended = without(before, this.#active);
+    for (const stall of ended) {
+      this.#lost.delete(stall.id);
+      this.#announce("quarantine.ended", stall);
     }
-    for (const stall of stalls) {
-      if (this.#active.includes(stall)) this.#announce("quarantine.began", stall);
-    }
-    await told;
+    for (const stall of without(this.#active, before)) this.#announce("quarantine.began", stall);
+    if (ended.length > 0) for (const resume of this.#runtime.registry.userCode.onRelease) resume();
   }
 
   /** A process that gets here is not blocked, whatever it still hears about itself. */
   #select(): void {
-    const { registry, self, boot } = this.#runtime;
+    const { registry, scheduler, self, boot } = this.#runtime;
     this.#active = this.#table.stalls.filter(
       (stall) =>
-        (stall.node !== self || stall.boot !== boot) &&
+        (isStrike(stall) || stall.node !== self || stall.boot !== boot) &&
+        this.#isInForce(stall) &&
         registry.has(stall.functionName) &&
-        fingerprintOf(registry.find(stall.functionName)) === stall.code,
+        fingerprintOf(registry, stall) === stall.code,
     );
+    const nextAt = Math.min(...this.#active.map(({ pausedUntil = Infinity }) => pausedUntil));
+    if (nextAt < Infinity) scheduler.at(nextAt, this.#pauseEnd);
+  }
+
+  #isInForce({ pausedUntil = Infinity }: StallRecord): boolean {
+    return this.#runtime.clusterNow() < pausedUntil;
   }
 
   /** A node that misses it hears it from another, or with its next link. */
   async #tell(nodes: readonly NodeId[], news: QuarantineNews): Promise<void> {
     if (news.stalls.length + news.ended.length === 0) return;
     const request = {
-      ...{ operation: quarantineOperation, functionName: "", input: JSON.stringify(news) },
-      ...{ timeoutMs: tellTimeoutMs, isWanted: () => true },
+      operation: quarantineOperation,
+      functionName: "",
+      input: encodeNews(news),
+      timeoutMs: tellTimeoutMs,
+      isWanted: () => true,
     };
     await Promise.allSettled(nodes.map((node) => this.#runtime.requests.ask(node, request)));
   }
@@ -176,7 +265,7 @@ export class Quarantine {
   #announce(type: "quarantine.began" | "quarantine.ended", stall: StallRecord): void {
     const { node, functionName, key, operation } = stall;
     const fields = { node, entity: entityName(functionName, key), operation };
-    this.#runtime.platform.logger.warn(type, fields);
+    this.#runtime.platform.logger.warn(type, { function: functionName, ...fields });
     this.#runtime.events.tell({ type, ...fields });
   }
 
@@ -184,10 +273,26 @@ export class Quarantine {
    * Sends and timers wait. So does a caller while the blocking run may still end. Otherwise the pause
    * exceeds the caller's time, so that it fails now, with this error and not with a timeout.
    */
-  #retryAfterMs({ request }: Turn, cause: StallRecord): number {
-    if (isUnattended(request) || request.deadlineAt === Infinity) return retryMs;
-    const leftMs = Math.ceil(request.deadlineAt - this.#runtime.platform.clock.now());
+  #retryAfterMs(deadlineAt: number, cause: StallRecord): number {
+    if (deadlineAt === Infinity) return retryMs;
+    const leftMs = Math.ceil(deadlineAt - this.#runtime.platform.clock.now());
     const mayEnd = this.#runtime.clusterNow() < cause.overdueAt;
     return mayEnd && leftMs > 2 * retryMs ? retryMs : Math.max(leftMs, retryMs);
   }
+}
+
+function without(stalls: readonly StallRecord[], others: readonly StallRecord[]): StallRecord[] {
+  return stalls.filter(({ id }) => !others.some((other) => other.id === id));
+}
+
+function explain(cause: StallRecord, { functionName, key }: CallName): string {
+  const target = cause.key === key ? entityName(functionName, key) : functionName;
+  const release = `or run: latticework release ${target}`;
+  if (isStrike(cause)) {
+    const why = "it keeps blocking its node until another takes over";
+    return `quarantined for a while, because ${why}; use ctx.compute for long work, ${release}`;
+  }
+  const harm = cause.hasExited === true ? "ended the process" : "blocked the event loop";
+  const victim = cause.key === key ? cause.node : "nodes with several other keys";
+  return `quarantined, because it ${harm} of ${victim}; deploy a fix, ${release}`;
 }

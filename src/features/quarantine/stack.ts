@@ -5,11 +5,24 @@ const frameLengthMax = 300;
 /** The folder of Latticework's own code; unknown in a bundle that is written as CommonJS. */
 const ownFolder = /^.*\/(?=features\/quarantine\/[^/]*$)/.exec(import.meta.url)?.[0];
 
+/** The libraries that Latticework itself calls or loads during a turn. */
+const ownLibraries =
+  /node_modules[\\/](?:ws|yjs|lib0|jose|pino|piscina|redis|@redis|cluster-key-slot|@nats-io|tweetnacl|@noble)[\\/]/;
+
+/** Whether only Node.js and Latticework are at work. Other libraries, such as Zod, are the user's. */
+export function isOwnCode(stack: readonly string[]): boolean {
+  return stack.every(
+    (frame) => isOwnFrame(frame) || ownLibraries.test(frame) || !/:\d+\)?$/.test(frame),
+  );
+}
+
+function isOwnFrame(frame: string): boolean {
+  return /(?:^|[( ])node:/.test(frame) || (ownFolder !== undefined && frame.includes(ownFolder));
+}
+
 /** Without the frames of Node.js and Latticework, unless there are no others. */
 export function usersFrames(stack: readonly string[]): readonly string[] {
-  const users = stack.filter(
-    (frame) => !/(?:^|[( ])node:/.test(frame) && !(ownFolder && frame.includes(ownFolder)),
-  );
+  const users = stack.filter((frame) => !isOwnFrame(frame));
   // Libraries and built-in functions are of interest if the user called them, as `RegExp.test`.
   const last = users.findLastIndex((frame) => !/node_modules|\(<anonymous>\)$/.test(frame));
   return (last < 0 ? stack : users.slice(0, last + 1))

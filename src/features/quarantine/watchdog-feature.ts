@@ -4,7 +4,7 @@ import type { Feature, Runtime } from "../../runtime/feature.ts";
 import type { Hooks } from "../../runtime/hooks.ts";
 import { quarantineFeature } from "./feature.ts";
 import type { Quarantine, QuarantineFile } from "./quarantine.ts";
-import { RunningTurn } from "./running-turn.ts";
+import { RunningCode } from "./running-code.ts";
 import { Watchdog, type WatchdogSettings } from "./watchdog.ts";
 
 export interface WatchdogWorld {
@@ -30,11 +30,12 @@ function watching(
   monitor: StallMonitor,
   settings: WatchdogSettings,
 ): Hooks {
-  const running = new RunningTurn(runtime.registry);
+  const running = new RunningCode(runtime);
+  runtime.registry.userCode.watch = running.runSite;
   const watchdog = new Watchdog({ runtime, quarantine, monitor, settings, running });
   let endWatch: (() => void) | undefined;
   return {
-    aroundHandler: running.run,
+    aroundHandler: running.runTurn,
     onSettled: (turn) => {
       watchdog.turnEnded(turn);
     },

@@ -2,32 +2,39 @@
  * Decides what a node does while its event loop is blocked. All of it runs on top of the blocking code
  * (`StallWatcher`), so it only reads the node, and writes nothing but its log and the quarantine's file.
  *
- *     the same turn in several samples ─▶ warn, again and again ─▶ past its deadline ─▶ exit
+ *     the same run in several samples ─▶ warn, again and again ─▶ past its deadline ─▶ exit
  *                                           └─▶ it has gone on: the warning is withdrawn
+ *     a run ends the process ─▶ warn once
  */
 import { isFinal } from "../../membership/member.ts";
 import type { Logger } from "../../platform/platform.ts";
-import type { StallMonitor, StallSample, StallWatcher } from "../../platform/stall-monitor.ts";
+import type {
+  ProcessExit,
+  StallMonitor,
+  StallSample,
+  StallWatcher,
+} from "../../platform/stall-monitor.ts";
 import type { Runtime } from "../../runtime/feature.ts";
-import type { Turn } from "../../runtime/turns/turn.ts";
+import { Turn } from "../../runtime/turns/turn.ts";
+import { hasKey, nameOf, type CodeRun } from "./code-run.ts";
 import { fingerprintOf } from "./fingerprint.ts";
-import type { QuarantineNews, StallRecord } from "./quarantine-table.ts";
+import { encodeNews, type QuarantineNews, type StallRecord } from "./quarantine-table.ts";
 import type { Quarantine } from "./quarantine.ts";
-import type { RunningTurn } from "./running-turn.ts";
+import type { RunningCode } from "./running-code.ts";
 import type { Stall, WatchdogMode } from "./stall.ts";
-import { usersFrames } from "./stack.ts";
+import { isOwnCode, usersFrames } from "./stack.ts";
 import type { Warning } from "./warning.ts";
 
 /** The others may take over after one missed probe (`probeIntervalMs`), and must have heard by then. */
 const warnAfterMs = 500;
 /** Fewer would blame a quick turn that ran after a long collection, or among many others. */
 const samplesMin = 4;
-/** A turn that is missing from so many samples in a row has gone on. */
+/** A run that is missing from so many samples in a row has gone on. */
 const missesMax = 10;
 const warnEveryMs = 1_000;
 /** However short the deadline, no process is killed sooner. */
 const exitAfterMsMin = 5_000;
-/** Blocking code that belongs to no turn is logged after so long. */
+/** Blocking code that belongs to no run is logged after so long. */
 const foreignAfterMs = 5_000;
 
 /** Options of the node. */
@@ -40,15 +47,17 @@ interface WatchdogOptions {
   readonly settings: WatchdogSettings;
   readonly runtime: Runtime;
   readonly quarantine: Pick<Quarantine, "store" | "end">;
-  readonly running: Pick<RunningTurn, "current">;
+  readonly running: Pick<RunningCode, "current" | "guess">;
   readonly monitor: Pick<StallMonitor, "exit">;
 }
 
-/** A turn that was seen in the present stall. */
+/** A run that was seen in the present stall. */
 interface Suspect {
   readonly firstMs: number;
   sampleCount: number;
   missCount: number;
+  /** The latest stack that showed user code. */
+  stack: readonly string[] | undefined;
   /** Once it is blamed. */
   record: StallRecord | undefined;
   /** The last round of warnings that named it was heard by a majority. */
@@ -59,9 +68,9 @@ interface Suspect {
 export class Watchdog implements StallWatcher {
   readonly #options: WatchdogOptions;
   readonly #logger: Logger;
-  readonly #suspects = new Map<Turn, Suspect>();
+  readonly #suspects = new Map<CodeRun, Suspect>();
   #recordCount = 0;
-  /** Records of the present stall whose turns have gone on. */
+  /** Records of the present stall whose runs have gone on. */
   #ended: string[] = [];
   #warnAtMs = 0;
   #isForeignLogged = false;
@@ -73,12 +82,13 @@ export class Watchdog implements StallWatcher {
   }
 
   stalled(sample: StallSample): void {
-    const turn = this.#options.running.current;
+    const { running } = this.#options;
+    const run = running.current ?? running.guess;
     for (const [other, suspect] of this.#suspects) {
-      suspect.missCount = other === turn ? 0 : suspect.missCount + 1;
+      suspect.missCount = other === run ? 0 : suspect.missCount + 1;
       if (suspect.missCount >= missesMax) this.#clear(other, suspect);
     }
-    if (turn !== undefined) this.#seen(turn, sample);
+    if (run !== undefined) this.#seen(run, sample);
     else this.#foreign(sample);
     this.#hasSamples = true;
     if (sample.stalledMs >= this.#warnAtMs) this.#warn(sample);
@@ -91,7 +101,7 @@ export class Watchdog implements StallWatcher {
   }
 
   resumed(): void {
-    for (const [turn, suspect] of this.#suspects) this.#clear(turn, suspect);
+    for (const [run, suspect] of this.#suspects) this.#clear(run, suspect);
     const ended = this.#ended;
     this.#ended = [];
     this.#warnAtMs = 0;
@@ -100,50 +110,105 @@ export class Watchdog implements StallWatcher {
     if (ended.length > 0) void this.#options.quarantine.end(ended);
   }
 
+  exiting(exit: ProcessExit): void {
+    const { running, quarantine } = this.#options;
+    const run = running.current ?? running.guess;
+    for (const [other, suspect] of this.#suspects) if (other !== run) this.#clear(other, suspect);
+    const stalls: StallRecord[] = [];
+    if (run !== undefined) {
+      const known = this.#suspects.get(run)?.record ?? this.#recordOf(run, 0, exit.stack);
+      const isTentative = running.current === undefined;
+      const record = { ...known, overdueAt: known.at, hasExited: true, isTentative };
+      this.#log(record).error("a call ends the process of this node", { stack: record.stack });
+      if (hasKey(run)) stalls.push(record);
+    }
+    if (stalls.length + this.#ended.length === 0) return;
+    const news = { stalls, ended: this.#ended };
+    quarantine.store(news);
+    exit.runTask(this.#warningOf(news));
+  }
+
   failed(error: unknown): void {
     const risk = "a handler with an endless loop can hang one node after the other";
     this.#logger.warn(`the watchdog cannot run here, so ${risk}`, { error });
   }
 
-  #seen(turn: Turn, sample: StallSample): void {
-    const { stalledMs } = sample;
-    const suspect = this.#suspects.get(turn) ?? {
+  #seen(run: CodeRun, sample: StallSample): void {
+    const { stalledMs, isFillingMemory } = sample;
+    const suspect = this.#suspects.get(run) ?? {
       firstMs: this.#hasSamples ? stalledMs : 0,
-      ...{ sampleCount: 0, missCount: 0, record: undefined, isHeard: false, isOverdue: false },
+      sampleCount: 0,
+      missCount: 0,
+      stack: undefined,
+      record: undefined,
+      isHeard: false,
+      isOverdue: false,
     };
-    this.#suspects.set(turn, suspect);
+    this.#suspects.set(run, suspect);
     suspect.sampleCount += 1;
-    if (suspect.sampleCount < samplesMin || stalledMs < warnAfterMs) return;
-    const record = suspect.record ?? this.#blame(turn, suspect, sample);
-    if (stalledMs - suspect.firstMs >= patienceMsOf(turn)) this.#overdue(suspect, record);
+    const stack = sample.stack();
+    if (!isOwnCode(stack)) suspect.stack = stack;
+    const isLong = suspect.sampleCount >= samplesMin && stalledMs >= warnAfterMs;
+    // A process that is running out of memory may not live to see another sample.
+    if (!isLong && !isFillingMemory) return;
+    const blockedMs = stalledMs - suspect.firstMs;
+    const leftMs = this.#patienceMsOf(run) - blockedMs;
+    // The others must know before the process is killed, so this is one round of warnings early.
+    const isRunaway = isLong && leftMs <= warnEveryMs;
+    if (suspect.stack === undefined && !isRunaway) return;
+    const record = suspect.record ?? this.#recordOf(run, blockedMs, suspect.stack ?? stack);
+    if (suspect.record === undefined) this.#blame(run, suspect, record);
+    if (record.isTentative === true && (isRunaway || isFillingMemory)) {
+      this.#publish(suspect, { ...record, isTentative: false });
+    }
+    if (isRunaway && leftMs <= 0) this.#overdue(run, suspect, record);
   }
 
-  #blame(turn: Turn, suspect: Suspect, sample: StallSample): StallRecord {
-    const { self: node, boot, clusterNow } = this.#options.runtime;
-    const { functionName, key } = turn.request.address;
-    const at = Math.round(clusterNow() - (sample.stalledMs - suspect.firstMs));
-    const record: StallRecord = {
-      id: `${node}#${String(boot)}.${String(++this.#recordCount)}`,
-      ...{ node, boot, functionName, key, operation: turn.operation.name },
-      code: fingerprintOf(turn.operation.function),
-      stack: usersFrames(sample.stack()),
-      ...{ at, overdueAt: at + patienceMsOf(turn) },
+  #recordOf(run: CodeRun, blockedMs: number, stack: readonly string[]): StallRecord {
+    const { self: node, boot, clusterNow, registry } = this.#options.runtime;
+    const call = nameOf(run);
+    const at = Math.round(clusterNow() - blockedMs);
+    return {
+      id: `${node}#${boot}.${++this.#recordCount}`,
+      node,
+      boot,
+      ...call,
+      code: fingerprintOf(registry, call),
+      stack: usersFrames(stack),
+      at,
+      overdueAt: at + this.#patienceMsOf(run),
+      isTentative: true,
+      survivesTakeover: !(run instanceof Turn) && run.lifetime !== undefined,
     };
+  }
+
+  /** By the function's deadline and not the caller's, who could otherwise have a node killed. */
+  #patienceMsOf(run: CodeRun): number {
+    const deadlineMs = this.#options.runtime.registry.deadlineMsOf(nameOf(run).functionName);
+    return Math.max(exitAfterMsMin, deadlineMs ?? 0);
+  }
+
+  #blame(run: CodeRun, suspect: Suspect, record: StallRecord): void {
+    this.#publish(suspect, record);
+    const consequence = hasKey(run) ? ", and is quarantined until it ends" : "";
+    this.#log(record).warn(`a call blocks this node${consequence}`, { stack: record.stack });
+    this.#tell("began", record);
+  }
+
+  /** Stores the record, and has the next warning sent at once. */
+  #publish(suspect: Suspect, record: StallRecord): void {
     suspect.record = record;
     this.#warnAtMs = 0;
     this.#options.quarantine.store(this.#news());
-    const { stack } = record;
-    this.#log(record).warn("a call blocks this node, and is quarantined until it ends", { stack });
-    this.#tell("began", record);
-    return record;
   }
 
-  #overdue(suspect: Suspect, record: StallRecord): void {
+  #overdue(run: CodeRun, suspect: Suspect, record: StallRecord): void {
     const { settings, runtime, monitor } = this.#options;
     const mode = settings.watchdog;
     const isDispensable = suspect.isHeard && runtime.settings.replicas > 1;
     const what = "a call still blocks this node after its deadline";
-    if (mode === "always-exit" || (mode === "exit" && isDispensable)) {
+    // Code without a key may have blocked the other nodes too, and then only a restart helps.
+    if (mode === "always-exit" || (mode === "exit" && (isDispensable || !hasKey(run)))) {
       this.#log(record).error(`${what}: the process is killed`, { stack: record.stack });
       this.#tell("exit", record);
       monitor.exit();
@@ -157,10 +222,10 @@ export class Watchdog implements StallWatcher {
     suspect.isOverdue = true;
   }
 
-  #clear(turn: Turn, { record }: Suspect): void {
-    this.#suspects.delete(turn);
+  #clear(run: CodeRun, { record }: Suspect): void {
+    this.#suspects.delete(run);
     if (record === undefined) return;
-    this.#ended.push(record.id);
+    if (hasKey(run)) this.#ended.push(record.id);
     this.#options.quarantine.store(this.#news());
     this.#log(record).warn("the call no longer blocks this node; use ctx.compute for long work");
     this.#tell("ended", record);
@@ -194,11 +259,13 @@ export class Watchdog implements StallWatcher {
       .filter(({ id, status }) => id !== runtime.self && !isFinal(status))
       .map(({ address }) => address);
     const { cluster, secrets } = settings;
-    return { cluster, secrets, addresses, token: runtime.ownToken, news: JSON.stringify(news) };
+    return { cluster, secrets, addresses, token: runtime.ownToken, news: encodeNews(news) };
   }
 
   #news(): QuarantineNews {
-    const stalls = [...this.#suspects.values()].flatMap(({ record }) => record ?? []);
+    const stalls = [...this.#suspects]
+      .filter(([run]) => hasKey(run))
+      .flatMap(([, { record }]) => record ?? []);
     return { stalls, ended: this.#ended };
   }
 
@@ -213,9 +280,4 @@ export class Watchdog implements StallWatcher {
       this.#logger.error("onStall failed", { error });
     }
   }
-}
-
-/** By the function's deadline and not the caller's, who could otherwise have a node killed. */
-function patienceMsOf({ operation }: Turn): number {
-  return Math.max(exitAfterMsMin, operation.function.settings.deadlineMs);
 }

@@ -46,6 +46,7 @@ export class Indexes {
   constructor(runtime: Runtime) {
     this.#runtime = runtime;
     this.#due = new PacedScan(runtime.scheduler, pace, this.#update);
+    runtime.registry.userCode.onRelease.push(() => this.#retryFailed());
     this.rebuild();
   }
 
@@ -149,6 +150,15 @@ export class Indexes {
       if (!isBuilt) stats.building += 1;
     }
     return stats;
+  }
+
+  #retryFailed(): void {
+    for (const { partitions } of this.#indexed.values()) {
+      for (const index of partitions.values()) {
+        index.retryFailed();
+        if (!index.isCurrent) this.#due.add(index);
+      }
+    }
   }
 
   /** A search may have begun before the definitions were replaced. */

@@ -53,6 +53,11 @@ export class PartitionIndex {
     this.#stale.add(name);
   }
 
+  /** Has the next update try the keys again that are left out. */
+  retryFailed(): void {
+    for (const name of this.#failed) this.#stale.add(name);
+  }
+
   /**
    * @param now of the cluster's clock
    * @returns how many keys it has looked at, `most` at most
@@ -94,7 +99,8 @@ export class PartitionIndex {
     const { expireAt = Infinity } = entity;
     if (expireAt < Infinity) this.#expiring.set(name, expireAt);
     this.#nextExpiryAt = Math.min(this.#nextExpiryAt, expireAt);
-    return indexedValues(entity, this.#function);
+    const site = { entity: name, operation: "[index]" } as const;
+    return this.#function.userCode.run(site, () => indexedValues(entity, this.#function));
   }
 
   #noteExpired(now: number): void {

@@ -2,11 +2,17 @@
 import { LatticeError } from "../../model/error.ts";
 import { splitEntityName, type NodeId } from "../../model/ids.ts";
 import type { Runtime } from "../../runtime/feature.ts";
+import type { CodeSite } from "../../runtime/registry/user-code.ts";
 import { codeOf } from "./context.ts";
 import { ask, heartbeatMs, primaryOf, type RunName } from "./messages.ts";
 import { Run } from "./run.ts";
 import { execute } from "./steps.ts";
 import type { StoredTask } from "./stored-task.ts";
+
+/** The name under which a task is watched: its steps, and the code between them. */
+export function taskSite(entity: string, task: string): CodeSite {
+  return { entity, operation: `[task ${task}]` };
+}
 
 export class Runs {
   readonly #runtime: Runtime;
@@ -51,7 +57,9 @@ export class Runs {
       this.#runs.set(name.claim, run);
       this.#beatLater();
       if (this.#isLeaving) run.leave();
-      execute(this.#runtime, run, { registered, code, start, records });
+      registered.userCode.watch({ ...taskSite(name.entity, start.name), lifetime: run }, () =>
+        execute(this.#runtime, run, { registered, code, start, records }),
+      );
     };
   }
 

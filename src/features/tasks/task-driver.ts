@@ -16,13 +16,15 @@ import type { Journal } from "../../state/envelope/journal.ts";
 import { LedEntities } from "../timers/led-entities.ts";
 import { codeOf } from "./context.ts";
 import { ask, heartbeatMs, type Heartbeat } from "./messages.ts";
-import type { Runs } from "./runs.ts";
+import { taskSite, type Runs } from "./runs.ts";
 import { journalOf, StoredTask, type Claim } from "./stored-task.ts";
 import type { TaskTurns } from "./task-turns.ts";
 
 const silentRoundsMax = 5;
 /** A task that takes its node down before it records anything must not do so for ever. */
 const lostClaimsMax = 10;
+/** After a quarantine, a run that blocked its node has so long to report before it is replaced. */
+const comebackMs = 3_000;
 /** Claims and ends in progress at once. */
 const actionsMax = 256;
 
@@ -50,6 +52,8 @@ class Led implements Job {
 interface Watched {
   readonly claim: Claim;
   silentCount: number;
+  /** The claim is not replaced before this time, because its task was in quarantine. */
+  keptUntil?: number;
 }
 
 export class TaskDriver {
@@ -167,6 +171,9 @@ export class TaskDriver {
       if (this.#canEnd(led, task)) this.#act(led, task.token, () => this.#end(led, task));
     } else if (claim === undefined && task.dueAt > clusterNow()) {
       return task.dueAt;
+    } else if (this.#runtime.registry.userCode.refusal(taskSite(led.name, task.start.name))) {
+      if (claim) this.#watched.get(led)!.get(claim.id)!.keptUntil = clusterNow() + comebackMs;
+      return clusterNow() + heartbeatMs;
     } else if (claim === undefined || this.#isLost(this.#watched.get(led)!.get(claim.id)!)) {
       if (this.#canRun(led, task))
         this.#act(led, task.token, () => this.#claim(led, task.token, claim?.id));
@@ -301,8 +308,9 @@ export class TaskDriver {
     });
   }
 
-  #isLost({ claim, silentCount }: Watched): boolean {
-    const { self, cluster } = this.#runtime;
+  #isLost({ claim, silentCount, keptUntil = -Infinity }: Watched): boolean {
+    const { self, cluster, clusterNow } = this.#runtime;
+    if (clusterNow() < keptUntil) return false;
     if (claim.node === self) return !this.#runs.has(claim.id);
     const member = cluster.members.get(claim.node);
     const isGone =

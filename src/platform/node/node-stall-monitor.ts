@@ -7,6 +7,7 @@
  */
 import { createRequire } from "node:module";
 import { clearInterval, setInterval } from "node:timers";
+import { getHeapStatistics } from "node:v8";
 import { isMainThread, Worker } from "node:worker_threads";
 import type { StallMonitor, StallSample, StallWatcher } from "../stall-monitor.ts";
 import { uniqueIds } from "../unique-ids.ts";
@@ -22,16 +23,28 @@ const dying = -2;
 const dyingMs = 1_000;
 /** Index of the flag, beside the counter, that the thread is connected to the inspector. */
 const connected = 1;
+/** Index of the flag that the thread has run the task of an exit, and how long that is waited for. */
+const taskDone = 2;
+const exitTaskMs = 3_000;
+/** A stall is filling the memory once it has taken this share of the free heap, or so many bytes. */
+const fillingShare = 0.25;
+const fillingBytes = 512 * 1024 * 1024;
 /** `EX_SOFTWARE` of sysexits.h. */
 const stuckExitCode = 70;
 
 /** As text, so that it also runs from a bundle. It decides nothing. */
 const threadSource = `
 const { Session } = require("node:inspector");
-const { counter, probeName, taskUrl } = require("node:worker_threads").workerData;
+const { parentPort, workerData } = require("node:worker_threads");
+const { counter, probeName, taskUrl } = workerData;
 // Loaded now: during a stall, the machine may be too busy.
 const task = taskUrl && import(taskUrl);
 const run = async (input) => (await task).runTask(input);
+parentPort.on("message", async (input) => {
+  await run(input).catch(() => {});
+  Atomics.store(counter, ${taskDone}, 1);
+  Atomics.notify(counter, ${taskDone});
+});
 let seen, ticks, session, isAsking, results = [];
 setInterval(() => {
   const count = Atomics.load(counter, 0);
@@ -82,6 +95,9 @@ class NodeStallMonitor implements StallMonitor {
   #counter: Int32Array | undefined;
   #heartbeat: NodeJS.Timeout | undefined;
   #wasStalled = false;
+  #heapAtBeat = getHeapStatistics();
+  /** The uncaught exception that is being handled, which may end the process. */
+  #uncaught: unknown;
 
   constructor(taskUrl: string | undefined) {
     this.#taskUrl = taskUrl;
@@ -114,7 +130,7 @@ class NodeStallMonitor implements StallMonitor {
   }
 
   #startThread(): Int32Array {
-    const counter = new Int32Array(new SharedArrayBuffer(8));
+    const counter = new Int32Array(new SharedArrayBuffer(12));
     const probeName = `latticework.stall.${uniqueIds.unique()}`;
     Object.defineProperty(process, Symbol.for(probeName), { value: this.#probe });
     const workerData = { counter, probeName, taskUrl: this.#taskUrl };
@@ -124,16 +140,35 @@ class NodeStallMonitor implements StallMonitor {
       for (const watcher of this.#watchers) watcher.failed(error);
     });
     thread.unref();
-    process.on("exit", () => {
+    process.on("uncaughtExceptionMonitor", (error) => (this.#uncaught = error));
+    const runTask = (input: unknown): void => {
+      Atomics.store(counter, taskDone, 0);
+      thread.postMessage(input);
+      Atomics.wait(counter, taskDone, 0, exitTaskMs);
+    };
+    const onExit = (): void => {
+      Atomics.store(counter, 0, resting);
+      const stack = this.#uncaught instanceof Error ? framesOf(this.#uncaught) : stackBelow(onExit);
+      for (const watcher of this.#watchers) watcher.exiting({ stack, runTask });
       awaitDisconnect(counter);
-    });
+    };
+    process.on("exit", onExit);
     return counter;
+  }
+
+  #isFillingMemory(): boolean {
+    const [before, now] = [this.#heapAtBeat, getHeapStatistics()];
+    const grownBytes =
+      now.used_heap_size + now.external_memory - before.used_heap_size - before.external_memory;
+    return grownBytes > Math.min(fillingBytes, fillingShare * before.total_available_size);
   }
 
   readonly #beat = (): void => {
     const counter = this.#counter;
     if (counter === undefined) return;
     Atomics.store(counter, 0, (Atomics.load(counter, 0) + 1) % 2 ** 30);
+    this.#heapAtBeat = getHeapStatistics();
+    this.#uncaught = undefined;
     if (!this.#wasStalled) return;
     this.#wasStalled = false;
     this.#awaited.clear();
@@ -151,6 +186,7 @@ class NodeStallMonitor implements StallMonitor {
     const tasks: Numbered[] = [];
     const sample: StallSample = {
       stalledMs: ticks * tickMs,
+      isFillingMemory: this.#isFillingMemory(),
       stack: () => stackBelow(this.#probe),
       runTask: (input, done) => {
         this.#awaited.set(++this.#taskCount, done);
@@ -164,7 +200,6 @@ class NodeStallMonitor implements StallMonitor {
 
 /** A process that exits right after a stall would print that it waits for a debugger. */
 function awaitDisconnect(counter: Int32Array): void {
-  Atomics.store(counter, 0, resting);
   for (
     let waitedMs = 0;
     Atomics.load(counter, connected) === 1 && waitedMs < dyingMs;
@@ -185,9 +220,10 @@ function stackBelow(probe: (...input: never[]) => unknown): readonly string[] {
   Error.stackTraceLimit = framesMax;
   Error.captureStackTrace(trace, probe);
   Error.stackTraceLimit = stackTraceLimit;
-  // The first two lines are the heading and the thread's expression.
-  return trace.stack
-    .split("\n")
-    .slice(2)
-    .map((line) => line.trim().replace(/^at /, ""));
+  // The first frame is the caller of the probe, such as the thread's expression.
+  return framesOf(trace).slice(1);
+}
+
+function framesOf({ stack = "" }: { readonly stack?: string }): readonly string[] {
+  return stack.split("\n").flatMap((line) => /^\s+at (.*)/.exec(line)?.[1] ?? []);
 }

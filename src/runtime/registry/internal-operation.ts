@@ -2,6 +2,7 @@
 import type { Draft } from "../../state/draft.ts";
 import type { RegisteredFunction, RegisteredOperation, Registry } from "./registry.ts";
 import type { Turn } from "../turns/turn.ts";
+import { UserCode } from "./user-code.ts";
 
 /** Works on entities of functions that this node does not know, too. */
 export function internalOperation(
@@ -41,6 +42,7 @@ const unknownFunction: RegisteredFunction = {
   },
   code: { version: 1, migrates: false },
   definition: {},
+  userCode: new UserCode(),
   handlers: [],
   queries: [],
   forClients: { handlers: [], queries: [] },

@@ -28,6 +28,7 @@ import { describedTag, tagOf } from "../../state/crdt/field-tag.ts";
 import type { FunctionListing, FunctionOfNode } from "./function-listing.ts";
 import { isInternalName } from "./internal-name.ts";
 import { OtherFunctions } from "./other-functions.ts";
+import { UserCode } from "./user-code.ts";
 
 /** How the wire writes "every owner". */
 const allOwners = 255;
@@ -35,6 +36,7 @@ const allOwners = 255;
 const elsewhereRetryMs = 100;
 
 export class Registry {
+  readonly userCode = new UserCode();
   #functions: ReadonlyMap<string, RegisteredFunction>;
   /** Names of operations that clients cannot call, of any function: few, so asking costs nothing. */
   #hidden: ReadonlySet<string>;
@@ -51,7 +53,7 @@ export class Registry {
    */
   constructor(functions: Functions, showsStates = true) {
     this.#showsStates = showsStates;
-    this.#functions = registerAll(functions);
+    this.#functions = registerAll(functions, this.userCode);
     this.#hidden = this.#hiddenNames();
     this.#learnNames(functions);
   }
@@ -61,7 +63,7 @@ export class Registry {
    *   of another kind: what is stored in it would be out of reach
    */
   checkReplacement(functions: Functions): void {
-    for (const { name, shape } of registerAll(functions).values()) {
+    for (const { name, shape } of registerAll(functions, this.userCode).values()) {
       const present = this.#functions.get(name);
       if (present !== undefined) checkKinds(name, present.shape, shape);
     }
@@ -72,7 +74,7 @@ export class Registry {
    * @throws LatticeError as the constructor does; the present ones then stay
    */
   replace(functions: Functions): void {
-    this.#functions = registerAll(functions);
+    this.#functions = registerAll(functions, this.userCode);
     this.#hidden = this.#hiddenNames();
     this.#learnNames(functions);
   }
@@ -287,6 +289,8 @@ export interface RegisteredFunction {
   readonly code: Code;
   /** Features read what it declares for them. Empty for a function that this node lacks. */
   readonly definition: Partial<AnyFunction> & Connections;
+  /** Features run the code of the definition through this. */
+  readonly userCode: UserCode;
   readonly handlers: readonly string[];
   readonly queries: readonly string[];
   /** Those that clients can call. */
@@ -324,9 +328,14 @@ export interface FunctionSummary {
   readonly internal: readonly string[];
 }
 
-function registerAll(functions: Functions): ReadonlyMap<string, RegisteredFunction> {
+function registerAll(
+  functions: Functions,
+  userCode: UserCode,
+): ReadonlyMap<string, RegisteredFunction> {
   checkFunctionSet(functions);
-  return new Map(Object.entries(functions).map(([name, one]) => [name, register(name, one)]));
+  return new Map(
+    Object.entries(functions).map(([name, one]) => [name, register(name, one, userCode)]),
+  );
 }
 
 function checkKinds(name: string, present: Shape, wanted: Shape): void {
@@ -344,7 +353,11 @@ function checkKinds(name: string, present: Shape, wanted: Shape): void {
   }
 }
 
-function register(name: string, definition: AnyFunction & Connections): RegisteredFunction {
+function register(
+  name: string,
+  definition: AnyFunction & Connections,
+  userCode: UserCode,
+): RegisteredFunction {
   const operations = new Map<string, RegisteredOperation>();
   const registered: RegisteredFunction = {
     name,
@@ -353,6 +366,7 @@ function register(name: string, definition: AnyFunction & Connections): Register
     settings: definition.settings,
     code: codeOf(definition),
     definition,
+    userCode,
     handlers: Object.keys(definition.handlers),
     queries: Object.keys(definition.queries),
     forClients: {

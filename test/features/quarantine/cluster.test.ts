@@ -139,6 +139,59 @@ test("the caller of a long computation waits while others take over, and gets it
   await cluster.end();
 });
 
+test("a computation that keeps losing its node is paused, and does not go round the nodes", async () => {
+  const stage = await Stage.form(three);
+  const { cluster } = stage;
+  const key = cluster.keyLedBy("a");
+  const blocked: string[] = [];
+  stage.onRun = () => {
+    const host = three.find((each) => {
+      const { partitions } = cluster.node(each).parts;
+      return partitions.isPrimary(partitions.partitionOf(`ledger/${key}`));
+    })!;
+    blocked.push(host);
+    stage.stall(host);
+    cluster.nodes.get(host)!.platform.pause();
+  };
+  for (const run of [0, 1]) {
+    stage
+      .get("c", key)
+      .run()
+      .catch(() => undefined);
+    await cluster.sleep(6_000);
+    const { onRun } = stage;
+    stage.onRun = () => undefined;
+    cluster.nodes.get(blocked[run]!)!.platform.resume();
+    stage.watcherOf(blocked[run]!).resumed();
+    await cluster.sleep(20_000);
+    if (run === 0) stage.onRun = onRun;
+  }
+  await assert.rejects(cluster.settled(stage.get("c", key).run()), /for a while.*ctx\.compute/);
+  await cluster.settled(stage.get("c", "other").run());
+  await cluster.sleep(45_000);
+  await cluster.settled(stage.get("c", key).run());
+  await cluster.end();
+});
+
+test("a run that a power cut ended before its deadline gets one more try when its node is back", async () => {
+  const stage = await Stage.form(three);
+  const { cluster } = stage;
+  const key = cluster.keyLedBy("a");
+  for (const heldCount of [0, 1]) {
+    stage.killsOnce("a", key, 1_700);
+    stage
+      .get("b", key)
+      .run()
+      .catch(() => undefined);
+    await cluster.sleep(20_000);
+    assert.equal(stage.countOn("b"), 1);
+    await cluster.start("a", { functions: { ledger: stage.ledger }, join: [cluster.address("b")] });
+    await cluster.sleep(60_000);
+    assert.deepEqual([stage.countOn("a"), stage.countOn("b")], [heldCount, heldCount]);
+  }
+  await cluster.end();
+});
+
 test("a warning counts only with a node's token and in the right form", async () => {
   const stage = await Stage.form(three);
   const { cluster } = stage;

@@ -57,18 +57,22 @@ export class Stage {
    * The samples of a stall, on top of the code that calls this.
    * @param heardBy how many nodes answer each warning at once; without it, warnings are really sent
    */
-  stall(host: string, { fromMs = 200, toMs = 500, heardBy = -1 } = {}): void {
+  stall(
+    host: string,
+    { fromMs = 200, toMs = 500, heardBy = -1, isFillingMemory = false, isOwn = false } = {},
+  ): void {
     const runTask: StallSample["runTask"] = (warning, done) => {
       if (heardBy >= 0) done(heardBy);
       else void this.send(warning as Warning);
     };
     const stack = (): string[] => [
-      "Object.run (functions.js:7:3)",
+      isOwn ? "node_modules/@redis/client/index.js:1:1" : "Object.run (functions.js:7:3)",
       "Receiver.getData (node_modules/ws/lib/receiver.js:1:1)",
       "listOnTimeout (node:internal/timers:1:1)",
     ];
     for (let stalledMs = fromMs; stalledMs <= toMs; stalledMs += tickMs) {
-      if (!this.exits.includes(host)) this.watcherOf(host).stalled({ stalledMs, stack, runTask });
+      if (!this.exits.includes(host))
+        this.watcherOf(host).stalled({ stalledMs, isFillingMemory, stack, runTask });
     }
   }
 
@@ -83,11 +87,11 @@ export class Stage {
   }
 
   /** The next run of this key blocks its node, which warns the others and never goes on. */
-  killsOnce(host: string, key: string): void {
+  killsOnce(host: string, key: string, toMs = 7_000): void {
     this.onRun = (running) => {
       if (running !== key) return;
       this.onRun = () => undefined;
-      this.stall(host);
+      this.stall(host, { toMs });
       this.cluster.crash(host);
     };
   }

@@ -26,6 +26,7 @@ async function phasesOf(changes: Partial<NodeSettings>, ...runs: Parameters<Stag
 const overdue = { toMs: 8_000, heardBy: 2 };
 const cases: readonly (readonly [string, string, ...Parameters<typeof phasesOf>])[] = [
   ["a stall below half a second raises no alarm", "", {}, { toMs: 400 }],
+  ["nor does Latticework's own code", "", {}, { toMs: 6_000, isOwn: true }],
   ["nor does a quick call after a long collection", "", {}, { fromMs: 9_000, toMs: 9_000 }],
   [
     "nor do many calls in a row",
@@ -47,6 +48,12 @@ const cases: readonly (readonly [string, string, ...Parameters<typeof phasesOf>]
     {},
     { ...overdue, toMs: 5_000 },
     { fromMs: 5_100, toMs: 10_000, heardBy: 2 },
+  ],
+  [
+    "a call that fills the memory is blamed at once",
+    "began ended",
+    {},
+    { toMs: 200, isFillingMemory: true },
   ],
   ["after it, the process ends", "began exit ended", {}, overdue],
   ["but not unless a majority has heard", "began ended", {}, { ...overdue, heardBy: 1 }],

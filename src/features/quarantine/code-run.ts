@@ -1,0 +1,26 @@
+/** One run of user code, and the name under which it is blamed and held back. */
+import { webhookOf } from "../../definition/webhook.ts";
+import { splitEntityName } from "../../model/ids.ts";
+import type { CodeSite } from "../../runtime/registry/user-code.ts";
+import { Turn } from "../../runtime/turns/turn.ts";
+import type { CallName } from "./quarantine-table.ts";
+
+export type CodeRun = Turn | CodeSite;
+
+export function nameOf(run: CodeRun): CallName {
+  if (run instanceof Turn) {
+    const { functionName, key } = run.request.address;
+    return { functionName, key, operation: run.operation.name };
+  }
+  const { entity = "(node)/", operation } = run;
+  return { ...splitEntityName(entity), operation };
+}
+
+/** Code without a key is never quarantined, because one bad request would shut everybody out. */
+export function hasKey(run: CodeRun): boolean {
+  return run instanceof Turn ? !isWebhook(run) : run.entity !== undefined;
+}
+
+export function isWebhook({ operation: { function: registered } }: Turn): boolean {
+  return registered.isStateless && webhookOf(registered.definition) !== undefined;
+}
