@@ -186,6 +186,23 @@ test("verify decides the handshake of CloudEvents, and handle does not run", asy
   assert.deepEqual(await ask("refusing", {}), [405, null]);
 });
 
+test("a sender of CloudEvents may name itself in Origin, but a foreign page may not come", async () => {
+  const application = createServer();
+  shared.node.attach(application);
+  using attached = await listen(application);
+  for (const base of [shared.origin, `${attached.url}/lattice`]) {
+    for (const [path, origin, status] of [
+      ["webhooks/empty", "events.example.org", 204],
+      ["webhooks/empty", "https://events.example.org", 403],
+      ["webhooks/empty", "null", 403],
+      ["fn/order/1/read", "events.example.org", 403],
+    ] as const) {
+      const answer = await fetch(`${base}/${path}`, { method: "POST", headers: { origin } });
+      assert.equal(answer.status, status, `${path} ${origin}`);
+    }
+  }
+});
+
 test("only true passes the check", async () => {
   assert.equal((await shared.post("vague")).status, 403);
   assert.match(shared.log(), /verify must return true or false/);

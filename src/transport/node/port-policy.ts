@@ -95,11 +95,12 @@ function senderRefusal(
 
 /** Requests of programs have no Origin. */
 function pageRefusal(
-  { headers, socket }: IncomingMessage,
+  { headers, socket, url }: IncomingMessage,
   policy: PortPolicy,
 ): Refusal | undefined {
   const { origin, host } = headers;
-  if (origin === undefined || isLoopbackOrigin(origin)) return undefined;
+  if (origin === undefined || isLoopbackOrigin(origin) || isEventSender(origin, url))
+    return undefined;
   if (policy.allowedOrigins?.has(origin) === true) return undefined;
   // Anybody can point a name of theirs here (DNS rebinding), but has neither a certificate of this
   // node for it nor the credentials of its users.
@@ -108,6 +109,14 @@ function pageRefusal(
       ? !origin.startsWith("http:")
       : policy.servesClients === true || isLoopbackHostHeader(host);
   return mayBeOwn && isOwnPage(headers) ? undefined : foreignPage;
+}
+
+/**
+ * Senders of CloudEvents 1.0 put their bare domain name in the Origin of a webhook's requests. No web
+ * page can: its origin has a scheme, or is "null".
+ */
+function isEventSender(origin: string, url = ""): boolean {
+  return url.startsWith("/webhooks/") && origin.includes(".") && !origin.includes(":");
 }
 
 function isServed(headers: IncomingHttpHeaders, place: Place, policy: PortPolicy): boolean {
@@ -121,7 +130,7 @@ function isServed(headers: IncomingHttpHeaders, place: Place, policy: PortPolicy
  * allowed ones.
  */
 export function refusalThrough(
-  { socket, headers }: IncomingMessage,
+  { socket, headers, url }: IncomingMessage,
   policy: PortPolicy,
 ): Refusal | undefined {
   const isOpen = policy.servesClients === true || policy.insecure === true;
@@ -129,7 +138,11 @@ export function refusalThrough(
     isLoopbackAddress(socket.remoteAddress ?? "") && isLoopbackHostHeader(headers.host);
   let refusal: Refusal | undefined;
   if (!isOpen && !isHere()) refusal = noClients;
-  else if (headers.origin !== undefined && !isTrustedPage(headers, policy.allowedOrigins)) {
+  else if (
+    headers.origin !== undefined &&
+    !isEventSender(headers.origin, url) &&
+    !isTrustedPage(headers, policy.allowedOrigins)
+  ) {
     refusal = foreignPage;
   }
   if (refusal !== undefined) policy.onRefused?.(headers, refusal.text);
