@@ -44,6 +44,13 @@ test("files that overlap are added up once, and priced", async () => {
   );
 });
 
+test("prices may be written as text, and the table shows small costs", async () => {
+  const prices = write("text.json", '{ "currency": "eur", "perMillionCalls": "0.2" }');
+  const { stdout, stderr } = await usage(sample, "--prices", prices);
+  assert.match(stdout, /=1\+1 .* 0\.000001\n/);
+  assert.match(stdout + stderr, /total 0\.600001 EUR/);
+});
+
 test("a month is chosen by its name, as a table or as CSV", async () => {
   const december = await usage(sample, "--from", "2026-12", "--csv");
   assert.equal(
@@ -68,6 +75,7 @@ test("half a line costs only itself, and is reported", async () => {
 test("mistakes are named", async () => {
   const mistakes = [
     [[sample, "--prices", write("typo.json", '{"perMilionCalls":1}')], /perMillionCalls/],
+    [[sample, "--prices", write("comma.json", '{"perGbIn":"1,000"}')], /perGbIn must be a number/],
     [[sample, "--by", "user"], /function, principal or both/],
     [[sample, "--from", "December"], /write 2026-12/],
     [["missing.ndjson"], /missing.ndjson cannot be read/],

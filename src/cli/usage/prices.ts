@@ -11,7 +11,7 @@ const price = {
 };
 const rules = {
   currency: {
-    wanted: 'three capital letters, such as "EUR"',
+    wanted: 'three letters, such as "EUR"',
     accepts: (value: unknown): value is string =>
       typeof value === "string" && /^[A-Z]{3}$/.test(value),
   },
@@ -26,11 +26,18 @@ export type Prices = ReturnType<typeof checkOptions<typeof rules>>;
 /** @throws UsageError that says what is wrong with the file */
 export function readPrices(file: string): Prices {
   try {
-    const list: unknown = JSON.parse(readTextFile(file));
+    const list: unknown = JSON.parse(readTextFile(file), normalized);
     return checkOptions("prices", list, rules, '{ "perMillionCalls": 0.2 }');
   } catch (error) {
     throw new UsageError(`${file} cannot be used: ${(error as Error).message}`);
   }
+}
+
+/** Reads `"eur"` as `"EUR"` and `"0.2"` as `0.2`. */
+function normalized(name: string, value: unknown): unknown {
+  if (typeof value !== "string") return value;
+  if (name === "currency") return value.toUpperCase();
+  return /^\d*\.?\d+(e-\d+)?$/i.test(value) ? Number(value) : value;
 }
 
 export function costOf(amounts: Amounts, prices: Prices): number {

@@ -26,6 +26,7 @@ type Line = Entry & { readonly cost?: number };
 
 const dimensions: readonly Dimension[] = ["function", "principal"];
 const problemsShown = 5;
+const decimals = 6;
 
 export const run: RunVerb = async (invocation, terminal) => {
   const flags = invocation.options as UsageFlags;
@@ -47,7 +48,9 @@ export const run: RunVerb = async (invocation, terminal) => {
   terminal.result({ rows, ...total, repeats: ledger.repeatCount, unreadable }, () => {
     const columns = [...by, ...Object.keys(noAmounts()), ...(prices ? ["cost"] : [])];
     if (flags.csv === true) return csvOf(columns, rows as unknown as Row[]);
-    return rows.length === 0 ? "  no usage in this period" : tableOf(rows.map(rowOf));
+    if (rows.length === 0) return "  no usage in this period";
+    const costWidth = total?.cost.toFixed(decimals).length ?? 0;
+    return tableOf(rows.map((row) => rowOf(row, costWidth)));
   });
   if (total) terminal.comment(`  total ${total.cost} ${total.currency ?? ""}`.trimEnd());
   if (unreadable === 0) return exitCodes.ok;
@@ -83,7 +86,10 @@ async function showLive(invocation: Invocation, terminal: Terminal): Promise<voi
   for (const note of usageNotes(view)) terminal.comment(`${terminal.paint("yellow", "●")} ${note}`);
 }
 
-function rowOf({ function: functionName, principal, cost, ...amounts }: Line): Row {
+function rowOf(
+  { function: functionName, principal, cost, ...amounts }: Line,
+  costWidth: number,
+): Row {
   return {
     ...(functionName !== undefined && { function: printable(functionName) }),
     ...(principal !== undefined && { principal: printable(principal) }),
@@ -93,7 +99,8 @@ function rowOf({ function: functionName, principal, cost, ...amounts }: Line): R
     "in MB": rounded(amounts.bytesIn / 1e6),
     "out MB": rounded(amounts.bytesOut / 1e6),
     "stored MB·h": rounded(amounts.byteHours / 1e6),
-    ...(cost !== undefined && { cost }),
+    // As text, because a table would round a small cost to 0.
+    ...(cost !== undefined && { cost: cost.toFixed(decimals).padStart(costWidth) }),
   };
 }
 
@@ -115,5 +122,5 @@ function timeOf(text: string | undefined): number | undefined {
 
 /** Without the noise of floating-point sums. */
 function exact(figure: number): number {
-  return Number(figure.toFixed(6));
+  return Number(figure.toFixed(decimals));
 }
