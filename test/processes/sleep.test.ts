@@ -177,6 +177,17 @@ describe("an idle node", { concurrency: 2 }, () => {
     assert.equal(await (await fetch(httpOf(last, "fn/visits/home/n"))).text(), "1");
   });
 
+  test("says so if its socket went to a shell around it", requires("systemd"), async (t) => {
+    const [port] = await pickPorts(1);
+    const shell = ["sh", "-c", '"$@"; exit', "sh", ...command, "--port", `${port!}`];
+    const child = spawn("systemd-socket-activate", ["--listen", `127.0.0.1:${port!}`, ...shell], {
+      cwd: new Project(t, files).folder,
+    });
+    await once(child.stderr, "readable");
+    const [said] = await Promise.all([child.stderr.toArray(), assert.rejects(add(port!))]);
+    assert.match(said.join(""), /put exec before it/);
+  });
+
   test("must have a data folder, and no cluster", async (t) => {
     const project = new Project(t, files);
     const start = async (...flags: string[]) =>

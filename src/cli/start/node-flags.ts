@@ -70,6 +70,17 @@ export function activatedSocket(): number | undefined {
   );
 }
 
+/** Explains a port that is in use because systemd passed its socket to a wrapper around this process. */
+export function explainMissedSocket(error: unknown): unknown {
+  const { LISTEN_PID: pid } = process.env;
+  if (pid === undefined || pid === String(process.pid) || !(error instanceof Error)) return error;
+  if ((error.cause as NodeJS.ErrnoException | undefined)?.code !== "EADDRINUSE") return error;
+  return new UsageError(
+    `the port is in use, and systemd passed its socket to process ${pid} (LISTEN_PID), not to this ` +
+      "one: run node directly instead of through npx or npm, and put exec before it in a shell",
+  );
+}
+
 function idleOf({ idleExit, wakeFile }: NodeFlags): NodeOptions["idle"] {
   if (idleExit !== undefined) return { afterMs: durationOf("--idle-exit", idleExit), wakeFile };
   if (wakeFile !== undefined) throw new UsageError("--wake-file needs --idle-exit");

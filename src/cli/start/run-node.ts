@@ -7,7 +7,7 @@ import { startNode, type Node } from "latticework/node";
 import { exitCodes } from "../exit-codes.ts";
 import { programOf, type NodeProgram } from "../node-program.ts";
 import { UsageError } from "../usage-error.ts";
-import { nodeOptionsOf, type NodeFlags } from "./node-flags.ts";
+import { explainMissedSocket, nodeOptionsOf, type NodeFlags } from "./node-flags.ts";
 import { outliveHandlers } from "./outlive-handlers.ts";
 
 /** For what the user's module does when it is told to end, such as closing a database client. */
@@ -34,7 +34,7 @@ export async function runNode(
     if (node.failure !== undefined) throw node.failure;
   } catch (error) {
     const isWanted = signal.aborted && error instanceof LatticeError && error.code === "cancelled";
-    if (!isWanted) throw error;
+    if (!isWanted) throw explainMissedSocket(error);
   } finally {
     // A connection or timer of the user's module would keep a process alive that serves nothing.
     setTimeout(() => process.exit(process.exitCode ?? exitCodes.failed), lingerMs).unref();
