@@ -46,6 +46,7 @@ metadata:
   name: latticework
 spec:
   serviceName: latticework
+  # Applying the file without this line can end all pods but one: keda.yaml has the safe way.
   replicas: 3
   # All start at once, because none is ready alone. Updates still replace one after the other.
   podManagementPolicy: Parallel

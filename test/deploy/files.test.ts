@@ -119,3 +119,14 @@ test("KEDA scales the StatefulSet by the gauge, and removes one pod in five minu
     /"scaleDown":.*"policies":\[\{"type":"Pods","value":1,"periodSeconds":300\}\]/,
   );
 });
+
+test("KEDA's query reads only this cluster, and gets every step down past the autoscaler's tolerance", () => {
+  const { spec } = parse(read("keda.yaml")) as {
+    spec: { maxReplicaCount: number; triggers: [{ metadata: { query: string } }] };
+  };
+  const { query } = spec.triggers[0].metadata;
+  assert.doesNotMatch(query, /latticework_\w+\b(?!\{namespace="default", pod=~)/);
+  const factor = Number(/^([\d.]+) \*/.exec(query)?.[1] ?? 1);
+  const pods = spec.maxReplicaCount;
+  assert.ok((factor * (pods - 1)) / pods < 0.9);
+});
