@@ -13,6 +13,7 @@ import type { Feature } from "../runtime/feature.ts";
 import { InheritedSocket } from "../transport/node/inherited-socket.ts";
 import { Visits } from "../transport/node/visits.ts";
 import type { WebSocketTransport } from "../transport/node/websocket-transport.ts";
+import { billSleep } from "./bill-sleep.ts";
 import { allFeatures } from "./features.ts";
 import { IdleWatch } from "./idle-watch.ts";
 import type { LatticeNode } from "./lattice-node.ts";
@@ -58,6 +59,7 @@ export async function launchRealNode(
       awaitsPeers: () => inherited?.open(),
     });
     void node.stopped.then(() => compute.close());
+    if (dataDir !== undefined) billSleep(node, dataDir);
     gateway.open(node);
     // Whoever has woken the node has waited until now.
     inherited?.open();

@@ -1,7 +1,9 @@
 /** Counters by function and principal. */
 import type { UsageData } from "./usage-event.ts";
 
-export type Counters = { -readonly [N in Exclude<keyof UsageData, "from" | "to">]: UsageData[N] };
+export type Counters = {
+  -readonly [N in Exclude<keyof UsageData, "from" | "to" | "byteHours">]: UsageData[N];
+};
 
 export class Tally {
   /** In the order of their first use. */

@@ -20,8 +20,8 @@ export interface UsageEvent {
   readonly id: string;
   /** The end of the window. */
   readonly time: string;
-  /** The principal, if there is one. */
-  readonly subject?: string;
+  /** The principal, or `(none)`: metering services refuse events without a subject. */
+  readonly subject: string;
   readonly datacontenttype: "application/json";
   readonly data: UsageData;
 }
@@ -33,14 +33,16 @@ export interface UsageData {
   /** The window, in ISO 8601. */
   readonly from: string;
   readonly to: string;
-  /** Runs of handlers and queries. A retry that is answered from its record does not run. */
+  /** Runs of handlers, queries and steps. A retry that is answered from its record does not run. */
   readonly calls: number;
   /** How many of them ended with an error. */
   readonly failures: number;
-  /** As in `node.stats()`: up to a handler's first `await`. */
+  /** Handlers and steps up to their first `await`, and the time that `ctx.compute` holds a thread. */
   readonly cpuMs: number;
   readonly bytesIn: number;
   readonly bytesOut: number;
   /** The state of the keys that the node led when the window ended. Copies do not count. */
   readonly storedBytes: number;
+  /** `storedBytes` times the hours of the window. Windows differ in length, so add up this one. */
+  readonly byteHours: number;
 }

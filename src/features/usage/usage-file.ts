@@ -10,7 +10,9 @@ const newline = 10;
 export async function usageFile(name: string): Promise<Receiver> {
   const file = path.resolve(name);
   await append(file, "").catch((cause: unknown) => {
-    const message = `usage cannot be written: ${(cause as Error).message}`;
+    const advice =
+      "choose a folder that exists and that the node may write, such as its data folder";
+    const message = `usage cannot be written: ${(cause as Error).message}; ${advice}`;
     throw new LatticeError("invalid_argument", message, { cause });
   });
   return (events) => append(file, events.map((event) => `${JSON.stringify(event)}\n`).join(""));

@@ -22,12 +22,15 @@ const backlogToWait = 10_000;
 /** Rows since the start, which operators are shown. Later principals are added up under this name. */
 const totalRowsMax = 10_000;
 const others = "(others)";
+const hourMs = 3_600_000;
+const dayMs = 24 * hourMs;
 
 export class UsageWindows {
   readonly delivery: UsageDelivery;
   readonly #runtime: Runtime;
   readonly #settings: UsageSettings;
   readonly #totals = new Tally();
+  readonly #startedAt: number;
   #open = new Tally();
   #openedAt: number;
   #windowCount = 0;
@@ -37,7 +40,7 @@ export class UsageWindows {
   constructor(runtime: Runtime, settings: UsageSettings) {
     this.#runtime = runtime;
     this.#settings = settings;
-    this.#openedAt = this.#now();
+    this.#startedAt = this.#openedAt = this.#now();
     this.delivery = new UsageDelivery(runtime.platform, settings.receiver);
   }
 
@@ -47,6 +50,27 @@ export class UsageWindows {
     for (const row of [...this.#totals.rows, ...this.#open.rows]) addBounded(all, row);
     for (const [name, bytes] of this.#stored) all.of(name, "").storedBytes = bytes;
     return all.rows;
+  }
+
+  /** The bytes of each function when the last window ended. */
+  get stored(): ReadonlyMap<string, number> {
+    return this.#stored;
+  }
+
+  /**
+   * Reports what was stored from `since` until this node started. Each day (UTC) gets a window of its
+   * own, so that a long sleep is divided between the periods of bills.
+   */
+  slept(since: number, stored: ReadonlyMap<string, number>): void {
+    const tally = new Tally();
+    for (const [name, bytes] of stored) tally.of(name, "").storedBytes = bytes;
+    const windows: UsageEvent[][] = [];
+    for (let from = since; from < this.#startedAt;) {
+      const to = Math.min(this.#startedAt, from - (from % dayMs) + dayMs);
+      windows.push(this.#eventsOf(tally, ++this.#windowCount, from, to));
+      from = to;
+    }
+    this.delivery.add(windows.flat());
   }
 
   ended(turn: Turn, outcome: TurnOutcome): void {
@@ -97,23 +121,30 @@ export class UsageWindows {
     this.#scan = new StoredBytesScan(this.#runtime, (stored) => {
       this.#stored = stored;
       for (const [name, bytes] of stored) tally.of(name, "").storedBytes = bytes;
-      this.delivery.add(this.#eventsOf(tally, window, isoTime(from), isoTime(to)));
+      this.delivery.add(this.#eventsOf(tally, window, from, to));
     });
     if (isUrgent) this.#scan.finish();
   }
 
-  #eventsOf({ rows }: Tally, window: number, from: string, to: string): UsageEvent[] {
+  #eventsOf({ rows }: Tally, window: number, openedAt: number, closedAt: number): UsageEvent[] {
     const { self, boot } = this.#runtime;
-    const source = `/latticework/${this.#settings.cluster}/${encodeURIComponent(self)}`;
+    const [from, to] = [isoTime(openedAt), isoTime(closedAt)];
+    const source = `/latticework/${encodeURIComponent(this.#settings.cluster)}/${encodeURIComponent(self)}`;
     return rows.map((row, index) => ({
       specversion: "1.0",
       type: "latticework.usage",
       source,
       id: `${boot}-${window}-${index}`,
       time: to,
-      ...(row.principal === "" ? {} : { subject: row.principal }),
+      subject: row.principal === "" ? "(none)" : row.principal,
       datacontenttype: "application/json",
-      data: { ...row, cpuMs: Math.round(row.cpuMs * 1_000) / 1_000, from, to },
+      data: {
+        ...row,
+        cpuMs: Math.round(row.cpuMs * 1_000) / 1_000,
+        byteHours: (row.storedBytes * (closedAt - openedAt)) / hourMs,
+        from,
+        to,
+      },
     }));
   }
 
