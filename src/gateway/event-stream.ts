@@ -9,7 +9,7 @@ import type { Principal } from "../model/principal.ts";
 import type { Value } from "../model/value.ts";
 import type { Follower } from "../features/watch/shared-watches.ts";
 import type { Platform, Timer, Timers } from "../platform/platform.ts";
-import type { HttpAnswer } from "../transport/http.ts";
+import type { HttpAnswer, HttpRequest } from "../transport/http.ts";
 import { problemOf, retryAfterMsDefault, statusOf } from "./problem.ts";
 
 export interface StreamEvent {
@@ -58,6 +58,16 @@ export function retryAnswer(error: LatticeError): HttpAnswer {
  * change, it is given this id, and is told to stop when it comes back with it.
  */
 export const refusedId = "refused-for-good";
+
+/**
+ * The id of the last event that a reconnecting reader has, or "". Some polyfills of `EventSource` send
+ * it as a parameter instead of a header; that one is removed from `parameters`.
+ */
+export function takeLastEventId({ headers }: HttpRequest, parameters: URLSearchParams): string {
+  const parameter = parameters.get("lastEventId") ?? "";
+  parameters.delete("lastEventId");
+  return String(headers["last-event-id"] ?? "") || parameter;
+}
 
 const timerMsMax = 2 ** 31 - 1;
 

@@ -18,7 +18,7 @@ import { acceptsEvents, type HttpAnswer } from "../transport/http.ts";
 import type { AdmittedRequest } from "./admission.ts";
 import { callOptionsOf } from "./call-headers.ts";
 import { endWithCredentials, keepAlive, keepAliveMs } from "./event-stream.ts";
-import { problemEvent, refusedId, streamHeaders } from "./event-stream.ts";
+import { problemEvent, refusedId, streamHeaders, takeLastEventId } from "./event-stream.ts";
 import { jsonAnswer } from "./json.ts";
 import { checkMethod } from "./router.ts";
 
@@ -82,9 +82,9 @@ export class EventsRoute {
 
 function startOf({ query, http }: AdmittedRequest): string | undefined {
   const parameters = new URLSearchParams(query);
-  checkKnownNames("events", "parameter", [...parameters.keys()], ["after"]);
   // An `EventSource` comes back with the same URL.
-  const after = String(http.headers["last-event-id"] ?? "") || parameters.get("after");
+  const after = takeLastEventId(http, parameters) || parameters.get("after");
+  checkKnownNames("events", "parameter", [...parameters.keys()], ["after"]);
   return after === null || after === "" ? undefined : after;
 }
 
@@ -140,8 +140,7 @@ class FeedStream implements AsyncIterableIterator<string>, Follower<EventPage> {
 
   async *#write(first: EventPage): AsyncGenerator<string, void> {
     let last = first;
-    // Even before its first event, a reader knows where to go on.
-    yield textOf(first) ?? `id: ${first.to}\n\n`;
+    yield textOf(first) ?? positionEvent(first.to);
     while (this.#ending === undefined) {
       const page = await this.#pageAfter(last).catch((error: unknown) => this.end(error));
       last = page ?? last;
@@ -171,6 +170,14 @@ class FeedStream implements AsyncIterableIterator<string>, Follower<EventPage> {
       this.#wake = wake;
     });
   }
+}
+
+/**
+ * Tells a reader where to resume before it has had any event. Libraries ignore an id without data, and
+ * the name keeps this event from `onmessage`.
+ */
+function positionEvent(cursor: string): string {
+  return `id: ${cursor}\nevent: position\ndata: null\n\n`;
 }
 
 /** Without a name, since an event's type could be one that an `EventSource` uses itself. */

@@ -24,6 +24,7 @@ import {
   EventStream,
   refusedId,
   streamHeaders,
+  takeLastEventId,
 } from "./event-stream.ts";
 import { inputOfQuery, jsonAnswer } from "./json.ts";
 import { checkMethod } from "./router.ts";
@@ -52,14 +53,14 @@ export class WatchRoute {
     const parameters = new URLSearchParams(query);
     const options = rateOf(parameters, checkWatchOptions(request));
     parameters.delete(rateParameter);
+    const seenId = takeLastEventId(http, parameters);
     const input = operation === undefined ? undefined : inputOfQuery(parameters.toString());
-    const seenId = String(http.headers["last-event-id"] ?? "");
     if (seenId === refusedId) return { status: 204, headers: {}, body: "" };
     const stream = new EventStream(this.#platform.timers, seenId);
     // A query may look at who asks.
     const name = JSON.stringify([
       path,
-      query,
+      parameters.toString(),
       options,
       operation === undefined ? "" : principal.id,
     ]);

@@ -135,7 +135,11 @@ test("events can be polled, and `now` is a place that a reader comes back to", a
   const now = await shop.ask<Page>(`${path}?after=now`);
   const headers = { accept: "text/event-stream" };
   for await (const chunk of (await fetch(`${shop.origin}/${path}?after=now`, { headers })).body!) {
-    assert.equal(Buffer.from(chunk as Uint8Array).toString(), `id: ${now.next}\n\n`);
+    assert.ok(
+      Buffer.from(chunk as Uint8Array)
+        .toString()
+        .startsWith(`id: ${now.next}\n`),
+    );
     break;
   }
   await shop.node.get("order", "o/1").place(["bob", 7]);
