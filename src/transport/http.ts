@@ -15,6 +15,8 @@ export interface HttpRequest {
   /** Path and query as sent, including that mount path. */
   readonly originalTarget: string;
   readonly headers: HttpHeaders;
+  /** Such as "1.1"; absent if an application has passed the request on. */
+  readonly httpVersion?: string;
   /** `host:port`, or "" if an application has passed it on, and knows who sent it. */
   readonly remoteAddress: string;
   /**

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { cpSync, readFileSync, rmSync } from "node:fs";
+import { request, type IncomingMessage } from "node:http";
 import path from "node:path";
 import { describe, test } from "node:test";
 import { repositoryRoot } from "../../scripts/checks/source-files.ts";
@@ -293,6 +294,9 @@ describe("deploys", { concurrency: 2 }, () => {
         const answer = await fetch(`${base}/${name}/admin/rollback?to=0`, { method: "POST" });
         assert.match(await answer.text(), /not through a proxy/, name);
       }
+      const bare = request(`${base}/plain/admin/rollback?to=0`, { method: "POST" }).end();
+      const [answer] = (await once(bare, "response")) as [IncomingMessage];
+      assert.equal(answer.resume().statusCode, 403);
     },
   );
 

@@ -24,11 +24,12 @@ export interface ReleaseOrder {
   readonly body: string;
 }
 
-/** Longer than the nodes give themselves for all steps. */
-const timeoutMs = 290_000;
+/** Longer than loading a bundle may block a node. */
+const silenceMsMax = 22_000;
 /** Other nodes know by then of a release that a dying node has made. */
 const inquireMs = 15_000;
 const inquireEveryMs = 500;
+const answerMsMax = 2_000;
 
 export async function orderRelease(
   { page, query, body }: ReleaseOrder,
@@ -41,7 +42,7 @@ export async function orderRelease(
   }
   const id = randomUUID();
   const target = `${page}?${String(new URLSearchParams({ ...query, id, by: userName() }))}`;
-  const send = (to: Operator): Promise<Deployed> => to.send(target, body, timeoutMs);
+  const send = (to: Operator): Promise<Deployed> => sendWhileAlive(to, target, body);
   terminal.progress(
     page === "deploy" ? "trying it on one node, then on all …" : "waiting for all nodes …",
   );
@@ -63,6 +64,27 @@ export async function orderRelease(
   return behind.length === 0 ? exitCodes.ok : exitCodes.unhealthy;
 }
 
+/** Waits as long as the node answers other requests, since the new code may block it for good. */
+async function sendWhileAlive(to: Operator, target: string, body: string): Promise<Deployed> {
+  const over = new AbortController();
+  const { signal } = over;
+  const watch = async (): Promise<never> => {
+    for (;;) {
+      await pause(inquireEveryMs, undefined, { signal });
+      await new Operator(to.address).status(silenceMsMax).catch((error: unknown) => {
+        if (!(error instanceof LatticeError) || error.code !== "unavailable") return;
+        const message = `${to.address} has stopped answering, perhaps because of the code: restart it`;
+        throw new LatticeError("unavailable", message);
+      });
+    }
+  };
+  try {
+    return await Promise.race([to.send<Deployed>(target, body, signal), watch()]);
+  } finally {
+    over.abort();
+  }
+}
+
 /** For the history of a cluster without `auth`. */
 function userName(): string {
   try {
@@ -81,7 +103,11 @@ function isUnknown({ code }: LatticeError): boolean {
 async function whoKnows(id: string, cluster: Cluster): Promise<Operator | undefined> {
   for (const until = performance.now() + inquireMs; performance.now() < until;) {
     const operator = cluster.next();
-    const view: Partial<Overview> = await operator.view("overview").catch(() => ({}));
+    // A blocked node would keep a request for the overview waiting for a minute.
+    const view: Partial<Overview> = await operator
+      .status(answerMsMax)
+      .then(() => operator.view("overview"))
+      .catch(() => ({}));
     if (view.releases?.some((release) => release.id === id) === true) return operator;
     await pause(inquireEveryMs);
   }

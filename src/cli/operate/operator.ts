@@ -132,9 +132,9 @@ export class Operator {
     }
   }
 
-  /** Sends a text that takes a while to be worked on. */
-  send<T>(page: string, body: string, timeoutMs = workTimeoutMs): Promise<T> {
-    return this.#json("POST", page, { timeoutMs, body });
+  /** Sends a text that takes a while to be worked on. A signal replaces the time limit. */
+  send<T>(page: string, body: string, signal?: AbortSignal): Promise<T> {
+    return this.#json("POST", page, signal ? { signal, body } : { timeoutMs: workTimeoutMs, body });
   }
 
   /** Unlike an order, a question can be repeated at another node. */

@@ -99,12 +99,14 @@ function isOfThisMachine(request: HttpRequest): boolean {
  * Unless told to, nginx adds no header that names it. But it speaks HTTP/1.0 or replaces `Connection`,
  * which `fetch`, and so the command, sets to keep-alive. A proxy that changes nothing cannot be seen.
  */
-function showsProxy({ headers }: HttpRequest): boolean {
+function showsProxy({ headers, httpVersion }: HttpRequest): boolean {
   if (hasRelayHeader(headers) || "x-real-ip" in headers || "x-forwarded-proto" in headers)
     return true;
   const connection = String(headers["connection"]).toLowerCase();
   const isFetch = "sec-fetch-mode" in headers;
-  return connection === "upgrade" || (isFetch && connection !== "keep-alive");
+  return (
+    httpVersion === "1.0" || connection === "upgrade" || (isFetch && connection !== "keep-alive")
+  );
 }
 
 function orderOf({ parts }: LatticeNode, request: AdmittedRequest): Order {

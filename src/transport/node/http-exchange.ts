@@ -67,6 +67,10 @@ class IncomingRequest implements HttpRequest {
     return this.#request.headers;
   }
 
+  get httpVersion(): string {
+    return this.#request.httpVersion;
+  }
+
   get remoteAddress(): string {
     const { remoteAddress = "?", remotePort = 0 } = this.#request.socket;
     return `${remoteAddress}:${String(remotePort)}`;
