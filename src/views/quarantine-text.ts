@@ -21,14 +21,19 @@ export function releaseTarget({ function: name, key }: Call): string {
 
 export function quarantineText(call: QuarantinedCallView): string {
   const extent = call.isWide ? `, and so is ${call.operation} for all other keys` : "";
-  return `${callText(call)} blocked ${call.node} and is quarantined${extent}`;
+  const harm = call.hasExited === true ? "crashed" : "blocked";
+  const duration = call.pausedUntil === undefined ? "" : " for a while";
+  return `${callText(call)} ${harm} ${call.node} and is quarantined${duration}${extent}`;
 }
 
 function quarantineRemark(call: QuarantinedCallView): Remark {
   const place = call.stack?.find((frame) => !frame.endsWith("(<anonymous>)"));
   return {
     what: quarantineText(call) + (place === undefined ? "" : `; it was in ${printable(place)}`),
-    advice: "deploy a fix; if the call is still quarantined after that, run",
+    advice:
+      call.pausedUntil === undefined
+        ? "deploy a fix; if the call is still quarantined after that, run"
+        : "move long work to ctx.compute; to try again now, run",
     command: ["release", releaseTarget(call)],
   };
 }

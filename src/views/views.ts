@@ -301,6 +301,10 @@ export interface QuarantinedCallView {
   readonly operation: string;
   /** The operation is held back for all keys. */
   readonly isWide: boolean;
+  /** The call ended the process of its node. */
+  readonly hasExited?: boolean | undefined;
+  /** When the quarantine ends by itself, for a call that is only too slow. */
+  readonly pausedUntil?: number | undefined;
   readonly node: string;
   readonly at: number;
   /** Innermost first. */

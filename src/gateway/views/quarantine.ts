@@ -24,7 +24,13 @@ export async function quarantineOf(
     calls: [...calls.values()]
       .sort((a, b) => a.at - b.at)
       .map((call) => ({
-        ...{ id: call.id, ...named(call), isWide: call.isWide, node: call.node, at: call.at },
+        id: call.id,
+        ...named(call),
+        isWide: call.isWide,
+        hasExited: call.hasExited,
+        pausedUntil: call.pausedUntil,
+        node: call.node,
+        at: call.at,
         // It shows the names of files, like what a handler threw.
         stack: sight.mayOperate ? call.stack : undefined,
       })),
