@@ -4,6 +4,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import {
   causeOf as causeAt,
+  encodeNews,
   parseNews,
   QuarantineTable,
   stallsMax,
@@ -88,4 +89,23 @@ test("quarantine.json of version 0.2.0 is read", () => {
     causeOf(stalls, { functionName: "pager", key: "bad", operation: "split" })?.node,
     "n1",
   );
+});
+
+test("quarantine.json of version 0.3.0 is read, and keeps strikes out of the sight of 0.2.0", () => {
+  const run =
+    '"node":"a","boot":1,"functionName":"report","key":"june","code":"x","stack":[],"at":5,"overdueAt":5';
+  const text =
+    `{"stalls":[{"id":"a#1.2",${run},"operation":"[task render]","isTentative":false,"survivesTakeover":true,"hasExited":true}],` +
+    `"ended":["a#1.1"],"strikes":[{"id":"a#1.1/strike",${run},"operation":"make","pausedUntil":60005}]}`;
+  const news = parseNews(text)!;
+  assert.equal(news.stalls.length, 2);
+  assert.equal(encodeNews(news), text);
+});
+
+test("a confirmed record replaces the tentative one, in either order", () => {
+  const all = [true, false].map((isTentative) => ({
+    stalls: [stall(1, { isTentative })],
+    ended: [],
+  }));
+  for (const order of [all, all.toReversed()]) assert.deepEqual(merged(order).all, all[1]);
 });
