@@ -8,7 +8,7 @@ export function tableOf(rows: readonly Row[]): string {
     const cells = rows.map((row) => row[name] ?? "");
     const isNumeric = cells.every((cell) => typeof cell === "number" || cell === "");
     const texts = [name, ...cells.map((cell) => shown(cell))];
-    const width = Math.max(...texts.map((text) => text.length));
+    const width = texts.reduce((most, { length }) => Math.max(most, length), 0);
     return texts.map((text) => (isNumeric ? text.padStart(width) : text.padEnd(width)));
   });
   return Array.from({ length: rows.length + 1 }, (_, line) =>
