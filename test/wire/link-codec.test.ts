@@ -216,7 +216,7 @@ test("a sender is told when a message is too large for its link", () => {
     "too_large",
     /a call of 17,0\d\d bytes, at most 16,384 on a control link/,
   );
-  const data = new Link("data");
+  const data = new Link("data", 9);
   refuses(
     () => {
       data.encoder.write(callMessage({ input: new Uint8Array(limits.nodeFrameBytesMax) }));

@@ -103,6 +103,8 @@ export class Outgoing {
 
   push(to: ProcessId, partition: PartitionId, message: PartitionMessage): void {
     const line = this.#lineTo(to);
+    // A fork is offered again every second, and a large one may take longer to send.
+    if (message.type === "forked" && hasFork(line, partition)) return;
     if (isImage(message)) this.#pushImage(to, line, { partition, message });
     else pushOne(line, { partition, message }, bytesOf(message) > bulkBytes);
     if (this.#flushDue) return;
@@ -123,7 +125,8 @@ export class Outgoing {
       room = this.#options.roomFor(to);
     }
     line.isFull = room === "full";
-    if (room === "gone" || line.urgent.length + line.bulk.length === 0) this.#lines.delete(to);
+    // An empty line stays while its link is full, so that `isSending` knows of a large last message.
+    if (!line.isFull) this.#lines.delete(to);
   }
 
   /** The link to this process is gone. */
@@ -163,6 +166,10 @@ export class Outgoing {
       if (own !== undefined) this.#options.refused(to, entry, own);
     }
   }
+}
+
+function hasFork({ bulk }: Line, partition: PartitionId): boolean {
+  return bulk.some((entry) => entry.partition === partition && entry.message.type === "forked");
 }
 
 function takeUrgent(line: Line): readonly OutgoingEntry[] {

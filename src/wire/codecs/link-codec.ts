@@ -19,6 +19,13 @@ import { closeCodes } from "../close-codes.ts";
 import type { CloseAdvice } from "../close-codes.ts";
 import type { EncodedTable } from "./encoded-table.ts";
 import type { Agreed, CallKeys, Incoming, Outgoing } from "./field.ts";
+import {
+  FragmentAssembly,
+  fragmentedBytesMax,
+  fragmentsOf,
+  fragmentsSince,
+  isFragment,
+} from "./fragments.ts";
 import { ReceiverNames, SenderNames } from "./link-names.ts";
 import { linkRules } from "../link-rules.ts";
 import type { LinkKind, LinkRules } from "../link-rules.ts";
@@ -154,7 +161,10 @@ export class LinkEncoder {
   #close(type: Message["type"], block: number): void {
     const { bytes } = this.#to;
     const length = bytes.length - block;
-    if (length > this.#rules.messageBytesMax) {
+    if (
+      length > this.#rules.messageBytesMax &&
+      !fitsFragments(messageCodes[type], length, this.#rules, this.#to.agreed)
+    ) {
       const size = `${length.toLocaleString("en-US")} bytes`;
       const most = this.#rules.messageBytesMax.toLocaleString("en-US");
       const where = `on a ${this.#rules.kind} link`;
@@ -175,8 +185,10 @@ export class LinkEncoder {
 
   #seal(): void {
     const frame = this.#to.bytes.take();
-    this.#sealed.push(frame);
-    this.#sealedBytes += frame.length;
+    for (const sealed of frame.length > this.#rules.frameBytesMax ? fragmentsOf(frame) : [frame]) {
+      this.#sealed.push(sealed);
+      this.#sealedBytes += sealed.length;
+    }
   }
 }
 
@@ -187,6 +199,7 @@ export class LinkDecoder {
   readonly #call: MessageCodec;
   readonly #afterWelcome: LinkKind;
   #rules: LinkRules = linkRules.greeting;
+  #fragments: FragmentAssembly | undefined;
   #isDecoding = false;
   #advice: CloseAdvice | undefined;
 
@@ -231,6 +244,16 @@ export class LinkDecoder {
   decode(frame: Uint8Array, handler: (message: Message) => void): CloseAdvice | undefined {
     assert(!this.#isDecoding, "a frame arrived while another was being handled");
     if (frame.length > this.#rules.frameBytesMax) return tooLarge("frame", frame.length);
+    if (!isFragment(frame) || !hasFragments(this.#rules, this.#from.agreed))
+      return this.#decodeWhole(frame, handler);
+    const fragments = (this.#fragments ??= new FragmentAssembly());
+    if (fragments.byteCount > fragmentedBytesMax + this.#rules.frameBytesMax)
+      return tooLarge("frame", fragments.byteCount);
+    const whole = fragments.add(frame);
+    return whole && this.#decodeWhole(whole, handler);
+  }
+
+  #decodeWhole(frame: Uint8Array, handler: (message: Message) => void): CloseAdvice | undefined {
     const { bytes } = this.#from;
     bytes.reset(frame);
     if (bytes.remaining === 0) return malformed("an empty frame");
@@ -266,7 +289,10 @@ export class LinkDecoder {
         return undefined;
       }
       const length = bytes.varint();
-      if (length > this.#rules.messageBytesMax) {
+      if (
+        length > this.#rules.messageBytesMax &&
+        !fitsFragments(code, length, this.#rules, this.#from.agreed)
+      ) {
         this.#advice = tooLarge(nameOf(code), length);
         return undefined;
       }
@@ -309,6 +335,16 @@ export class LinkDecoder {
 }
 
 const nothing = new Uint8Array(0);
+
+function hasFragments({ kind }: LinkRules, { protocol }: Agreed): boolean {
+  return kind === "data" && protocol >= fragmentsSince;
+}
+
+/** Whether a message may exceed the limit of its link: only those that can carry a whole key may. */
+function fitsFragments(code: number, length: number, rules: LinkRules, agreed: Agreed): boolean {
+  const carriesKeys = code === callCode || code === messageCodes.replication;
+  return carriesKeys && length <= fragmentedBytesMax && hasFragments(rules, agreed);
+}
 
 function kindAfterHello(hello: HelloMessage): LinkKind {
   return hello.node === undefined ? "from-client" : hello.channel;

@@ -126,11 +126,11 @@ const standing = struct<Standing>({
   genesis,
 });
 
-const entities = list(
+export const entities = list(
   struct<CopyImage["entities"][number]>({ name: entity, image: view }),
   itemsMax,
 );
-const log = list(struct<LogEntry>({ position: varint, commit }), itemsMax);
+export const log = list(struct<LogEntry>({ position: varint, commit }), itemsMax);
 
 export const copy: Field<CopyImage> = struct<CopyImage>({
   genesis,

@@ -1,0 +1,47 @@
+/**
+ * A key that is restored or merged travels as one call or commit, which can be far larger than a frame.
+ * Nodes send such a frame as consecutive fragments, each a frame of its own: a tag, then bytes.
+ */
+import { concatBytes } from "../../codec/concat-bytes.ts";
+
+/** The first protocol version with fragments. */
+export const fragmentsSince = 10;
+/** The longest message that is sent in fragments. */
+export const fragmentedBytesMax = 1024 ** 3;
+
+const fragmentBytes = 1024 * 1024;
+/** A tag stands where other frames have their version. */
+const tags = { more: 0xf0, last: 0xf1 };
+
+/** Cuts a frame into fragments, which must be sent with nothing in between. */
+export function fragmentsOf(frame: Uint8Array): Uint8Array[] {
+  const fragments = [];
+  for (let from = 0; from < frame.length; from += fragmentBytes) {
+    const to = from + fragmentBytes;
+    const tag = to < frame.length ? tags.more : tags.last;
+    fragments.push(concatBytes([Uint8Array.of(tag), frame.subarray(from, to)]));
+  }
+  return fragments;
+}
+
+export function isFragment(frame: Uint8Array): boolean {
+  return frame[0] === tags.more || frame[0] === tags.last;
+}
+
+/** Joins the fragments that arrive on one connection. */
+export class FragmentAssembly {
+  #pieces: Uint8Array[] = [];
+  /** How much of an incomplete frame has arrived. */
+  byteCount = 0;
+
+  /** Returns the whole frame if this was its last fragment. */
+  add(fragment: Uint8Array): Uint8Array | undefined {
+    this.#pieces.push(fragment.subarray(1));
+    this.byteCount += fragment.length;
+    if (fragment[0] === tags.more) return undefined;
+    const frame = concatBytes(this.#pieces);
+    this.#pieces = [];
+    this.byteCount = 0;
+    return frame;
+  }
+}
