@@ -105,7 +105,7 @@ export class PartitionState<E extends ReplicatedEntity<E> = AnyEntity> {
   /** Has this copy from now on. @param isThere its disk holds it already */
   adopt(copy: Copy<E>, isThere = false): Copy<E> {
     this.copy = copy;
-    if (!isThere) this.writeImage();
+    if (!isThere) this.writeImage({ isNews: true });
     copy.keepIn(this.options.journal);
     return copy;
   }
@@ -117,11 +117,12 @@ export class PartitionState<E extends ReplicatedEntity<E> = AnyEntity> {
   }
 
   /** Writes all that there is down, so that nothing before is needed any more. */
-  writeImage(): void {
+  writeImage({ isNews = false } = {}): void {
     const { journal } = this.options;
     const { copy, promised } = this;
     if (journal === undefined) return;
     if (copy === undefined) journal.write({ type: "dropped", promised });
+    else if (journal.writeLazily) journal.writeLazily(copy.lazyImage(promised), isNews);
     else journal.write({ type: "image", image: copy.image(undefined), promised });
   }
 

@@ -34,6 +34,8 @@ export class Backlog {
   #closedBytes = 0;
   #openGroup: number;
   #mark = 0;
+  /** The size of the largest record since the backlog was last empty. */
+  largestRecordBytes = 0;
 
   /**
    * @param nextGroup its number
@@ -65,6 +67,7 @@ export class Backlog {
     mark: number,
   ): number {
     if (this.#openBytes >= this.#groupBytes) this.#close();
+    if (this.bytes === 0) this.largestRecordBytes = 0;
     const before = this.#openBytes;
     const writer = this.#writer;
     writer.varint(bytes instanceof Uint8Array ? bytes.length : lengthOf(bytes));
@@ -73,7 +76,9 @@ export class Backlog {
     else for (const piece of bytes) this.#add(piece);
     if (writer.length >= pieceBytes) this.#gather();
     this.#mark = mark;
-    return this.#openBytes - before;
+    const length = this.#openBytes - before;
+    this.largestRecordBytes = Math.max(this.largestRecordBytes, length);
+    return length;
   }
 
   /** Takes out the next group, if anything waits. */

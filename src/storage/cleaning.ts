@@ -92,6 +92,18 @@ export class Cleaning {
     this.#earned = 0;
   }
 
+  /** The log has been read. Images that have not ended never will, so their partitions are next. */
+  abandonImages(): void {
+    for (const kept of [...this.#kept.values()]) {
+      if (kept.partBytes === undefined) this.#moveToEnd(kept);
+      else {
+        kept.partBytes = undefined;
+        kept.begun = nowhere;
+        this.#earned += kept.bytes;
+      }
+    }
+  }
+
   /** The new log replaces the old one. */
   replaced(): void {
     this.#isRestarting = false;
@@ -193,6 +205,10 @@ export class Cleaning {
     this.#latest = kept;
     kept.begun = group;
     kept.partBytes = bytes;
+    this.#moveToEnd(kept);
+  }
+
+  #moveToEnd(kept: Kept): void {
     this.#kept.delete(kept.partition);
     this.#kept.set(kept.partition, kept);
   }

@@ -187,8 +187,25 @@ export class DiskLog {
     this.#cleaning.note(partition, length, kind, this.#backlog.openGroup);
     if (kind !== "plain" || this.#backlog.bytes >= this.#sizes.groupBytes) this.hurry();
     this.#writing ??= this.#write(this.#writer);
-    if (this.#backlog.bytes > this.#sizes.waitingBytesMax) this.#fail({ code: "ETIMEDOUT" });
+    // One huge record says nothing about the speed of the disk.
+    const { bytes: waitingBytes, largestRecordBytes } = this.#backlog;
+    if (waitingBytes - largestRecordBytes > this.#sizes.waitingBytesMax) this.giveUp();
     return this.#mark;
+  }
+
+  /** Fails the log, because too much is waiting for the disk. */
+  giveUp(): void {
+    if (this.#writer !== undefined) this.#fail({ code: "ETIMEDOUT" });
+  }
+
+  /** The mark of the newest record. */
+  get lastMark(): number {
+    return this.#mark;
+  }
+
+  /** Whether the record with this mark still waits for its write to begin. */
+  isWaiting(mark: number): boolean {
+    return mark > this.#takenMark && this.#backlog.bytes > 0;
   }
 
   /** Once the next record is on the disk, older programs refuse this log. That cannot be undone. */

@@ -75,6 +75,7 @@ export async function recover(options: RecoveryOptions): Promise<Recovery> {
     };
   }
 
+  cleaning.abandonImages();
   const { isTorn, lastGroup, marker, nextGroup, version } = found;
   const place = { path, exists: true, marker, nextGroup };
   const outcome = { type: isTorn ? "torn" : "whole" } as const;

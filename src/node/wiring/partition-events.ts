@@ -80,6 +80,11 @@ export function diskEvents(parts: NodeParts): DiskEvents {
       // Before the start no replica has its copy yet, and the image would say that there is none.
       if (parts.isStarted && !parts.isStopped) parts.partitions.writeImage(partition);
     },
+    allowParts: () => {
+      if (parts.format.current < 10) return false;
+      parts.format.require(10, "a large partition");
+      return true;
+    },
     changed: (failure) => {
       if (parts.isStopped) return;
       const state = failure === undefined ? "works" : "fails";

@@ -23,7 +23,7 @@ import type {
 import { addModulo, digestPart } from "./copy-digest.ts";
 import { FrozenCopy } from "./frozen-copy.ts";
 import { Lineage } from "./lineage.ts";
-import type { Journal, JournalEntry } from "./journal.ts";
+import type { Journal, JournalEntry, LazyImage } from "./journal.ts";
 import { settledOwners, settledUpTo } from "../owner-sets.ts";
 import { CallMemory } from "../primary/call-memory.ts";
 import type { AnyEntity, EntityFactory, ReplicatedEntity } from "../replicated-entity.ts";
@@ -189,6 +189,13 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
    * @param grew is told the bytes that it takes as the copy moves on
    */
   freeze(grew: (bytes: number) => void): FrozenCopy<E> {
+    const frozen = this.#freezeCommitted(grew);
+    const ahead = new Map(this.log().map(({ commit, slot }) => [commit.entity, slot]));
+    for (const [name, slot] of ahead) frozen.set(name, slot.newest);
+    return frozen;
+  }
+
+  #freezeCommitted(grew: (bytes: number) => void): FrozenCopy<E> {
     this.readPacked();
     const latest = this.#latest;
     const touchedAt = latest?.touchedAt;
@@ -200,8 +207,6 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
         this.#frozen = others.length === 0 ? undefined : others;
       },
     });
-    const ahead = new Map(this.log().map(({ commit, slot }) => [commit.entity, slot]));
-    for (const [name, slot] of ahead) frozen.set(name, slot.newest);
     this.#frozen = [...(this.#frozen ?? []), frozen];
     return frozen;
   }
@@ -444,7 +449,20 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     const latest = this.#latest;
     // Usually nothing was touched since, and then this costs no pass.
     const hasNews = from === undefined || (latest !== undefined && touchedAfter(latest, from));
-    const entities = hasNews ? this.#slots.images(from) : [];
+    return this.#imageWith(hasNews ? this.#slots.images(from) : [], from);
+  }
+
+  /** A whole image for the journal, which can be read while this copy moves on. */
+  lazyImage(promised: Term | undefined): LazyImage {
+    const frozen = this.#freezeCommitted(() => undefined);
+    return {
+      head: { type: "image", image: this.#imageWith([], undefined), promised },
+      entities: frozen.takeImages([...this.#slots.names()]),
+      release: () => frozen.release(),
+    };
+  }
+
+  #imageWith(entities: CopyImage["entities"], from: CopyImage["from"]): CopyImage {
     return {
       genesis: this.#genesis,
       synced: this.#synced,

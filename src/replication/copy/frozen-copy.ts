@@ -12,7 +12,7 @@ const imageOverheadBytes = 200;
 
 export interface FrozenCopyOptions<E extends ReplicatedEntity<E>> {
   readonly factory: EntityFactory<E>;
-  readonly slots: Pick<Slots<E>, "names" | "glance">;
+  readonly slots: Pick<Slots<E>, "names" | "glance" | "image">;
   /** Whether the copy has taken no commit since. */
   readonly isCurrent: () => boolean;
   /** Is told the estimated bytes of each image that is set aside. */
@@ -45,6 +45,17 @@ export class FrozenCopy<E extends ReplicatedEntity<E>> {
     if (!this.#images.has(name)) return slots.glance(name);
     const image = this.#images.get(name);
     return image && factory.decode(name, image);
+  }
+
+  /** Encodes these entities one by one. Each is forgotten once it is read, and never set aside again. */
+  *takeImages(names: readonly EntityName[]): Generator<{ name: EntityName; image: Uint8Array }> {
+    for (const name of names) {
+      const image = this.#images.has(name)
+        ? this.#images.get(name)
+        : this.#options.slots.image(name);
+      this.#images.set(name, undefined);
+      if (image !== undefined) yield { name, image };
+    }
   }
 
   /** For the copy: this entity is about to change. */

@@ -41,9 +41,25 @@ export type JournalEntry =
   /** A promise that counts after a restart too (rule 28). */
   | { readonly type: "promised"; readonly term: Term };
 
+export type ImageEntry = Extract<JournalEntry, { readonly type: "image" }>;
+
+/** A whole image whose entities are encoded on demand, as they were when it was taken. */
+export interface LazyImage {
+  /** The image without its entities. */
+  readonly head: ImageEntry;
+  readonly entities: IterableIterator<CopyImage["entities"][number]>;
+  /** Until this is called, the copy keeps the old form of each unread entity that changes. */
+  readonly release: () => void;
+}
+
 /** The driver's side: one partition's part of the log on disk. */
 export interface Journal {
   write(entry: JournalEntry): void;
+  /**
+   * Like `write`, for a journal that can spread a large image over time.
+   * @param isNews false if the image only repeats what the journal has
+   */
+  writeLazily?(image: LazyImage, isNews: boolean): void;
   /**
    * Marks what has been written until now. `Replica.onDisk` is called with the mark, or a later one,
    * when all of that is on disk.

@@ -90,6 +90,12 @@ export class Slots<E extends ReplicatedEntity<E>> {
     return place?.committed?.stateBytes ?? 0;
   }
 
+  /** The encoded known-committed form. A packed entity stays packed. */
+  image(name: EntityName): Uint8Array | undefined {
+    const place = this.#places.get(name);
+    return typeof place === "number" ? this.#store!.image(name, place) : place?.committed?.encode();
+  }
+
   /** The known-committed forms of those that were touched after `from`; without it, of all. */
   images(from: StreamPosition | undefined): CopyImage["entities"] {
     const images = [];

@@ -6,20 +6,32 @@
 import { ByteReader } from "../../codec/byte-reader.ts";
 import { ByteWriter } from "../../codec/byte-writer.ts";
 import { MalformedBytes } from "../../codec/malformed.ts";
-import type { JournalEntry } from "../../replication/copy/journal.ts";
+import type { ImageEntry, JournalEntry } from "../../replication/copy/journal.ts";
 import { optional, union, varint, type Field } from "../../wire/codecs/field.ts";
 import { ReceiverNames, SenderNames } from "../../wire/codecs/link-names.ts";
 import {
   commitIfAny,
   copy,
+  entities,
+  log,
   watermarkIfAny,
   owners,
   ownersIfAny,
   term,
 } from "../../wire/codecs/replication-fields.ts";
+import type { CopyImage } from "../../wire/replication-messages.ts";
 
-/** Written with every entry. */
+/** The first byte of every entry. */
 const format = 1;
+/** The first byte of every part of an image. */
+const partFormat = 2;
+
+/** A record of an image that is too large for one (`image-parts.ts`). */
+export type ImagePart =
+  /** The image without its entities and its log. */
+  | { readonly type: "first"; readonly head: ImageEntry }
+  | ({ readonly type: "middle" } & Pick<CopyImage, "entities" | "log">)
+  | { readonly type: "last" };
 
 /** Written by hand, because every commit makes one. */
 const position: Field<Extract<JournalEntry, { readonly type: "position" }>> = {
@@ -39,13 +51,21 @@ const position: Field<Extract<JournalEntry, { readonly type: "position" }>> = {
   }),
 };
 
+const image = { code: 2, fields: { image: copy, promised: optional(term) } };
+
 const entry = union<JournalEntry>({
   position: { code: 1, field: position },
-  image: { code: 2, fields: { image: copy, promised: optional(term) } },
+  image,
   begin: { code: 3, fields: { committed: varint, term, owners } },
   settled: { code: 4, fields: { position: varint } },
   dropped: { code: 5, fields: { promised: optional(term) } },
   promised: { code: 6, fields: { term } },
+});
+
+const part = union<ImagePart>({
+  first: { code: 1, fields: { head: union<ImageEntry>({ image }) } },
+  middle: { code: 2, fields: { entities, log } },
+  last: { code: 3, fields: {} },
 });
 
 /** No name gets a slot: each entry can be read by itself. */
@@ -79,4 +99,20 @@ export function decodeEntries(from: Uint8Array, take: (entry: JournalEntry) => v
     }
     take(entry.read(incoming));
   }
+}
+
+export function encodePart(value: ImagePart): Uint8Array {
+  bytes.u8(partFormat);
+  part.write(to, value);
+  return bytes.take();
+}
+
+/**
+ * The part that a record holds, in memory of its own; `undefined` if the record holds an entry.
+ * @throws MalformedBytes
+ */
+export function decodePart(record: Uint8Array): ImagePart | undefined {
+  if (record[0] !== partFormat) return undefined;
+  const reader = new ByteReader(record.slice(1));
+  return part.read({ agreed, bytes: reader, names, keys: undefined, principal: undefined });
 }

@@ -8,7 +8,7 @@ import { bootOf, nodeOf, type BootId, type NodeId, type PartitionId } from "../.
 import type { Value } from "../../model/value.ts";
 import type { Folder } from "../../platform/folder.ts";
 import type { Platform, Timer } from "../../platform/platform.ts";
-import type { Journal, JournalEntry } from "../../replication/copy/journal.ts";
+import type { Journal } from "../../replication/copy/journal.ts";
 import type { Replay } from "../../replication/copy/replay.ts";
 import type { Entity } from "../../state/entity.ts";
 import { DiskLog, type LogFigures } from "../../storage/disk-log.ts";
@@ -17,7 +17,8 @@ import { ofNode, type ReadOutcome } from "../../storage/records.ts";
 import type { MemberIdentity } from "../../wire/membership-messages.ts";
 import type { FormatStages } from "../../wire/messages.ts";
 import { formatDemandedAt, stagesOf } from "../cluster/format-stage.ts";
-import { encodeEntry } from "./entry-codec.ts";
+import { PartPacer } from "./part-pacer.ts";
+import { PartitionJournal, type JournalHost } from "./partition-journal.ts";
 import { PartitionRecords } from "./partition-records.ts";
 
 /** A sync costs as much as many calls: changes that nobody waits for are gathered so long. */
@@ -51,6 +52,8 @@ export interface DiskEvents {
   synced(partition: PartitionId, mark: number): void;
   /** Writes the whole copy of this partition down, or that there is none. If it cannot yet, it is asked again. */
   writeImage(partition: PartitionId): void;
+  /** Takes the cluster format that images in parts need. False until an upgrade is finished. */
+  allowParts(): boolean;
   /** It works again, or not any more. */
   changed(failure: LatticeError | undefined): void;
 }
@@ -60,42 +63,11 @@ export interface NodeDiskOptions {
   readonly platform: Platform;
 }
 
-/** One partition's part of the log. */
-class PartitionJournal implements Journal {
-  readonly partition: PartitionId;
-  readonly #log: DiskLog;
-  readonly #ask: (journal: PartitionJournal, mark: number) => void;
-  #written: number;
-  /** The first and the last mark that it has asked about, until that one is on disk. */
-  firstAsked: number | undefined = undefined;
-  lastAsked = 0;
-
-  constructor(
-    partition: PartitionId,
-    log: DiskLog,
-    ask: (journal: PartitionJournal, mark: number) => void,
-    firstMark: number,
-  ) {
-    this.partition = partition;
-    this.#log = log;
-    this.#ask = ask;
-    this.#written = firstMark;
-  }
-
-  write(entry: JournalEntry): void {
-    const kind = isWhole(entry) ? "image" : "plain";
-    this.#written = this.#log.append(this.partition, encodeEntry(entry), kind);
-  }
-
-  mark(): number {
-    this.#ask(this, this.#written);
-    return this.#written;
-  }
-}
-
 export class NodeDisk {
   readonly #options: NodeDiskOptions;
   readonly #log: DiskLog;
+  readonly #pacer: PartPacer;
+  readonly #host: JournalHost;
   readonly #replays = new Map<PartitionId, Replay<Entity>>();
   /** Partitions that want to know. */
   #asking: PartitionJournal[] = [];
@@ -129,6 +101,13 @@ export class NodeDisk {
         this.#failed(error);
       },
     });
+    this.#pacer = new PartPacer(this.#log, platform.timers);
+    this.#host = {
+      log: this.#log,
+      allowParts: () => this.#events?.allowParts() === true,
+      ask: this.#ask,
+      queued: (journal) => this.#pacer.add(journal),
+    };
   }
 
   /**
@@ -245,7 +224,7 @@ export class NodeDisk {
   }
 
   journalOf(partition: PartitionId): Journal {
-    return new PartitionJournal(partition, this.#log, this.#ask, this.#firstMark);
+    return new PartitionJournal(partition, this.#host, this.#firstMark);
   }
 
   readonly #ask = (journal: PartitionJournal, mark: number): void => {
@@ -260,6 +239,7 @@ export class NodeDisk {
     this.#isClosed = true;
     this.#restartTimer?.cancel();
     this.#imageTimer?.cancel();
+    await this.#pacer.close();
     await this.#log.close();
   }
 
@@ -360,7 +340,9 @@ export class NodeDisk {
   /** Keeps the log short. */
   #writeImages(): void {
     this.#imageTimer = undefined;
-    for (let count = 0; count < imagesAtOnce && !this.#log.isBehind; count += 1) {
+    if (this.#isClosed) return;
+    for (let count = 0; count < imagesAtOnce; count += 1) {
+      if (this.#log.isBehind || !this.#pacer.isIdle) break;
       const partition = this.#log.nextImage();
       if (partition === undefined) return;
       if (partition === ofNode) this.#writeOwner();
@@ -385,8 +367,8 @@ export class NodeDisk {
     const asking = this.#asking;
     this.#asking = [];
     for (const journal of asking) {
-      const hasNews = journal.firstAsked! <= mark;
-      if (journal.lastAsked <= mark) journal.firstAsked = undefined;
+      const hasNews = journal.firstAsked! <= mark && journal.mayTell(mark);
+      if (hasNews && journal.lastAsked <= mark) journal.firstAsked = undefined;
       else this.#asking.push(journal);
       if (hasNews) this.#events?.synced(journal.partition, mark);
     }
@@ -425,9 +407,4 @@ export class NodeDisk {
     }
     if (this.#imageTimer === undefined) this.#writeImages();
   }
-}
-
-/** It stands for all that was written of the partition before. */
-function isWhole(entry: JournalEntry): boolean {
-  return entry.type === "dropped" || (entry.type === "image" && entry.image.from === undefined);
 }

@@ -4,11 +4,13 @@
  * processor's cache. Most are not even built (`replication/copy/slots.ts`).
  */
 import { ByteWriter } from "../../codec/byte-writer.ts";
+import type { ImageEntry } from "../../replication/copy/journal.ts";
 import { Replay } from "../../replication/copy/replay.ts";
 import { Entity } from "../../state/entity.ts";
 import { packedDigestOf } from "../../state/encoding/first-commit.ts";
 import type { RecordKind } from "../../storage/records.ts";
-import { decodeEntries } from "./entry-codec.ts";
+import { decodeEntries, decodePart, type ImagePart } from "./entry-codec.ts";
+import { joinParts } from "./image-parts.ts";
 
 /** Records are kept in pieces of about this size: a writer that grows copies what was not taken. */
 const pieceBytes = 2 * 1024;
@@ -16,10 +18,19 @@ const pieceBytes = 2 * 1024;
 /** Those of one partition, from its last whole image on. */
 export class PartitionRecords {
   readonly #writer = new ByteWriter();
-  #pieces: Uint8Array[] = [];
+  /** Encoded entries, and images that were joined from their parts. */
+  #pieces: (Uint8Array | ImageEntry)[] = [];
+  /** The image whose last part has not come yet, and its place in `#pieces`. */
+  #begun: { readonly parts: ImagePart[]; readonly at: number } | undefined;
 
   add(bytes: Uint8Array, kind: RecordKind): void {
+    const part = decodePart(bytes);
+    if (part !== undefined) {
+      this.#addPart(part);
+      return;
+    }
     if (kind === "image") {
+      this.#begun = undefined;
       this.#pieces = [];
       this.#writer.truncate(0);
     }
@@ -27,11 +38,31 @@ export class PartitionRecords {
     if (this.#writer.length > pieceBytes) this.#pieces.push(this.#writer.take());
   }
 
+  /** A complete image takes the place of its first part, ahead of the entries between its parts. */
+  #addPart(part: ImagePart): void {
+    if (part.type === "first") {
+      this.#pieces.push(this.#writer.take());
+      this.#begun = { parts: [], at: this.#pieces.length };
+    }
+    // The first part is not in this log, so a later image replaces this one.
+    if (this.#begun === undefined) return;
+    const { parts, at } = this.#begun;
+    parts.push(part);
+    if (part.type !== "last") return;
+    this.#begun = undefined;
+    const entry = joinParts(parts);
+    if (entry.image.from === undefined) this.#pieces.splice(0, at, entry);
+    else this.#pieces.splice(at, 0, entry);
+  }
+
   /** @throws if a record cannot be read */
   replay(): Replay<Entity> {
     const replay = new Replay(Entity, packedDigestOf);
     const take = replay.take.bind(replay);
-    for (const piece of [...this.#pieces, this.#writer.take()]) decodeEntries(piece, take);
+    for (const piece of [...this.#pieces, this.#writer.take()]) {
+      if (piece instanceof Uint8Array) decodeEntries(piece, take);
+      else take(piece);
+    }
     replay.copy?.endReplay();
     return replay;
   }

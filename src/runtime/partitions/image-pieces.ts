@@ -9,6 +9,7 @@
  * the loss of any message. An entity that is longer than a piece is cut into several consecutive
  * ones with the same name.
  */
+import { concatBytes } from "../../codec/concat-bytes.ts";
 import type { PartitionId, ProcessId } from "../../model/ids.ts";
 import type {
   CopyImage,
@@ -57,8 +58,8 @@ export function cutImage(
   const parts = cutsEntities
     ? entities.flatMap((entity) => cutEntity(entity, pieceBytes))
     : entities;
-  const entityRuns = cutList(parts, bytesOfEntity, pieceBytes);
-  const logRuns = cutList(log, bytesOfCommit, pieceBytes);
+  const entityRuns = [...cutList(parts, bytesOfEntity, pieceBytes)];
+  const logRuns = [...cutList(log, bytesOfCommit, pieceBytes)];
   const contents = [
     ...entityRuns.map((run) => ({ entities: run, log: [] })),
     ...logRuns.map((run) => ({ entities: [], log: run })),
@@ -74,7 +75,7 @@ export function cutImage(
 }
 
 type Entry = ReplicationMessage["entries"][number];
-type ImageEntity = CopyImage["entities"][number];
+export type ImageEntity = CopyImage["entities"][number];
 
 /** Reassembles images that other processes send in pieces. */
 export class ImageAssembly {
@@ -128,7 +129,8 @@ export class ImageAssembly {
   }
 }
 
-function cutEntity({ name, image }: ImageEntity, most: number): readonly ImageEntity[] {
+/** Cuts an entity into parts of the same name, each of at most `most` bytes. */
+export function cutEntity({ name, image }: ImageEntity, most: number): readonly ImageEntity[] {
   const parts: ImageEntity[] = [];
   for (let from = 0; from === 0 || from < image.byteLength; from += most) {
     parts.push({ name, image: image.subarray(from, from + most) });
@@ -137,7 +139,7 @@ function cutEntity({ name, image }: ImageEntity, most: number): readonly ImageEn
 }
 
 /** An image names each entity once, so consecutive parts with the same name belong together. */
-function joinEntities(parts: readonly ImageEntity[]): readonly ImageEntity[] {
+export function joinEntities(parts: readonly ImageEntity[]): readonly ImageEntity[] {
   const entities: ImageEntity[] = [];
   for (let from = 0, to = 0; from < parts.length; from = to) {
     const first = parts[from]!;
@@ -148,34 +150,34 @@ function joinEntities(parts: readonly ImageEntity[]): readonly ImageEntity[] {
 }
 
 function joinParts(name: string, parts: readonly ImageEntity[]): ImageEntity {
-  const image = new Uint8Array(parts.reduce((sum, part) => sum + part.image.byteLength, 0));
-  let at = 0;
-  for (const part of parts) {
-    image.set(part.image, at);
-    at += part.image.byteLength;
-  }
-  return { name, image };
+  return { name, image: concatBytes(parts.map(({ image }) => image)) };
 }
 
-function cutList<T>(items: readonly T[], bytesOf: (item: T) => number, most: number): T[][] {
-  const runs: T[][] = [];
-  let bytes = Infinity;
+/** Groups items into runs of at most `most` bytes. A larger item is a run by itself. */
+export function* cutList<T>(
+  items: Iterable<T>,
+  bytesOf: (item: T) => number,
+  most: number,
+): Generator<T[]> {
+  let run: T[] = [];
+  let bytes = 0;
   for (const item of items) {
     const own = bytesOf(item);
-    if (bytes + own > most) {
-      runs.push([]);
+    if (run.length > 0 && bytes + own > most) {
+      yield run;
+      run = [];
       bytes = 0;
     }
-    runs.at(-1)!.push(item);
+    run.push(item);
     bytes += own;
   }
-  return runs;
+  if (run.length > 0) yield run;
 }
 
-function bytesOfEntity({ name, image }: ImageEntity): number {
+export function bytesOfEntity({ name, image }: ImageEntity): number {
   return itemBytes + name.length + image.byteLength;
 }
 
-function bytesOfCommit({ commit }: CopyImage["log"][number]): number {
+export function bytesOfCommit({ commit }: CopyImage["log"][number]): number {
   return itemBytes + commit.entity.length + commit.delta.byteLength;
 }

@@ -21,7 +21,12 @@ test("a damaged disk speaks for nobody, and is still that of its node", async ()
   };
   const owner = { node: "cellar", cluster: "default", partitionCount: 32, lives: [7], members: [] };
   const first = await open();
-  const nothing = { synced: () => {}, writeImage: () => {}, changed: () => {} };
+  const nothing = {
+    synced: () => {},
+    writeImage: () => {},
+    allowParts: () => true,
+    changed: () => {},
+  };
   await time.settled(first.begin(owner, nothing));
   const file = disk.root.find("log-1/000000000001.segment");
   assert.ok(file instanceof StoredFile);
@@ -52,7 +57,12 @@ test("a start that takes long says how far it is, and how long the rest will tak
   // Progress is told file by file, and each process begins one.
   for (let life = 0; life < 4; life++) {
     const written = await open();
-    const nothing = { synced: () => {}, writeImage: () => {}, changed: () => {} };
+    const nothing = {
+      synced: () => {},
+      writeImage: () => {},
+      allowParts: () => true,
+      changed: () => {},
+    };
     await time.settled(written.begin(owner, nothing));
     await time.settled(written.close());
   }

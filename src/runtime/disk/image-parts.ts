@@ -1,0 +1,51 @@
+/** Cuts the image of a partition into records of the log, and joins them again. Needs format 10. */
+import type { ImageEntry } from "../../replication/copy/journal.ts";
+import type { RecordKind } from "../../storage/records.ts";
+import {
+  bytesOfCommit,
+  bytesOfEntity,
+  cutEntity,
+  cutList,
+  joinEntities,
+  type ImageEntity,
+} from "../partitions/image-pieces.ts";
+import { encodePart, type ImagePart } from "./entry-codec.ts";
+
+/** The size of a part, unless it holds a larger commit. */
+export const partBytes = 256 * 1024;
+
+export interface LogRecord {
+  readonly bytes: Uint8Array;
+  readonly kind: RecordKind;
+}
+
+/**
+ * Encodes each part when it is asked for. There are at least two.
+ * @param entities the entities of the image, in place of those in `entry`
+ */
+export function* cutIntoParts(
+  entry: ImageEntry,
+  entities: Iterable<ImageEntity>,
+): Generator<LogRecord, void> {
+  // An image of differences replaces no earlier records.
+  const isWhole = entry.image.from === undefined;
+  const head = { ...entry, image: { ...entry.image, entities: [], log: [] } };
+  yield { bytes: encodePart({ type: "first", head }), kind: isWhole ? "image-begin" : "plain" };
+  for (const run of cutList(slicesOf(entities), bytesOfEntity, partBytes))
+    yield { bytes: encodePart({ type: "middle", entities: run, log: [] }), kind: "plain" };
+  for (const run of cutList(entry.image.log, bytesOfCommit, partBytes))
+    yield { bytes: encodePart({ type: "middle", entities: [], log: run }), kind: "plain" };
+  yield { bytes: encodePart({ type: "last" }), kind: isWhole ? "image-end" : "plain" };
+}
+
+/** The entry that `cutIntoParts` was given. */
+export function joinParts(parts: readonly ImagePart[]): ImageEntry {
+  const { head } = parts.find((part) => part.type === "first")!;
+  const middle = parts.filter((part) => part.type === "middle");
+  const entities = joinEntities(middle.flatMap((part) => part.entities));
+  return { ...head, image: { ...head.image, entities, log: middle.flatMap((part) => part.log) } };
+}
+
+function* slicesOf(entities: Iterable<ImageEntity>): Generator<ImageEntity> {
+  for (const entity of entities) yield* cutEntity(entity, partBytes);
+}

@@ -1,0 +1,64 @@
+/**
+ * Appends what journals have queued, in rounds. A round begins when the disk has taken the previous one,
+ * so a durable call waits behind at most two rounds, however large an image is.
+ */
+import type { Timers } from "../../platform/platform.ts";
+import type { DiskLog } from "../../storage/disk-log.ts";
+import type { PartitionJournal } from "./partition-journal.ts";
+
+const roundBytesMin = 1024 * 1024;
+const roundBytesMax = 16 * 1024 * 1024;
+const pollMs = 1;
+
+export class PartPacer {
+  readonly #log: DiskLog;
+  readonly #timers: Timers;
+  /** The journals take turns in this order. */
+  readonly #journals = new Set<PartitionJournal>();
+  #running: Promise<void> | undefined;
+
+  constructor(log: DiskLog, timers: Timers) {
+    this.#log = log;
+    this.#timers = timers;
+  }
+
+  get isIdle(): boolean {
+    return this.#journals.size === 0;
+  }
+
+  add(journal: PartitionJournal): void {
+    this.#journals.add(journal);
+    this.#running ??= this.#run();
+  }
+
+  /** Appends the remaining news, and abandons images that would only shorten the log. */
+  async close(): Promise<void> {
+    for (const journal of this.#journals)
+      if (!journal.hasQueuedNews) this.#journals.delete(journal);
+    await this.#running;
+  }
+
+  async #run(): Promise<void> {
+    let roundMark = 0;
+    while (!this.isIdle) {
+      await new Promise<void>((resolve) => void this.#timers.after(pollMs, resolve));
+      if (this.#log.isWaiting(roundMark)) continue;
+      this.#writeRound();
+      roundMark = this.#log.lastMark;
+    }
+    this.#running = undefined;
+  }
+
+  #writeRound(): void {
+    // Images get as much of a busy disk as changes do, or the log would outgrow its cleaning.
+    const { waitingBytes } = this.#log.figures;
+    let left = Math.min(Math.max(waitingBytes, roundBytesMin), roundBytesMax);
+    for (const journal of this.#journals) {
+      left -= journal.writeQueued(left);
+      this.#journals.delete(journal);
+      if (!journal.isIdle) this.#journals.add(journal);
+      if (left <= 0) break;
+    }
+    this.#log.hurry();
+  }
+}

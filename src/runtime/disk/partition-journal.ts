@@ -1,0 +1,166 @@
+/**
+ * One partition's part of the log. Most entries are appended at once. A large image is appended in
+ * parts, at the pace of the disk, so that the records of other partitions pass in between.
+ *
+ * After a crash, an image without its last part does not count. What that means for later entries
+ * depends on the image:
+ *
+ * - One that only shortens the log repeats what the log has. Later entries are valid with or without
+ *   it, so they go between its parts, and durable calls do not wait for it.
+ * - One from another node is news, on which later entries build. They queue behind it.
+ */
+import type { PartitionId } from "../../model/ids.ts";
+import type { Journal, JournalEntry, LazyImage } from "../../replication/copy/journal.ts";
+import { logSizes, type DiskLog } from "../../storage/disk-log.ts";
+import { bytesOfEntity, imageBytes, type ImageEntity } from "../partitions/image-pieces.ts";
+import { encodeEntry } from "./entry-codec.ts";
+import { cutIntoParts, partBytes, type LogRecord } from "./image-parts.ts";
+
+/** Images up to this size are one record, which every release can read. */
+const singleRecordBytesMax = 8 * 1024 * 1024;
+
+/** What the journals of one node share. */
+export interface JournalHost {
+  readonly log: DiskLog;
+  /** Whether images may be written in parts. Asked only when one is about to be. */
+  allowParts(): boolean;
+  /** The journal wants to be told when this mark is on disk. */
+  ask(journal: PartitionJournal, mark: number): void;
+  /** The journal needs calls of `writeQueued` until it `isIdle`. */
+  queued(journal: PartitionJournal): void;
+}
+
+/** An entry that is not completely in the log yet. */
+interface Queued {
+  readonly records: Iterator<LogRecord, void>;
+  /** What the entry adds to `#waitingBytes`. */
+  readonly bytes: number;
+  readonly release?: () => void;
+}
+
+export class PartitionJournal implements Journal {
+  readonly partition: PartitionId;
+  readonly #host: JournalHost;
+  #written: number;
+  readonly #queue: Queued[] = [];
+  /** The size of the queue, by which a disk that does not keep up is recognized. */
+  #waitingBytes = 0;
+  /**
+   * Marks that were given out while news was queued do not cover that news. So no mark counts as synced
+   * before this one is. It is `undefined` while news is queued.
+   */
+  #barrier: number | undefined = 0;
+  /** The first and the last mark that the replica has asked about, until that one is on disk. */
+  firstAsked: number | undefined = undefined;
+  lastAsked = 0;
+
+  constructor(partition: PartitionId, host: JournalHost, firstMark: number) {
+    this.partition = partition;
+    this.#host = host;
+    this.#written = firstMark;
+  }
+
+  get isIdle(): boolean {
+    return this.#queue.length === 0;
+  }
+
+  /** Whether the queue has something that the log lacks. */
+  get hasQueuedNews(): boolean {
+    return this.#barrier === undefined;
+  }
+
+  /** Whether the replica may be told that the log is synced up to this mark. */
+  mayTell(mark: number): boolean {
+    return this.#barrier !== undefined && this.#barrier <= mark;
+  }
+
+  write(entry: JournalEntry): void {
+    const { log } = this.#host;
+    if (isWhole(entry)) this.#dropQueue();
+    if (entry.type === "image" && this.#needsParts(imageBytes(entry.image))) {
+      // One huge image says nothing about the speed of the disk.
+      const bytes = Math.min(imageBytes(entry.image), logSizes.behindBytes);
+      this.#enqueue({ records: cutIntoParts(entry, entry.image.entities), bytes }, true);
+    } else if (isWhole(entry)) {
+      this.#written = log.append(this.partition, encodeEntry(entry), "image");
+      this.#barrier ??= this.#written;
+    } else if (this.hasQueuedNews) {
+      const record = { bytes: encodeEntry(entry).slice(), kind: "plain" } as const;
+      this.#enqueue({ records: [record].values(), bytes: record.bytes.length }, true);
+    } else this.#written = log.append(this.partition, encodeEntry(entry));
+  }
+
+  writeLazily({ head, entities, release }: LazyImage, isNews: boolean): void {
+    // The size of the image is known only by encoding it.
+    const encoded: ImageEntity[] = [];
+    let bytes = 0;
+    for (let next = entities.next(); next.done !== true; next = entities.next()) {
+      encoded.push(next.value);
+      bytes += bytesOfEntity(next.value);
+      if (!this.#needsParts(bytes)) continue;
+      this.#dropQueue();
+      const records = cutIntoParts(head, chain(encoded, entities));
+      this.#enqueue({ records, bytes: 0, release }, isNews);
+      return;
+    }
+    release();
+    this.write({ ...head, image: { ...head.image, entities: encoded } });
+  }
+
+  mark(): number {
+    this.#host.ask(this, this.#written);
+    return this.#written;
+  }
+
+  /** Appends queued records until they make `bytesMin` or none is left. Returns their bytes. */
+  writeQueued(bytesMin: number): number {
+    let bytes = 0;
+    let doneCount = 0;
+    while (bytes < bytesMin && doneCount < this.#queue.length) {
+      const { done, value: record } = this.#queue[doneCount]!.records.next();
+      if (done === true) doneCount += 1;
+      else {
+        this.#written = this.#host.log.append(this.partition, record.bytes, record.kind);
+        bytes += record.bytes.length;
+      }
+    }
+    this.#dropQueue(doneCount);
+    // Asking again answers open questions even if the last record is synced already.
+    if (this.isIdle && this.hasQueuedNews) this.#barrier = this.mark();
+    return bytes;
+  }
+
+  /** While the log is behind, as when a node joins, smaller images wait for the disk too. */
+  #needsParts(bytes: number): boolean {
+    const bytesMax = this.#host.log.isBehind ? partBytes : singleRecordBytesMax;
+    return bytes > bytesMax && this.#host.allowParts();
+  }
+
+  #enqueue(queued: Queued, isNews: boolean): void {
+    if (this.#waitingBytes > logSizes.waitingBytesMax) this.#host.log.giveUp();
+    if (isNews) this.#barrier = undefined;
+    this.#waitingBytes += queued.bytes;
+    this.#queue.push(queued);
+    if (this.#queue.length > 1) return;
+    // The first part fixes the image's place among the partition's entries.
+    this.writeQueued(1);
+    this.#host.queued(this);
+  }
+
+  #dropQueue(count = this.#queue.length): void {
+    for (const { bytes, release } of this.#queue.splice(0, count)) {
+      this.#waitingBytes -= bytes;
+      release?.();
+    }
+  }
+}
+
+/** Whether an entry replaces all that was written of the partition before. */
+function isWhole(entry: JournalEntry): boolean {
+  return entry.type === "dropped" || (entry.type === "image" && entry.image.from === undefined);
+}
+
+function* chain<T>(first: Iterable<T>, second: Iterable<T>): Generator<T> {
+  yield* first;
+  yield* second;
+}
