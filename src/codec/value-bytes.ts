@@ -153,12 +153,17 @@ export function sharedEncoding(byte: number): Uint8Array | undefined {
  * even if that rounds them.
  *
  * @param depthMax higher only for containers of values that were checked individually
+ * @param nodesMax likewise
  * @throws LatticeError `invalid_argument` if they are not exactly one `Value`
  */
-export function decodeValue(bytes: Uint8Array, depthMax = maxValueDepth): Value {
+export function decodeValue(
+  bytes: Uint8Array,
+  depthMax = maxValueDepth,
+  nodesMax: number = limits.valueNodesMax,
+): Value {
   const short = decodeShort(bytes);
   if (short >= 0) return short;
-  const reading: Reading = { bytes: new ByteReader(bytes), depthMax, depth: 0, nodes: 0 };
+  const reading: Reading = { bytes: new ByteReader(bytes), depthMax, nodesMax, depth: 0, nodes: 0 };
   try {
     const value = readValue(reading);
     reading.bytes.finish();
@@ -189,6 +194,7 @@ function decodeShort(bytes: Uint8Array): number {
 interface Reading {
   readonly bytes: ByteReader;
   readonly depthMax: number;
+  readonly nodesMax: number;
   depth: number;
   nodes: number;
 }
@@ -304,6 +310,6 @@ function enter(reading: Reading, count: number, itemBytesMin: number): void {
   if (reading.depth > reading.depthMax) {
     throw new MalformedBytes(`is nested deeper than ${String(reading.depthMax)} levels`);
   }
-  if (reading.nodes > limits.valueNodesMax) throw new MalformedBytes("has too many parts");
+  if (reading.nodes > reading.nodesMax) throw new MalformedBytes("has too many parts");
   if (count * itemBytesMin > reading.bytes.remaining) throw new MalformedBytes("ends too early");
 }

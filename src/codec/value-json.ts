@@ -4,7 +4,7 @@
  * written and loses it when read, so both directions are exact.
  */
 import { LatticeError } from "../model/error.ts";
-import { checkValue } from "../model/value-check.ts";
+import { checkValue, type ValueBounds } from "../model/value-check.ts";
 import { setProperty, type Value } from "../model/value.ts";
 import { decodeBase64, encodeBase64 } from "./base64.ts";
 
@@ -35,8 +35,8 @@ export function valueToJson(value: Value): JsonValue {
  * @param path its name in messages
  * @throws LatticeError `invalid_argument` like `checkValue`, and for `$bytes` that is not base64
  */
-export function valueFromJson(json: unknown, path: string): Value {
-  return revive(checkValue(json, path), path);
+export function valueFromJson(json: unknown, path: string, bounds?: ValueBounds): Value {
+  return revive(checkValue(json, path, bounds), path);
 }
 
 function revive(json: Value, path: string): Value {

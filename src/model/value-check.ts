@@ -15,6 +15,14 @@ import { unpairedSurrogateAt } from "./names.ts";
 import { maxValueDepth, setProperty } from "./value.ts";
 import type { Value } from "./value.ts";
 
+/** How deep a value may be nested, and how many elements it may have. */
+export interface ValueBounds {
+  readonly depthMax: number;
+  readonly nodesMax: number;
+}
+
+const valueBounds: ValueBounds = { depthMax: maxValueDepth, nodesMax: limits.valueNodesMax };
+
 /**
  * Returns `value` as a `Value`: the same reference if it is already normalized, otherwise with
  * copies of the parts that had to change. Symbol keys and non-enumerable properties are not data
@@ -23,7 +31,7 @@ import type { Value } from "./value.ts";
  * @param path name of the value in messages: `line` gives `line.price: BigInt is not a value`
  * @throws DataError `invalid_argument`, naming the path; `too_large` above `limits.valueNodesMax`
  */
-export function checkValue(value: unknown, path: string): Value {
+export function checkValue(value: unknown, path: string, bounds = valueBounds): Value {
   switch (typeof value) {
     case "string":
       if (unpairedSurrogateAt(value) < 0) return value;
@@ -38,7 +46,7 @@ export function checkValue(value: unknown, path: string): Value {
       break;
     default:
   }
-  return checkAny({ path, keys: [], containers: [], nodes: 0 }, value);
+  return checkAny({ path, bounds, keys: [], containers: [], nodes: 0 }, value);
 }
 
 /** Like `checkValue`, but a bare `undefined` passes: a call without input, a handler without result. */
@@ -52,6 +60,7 @@ export const liveState = Symbol("live state");
 /** One traversal of a value; `keys` and `containers` are the path from its root. */
 interface Walk {
   readonly path: string;
+  readonly bounds: ValueBounds;
   readonly keys: (string | number)[];
   readonly containers: object[];
   nodes: number;
@@ -78,7 +87,7 @@ function checkAny(walk: Walk, value: unknown): Value {
 
 function checkObject(walk: Walk, value: object): Value {
   if (isBytes(value)) return plainBytes(value);
-  if (walk.containers.length >= maxValueDepth) refuseDepth(walk, value);
+  if (walk.containers.length >= walk.bounds.depthMax) refuseDepth(walk, value);
   walk.containers.push(value);
   const checked = Array.isArray(value)
     ? checkArray(walk, value as readonly unknown[])
@@ -191,14 +200,14 @@ function checkWellFormed(walk: Walk, text: string): void {
 
 function count(walk: Walk, items: number): void {
   walk.nodes += items;
-  if (walk.nodes <= limits.valueNodesMax) return;
-  const most = limits.valueNodesMax.toLocaleString("en-US");
+  if (walk.nodes <= walk.bounds.nodesMax) return;
+  const most = walk.bounds.nodesMax.toLocaleString("en-US");
   throw new DataError("too_large", spell(walk), `the value has more than ${most} parts`);
 }
 
 function refuseDepth(walk: Walk, value: object): never {
   const first = walk.containers.indexOf(value);
-  if (first < 0) return refuse(walk, `nested deeper than ${String(maxValueDepth)} levels`);
+  if (first < 0) return refuse(walk, `nested deeper than ${walk.bounds.depthMax} levels`);
   const again = walk.containers.indexOf(value, first + 1);
   if (again >= 0) walk.keys.length = again;
   return refuse(walk, "the value contains itself");

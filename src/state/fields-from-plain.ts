@@ -10,7 +10,8 @@ import { DataError } from "../model/data-error.ts";
 import { isSharedKind } from "../model/documents.ts";
 import { limits } from "../model/limits.ts";
 import { shown, shownForNumber } from "../model/shown.ts";
-import { setProperty, type Value } from "../model/value.ts";
+import { checkValue, type ValueBounds } from "../model/value-check.ts";
+import { maxValueDepth, setProperty, type Value } from "../model/value.ts";
 import { canonicalKey } from "./crdt/canonical-key.ts";
 import { isEmpty } from "./documents/values.ts";
 import type { AnyKind } from "./drafts/draft-node.ts";
@@ -60,14 +61,16 @@ function fromPlain(kind: AnyKind, value: Value, path: string): Value {
       if (typeof value === "string") return value;
       throw refusal(path, `a text is a string, got ${shown(value)}`);
     case "list":
-      if (Array.isArray(value)) return value as readonly Value[];
+      if (Array.isArray(value)) return value.map((item) => checkValue(item, path));
       throw refusal(path, `a list is an array, got ${shown(value)}`);
     case "set":
       if (!Array.isArray(value)) throw refusal(path, `a set is a list, got ${shown(value)}`);
-      return record(value.map((item: Value) => [canonicalKey(item), item]));
+      return record(value.map((item: Value) => [canonicalKey(item), checkValue(item, path)]));
     case "document":
     case "value-map":
-      return record(entriesOf(value, path));
+      return record(
+        entriesOf(value, path).map(([key, item]) => [key, checkValue(item, path, boundsIn(kind))]),
+      );
     case "map": {
       const { of } = kind as MapKind<unknown, unknown>;
       const entries = entriesOf(value, path).map(
@@ -76,8 +79,13 @@ function fromPlain(kind: AnyKind, value: Value, path: string): Value {
       return record(entries.filter(([, item]) => !isNothing(of, item)));
     }
     case "register":
-      return value;
+      return checkValue(value, path);
   }
+}
+
+/** A branch of a document can have more elements than one value. */
+function boundsIn({ kind }: AnyKind): ValueBounds | undefined {
+  return kind === "document" ? { depthMax: maxValueDepth, nodesMax: Infinity } : undefined;
 }
 
 function entriesOf(value: Value, path: string): (readonly [string, Value])[] {

@@ -1,5 +1,6 @@
 /** State out of one cluster and into another, by the command line, with interruptions. */
 import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
 import { existsSync, readdirSync, statSync } from "node:fs";
 import { chmod, mkdtemp, readFile, rm, truncate, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -249,6 +250,28 @@ test("a backup to standard output is restored with its sends, once, also if that
   for (const written of [1, 0]) {
     const counts = (await resultOf(to, "restore", "piped", "--resume")) as Counts;
     assert.deepEqual([counts.written, counts.same, counts.later], [written, 2 - written, 0]);
+    await until("all are delivered", patienceMs, () => to.parts.outbox.depth === 0);
+    assert.deepEqual([await sent(), await passed()], [2, 3]);
+  }
+});
+
+test("bad lines in a backup are reported once, and keep out no other key", async (t) => {
+  const { from, to, sent, passed } = await withSends(t);
+  const good = (await run(from, "backup", "-")).stdout.trimEnd().split("\n");
+  const manifest = JSON.parse(good.pop()!) as object;
+  const bad = [
+    '{"function":"sender","key":"x","image":{"$bytes":"AAAA"},"active":true}',
+    '{"function":"sender","key":"y","active":true,"receipts":[],"sends":[',
+    "{",
+  ];
+  const lines = `${[...bad, ...good].join("\n")}\n`;
+  const sha256 = createHash("sha256").update(lines).digest("hex");
+  const last = JSON.stringify({ ...manifest, keys: 5, bytes: lines.length, sha256 });
+  await writeFile(path.join(folder, "flawed"), `${lines}${last}\n`);
+  for (const flags of [[], ["--resume"]]) {
+    const { how, stdout } = await run(to, "restore", "flawed", "--json", ...flags);
+    const { written, same, failed } = JSON.parse(stdout) as Counts & { failed: number };
+    assert.deepEqual([how, written + same, failed], [1, 2, 3], stdout);
     await until("all are delivered", patienceMs, () => to.parts.outbox.depth === 0);
     assert.deepEqual([await sent(), await passed()], [2, 3]);
   }

@@ -3,7 +3,7 @@ import { stat } from "node:fs/promises";
 import { Progress } from "../progress.ts";
 import type { Terminal } from "../terminal.ts";
 import { UsageError } from "../usage-error.ts";
-import { linesOf } from "./text-lines.ts";
+import { lineBytesMax, linesOf } from "./text-lines.ts";
 import { LineWriter, type Line, type LineWriterOptions } from "./write-lines.ts";
 
 export interface CopyingIn extends LineWriterOptions {
@@ -22,13 +22,15 @@ export async function copyIn(copying: CopyingIn): Promise<Pick<LineWriter, "writ
   const size = bytes ?? (await sizeOf(path));
   const writer = new LineWriter(copying);
   const progress = new Progress(terminal);
+  let hasRecords = false;
   for await (const { first, texts, bytesRead } of linesOf(path, bytes)) {
     const lines: Line[] = [];
     for (const [at, text] of texts.entries()) {
       const line = { number: first + at, text: text === undefined ? "" : edit(text) };
       if (text === undefined) refused(line, noText);
-      else if (line.text === "{") throw spreadOut(path, line.number);
+      else if (line.text === "{" && !hasRecords) throw spreadOut(path, line.number);
       else if (line.text !== "") lines.push(line);
+      hasRecords ||= lines.length > 0;
     }
     await writer.write(lines);
     progress.show(writer.written + writer.same, size && bytesRead / size);
@@ -37,7 +39,10 @@ export async function copyIn(copying: CopyingIn): Promise<Pick<LineWriter, "writ
   return writer;
 }
 
-const noText = { code: "invalid_argument", message: "not valid UTF-8: save the file as UTF-8" };
+const noText = {
+  code: "invalid_argument",
+  message: `not valid UTF-8: save the file as UTF-8, with lines of at most ${lineBytesMax / 2 ** 20} MiB`,
+};
 
 /** Of a list that has each item on a line of its own, only the items count. */
 function cleaned(text: string): string {

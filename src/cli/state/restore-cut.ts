@@ -24,46 +24,107 @@ export interface Restoring {
 export interface Restored {
   readonly written: number;
   readonly leftOut: number;
+  /** False if keys are waiting for `--resume`. */
+  readonly isFinished: boolean;
 }
 
+/** With these codes the line itself is at fault, so resuming would not help it. */
+const badLineCodes = new Set(["invalid_argument", "incompatible", "internal"]);
+
 /**
- * After a line has failed, it begins no further pass.
- * @returns how many keys it wrote, and how many it left out
+ * Bad lines are reported and left out. If the cluster cannot take a good line, no further pass begins:
+ * calls from other keys would create that key anew before a resumed restore could write it.
  * @throws UsageError if the cluster's upgrade is not finished
  */
 export async function restoreCut(restoring: Restoring): Promise<Restored> {
   await checkCluster(restoring);
   const plan = await planOf(restoring.backup);
-  const written = await writePasses(restoring, plan);
-  return { written, leftOut: restoring.withCode ? 0 : plan.codeCount };
+  const passes = new Passes(restoring, plan);
+  await passes.run();
+  const { written, isStopped } = passes;
+  return { written, leftOut: restoring.withCode ? 0 : plan.codeCount, isFinished: !isStopped };
 }
 
-async function writePasses(restoring: Restoring, plan: RestorePlan): Promise<number> {
-  const { backup, terminal, refusals, withCode } = restoring;
-  const pass = async (step: string, isWanted: (text: string) => boolean): Promise<number> => {
+class Passes {
+  written = 0;
+  isStopped = false;
+  readonly #restoring: Restoring;
+  readonly #plan: RestorePlan;
+  /** The numbers of the refused lines. Each is reported once, although every pass may meet it. */
+  readonly #refused = new Set<number>();
+
+  constructor(restoring: Restoring, plan: RestorePlan) {
+    this.#restoring = restoring;
+    this.#plan = plan;
+  }
+
+  async run(): Promise<void> {
+    const first = await this.#findFirstActive();
+    // Once keys have begun to call each other, one that is missing may have been deleted since.
+    // Then the first pass is not repeated, and the second takes all lines, to report the bad ones.
+    if (first?.hasBegun === true) return this.#pass("fill", () => true);
+    await this.#pass("reserve", () => true);
+    if (first === undefined || this.isStopped) return;
+    await this.#writeOne("begin", first.line);
+    await this.#pass("fill", isActive);
+  }
+
+  /** The first good line of an active key. That key has the note that the second pass has begun. */
+  async #findFirstActive(): Promise<{ line: Line; hasBegun: boolean } | undefined> {
+    if (this.#plan.firstActive === undefined) return undefined;
+    const { file, manifest } = this.#restoring.backup;
+    for await (const { first, texts } of linesOf(file, manifest.bytes)) {
+      for (const [at, text = ""] of texts.entries()) {
+        if (!isActive(text)) continue;
+        const line = { number: first + at, text: this.#plan.trimmed(text) };
+        const { same } = await this.#writeOne("ask", line);
+        if (this.isStopped) return undefined;
+        if (!this.#refused.has(line.number)) return { line, hasBegun: same > 0 };
+      }
+    }
+    return undefined;
+  }
+
+  async #pass(step: string, isWanted: (text: string) => boolean): Promise<void> {
+    if (this.isStopped) return;
+    const { backup, terminal, withCode } = this.#restoring;
     const { written } = await copyIn({
-      ...{ ...writing(restoring, step), terminal, path: backup.file, bytes: backup.manifest.bytes },
-      edit: (text) => (isWanted(text) && (withCode || !isCode(text)) ? plan.trimmed(text) : ""),
+      ...this.#writing(step),
+      terminal,
+      path: backup.file,
+      bytes: backup.manifest.bytes,
+      edit: (text) =>
+        isWanted(text) && (withCode || !isCode(text)) ? this.#plan.trimmed(text) : "",
     });
-    return written;
-  };
-  if (plan.first === undefined) return pass("reserve", () => true);
-  const first = { ...plan.first, text: plan.trimmed(plan.first.text) };
-  // Once keys have begun to call each other, one that is missing may have been deleted since.
-  const hasBegun = (await writeOne(restoring, "ask", first)).same > 0;
-  const steps = [
-    ...(hasBegun ? [] : [() => pass("reserve", () => true)]),
-    async () => (await writeOne(restoring, "begin", first)).written,
-    () => pass("fill", isActive),
-  ];
-  let written = 0;
-  for (const step of steps) if (refusals.failedCount === 0) written += await step();
-  return written;
+    this.written += written;
+  }
+
+  async #writeOne(step: string, line: Line): Promise<LineWriter> {
+    const writer = new LineWriter(this.#writing(step));
+    await writer.write([line]);
+    await writer.end();
+    this.written += writer.written;
+    return writer;
+  }
+
+  #writing(step: string): LineWriterOptions {
+    const { cluster, backup, refusals } = this.#restoring;
+    return {
+      cluster,
+      page: pageOf(backup, step),
+      refused: (line, problem) => {
+        if (this.#refused.has(line.number)) return;
+        this.#refused.add(line.number);
+        refusals.add(line, problem);
+        if (problem !== undefined && !badLineCodes.has(problem.code)) this.isStopped = true;
+      },
+    };
+  }
 }
 
 async function checkCluster(restoring: Restoring): Promise<void> {
   const { cluster, importing } = restoring;
-  const { page } = writing(restoring, "ask");
+  const page = pageOf(restoring.backup, "ask");
   const patience = new Patience(cluster);
   for (;;) {
     try {
@@ -88,19 +149,6 @@ async function planOf({ file, manifest }: Backup): Promise<RestorePlan> {
   return plan;
 }
 
-async function writeOne(restoring: Restoring, step: string, line: Line): Promise<LineWriter> {
-  const writer = new LineWriter(writing(restoring, step));
-  await writer.write([line]);
-  await writer.end();
-  return writer;
-}
-
-function writing({ cluster, backup, refusals }: Restoring, step: string): LineWriterOptions {
-  const query = new URLSearchParams({ step, backup: backup.manifest.sha256 });
-  return {
-    ...{ cluster, page: `restore?${query.toString()}` },
-    refused: (line, problem) => {
-      refusals.add(line, problem);
-    },
-  };
+function pageOf({ manifest }: Backup, step: string): string {
+  return `restore?${new URLSearchParams({ step, backup: manifest.sha256 }).toString()}`;
 }

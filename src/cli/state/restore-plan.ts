@@ -2,33 +2,44 @@
 
 /** Of a line of the backup. */
 interface Notes {
-  readonly sends?: readonly string[];
-  readonly receipts?: readonly string[];
+  readonly sends?: unknown;
+  readonly receipts?: unknown;
 }
 
 export class RestorePlan {
-  /** The first line whose key is active, if there is any. */
-  first: { readonly number: number; readonly text: string } | undefined;
+  /** The number of the first line whose key is active, if there is any. */
+  firstActive: number | undefined;
   /** Lines that hold deployed code. */
   codeCount = 0;
   /** The callers under whose names sends will be delivered. */
-  readonly #sends = new Set<string>();
+  readonly #sends = new Set<unknown>();
 
   /** Takes note of each line, in their order. */
   note(number: number, text: string): void {
     if (isCode(text)) this.codeCount += 1;
     if (!isActive(text)) return;
-    this.first ??= { number, text };
+    this.firstActive ??= number;
     if (!text.includes('"sends":')) return;
-    for (const caller of (JSON.parse(text) as Notes).sends ?? []) this.#sends.add(caller);
+    const sends = notesOf(text)?.sends;
+    if (Array.isArray(sends)) for (const caller of sends) this.#sends.add(caller);
   }
 
   /** A line without the receipts of sends that are over, which nobody would ever tell it to forget. */
   trimmed(text: string): string {
     if (!text.includes('"receipts":')) return text;
-    const line = JSON.parse(text) as Notes;
-    const receipts = line.receipts?.filter((caller) => this.#sends.has(caller));
+    const line = notesOf(text);
+    if (!Array.isArray(line?.receipts)) return text;
+    const receipts = line.receipts.filter((caller) => this.#sends.has(caller));
     return JSON.stringify({ ...line, receipts });
+  }
+}
+
+/** A damaged line has no notes. It is sent as it is, and the node says what is wrong with it. */
+function notesOf(text: string): Notes | undefined {
+  try {
+    return JSON.parse(text) as Notes;
+  } catch {
+    return undefined;
   }
 }
 

@@ -33,11 +33,12 @@ export const run: RunVerb = async (invocation, terminal) => {
     const withCode = invocation.options["code"] !== false;
     const restoring = { backup, cluster, terminal, refusals, withCode, importing };
     const isCut = manifest.format === cutFormat;
-    const { written, leftOut } = await (isCut ? restoreCut(restoring) : restoreKeys(restoring));
+    const { written, leftOut, isFinished } = await (isCut
+      ? restoreCut(restoring)
+      : restoreKeys(restoring));
     const { laterCount, failedCount, causes } = refusals;
     // What a failure has left reserved is not there yet.
-    const isHalfDone = isCut && failedCount > 0;
-    const same = isHalfDone ? 0 : manifest.keys - written - leftOut - laterCount - failedCount;
+    const same = isFinished ? manifest.keys - written - leftOut - laterCount - failedCount : 0;
     terminal.result(
       { written, same, later: laterCount, failed: failedCount, problems: causes },
       () => {
@@ -46,8 +47,9 @@ export const run: RunVerb = async (invocation, terminal) => {
       },
     );
     refusals.tell(terminal, pasteable([...importing, "--replace"]));
-    if (isHalfDone) terminal.comment("The restore is not finished: fix the cause, then resume it.");
-    const next = isHalfDone ? ["state", "restore", from, "--resume"] : ["status"];
+    if (!isFinished)
+      terminal.comment("The restore is not finished: fix the cause, then resume it.");
+    const next = isFinished ? ["status"] : ["state", "restore", from, "--resume"];
     terminal.next([...next, ...givenNode(invocation)]);
     return laterCount + failedCount === 0 ? exitCodes.ok : exitCodes.failed;
   } finally {
@@ -63,5 +65,5 @@ async function restoreKeys({ backup, cluster, terminal, refusals }: Restoring): 
       refusals.add(line, problem);
     },
   });
-  return { written, leftOut: 0 };
+  return { written, leftOut: 0, isFinished: true };
 }

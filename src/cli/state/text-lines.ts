@@ -11,15 +11,17 @@ import { UsageError } from "../usage-error.ts";
 export interface Lines {
   /** The number of the first one; a file begins with line 1. */
   readonly first: number;
-  /** Without their ends; `undefined` for what is no text. */
+  /** Without their ends; `undefined` for a line that is not UTF-8, or too long. */
   readonly texts: readonly (string | undefined)[];
   /** How much of the file was read so far. */
   readonly bytesRead: number;
 }
 
 const chunkBytes = 256 * 1024;
-/** A longer line holds no key: the largest state takes less. */
-const lineBytesMax = 48 * 1024 * 1024;
+/** A longer line holds no key: the largest in a backup takes less. */
+export const lineBytesMax = 500 * 1024 * 1024;
+/** Replaces the beginning of a line that is too long, so that the line is read as no text. */
+const notUtf8 = Buffer.of(0xff);
 const lineEnds = /\r\n|\n|\r/;
 
 /**
@@ -51,8 +53,7 @@ export async function* linesOf(path: string, bytesMax = Infinity): AsyncGenerato
       }
       rest = end > 0 ? [bytes.subarray(end)] : [...rest, bytes];
       restBytes = (end > 0 ? 0 : restBytes) + bytes.length - end;
-      if (restBytes > lineBytesMax)
-        throw new UsageError(`line ${String(first)} is too long to be a key's record`);
+      if (restBytes > lineBytesMax) rest = [notUtf8];
     }
     const texts = textsIn(Buffer.concat(rest));
     // Nothing follows the last line's end.

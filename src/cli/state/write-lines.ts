@@ -33,6 +33,10 @@ export interface LineWriterOptions {
 }
 
 const batchesAtOnce = 4;
+/** A line with more characters waits for the batches before it, to spare the nodes' memory. */
+const longLineLength = 16 * 1024 * 1024;
+/** A batch gets a minute, and a second more for each million characters. */
+const timeoutMsOf = (body: string): number => 60_000 + Math.ceil(body.length / 1_000);
 
 export class LineWriter {
   written = 0;
@@ -48,7 +52,8 @@ export class LineWriter {
 
   /** Resolves when there is room for more. @throws LatticeError once the cluster was out of reach for a minute */
   async write(lines: readonly Line[]): Promise<void> {
-    while (this.#underWay.size >= batchesAtOnce) await Promise.race(this.#underWay);
+    const atOnce = lines.some(({ text }) => text.length > longLineLength) ? 1 : batchesAtOnce;
+    while (this.#underWay.size >= atOnce) await Promise.race(this.#underWay);
     this.#check();
     if (lines.length === 0) return;
     const batch: Promise<void> = this.#send(lines)
@@ -76,7 +81,7 @@ export class LineWriter {
       let answer: Answer;
       try {
         const body = left.map(({ text }) => text).join("\n");
-        answer = await cluster.next().send<Answer>(page, body);
+        answer = await cluster.next().send<Answer>(page, body, timeoutMsOf(body));
       } catch (error) {
         await patience.after(error);
         continue;

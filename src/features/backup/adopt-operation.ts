@@ -2,6 +2,7 @@
  * An internal operation that writes a whole state into an entity: what an import and the restoring of a
  * backup consist of. Nothing is written over a later change, so repeating it needs no protection.
  */
+import { decodeValue } from "../../codec/value-bytes.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { EntityName } from "../../model/ids.ts";
 import type { HybridTime } from "../../model/time.ts";
@@ -14,6 +15,7 @@ import type { Adoption, WholeState } from "../../state/whole-state.ts";
 import { followAgain } from "../events/pump.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import { clusterMs, type TurnServices } from "../../runtime/turns/turn-services.ts";
+import { stateBounds } from "./key-size.ts";
 
 export const adoptOperation = "(adopt)";
 
@@ -33,12 +35,12 @@ export function adoptionOperation(
   services: TurnServices,
   holdTimers: (name: EntityName) => void,
 ): TurnOperation {
-  const { registry, values } = services;
+  const { depthMax, nodesMax } = stateBounds;
   const adopt = (draft: Draft, turn: Turn): Adoption => {
     // Its refusals depend on the state it sees, as with a handler.
     turn.hasRun = true;
     // Only nodes send these.
-    const input = values.decode(turn.request.input) as Value & AdoptInput;
+    const input = decodeValue(turn.request.input, depthMax, nodesMax) as Value & AdoptInput;
     try {
       const adoption = draft.adopt(replacingExpired(input.state, draft.entity, services), input);
       const { state, isOneOfMany } = input;
@@ -53,7 +55,7 @@ export function adoptionOperation(
       throw error instanceof LatticeError ? turn.refuse(error) : error;
     }
   };
-  return draftOperation(registry, adopt, { mayCreate: true });
+  return draftOperation(services.registry, adopt, { mayCreate: true });
 }
 
 /** Fields that a state does not speak of stay, but not those of an expired entity. */

@@ -6,6 +6,7 @@ import { reservedField, timersField } from "../../state/crdt/field-tag.ts";
 import type { Entity } from "../../state/entity.ts";
 import type { CallName } from "../../state/envelope/call-record.ts";
 import { Feed } from "../../state/envelope/feed.ts";
+import { restorableImageOf } from "./key-size.ts";
 import type { ImageEntry } from "./state-entry.ts";
 
 /**
@@ -27,7 +28,9 @@ export function cutEntryOf(entity: Entity, watermark: number): ImageEntry | unde
   const sends = [...new Set(outbox.entries.map(({ writer }) => outboxCaller(name, writer)))];
   const { functionName, key } = splitEntityName(name);
   return {
-    ...{ function: functionName, key, image: entity.encode() },
+    function: functionName,
+    key,
+    image: restorableImageOf(entity),
     ...(sends.length > 0 && { pendingSends: outbox.entries.length, sends }),
     ...(receipts.length > 0 && { receipts }),
     ...(isActive(entity) && { active: true }),

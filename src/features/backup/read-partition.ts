@@ -18,6 +18,7 @@ import type { Runtime } from "../../runtime/feature.ts";
 import { codeFunction } from "../deploy/code-store.ts";
 import { cutEntryOf } from "./cut-entry.ts";
 import type { HeldCuts } from "./held-cuts.ts";
+import { restorableImageOf } from "./key-size.ts";
 import type { AnyEntry, ImageEntry, StateEntry, StateTimer } from "./state-entry.ts";
 
 export interface ReadOptions {
@@ -182,6 +183,6 @@ function timerOf({ id, operation, at, every, input, principal, lease }: EntityTi
 function imageOf(entity: Entity): ImageEntry {
   const { functionName, key } = splitEntityName(entity.name);
   const { length } = entity.outbox.entries;
-  const entry = { function: functionName, key, image: entity.encode() };
+  const entry = { function: functionName, key, image: restorableImageOf(entity) };
   return length === 0 ? entry : { ...entry, pendingSends: length };
 }

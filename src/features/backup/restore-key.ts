@@ -18,6 +18,7 @@ import type { EndedCall } from "../../state/envelope/call-record.ts";
 import { okOutcome } from "../../state/envelope/outcome.ts";
 import { wholeEnvelopeOf, wholeStateOf, type Adoption } from "../../state/whole-state.ts";
 import { isActive, isReserved, isSend } from "./cut-entry.ts";
+import { format9ImageBytesMax, writeTimeoutMs } from "./key-size.ts";
 import type { ImageEntry } from "./state-entry.ts";
 
 export const restoreOperation = "(restore)";
@@ -65,17 +66,25 @@ export async function restoreKey(
   const name = entityName(functionName, key);
   return (await caller.change(name, restoreOperation, input, {
     isProtected: false,
+    timeoutMs: writeTimeoutMs(image),
   })) as Restoration;
 }
 
 /** The other end of `restoreKey`. */
-export function restorationOperation({ registry, values, clusterNow }: Runtime): TurnOperation {
-  const restore = (draft: Draft, { request, operation }: Turn): Restoration => {
+export function restorationOperation(runtime: Runtime): TurnOperation {
+  const { registry, values, clusterNow } = runtime;
+  const restore = (draft: Draft, turn: Turn): Restoration => {
+    const { request, operation } = turn;
     // Only nodes send these.
     const input = values.decode(request.input) as Value & RestoreInput;
     const { fields } = stateShape(operation.function.shape);
     const { step, backup, image, receipts } = input;
-    return restoreInto(draft, { step, backup, image, receipts, fields, now: clusterNow() });
+    try {
+      if (image.length > format9ImageBytesMax) runtime.format.require(10, "so large a key");
+      return restoreInto(draft, { step, backup, image, receipts, fields, now: clusterNow() });
+    } catch (error) {
+      throw error instanceof LatticeError ? turn.refuse(error) : error;
+    }
   };
   return draftOperation(registry, restore, { mayCreate: true });
 }

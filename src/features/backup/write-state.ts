@@ -32,6 +32,7 @@ import {
 import { wholeStateOf, type Adoption, type WholeState } from "../../state/whole-state.ts";
 import type { NodeCaller } from "../../runtime/calls/node-caller.ts";
 import { codeFunction } from "../deploy/code-store.ts";
+import { stateBounds } from "./key-size.ts";
 import type { AnyEntry, StateEntry, StateTimer } from "./state-entry.ts";
 
 export interface WriteOptions {
@@ -116,7 +117,7 @@ function stateOf(
   demand("changedAt", changedAt, 0);
   if (changedAt > now + aheadMsMax)
     throw refusal("changedAt", "it is in the future: correct it, or leave it out");
-  const plain = checkValue(state, "state");
+  const plain = checkValue(state, "state", stateBounds);
   if (!isRecord(plain)) throw refusal("state", "it must be an object");
   const hidden: Record<string, Value> = {};
   if (timers.length > 0) hidden[timersField] = timersFrom(definition, timers);

@@ -9,6 +9,7 @@ import { isRecord } from "../../definition/checks/options.ts";
 import { LatticeError } from "../../model/error.ts";
 import { shown } from "../../model/shown.ts";
 import type { Value } from "../../model/value.ts";
+import { stateBounds } from "../../features/backup/key-size.ts";
 import type { AnyEntry, ImageEntry, StateEntry } from "../../features/backup/state-entry.ts";
 import { isoTime, parseIsoTime } from "../../platform/iso-time.ts";
 
@@ -51,7 +52,7 @@ export function entryOf(line: string): AnyEntry {
   const { timers = null, expiresAt = null, changedAt = null, ...entry } = json;
   return {
     ...(entry as unknown as StateEntry),
-    state: valueFromJson(state, "state") as StateEntry["state"],
+    state: valueFromJson(state, "state", stateBounds) as StateEntry["state"],
     ...(timers === null ? {} : { timers: timersOf(timers) }),
     ...(expiresAt === null ? {} : { expiresAt: expiryOf(expiresAt) }),
     ...(changedAt === null ? {} : { changedAt: timeOf("changedAt", changedAt) }),
@@ -74,7 +75,9 @@ function timersOf(timers: unknown): NonNullable<StateEntry["timers"]> {
   return timers.map(({ at, input, ...timer }) => ({
     ...(timer as unknown as NonNullable<StateEntry["timers"]>[number]),
     at: timeOf("at of a timer", at),
-    ...(input === undefined ? {} : { input: valueFromJson(input, "input of a timer") }),
+    ...(input === undefined
+      ? {}
+      : { input: valueFromJson(input, "input of a timer", stateBounds) }),
   }));
 }
 

@@ -50,8 +50,8 @@ export interface FailedLine {
   readonly retryable: boolean;
 }
 
-/** More than the largest state takes. */
-const bodyBytesMax = 64 * 1024 * 1024;
+/** More than the longest line of a backup, and less than the longest JavaScript string. */
+const bodyBytesMax = 504 * 1024 * 1024;
 /** Lines that are written at the same time. */
 const atOnce = 64;
 
@@ -158,7 +158,8 @@ async function write(
   try {
     return await apply(text);
   } catch (error) {
-    if (!(error instanceof LatticeError)) throw error;
+    if (!(error instanceof LatticeError))
+      return { line, code: "internal", message: String(error), retryable: false };
     const { code, message, retryable, indeterminate } = error;
     return { line, code, message, retryable: retryable || indeterminate };
   }

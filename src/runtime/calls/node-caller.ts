@@ -186,14 +186,14 @@ export class NodeCaller implements Calls, NodeCallOwner {
     entity: EntityName,
     operation: string,
     input: Value,
-    { isProtected = true } = {},
+    { isProtected = true, timeoutMs = changeTimeoutMs } = {},
   ): Promise<unknown> {
     return new Promise((resolve, reject) => {
       const { functionName, key } = splitEntityName(entity);
       checkFunctionName(functionName);
       checkKey(key);
       const { registry } = this.#options;
-      const call = { functionName, key, operation, input, options: { timeoutMs: changeTimeoutMs } };
+      const call = { functionName, key, operation, input, options: { timeoutMs } };
       const internal = internalOperation(registry, functionName, nothing, operation);
       this.#make(call, internal, { input, isProtected }, (end) => {
         if (end.type === "failed") reject(end.error);
