@@ -1,66 +1,164 @@
 /**
- * Programs that were written for the released version go on working: its pages, examples, exports and
+ * Programs that were written for a released version go on working: its pages, examples, exports and
  * commands, as `test/released/` has them on record, against the packed package and today's scripts.
  */
 import assert from "node:assert/strict";
-import { cpSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import path from "node:path";
-import { after, before, test } from "node:test";
+import { after, before, describe, test } from "node:test";
+import { pathToFileURL } from "node:url";
 import { repositoryRoot } from "../../scripts/checks/source-files.ts";
 import { bundle } from "../../scripts/programs/bundle.ts";
+import type { Verb, VerbOption } from "../../src/cli/verb.ts";
 import { runNode } from "../support/run-command.ts";
 import { compileAs } from "./install.ts";
 import { Project } from "./project.ts";
 import { runTests } from "./run-tests.ts";
 import { placeOnFreePorts } from "./write-pages.ts";
 
-const record = path.join(repositoryRoot, "test/released");
+const root = path.join(repositoryRoot, "test/released");
+const records = [
+  { version: "0.1.0", source: root, testFileCount: 22 },
+  { version: "0.2.0", source: path.join(root, "0.2.0"), testFileCount: 11 },
+];
+/** The other packages that pages and examples use. */
+const borrowed = [
+  "@types/react",
+  "@types/react-dom",
+  "fast-diff",
+  "quill",
+  "quill-cursors",
+  "vega-datasets",
+  "y-quill",
+  "y-websocket",
+];
+/** Matches the files that need the types of a browser. */
+const browserCode = /(\.tsx|\bpage\.ts|\bbind-textarea\.ts)$/;
+
 let project: Project;
-let folder = "";
+/** The TypeScript files of all records, as paths inside the project. */
+const sources: string[] = [];
 
-before(async () => {
-  project = await Project.create();
-  folder = path.join(project.folder, "released");
+describe("what was released", { concurrency: 2 }, () => {
+  before(async () => {
+    project = await Project.create();
+    for (const { version, source } of records) await copyRecord(version, source);
+    for (const name of borrowed) {
+      const link = path.join(project.folder, "node_modules", name);
+      mkdirSync(path.dirname(link), { recursive: true });
+      symlinkSync(path.join(repositoryRoot, "node_modules", name), link);
+    }
+  });
+
+  after(() => {
+    project.remove();
+  });
+
+  for (const { version, testFileCount } of records) {
+    test(`the pages and examples of ${version} run, and print what they printed`, async () => {
+      const folder = path.join(project.folder, version);
+      // The node in the README of 0.1.0 runs for ever.
+      const { files, passedCount } = await runTests(folder, ["--test-force-exit"]);
+      assert.equal(files.length, testFileCount);
+      assert.ok(passedCount >= files.length);
+    });
+  }
+
+  test("the code compiles with the options that newcomers were given", async () => {
+    const files = sources.filter((file) => !browserCode.test(file));
+    await compileTogether("for-node", files, {});
+  });
+
+  test("the code for browsers compiles", async () => {
+    const files = sources.filter((file) => browserCode.test(file));
+    await compileTogether("for-browsers", files, {
+      lib: ["ES2023", "ESNext.Disposable", "DOM"],
+      module: "Preserve",
+      jsx: "react-jsx",
+      skipLibCheck: true,
+    });
+  });
+
+  test("the npm scripts exist and take their flags", async () => {
+    const text = read(repositoryRoot, "package.json");
+    const { scripts } = JSON.parse(text) as { scripts: Readonly<Record<string, string>> };
+    const lines = records.flatMap(({ source }) => read(source, "commands.txt").split("\n"));
+    for (const line of new Set(lines)) {
+      const [, name = "", flags] = /^npm (?:run )?([\w:-]+)(?: -- (.*))?$/.exec(line) ?? [];
+      const [file = ""] = /[\w/-]+\.(?:ts|mjs)/.exec(scripts[name] ?? "") ?? [];
+      assert.ok(name in scripts, `${line}: there is no such script`);
+      if (flags === undefined) continue;
+      const start = line.replace(/--help$/, "");
+      const isPartOfAnother = lines.some((other) => other !== line && other.startsWith(start));
+      if (isPartOfAnother) continue;
+      // Each ends with --help: the flags before it are read, and nothing is done.
+      const [program = ""] = file.endsWith(".ts") ? await bundle([file]) : [file];
+      await runNode([program, ...flags.split(" ")], { cwd: repositoryRoot });
+    }
+  });
+
+  // This reads the package's table of verbs, because with --help the command accepts any flag.
+  test("the verbs of the command line take their arguments and flags", async () => {
+    const table = path.join(project.folder, "node_modules/latticework/dist/cli/verbs.js");
+    const { verbs } = (await import(pathToFileURL(table).href)) as { verbs: readonly Verb[] };
+    const released = JSON.parse(read(root, "0.2.0/verbs.json")) as readonly Verb[];
+    for (const then of released.map(syntaxOf)) {
+      const now = verbs.map(syntaxOf).find(({ name }) => name === then.name);
+      assert.ok(now, `${then.name} is gone`);
+      assert.ok(now.wordsMin <= then.wordsMin, `${then.name} needs more arguments`);
+      assert.ok(now.wordsMax >= then.wordsMax, `${then.name} takes fewer arguments`);
+      for (const option of then.options) {
+        const kept: object | undefined = now.options.find(({ flags }) => flags === option.flags);
+        assert.deepEqual(kept, { ...kept, ...option }, `${then.name} ${option.flags} has changed`);
+      }
+    }
+  });
+});
+
+/** Copies a record into the project, with free ports and without the records inside it. */
+async function copyRecord(version: string, source: string): Promise<void> {
+  const folder = path.join(project.folder, version);
+  const filter = (file: string): boolean =>
+    file === source || records.every((other) => other.source !== file);
+  cpSync(source, folder, { recursive: true, filter });
   const place = await placeOnFreePorts();
-  cpSync(record, folder, { recursive: true });
   for (const file of readdirSync(folder, { recursive: true, encoding: "utf8" })) {
-    if (!file.endsWith(".ts")) continue;
-    const full = path.join(folder, file);
-    writeFileSync(full, place(readFileSync(full, "utf8")));
+    if (!/\.tsx?$/.test(file)) continue;
+    writeFileSync(path.join(folder, file), place(read(folder, file)));
+    sources.push(path.join(version, file));
   }
-  // The example of the flights reads its records there.
-  const data = "node_modules/vega-datasets";
-  symlinkSync(path.join(repositoryRoot, data), path.join(project.folder, data));
-});
+}
 
-after(() => {
-  project.remove();
-});
+/** All releases gave newcomers the same options, so one run of the compiler serves all records. */
+async function compileTogether(
+  name: string,
+  files: readonly string[],
+  extra: object,
+): Promise<void> {
+  const [given = "", ...others] = new Set(
+    records.map(({ source }) => read(source, "tsconfig.json")),
+  );
+  assert.deepEqual(others, []);
+  const { compilerOptions } = JSON.parse(given) as { compilerOptions: object };
+  const imports = files.map((file) => `import {} from ${JSON.stringify(`../${file}`)};\n`);
+  const folder = project.write(name, { "all.ts": imports.join("") });
+  await compileAs(folder, { ...compilerOptions, ...extra });
+}
 
-test("what was released compiles with the options that newcomers were given", async () => {
-  const text = readFileSync(path.join(record, "tsconfig.json"), "utf8");
-  const { compilerOptions } = JSON.parse(text) as { compilerOptions: object };
-  await compileAs(folder, compilerOptions);
-});
+/** What a script relies on when it uses a verb. The names of placeholders may change. */
+function syntaxOf({ usage, options = [] }: Verb) {
+  const [name = "", ...words] = usage.split(/ (?=[<[])/);
+  return {
+    name,
+    wordsMin: words.filter((word) => word.startsWith("<")).length,
+    wordsMax: usage.includes("...") ? Infinity : words.length,
+    options: options.map((option): VerbOption => ({
+      ...option,
+      flags: option.flags.replace(/(?<=[<[])[^\]>]+/, "value"),
+    })),
+  };
+}
 
-test("the released pages and examples run, and print what they printed", async () => {
-  // The README's node runs for ever.
-  const { files, passedCount } = await runTests(folder, ["--test-force-exit"]);
-  assert.ok(files.length > 18);
-  assert.ok(passedCount >= files.length);
-});
-
-test("the released commands exist and take their flags", async () => {
-  const text = readFileSync(path.join(repositoryRoot, "package.json"), "utf8");
-  const { scripts } = JSON.parse(text) as { scripts: Readonly<Record<string, string>> };
-  const lines = readFileSync(path.join(record, "commands.txt"), "utf8").trimEnd().split("\n");
-  for (const line of lines) {
-    const [, name = "", flags] = /^npm (?:run )?([\w-]+)(?: -- (.*))?$/.exec(line) ?? [];
-    const [file = ""] = /[\w/-]+\.(?:ts|mjs)/.exec(scripts[name] ?? "") ?? [];
-    assert.ok(name in scripts, `${line}: there is no such script`);
-    if (flags === undefined) continue;
-    // Each ends with --help: the flags before it are read, and nothing is done.
-    const [program = ""] = file.endsWith(".ts") ? await bundle([file]) : [file];
-    await runNode([program, ...flags.split(" ")], { cwd: repositoryRoot });
-  }
-});
+function read(folder: string, file: string): string {
+  return readFileSync(path.join(folder, file), "utf8").trimEnd();
+}
