@@ -1,247 +1,260 @@
-/** Processes of the last release and of this version in one cluster, driven as an operator would. */
+/** Processes of the last two releases and of this version together, driven as an operator would. */
 import assert from "node:assert/strict";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
-import path from "node:path";
 import { describe, test, type TestContext } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
-import { transformSync } from "esbuild";
-import { connect } from "latticework/client";
-import { repositoryRoot } from "../../scripts/checks/source-files.ts";
-import { patienceMs } from "../../scripts/cluster/patience.ts";
-import { until } from "../../scripts/cluster/until.ts";
-import { bundle } from "../../scripts/programs/bundle.ts";
-import type { Overview } from "../../src/views/views.ts";
-import { CliProcess, program, runCli, type Ended } from "../cli/cli-process.ts";
-import { buildLastRelease } from "../support/last-release.ts";
+import { version } from "../../src/model/version.ts";
 import { nextOf } from "../support/next-of.ts";
-import { pickPorts } from "../support/pick-ports.ts";
 import { requires } from "../support/requires.ts";
-import type { Functions } from "./functions/upgraded.ts";
+import { Site, versions } from "./upgrade-site.ts";
 
-type Version = "old" | "new";
-type Programs = Readonly<Record<Version, { readonly file: string; readonly functions: string }>>;
+const partitionCount = 16;
+const keys = Array.from({ length: 40 }, (_, at) => `{k${at}}`);
 
-const source = "test/processes/functions/upgraded.ts";
-const all = [0, 1, 2];
-let programs: Promise<Programs> | undefined;
-
-async function buildPrograms(): Promise<Programs> {
-  const release = await buildLastRelease();
-  // Inside the package, its name means the release itself.
-  const functions = path.join(release, "upgraded.js");
-  const text = readFileSync(path.join(repositoryRoot, source), "utf8");
-  writeFileSync(functions, transformSync(text, { loader: "ts" }).code);
-  const [today = ""] = await bundle([source]);
-  return {
-    old: { file: path.join(release, "dist/entry/cli.js"), functions },
-    new: { file: program, functions: today },
-  };
-}
-
-/** Nodes `n0`, `n1` … on fixed ports. */
-class Site {
-  readonly folder = mkdtempSync(path.join(tmpdir(), "latticework-upgrade-"));
-  readonly #programs: Programs;
-  readonly #ports: readonly number[];
-  readonly #launched: CliProcess[] = [];
-  readonly #nodes = new Map<number, CliProcess>();
-  /** What nodes said that ended without being stopped. */
-  readonly #ended: string[] = [];
-
-  private constructor(built: Programs, ports: readonly number[]) {
-    this.#programs = built;
-    this.#ports = ports;
-  }
-
-  static async open(t: TestContext): Promise<Site> {
-    const site = new Site(await (programs ??= buildPrograms()), await pickPorts(4));
-    t.after(async () => {
-      for (const node of site.#launched) node.signal("SIGKILL");
-      await Promise.all(site.#launched.map(({ ended }) => ended));
-      rmSync(site.folder, { recursive: true });
-    });
-    return site;
-  }
-
-  address(at: number): string {
-    return `ws://127.0.0.1:${String(this.#ports[at])}`;
-  }
-
-  joining(...others: readonly number[]): string[] {
-    return others.flatMap((at) => ["--join", this.address(at)]);
-  }
-
-  /** Starts a node that must run until it is stopped. */
-  start(version: Version, at: number, flags: readonly string[]): void {
-    const node = this.launch(version, at, flags);
-    this.#nodes.set(at, node);
-    void node.ended.then(() => this.#nodes.get(at) === node && this.#ended.push(node.output));
-  }
-
-  launch(version: Version, at: number, flags: readonly string[]): CliProcess {
-    const { file, functions } = this.#programs[version];
-    const place = ["--id", `n${String(at)}`, "--port", String(this.#ports[at])];
-    const node = new CliProcess(["start", functions, ...place, ...flags], { file });
-    this.#launched.push(node);
-    return node;
-  }
-
-  stop(at: number, signal: NodeJS.Signals = "SIGTERM"): Promise<Ended> {
-    const node = this.#nodes.get(at)!;
-    this.#nodes.delete(at);
-    node.signal(signal);
-    return node.ended;
-  }
-
-  run(version: Version, at: number, ...words: readonly string[]): Promise<Ended> {
-    return runCli([...words, "--node", this.address(at)], { file: this.#programs[version].file });
-  }
-
-  /** Waits until a running node has logged something. */
-  logged(pattern: RegExp): Promise<void> {
-    return this.#until(`a node logs ${String(pattern)}`, () =>
-      [...this.#nodes.values()].some(({ output }) => pattern.test(output)),
-    );
-  }
-
-  #until(what: string, holds: () => boolean | Promise<boolean>): Promise<void> {
-    return until(what, patienceMs, () => {
-      assert.deepEqual(this.#ended, []);
-      return holds();
-    });
-  }
-
-  /** Waits until a node finds that three nodes have a copy of everything, as `status` would. */
-  async whole(at: number): Promise<Overview> {
-    const url = `${this.address(at).replace("ws", "http")}/admin/overview`;
-    let view: Overview | undefined;
-    await this.#until(`n${String(at)} finds the cluster whole`, async () => {
-      const answer = await fetch(url).catch(() => undefined);
-      view = answer?.ok === true ? ((await answer.json()) as Overview) : undefined;
-      const full = view?.nodes.filter(({ holds }) => holds === 1_024);
-      return view?.healthy === true && full?.length === all.length;
-    });
-    return view!;
-  }
-}
-
-/** Calls and types until the result is called, which checks that each took effect exactly once. */
-async function load(t: TestContext, site: Site): Promise<() => Promise<void>> {
-  const client = await connect<Functions>({ nodes: all.map((at) => site.address(at)) });
-  const note = await client.open("note", "letter");
-  const tallies = Array.from({ length: 40 }, (_, at) =>
-    client.get("tally", `k${String(at)}`).with({ timeoutMs: patienceMs }),
-  );
-  const state = { isBusy: true, calls: 0, typed: "", failures: [] as unknown[] };
-  t.after(() => {
-    state.isBusy = false;
-    return client.close();
-  });
-  const callers = Array.from({ length: 4 }, async () => {
-    while (state.isBusy) {
-      const number = state.calls++;
-      note.state.body.insert(state.typed.length, `${String(number)} `);
-      state.typed += `${String(number)} `;
-      await tallies[number % tallies.length]!.add().catch((error: unknown) =>
-        state.failures.push(error),
-      );
-      await pause(40);
-    }
-  });
-  return async () => {
-    state.isBusy = false;
-    await Promise.all([...callers, note.saved()]);
-    assert.deepEqual(state.failures, []);
-    const seen = { calls: 0, rings: 0, sent: 0 };
-    await until("all timers and sends have arrived", patienceMs, async () => {
-      const counts = await Promise.all(tallies.map((tally) => tally.counts()));
-      seen.calls = counts.reduce((sum, { calls }) => sum + calls, 0);
-      seen.rings = counts.reduce((sum, { rings }) => sum + rings, 0);
-      seen.sent = await client.get("total", "sent").count();
-      return Math.min(seen.rings, seen.sent) >= seen.calls;
-    });
-    assert.deepEqual(seen, { calls: state.calls, rings: state.calls, sent: state.calls });
-    assert.equal(await client.get("note", "letter").body(), state.typed);
-    t.diagnostic(`${String(state.calls)} calls`);
-  };
-}
-
-/** Old nodes ignore a limit on updates, and a loop over their broadcasts says what is missing. */
-async function checkNewClient(site: Site): Promise<void> {
-  await using client = await connect<Functions>({ nodes: [site.address(0)] });
-  const total = client.get("total", "kept").with({ maxUpdatesPerSecond: 5 });
-  assert.equal(await nextOf(total.watch("count"))(), 1);
-  await assert.rejects(nextOf(total.broadcasts())(), {
-    code: "incompatible",
-    message: /runs a release without broadcasts; upgrade it/,
-  });
-}
-
-describe("with the last release", { ...requires("history"), concurrency: true }, () => {
+describe("with earlier releases", { ...requires("history"), concurrency: 4 }, () => {
   test("a cluster with disks goes up, back and up under load, and then shuts old nodes out", async (t) => {
-    const site = await Site.open(t);
-    const disk = (at: number): string[] => ["--data-dir", path.join(site.folder, String(at))];
-    const flags = (at: number): string[] => [...site.joining(...all), ...disk(at)];
-    const replace = async (version: Version, ...which: readonly number[]): Promise<void> => {
-      for (const at of which) {
-        assert.equal((await site.stop(at)).how, 0);
-        site.start(version, at, flags(at));
-        await site.whole(at);
-      }
-    };
-    for (const at of all) site.start("old", at, [...flags(at), "--min-nodes", "3"]);
-    await site.whole(0);
+    const site = await Site.open(t, { hasDisks: true, partitionCount });
+    await site.add("old", 0, 1, 2);
+    await site.deploy("old", 0, "first");
     const check = await load(t, site);
 
-    await replace("new", 0);
+    await site.replace("new", 0);
+    await checkEdition(site, "first");
     const { stdout, stderr } = await site.run("new", 0, "status");
-    assert.match(stdout, /n0 .* 0\.2\.0\n {2}n1 .* 0\.1\.0\n/);
-    assert.match(stderr, /to unlock consistent backups.*, upgrade n1, n2, then .*upgrade finish/);
+    assert.match(stdout, new RegExp(`n0 .* ${version}.*\n {2}n1 .* 0\\.2\\.0`));
+    assert.match(stderr, /to unlock .*, upgrade n1, n2, then .*upgrade finish/);
     for (const at of [0, 1]) {
       const early = await site.run("new", at, "upgrade", "finish");
       assert.notEqual(early.how, 0);
       assert.match(early.stderr, /n1 runs an older version/);
     }
-    await replace("new", 1, 2);
-    await replace("old", ...all);
-    await replace("new", ...all);
-    const advice = await site.run("new", 1, "doctor");
-    assert.match(advice.stdout, /✔ version 0\.2\.0 on 3 nodes.*format 8.*\n.*upgrade finish/);
+    for (const [command, at] of [
+      ["new", 0],
+      ["new", 1],
+      ["old", 0],
+    ] as const) {
+      await site.deploy(command, at, `${command} through n${at}`);
+      await checkEdition(site, `${command} through n${at}`);
+    }
 
-    const finished = await site.run("new", 1, "upgrade", "finish");
-    assert.match(finished.stdout, /the upgrade is finished/, finished.stderr);
-    const joined = await site.launch("old", 3, site.joining(0)).ended;
-    assert.match(joined.stderr, /finished its upgrade to format 9.*upgrade this node/);
+    await site.replace("new", 1, 2);
+    await site.deploy("new", 2, "before going back");
+    await site.replace("old", 0, 1, 2);
+    await checkEdition(site, "before going back");
+    await site.replace("new", 0, 1, 2);
+    const advice = await site.run("new", 1, "doctor");
+    assert.match(advice.stdout, /✔ version \S+ on 3 nodes.*format 9.*\n.*upgrade finish/);
+
+    await finish(site, 9);
+    const joined = await site.launch("old", 3).ended;
+    assert.match(joined.stderr, /finished its upgrade to format 10.*upgrade this node/);
     await site.stop(2);
-    const opened = await site.launch("old", 2, disk(2)).ended;
+    const opened = await site.launch("old", 2).ended;
     assert.match(opened.stderr, /written by a later version/);
-    site.start("new", 2, flags(2));
-    const { format, upgrade } = await site.whole(2);
-    assert.deepEqual([format, upgrade], [9, undefined]);
+    await site.add("new", 2);
+    await site.succeed("new", 2, "rollback", "1");
+    await checkEdition(site, "first");
     await check();
-    assert.equal((await site.run("old", 0, "call", "total/sent", "count")).how, 0);
   });
 
-  test("an empty new node at a member's address ends no old node, however it is started", async (t) => {
-    const site = await Site.open(t);
-    for (const at of all) site.start("old", at, [...site.joining(...all), "--min-nodes", "3"]);
-    await site.whole(0);
-    assert.equal((await site.run("old", 0, "call", "total/kept", "add")).how, 0);
-    await checkNewClient(site);
+  test("an empty new node at a member's address ends no old node, and may be the first to use format 9", async (t) => {
+    const site = await Site.open(t, { hasDisks: false, partitionCount });
+    await site.add("old", 0, 1);
+    await site.succeed("old", 0, "call", "total/kept", "add");
 
-    await site.stop(2, "SIGKILL");
-    site.start("new", 2, ["--replicas", "2"]);
-    await site.logged(/replicas is 3 here and 2/);
-    for (const flags of [[], site.joining(0)]) {
-      await site.stop(2);
-      site.start("new", 2, flags);
-      const { format, nodes } = await site.whole(2);
-      assert.deepEqual(
-        [format, ...nodes.map(({ version }) => version)],
-        [8, "0.1.0", "0.1.0", "0.2.0"],
-      );
-      assert.equal((await site.run("new", 2, "call", "total/kept", "count")).stdout, "1\n");
-    }
+    await site.stop(1, "SIGKILL");
+    site.start("new", 1, ["--replicas", "2"]);
+    await site.logged(0, /replicas is 3 here and 2/);
+    await site.stop(1);
+    site.start("new", 1, []);
+    await site.whole(1);
+    await site.deploy("new", 1, "first");
+    await checkBank(site);
+    await checkKept(site);
+    const { format, nodes } = await site.whole(1);
+    assert.deepEqual([format, ...nodes.map((node) => node.version)], [9, "0.2.0", version]);
+  });
+
+  test("nodes of protocol 8 are turned away but run on, and one finish takes their data to format 10", async (t) => {
+    const wayOut = /must be upgraded to 0\.2\.0 first.*on their data folders/;
+    const site = await openInFormat8(t);
+    const total = (await site.connect("new")).get("total", "kept");
+    assert.equal(await nextOf(total.with({ maxUpdatesPerSecond: 5 }).watch("count"))(), 1);
+    await assert.rejects(nextOf(total.broadcasts())(), {
+      code: "incompatible",
+      message: /runs a release without broadcasts; upgrade it/,
+    });
+
+    // A new node dials an older one.
+    const joined = await site.launch("new", 2).ended;
+    assert.notEqual(joined.how, 0);
+    assert.match(joined.stderr, wayOut);
+
+    // An older node dials a new one, which has taken the place of a member.
+    await site.add("older", 1);
+    await site.stop(1, "SIGKILL");
+    const replaced = site.launch("new", 1, ["--data-dir", "empty"]);
+    await site.logged(0, wayOut);
+    assert.equal(await site.succeed("older", 0, "call", "total/kept", "count"), "1\n");
+    replaced.signal("SIGKILL");
+    await replaced.ended;
+
+    assert.equal((await site.stop(0)).how, 0);
+    for (const at of [0, 1]) site.start("new", at);
+    await finish(site, 8);
+    await site.deploy("new", 0, "first");
+    await checkBank(site);
+    await checkKept(site);
+  });
+
+  test("an old node's finish takes a mixed cluster from format 8 to 9, and no further", async (t) => {
+    const site = await openInFormat8(t);
+    await site.replace("old", 0);
+    await site.add("new", 1);
+    assert.equal((await site.whole(1)).format, 8);
+    assert.match(await site.succeed("old", 0, "upgrade", "finish"), /is finished.*format 9/);
+    assert.equal((await site.whole(1)).format, 9);
+    await site.deploy("new", 1, "first");
+    await checkBank(site);
+    await site.replace("old", 1);
+    await checkKept(site);
+  });
+
+  test("a cluster that has finished the upgrade to format 9 keeps its features during the next", async (t) => {
+    const site = await openInFormat8(t);
+    await site.replace("old", 0);
+    assert.match(await site.succeed("old", 0, "upgrade", "finish"), /is finished.*format 9/);
+    await site.deploy("old", 0, "first");
+    const check = await load(t, site);
+    await site.add("new", 1);
+    await site.replace("new", 0);
+    await finish(site, 9);
+    await check();
+    await checkKept(site);
+  });
+
+  for (const stage of ["fresh", "native"]) {
+    test(`a ${stage} cluster without disks is upgraded`, async (t) => {
+      const site = await Site.open(t, { hasDisks: false, partitionCount });
+      await site.add("old", 0, 1);
+      await site.succeed("old", 0, "call", "total/kept", "add");
+      // The first use of format 9 makes a fresh cluster native.
+      if (stage === "native") await site.deploy("old", 0, "first");
+      await site.replace("new", 0, 1);
+      await site.logged(1, new RegExp(`"stage":"${stage}","stage10":"upgrading"`));
+      await finish(site, 9);
+      if (stage === "fresh") await site.deploy("new", 0, "first");
+      await checkBank(site);
+      await checkKept(site);
+    });
+  }
+
+  test("an old backup with deployed code and a waiting task is restored into a new cluster", async (t) => {
+    const site = await Site.open(t, { hasDisks: false, partitionCount });
+    await site.add("old", 0);
+    await site.deploy("old", 0, "first");
+    await site.succeed("old", 0, "call", "account/held", "hold");
+    await site.succeed("old", 0, "state", "backup", "../backup");
+    await site.stop(0);
+
+    await site.add("new", 1);
+    await site.succeed("new", 1, "state", "restore", "../backup");
+    const held = (await site.connect("new")).get("account", "held");
+    assert.equal(await held.proceed(), true);
+    await site.until("the task has ended", async () => (await held.booked()) === 1);
   });
 });
+
+/** Opens a site where `n0` runs the older release, and has counted `total/kept` once. */
+async function openInFormat8(t: TestContext): Promise<Site> {
+  const site = await Site.open(t, { hasDisks: true });
+  await site.add("older", 0);
+  await site.succeed("older", 0, "call", "total/kept", "add");
+  return site;
+}
+
+/** Finishes the upgrade through `n0`, and checks the format of `n1` before and after. */
+async function finish(site: Site, formatBefore: number): Promise<void> {
+  assert.equal((await site.whole(1)).format, formatBefore);
+  assert.match(await site.succeed("new", 0, "upgrade", "finish"), /is finished.*format 10/);
+  const { format, upgrade } = await site.whole(1);
+  assert.deepEqual([format, upgrade], [10, undefined]);
+}
+
+/** Checks that clients of all versions connect, and read what was written before the upgrade. */
+async function checkKept(site: Site): Promise<void> {
+  for (const each of versions) {
+    await using client = await site.connect(each);
+    assert.equal(await client.get("total", "kept").count(), 1, each);
+  }
+}
+
+/** Checks which deployed code answers, with enough keys to reach every node. */
+async function checkEdition(site: Site, edition: string): Promise<void> {
+  await using client = await site.connect("new");
+  const answers = await Promise.all(keys.map((key) => client.get("account", key).edition()));
+  assert.deepEqual(new Set(answers), new Set([edition]));
+}
+
+/** Checks that transactions and tasks work, with enough keys to reach every node. */
+async function checkBank(site: Site): Promise<void> {
+  await using client = await site.connect("new");
+  await Promise.all(keys.map((key) => client.get("account", key).save()));
+  const booked = () => sum((key) => client.get("account", key).booked());
+  await site.until("all tasks have ended", async () => (await booked()) >= keys.length);
+  const saved = await sum((key) => client.get("account", `${key}savings`).balance());
+  assert.deepEqual([await booked(), saved], [keys.length, keys.length]);
+}
+
+/**
+ * Keeps a client of each version busy with calls, sends, timers, transactions and tasks, and types into
+ * a document. One more task waits throughout.
+ * @returns a function that ends the load, and checks that everything took effect exactly once
+ */
+async function load(t: TestContext, site: Site): Promise<() => Promise<void>> {
+  const client = await site.connect("new");
+  const callers = await Promise.all(versions.map((each) => site.connect(each)));
+  const note = await client.open("note", "letter");
+  const held = client.get("account", "held");
+  await held.hold();
+  const state = { isBusy: true, roundCount: 0, typed: "", failures: [] as unknown[] };
+  t.after(() => (state.isBusy = false));
+  const loops = callers.map(async (caller) => {
+    while (state.isBusy) {
+      const round = state.roundCount++;
+      const key = keys[round % keys.length]!;
+      note.state.body.insert(state.typed.length, `${round} `);
+      state.typed += `${round} `;
+      const calls = [caller.get("tally", key).add(), caller.get("account", key).save()];
+      await Promise.all(calls).catch((error: unknown) => state.failures.push(error));
+      await pause(80);
+    }
+  });
+  const effects = async () => ({
+    calls: await sum(async (key) => (await client.get("tally", key).counts()).calls),
+    timers: await sum(async (key) => (await client.get("tally", key).counts()).rings),
+    sends: await client.get("total", "sent").count(),
+    debits: -(await sum((key) => client.get("account", key).balance())),
+    credits: await sum((key) => client.get("account", `${key}savings`).balance()),
+    tasks: await sum((key) => client.get("account", key).booked()),
+  });
+  return async () => {
+    state.isBusy = false;
+    await Promise.all([...loops, note.saved()]);
+    assert.deepEqual(state.failures, []);
+    assert.equal(await held.proceed(), true);
+    await site.until("all timers, sends and tasks are done", async () => {
+      const { calls, timers, sends, debits, tasks } = await effects();
+      return Math.min(timers, sends) >= calls && tasks >= debits && (await held.booked()) > 0;
+    });
+    for (const [name, count] of Object.entries(await effects())) {
+      assert.equal(count, state.roundCount, `${count} ${name} in ${state.roundCount} rounds`);
+    }
+    assert.equal(await held.booked(), 1);
+    assert.equal(await client.get("note", "letter").body(), state.typed);
+    t.diagnostic(`${state.roundCount} rounds`);
+  };
+}
+
+async function sum(read: (key: string) => Promise<number>): Promise<number> {
+  return (await Promise.all(keys.map(read))).reduce((a, b) => a + b);
+}

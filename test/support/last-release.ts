@@ -1,23 +1,25 @@
-/** The last release, built from the history, for tests in which its nodes meet today's. */
+/** Builds the last release, or an earlier one, from the history, for tests in which it meets today's code. */
 import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from "node:fs";
 import path from "node:path";
 import { repositoryRoot } from "../../scripts/checks/source-files.ts";
 import { runNode } from "./run-command.ts";
 
-/** Its commit. */
-export const lastRelease = "9f73823";
+/** The commit of version 0.2.0, whose nodes form one cluster with today's. */
+export const lastRelease = "4b9877f";
+/** The commit of the release before it, with protocol 8. */
+export const earlierRelease = "9f73823";
 
 /** Resolves with the folder of the package. It is built once, and uses today's dependencies. */
-export async function buildLastRelease(): Promise<string> {
-  const folder = path.join(repositoryRoot, ".cache", "releases", lastRelease);
+export async function buildRelease(commit: string): Promise<string> {
+  const folder = path.join(repositoryRoot, ".cache", "releases", commit);
   if (existsSync(folder)) return folder;
   mkdirSync(path.dirname(folder), { recursive: true });
   const draft = mkdtempSync(`${folder}.`);
   try {
     const archive = path.join(draft, "sources.tar");
     const sources = ["src", "package.json", "tsconfig.json"];
-    execFileSync("git", ["archive", "-o", archive, lastRelease, ...sources], {
+    execFileSync("git", ["archive", "-o", archive, commit, ...sources], {
       cwd: repositoryRoot,
     });
     execFileSync("tar", ["-xf", archive], { cwd: draft });

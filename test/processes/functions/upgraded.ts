@@ -1,4 +1,4 @@
-/** Runs on the last release too: every call leaves a trace by a send and by a timer. */
+/** The start file of the upgrade tests, for all releases. Every call leaves a trace by a send and a timer. */
 import { crdt, defineFunction } from "latticework";
 
 const total = defineFunction({
@@ -29,4 +29,3 @@ const note = defineFunction({
 });
 
 export const functions = { tally, total, note };
-export type Functions = typeof functions;

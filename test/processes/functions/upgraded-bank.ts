@@ -1,0 +1,37 @@
+/** What the upgrade tests deploy: the start file's functions, and a bank that needs format 9. */
+import { crdt, defineFunction, type TaskEnd } from "latticework";
+import { functions } from "./upgraded.ts";
+
+/** @param edition tells one deploy from another */
+export function functionsOf(edition: string) {
+  const account = defineFunction({
+    whenSplit: "refuse",
+    state: { balance: crdt.counter(), booked: crdt.counter() },
+    tasks: {
+      async settle(task, waits: boolean) {
+        const amount = await task.step("price", () => 1);
+        await (waits ? task.waitFor("go") : task.sleep("a moment", 500));
+        return amount;
+      },
+    },
+    handlers: {
+      /** Moves 1 to the key's savings in a transaction, and books it at the end of a task. */
+      save(ctx): void {
+        ctx.state.balance.add(-1);
+        ctx.transact(account, `${ctx.key}savings`).state.balance.add(1);
+        ctx.start("settle", false, { onEnd: "book" });
+      },
+      hold: (ctx) => ctx.start("settle", true, { id: "held", onEnd: "book" }),
+      proceed: (ctx) => ctx.notify("held", "go", true),
+      book: (ctx, { result = 0 }: TaskEnd<number>) => ctx.state.booked.add(result),
+    },
+    queries: {
+      balance: (ctx) => ctx.state.balance.value,
+      booked: (ctx) => ctx.state.booked.value,
+      edition: () => edition,
+    },
+  });
+  return { ...functions, account };
+}
+
+export type Functions = ReturnType<typeof functionsOf>;

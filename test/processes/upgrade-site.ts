@@ -1,0 +1,189 @@
+/** Nodes `n0`, `n1` … on fixed ports, each of which runs any of three versions, and their operator. */
+import assert from "node:assert/strict";
+import { cpSync, mkdirSync, mkdtempSync, readFileSync } from "node:fs";
+import { rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import path from "node:path";
+import type { TestContext } from "node:test";
+import { pathToFileURL } from "node:url";
+import { transformSync } from "esbuild";
+import type { Client, connect } from "latticework/client";
+import { repositoryRoot } from "../../scripts/checks/source-files.ts";
+import { patienceMs } from "../../scripts/cluster/patience.ts";
+import { until } from "../../scripts/cluster/until.ts";
+import type { Overview } from "../../src/views/views.ts";
+import { CliProcess, type Ended } from "../cli/cli-process.ts";
+import { buildRelease, earlierRelease, lastRelease } from "../support/last-release.ts";
+import { pickPorts } from "../support/pick-ports.ts";
+import type { Functions } from "./functions/upgraded-bank.ts";
+
+/** The release before the last, the last release, and this checkout. */
+export const versions = ["older", "old", "new"] as const;
+type Version = (typeof versions)[number];
+type Packages = Readonly<Record<Version, string>>;
+
+export interface SiteOptions {
+  readonly hasDisks: boolean;
+  /** Leave it out for the older release, which always has 1,024. */
+  readonly partitionCount?: number;
+}
+
+let packages: Promise<Packages> | undefined;
+
+export class Site {
+  readonly #folder = mkdtempSync(path.join(tmpdir(), "latticework-upgrade-"));
+  readonly #options: SiteOptions;
+  readonly #packages: Packages;
+  readonly #ports: readonly number[];
+  readonly #launched: CliProcess[] = [];
+  readonly #clients: Client<Functions>[] = [];
+  readonly #nodes = new Map<number, CliProcess>();
+  /** The output of nodes that ended without being stopped. */
+  readonly #ended: string[] = [];
+
+  private constructor(options: SiteOptions, built: Packages, ports: readonly number[]) {
+    this.#options = options;
+    this.#packages = built;
+    this.#ports = ports;
+    for (const version of versions) writeProject(path.join(this.#folder, version), built[version]);
+  }
+
+  static async open(t: TestContext, options: SiteOptions): Promise<Site> {
+    const site = new Site(options, await (packages ??= buildPackages()), await pickPorts(4));
+    t.after(async () => {
+      await Promise.all(site.#clients.map((client) => client.close()));
+      for (const child of site.#launched) child.signal("SIGKILL");
+      await Promise.all(site.#launched.map(({ ended }) => ended));
+      rmSync(site.#folder, { recursive: true });
+    });
+    return site;
+  }
+
+  /** Starts nodes one after the other, and waits for their copies. */
+  async add(version: Version, ...which: readonly number[]): Promise<void> {
+    for (const at of which) {
+      this.start(version, at);
+      await this.whole(at);
+    }
+  }
+
+  /** Restarts nodes with another version, one at a time. */
+  async replace(version: Version, ...which: readonly number[]): Promise<void> {
+    for (const at of which) {
+      assert.equal((await this.stop(at)).how, 0);
+      await this.add(version, at);
+    }
+  }
+
+  /** Launches a node that must run until it is stopped. */
+  start(version: Version, at: number, flags?: readonly string[]): void {
+    const node = this.launch(version, at, flags);
+    this.#nodes.set(at, node);
+    void node.ended.then(() => this.#nodes.get(at) === node && this.#ended.push(node.output));
+  }
+
+  /** Launches a node that may exit. Unless it is given flags, it joins the running nodes. */
+  launch(version: Version, at: number, flags?: readonly string[]): CliProcess {
+    const { hasDisks, partitionCount } = this.#options;
+    const words = ["start", "functions.mjs", "--id", `n${at}`, "--port", `${this.#ports[at]!}`];
+    if (hasDisks) words.push("--data-dir", path.join(this.#folder, `n${at}`));
+    if (partitionCount !== undefined) words.push("--partitions", `${partitionCount}`);
+    if (version !== "older") words.push("--accept-deploys");
+    return this.#spawn(version, [...words, ...(flags ?? this.joining(...this.#nodes.keys()))]);
+  }
+
+  joining(...others: readonly number[]): string[] {
+    return others.flatMap((at) => ["--join", this.#address(at)]);
+  }
+
+  stop(at: number, signal: NodeJS.Signals = "SIGTERM"): Promise<Ended> {
+    const node = this.#nodes.get(at)!;
+    this.#nodes.delete(at);
+    node.signal(signal);
+    return node.ended;
+  }
+
+  /** Runs a version's command line against a node. */
+  run(version: Version, at: number, ...words: readonly string[]): Promise<Ended> {
+    return this.#spawn(version, [...words, "--node", this.#address(at)]).ended;
+  }
+
+  /** Runs a command that must succeed, and resolves with its standard output. */
+  async succeed(version: Version, at: number, ...words: readonly string[]): Promise<string> {
+    const { how, stdout, stderr } = await this.run(version, at, ...words);
+    assert.equal(how, 0, stdout + stderr);
+    return stdout;
+  }
+
+  /** Deploys an edition of the bank. The command succeeds only if every node runs it. */
+  async deploy(version: Version, at: number, edition: string): Promise<void> {
+    const code = `import { functionsOf } from "./upgraded-bank.ts";
+      export const functions = functionsOf("${edition}");`;
+    writeFileSync(path.join(this.#folder, version, "deployed.ts"), code);
+    await this.succeed(version, at, "deploy", "deployed.ts");
+  }
+
+  /** Connects a version's client to the running nodes, until the test ends. */
+  async connect(version: Version): Promise<Client<Functions>> {
+    const entry = pathToFileURL(path.join(this.#packages[version], "dist/entry/client.js"));
+    const library = (await import(entry.href)) as { connect: typeof connect };
+    const nodes = [...this.#nodes.keys()].map((at) => this.#address(at));
+    const client = await library.connect<Functions>({ nodes, timeoutMs: patienceMs });
+    this.#clients.push(client);
+    return client;
+  }
+
+  /** Waits until a running node has logged something. */
+  logged(at: number, pattern: RegExp): Promise<void> {
+    return this.until(`n${at} logs ${pattern.source}`, () =>
+      pattern.test(this.#nodes.get(at)!.output),
+    );
+  }
+
+  /** Waits until a node finds that every running node has a copy of everything, as `status` would. */
+  async whole(at: number): Promise<Overview> {
+    const { partitionCount = 1_024 } = this.#options;
+    const url = `${this.#address(at).replace("ws", "http")}/admin/overview`;
+    let view: Overview | undefined;
+    await this.until(`n${at} finds the cluster whole`, async () => {
+      const answer = await fetch(url).catch(() => undefined);
+      view = answer?.ok === true ? ((await answer.json()) as Overview) : undefined;
+      const full = view?.nodes.filter(({ holds }) => holds === partitionCount);
+      return view?.healthy === true && full?.length === this.#nodes.size;
+    });
+    return view!;
+  }
+
+  /** Waits for a condition, and fails as soon as a node has ended by itself. */
+  until(what: string, holds: () => boolean | Promise<boolean>): Promise<void> {
+    return until(what, patienceMs, () => {
+      assert.deepEqual(this.#ended, []);
+      return holds();
+    });
+  }
+
+  #address(at: number): string {
+    return `ws://127.0.0.1:${this.#ports[at]!}`;
+  }
+
+  #spawn(version: Version, words: readonly string[]): CliProcess {
+    const file = path.join(this.#packages[version], "dist/entry/cli.js");
+    const child = new CliProcess(words, { file, cwd: path.join(this.#folder, version) });
+    this.#launched.push(child);
+    return child;
+  }
+}
+
+async function buildPackages(): Promise<Packages> {
+  const [older, old] = await Promise.all([buildRelease(earlierRelease), buildRelease(lastRelease)]);
+  return { older, old, new: repositoryRoot };
+}
+
+/** Writes a user's project that has the functions, and one version of the package installed. */
+function writeProject(folder: string, installed: string): void {
+  mkdirSync(path.join(folder, "node_modules"), { recursive: true });
+  symlinkSync(installed, path.join(folder, "node_modules/latticework"));
+  cpSync(path.join(import.meta.dirname, "functions"), folder, { recursive: true });
+  const source = readFileSync(path.join(folder, "upgraded.ts"), "utf8");
+  writeFileSync(path.join(folder, "functions.mjs"), transformSync(source, { loader: "ts" }).code);
+}
