@@ -1,8 +1,8 @@
 /**
  * Writes what the disks of a cluster of two hold after a power cut:
- * `node --import tsx test/node/data-folders/write.ts format-2`, and the same with
- * `events-and-texts/format-2`, `tasks/format-2` and `transactions/format-2`.
- * Every format that was released has its folders.
+ * `node --import tsx test/node/data-folders/write.ts format-3`, and the same with
+ * `events-and-texts/format-3`, `tasks/format-3` and `transactions/format-3`.
+ * Every format that was released has its folders, which are never written again.
  */
 import { cpSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -19,7 +19,12 @@ import { fill as fillTasks } from "./tasks/fill.ts";
 import { functionsThat as taskFunctionsThat } from "./tasks/functions.ts";
 import * as transactions from "./transactions/functions.ts";
 
-const [format = "format-1"] = process.argv.slice(2);
+const releasedFormats = ["format-1", "format-2"];
+
+const [format = "format-3"] = process.argv.slice(2);
+if (releasedFormats.includes(path.basename(format))) {
+  throw new Error(`${format} is released, so its samples are frozen: name the newest format`);
+}
 const samples = {
   ".": { functionsThat, fill: fillKinds },
   "events-and-texts": { functionsThat: eventFunctionsThat, fill },
@@ -46,8 +51,8 @@ for (const [index, nodeId] of ids.entries()) {
 await until("both have all copies", 30_000, () =>
   nodes.every((node) => node.status().copies === partitionCount),
 );
-// From the second format on, the last release must not open them.
-if (!format.endsWith("-1")) await finishUpgrade(nodes[0]!.parts);
+// This gives the logs the newest format.
+await finishUpgrade(nodes[0]!.parts);
 await sample.fill(nodes);
 for (const id of ids) {
   const filter = (file: string): boolean => path.basename(file) !== "lock";

@@ -1,0 +1,41 @@
+/** Exports that released versions wrote are imported whole. */
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import path from "node:path";
+import { test } from "node:test";
+import { startNode, type StateEntry } from "latticework/node";
+import { functions as kinds } from "../backups/functions.ts";
+import { functions as underWay } from "../backups/under-way.ts";
+import { runCli } from "../cli-process.ts";
+import { functions } from "./functions.ts";
+
+const samples = [
+  "../backups/format-1/exported.ndjson",
+  "../backups/format-2/exported.ndjson",
+  "0.2.0.ndjson",
+];
+
+for (const sample of samples) {
+  test(`${sample} is imported, and exported again as it was`, async () => {
+    await using node = await startNode({
+      functions: { ...kinds, ...underWay, ...functions },
+      partitions: 16,
+      listen: { port: 0 },
+      logger: "silent",
+    });
+    const file = path.join(import.meta.dirname, sample);
+    const imported = await runCli(["state", "import", file, "--node", node.address]);
+    assert.equal(imported.how, 0, imported.stderr);
+    const { stdout } = await runCli(["state", "export", "--node", node.address]);
+    assert.deepEqual(entriesOf(stdout), entriesOf(readFileSync(file, "utf8")));
+  });
+}
+
+/** Parses an export, without the times that change when an overdue timer fires. */
+function entriesOf(text: string): unknown[] {
+  const lines = text.trimEnd().split("\n").sort();
+  return lines.map((line) => {
+    const { changedAt: _changedAt, timers, ...entry } = JSON.parse(line) as StateEntry;
+    return { ...entry, timers: timers?.map(({ at: _at, ...timer }) => timer) };
+  });
+}
