@@ -277,29 +277,35 @@ async function publish(
 }
 
 function published(ctx: Context, end: TaskEnd<Outcome>): void {
-  const { failures, abandoned, isStopped } = ctx.state;
+  const { abandoned } = ctx.state;
   if (abandoned.has(end.id)) {
     abandoned.delete(end.id);
     return;
   }
   const outcome = end.result ?? { count: 0, problem: end.error?.message ?? "" };
-  const { count, rejection, problem = "", retryAfterMs = 0, stops = false } = outcome;
+  const { count, rejection, problem = "" } = outcome;
   const last = dequeue(ctx, count);
   const rejections = rejection === undefined ? [] : [reject(ctx, last!, rejection)];
   if (problem === "") {
     clearFailure(ctx);
     startJob(ctx, 0);
-  } else {
-    if (stops && takeFormat10(ctx)) isStopped.set(true);
-    if (problem !== ctx.state.problem.value) {
-      const next = isStopped.value ? "stopping until resend" : "trying again";
-      ctx.log.warn(`a sink cannot publish: ${next}`, { problem });
-    }
-    ctx.state.problem.set(problem);
-    failures.set(failures.value + 1);
-    startJob(ctx, retryAfterMs + fullJitterMs(afterFailure, failures.value - 1, ctx.random));
-  }
+  } else retryOrStop(ctx, outcome);
   conclude(ctx, count - rejections.length, rejections);
+}
+
+function retryOrStop(
+  ctx: Context,
+  { problem = "", retryAfterMs = 0, stops = false }: Outcome,
+): void {
+  const { failures, isStopped } = ctx.state;
+  if (stops && takeFormat10(ctx)) isStopped.set(true);
+  if (problem !== ctx.state.problem.value) {
+    const next = isStopped.value ? "stopping until resend" : "trying again";
+    ctx.log.warn(`a sink cannot publish: ${next}`, { problem });
+  }
+  ctx.state.problem.set(problem);
+  failures.set(failures.value + 1);
+  startJob(ctx, retryAfterMs + fullJitterMs(afterFailure, failures.value - 1, ctx.random));
 }
 
 function clearFailure({ state: { problem, failures, isStopped } }: Context): void {

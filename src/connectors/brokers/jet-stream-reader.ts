@@ -79,6 +79,16 @@ export class JetStreamReader {
     const sequence = after === undefined && pulled[0] ? pulled[0].seq - 1 : cursor.sequence;
     const from = { ...cursor, ...identityOf(info), sequence };
     const expectsAll = !this.#allowGaps && coversStream(filter, info);
+    return this.#batchOf(pulled, from, info, expectsAll);
+  }
+
+  /** @param expectsAll whether every skipped sequence is a loss */
+  async #batchOf(
+    pulled: readonly JsMsg[],
+    from: Cursor,
+    info: StreamInfo,
+    expectsAll: boolean,
+  ): Promise<Batch<JetStreamMessage> | Loss> {
     const messages = withoutGaps(pulled, from, info, expectsAll);
     const last = messages.at(-1);
     if (last === undefined) {
