@@ -5,6 +5,9 @@ import { crdt, defineFunction, event, on } from "latticework";
 import { defineSink, defineSource, redisStream, webhook } from "latticework/connectors";
 import type { OutgoingMessage, SinkAdapter, SourceAdapter } from "latticework/connectors";
 import { createTestCluster, type TestCluster } from "latticework/testing";
+import { reportingUsage } from "../../src/features/usage/feature.ts";
+import type { UsageEvent } from "../../src/features/usage/usage-event.ts";
+import { allFeatures } from "../../src/node/features.ts";
 import { VirtualCluster } from "../node/support/virtual-cluster.ts";
 
 function pipeline(padding = "") {
@@ -148,12 +151,19 @@ test("a source waits for its broker, stops at a loss, and obeys pause and seek",
   await assert.rejects(source.seek(null as never), { code: "invalid_argument" });
 });
 
-test("a paused source leaves no timer that would wake its node", async () => {
+test("an idle source is billed no calls, and a paused one leaves no timer", async () => {
   const { functions } = pipeline();
   const cluster = new VirtualCluster();
+  let callCount = 0;
+  const receiver = (events: readonly UsageEvent[]): void => {
+    for (const { data } of events) callCount += data.calls;
+  };
+  cluster.features = [...allFeatures, reportingUsage({ cluster: "c", everyMs: 10_000, receiver })];
   await cluster.form(["a"], { functions, partitionCount: 16 });
   const source = cluster.node("a").get<typeof functions.readings>("readings", "0");
   await cluster.settled(source.start());
+  await cluster.sleep(30_000);
+  assert.equal(callCount, 1);
   await cluster.settled(source.pause());
   assert.equal(cluster.node("a").status().timers, 0);
 });

@@ -1,4 +1,5 @@
 /** Counts what turns use, and closes a window at each multiple of its length. */
+import { connectorKindOf } from "../../definition/connector.ts";
 import { isoTime } from "../../platform/iso-time.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Charge } from "../../runtime/metering/charge.ts";
@@ -76,7 +77,7 @@ export class UsageWindows {
   ended(turn: Turn, outcome: TurnOutcome): void {
     // What is refused for now comes again, and counts then.
     const isFailure = outcome.type === "failed";
-    if (!isBilled(turn) || (isFailure && outcome.error.retryable)) return;
+    if (!isBilled(turn) || isPolling(turn) || (isFailure && outcome.error.retryable)) return;
     const row = this.#rowOf(turn);
     row.calls += 1;
     row.bytesIn += turn.request.input.length;
@@ -160,6 +161,12 @@ export class UsageWindows {
 /** A retry that is answered from its record does not run. */
 function isBilled({ hasRun, operation }: Turn): boolean {
   return hasRun && !operation.isInternal;
+}
+
+/** The timers of a connector run even without messages. Each message counts as a call where it arrives. */
+function isPolling({ request, operation }: Turn): boolean {
+  if (request.trigger?.caller.type !== "timer") return false;
+  return connectorKindOf(operation.function.definition) !== undefined;
 }
 
 function addBounded(tally: Tally, row: Counters): void {
