@@ -28,7 +28,7 @@ import {
 /** What needs each format, in the words that `status` shows to operators. */
 export const unlockedBy = {
   9: ["consistent backups", "tasks", "transactions", "deploys"],
-  10: ["very large keys and partitions"],
+  10: ["very large keys and partitions", "keeping the rejected messages of sinks"],
 } as const;
 
 export interface ClusterFormatOptions {
