@@ -200,6 +200,22 @@ test("a backup founds a new cluster; one that is damaged changes nothing", async
   assert.deepEqual(sorted(back.stdout), sorted(await readFile(all, "utf8")));
 });
 
+test("a cluster that is filled by a backup of either format, or an export, refuses its source", async (t) => {
+  for (const [out, back, format] of [
+    ["backup", "restore", undefined],
+    ["backup", "restore", 8],
+    ["export", "import", undefined],
+  ] as const) {
+    const { from, to } = await withSends(t, format);
+    const refusal = () => to.parts.fence.refuse(from.identity, from.parts.fence.features)?.code;
+    const file = `fenced-${out}-${format ?? 10}`;
+    await resultOf(from, out, file);
+    assert.equal(refusal(), undefined);
+    await resultOf(to, back, file);
+    assert.equal(refusal(), "cluster_mismatch", file);
+  }
+});
+
 /** A node whose three sends wait, and an empty one on which they would go through. */
 async function withSends(t: TestContext, format?: 8) {
   const functionsWith = (opened: Promise<void>) => {

@@ -8,6 +8,7 @@ import { givenNode } from "../given-node.ts";
 import type { Terminal } from "../terminal.ts";
 import { UsageError } from "../usage-error.ts";
 import type { Invocation, RunVerb } from "../verb.ts";
+import { beginGeneration } from "./begin-generation.ts";
 import { Cluster } from "./cluster.ts";
 import { copyIn } from "./copy-in.ts";
 import { keysOf } from "./copy-out.ts";
@@ -25,6 +26,7 @@ export const run: RunVerb = async (invocation, terminal) => {
     query.set("replace-before", await replaceBefore(invocation, cluster, terminal));
   const refusals = new Refusals();
   const reject = rejectsTo(options["rejects"]);
+  if (!isDryRun && (await cluster.isEmpty())) await beginGeneration(cluster);
   const { written, same } = await copyIn({
     ...{ path, terminal, cluster, page: `import?${query.toString()}` },
     refused: (line, problem) => {

@@ -8,6 +8,7 @@ import { pasteable } from "../pasteable.ts";
 import { UsageError } from "../usage-error.ts";
 import type { RunVerb } from "../verb.ts";
 import { cutFormat, openBackup } from "./backup-file.ts";
+import { beginGeneration } from "./begin-generation.ts";
 import { Cluster } from "./cluster.ts";
 import { copyIn } from "./copy-in.ts";
 import { keysOf } from "./copy-out.ts";
@@ -59,6 +60,7 @@ export const run: RunVerb = async (invocation, terminal) => {
 
 /** A backup of format 1 is imported. */
 async function restoreKeys({ backup, cluster, terminal, refusals }: Restoring): Promise<Restored> {
+  await beginGeneration(cluster);
   const { written } = await copyIn({
     ...{ cluster, terminal, path: backup.file, bytes: backup.manifest.bytes, page: "import" },
     refused: (line, problem) => {

@@ -41,7 +41,7 @@ export interface Editor {
   readonly principal: string;
   /** It has the grant to. */
   writes: boolean;
-  /** What it was told last. @throws LatticeError if they are quarantined */
+  /** What it was told last. */
   canWrite: boolean;
   /** When it last joined, polled or was answered. */
   seenAt: number;
@@ -132,7 +132,7 @@ export class DocumentRoom {
     }
   }
 
-  /** As the rules say now, whatever it was told last. */
+  /** As the rules say now, whatever it was told last. @throws LatticeError if they are quarantined */
   mayWrite(editor: Editor): boolean {
     const canWrite = this.#canWrite(editor, this.#look().subject);
     if (canWrite instanceof LatticeError && canWrite.retryable) throw canWrite;

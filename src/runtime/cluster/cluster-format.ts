@@ -28,7 +28,11 @@ import {
 /** What needs each format, in the words that `status` shows to operators. */
 export const unlockedBy = {
   9: ["consistent backups", "tasks", "transactions", "deploys"],
-  10: ["very large keys and partitions", "keeping the rejected messages of sinks"],
+  10: [
+    "very large keys and partitions",
+    "keeping the rejected messages of sinks",
+    "shutting out old nodes after a restore",
+  ],
 } as const;
 
 export interface ClusterFormatOptions {

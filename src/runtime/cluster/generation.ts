@@ -9,7 +9,7 @@
 import type { NodeId } from "../../model/ids.ts";
 import type { Platform } from "../../platform/platform.ts";
 import type { Generation, NodeIdentity, RefusedMessage } from "../../wire/messages.ts";
-import type { DiskIdentity } from "../disk/node-disk.ts";
+import type { NodeDisk } from "../disk/node-disk.ts";
 import { refusal } from "../links/handshake.ts";
 import type { Links } from "../links/links.ts";
 import { RefusalLog } from "../links/refusal-log.ts";
@@ -24,11 +24,9 @@ interface Origin {
   readonly restoredAt?: number | undefined;
 }
 
-type Stored = Partial<DiskIdentity> & { readonly generation?: Generation };
-
 export interface GenerationFenceOptions {
   readonly platform: Pick<Platform, "clock" | "logger">;
-  readonly disk: { readonly owner: Stored | undefined; note(changes: Stored): void } | undefined;
+  readonly disk: Pick<NodeDisk, "owner" | "note"> | undefined;
   readonly links: Pick<Links, "link" | "upLinks">;
   readonly format: ClusterFormat;
   readonly partitions: Pick<Partitions, "held">;

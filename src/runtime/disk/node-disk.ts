@@ -15,7 +15,7 @@ import { DiskLog, type LogFigures } from "../../storage/disk-log.ts";
 import { isFull } from "../../storage/failure.ts";
 import { ofNode, type ReadOutcome } from "../../storage/records.ts";
 import type { MemberIdentity } from "../../wire/membership-messages.ts";
-import type { FormatStages } from "../../wire/messages.ts";
+import type { FormatStages, Generation } from "../../wire/messages.ts";
 import { formatDemandedAt, stagesOf } from "../cluster/format-stage.ts";
 import { PartPacer } from "./part-pacer.ts";
 import { PartitionJournal, type JournalHost } from "./partition-journal.ts";
@@ -44,6 +44,7 @@ export interface DiskIdentity extends Partial<FormatStages> {
   readonly lives: readonly BootId[];
   /** The others, as they were last. */
   readonly members: readonly MemberIdentity[];
+  readonly generation?: Generation;
 }
 
 /** What the disk needs of the node, once there is one. */

@@ -53,6 +53,7 @@ await until("both have all copies", 30_000, () =>
 );
 // This gives the logs the newest format.
 await finishUpgrade(nodes[0]!.parts);
+nodes[0]!.parts.fence.begin();
 await sample.fill(nodes);
 for (const id of ids) {
   const filter = (file: string): boolean => path.basename(file) !== "lock";
