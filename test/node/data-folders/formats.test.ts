@@ -23,7 +23,7 @@ test("there is a data folder of a released format", () => {
   assert.ok(formats.includes("format-1"));
 });
 
-for (const format of formats) {
+for (const format of [...formats, "image-parts/format-3"]) {
   test(`a cluster goes on with its data folders of ${format}`, async (t) => {
     const nodes = await open(t, format, functionsThat({ isOpen: true }));
     // The fifth is there once what was sent before has arrived.
@@ -40,7 +40,9 @@ for (const format of formats) {
     const timers = nodes.reduce((sum, node) => sum + node.status().timers, 0);
     assert.equal(timers, 3);
   });
+}
 
+for (const format of formats) {
   test(`events, followers and texts go on from data folders of ${format}`, async (t) => {
     const nodes = await open(
       t,
