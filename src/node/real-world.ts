@@ -67,7 +67,7 @@ export async function launchRealNode(
     return { node, transport };
   } catch (error) {
     inherited?.close();
-    close?.();
+    close();
     throw error;
   }
 }
@@ -79,7 +79,7 @@ async function featuresOf(
 ): Promise<
   Pick<NodeSettings, "functions"> & {
     readonly features: readonly Feature[];
-    readonly close?: () => void;
+    readonly close: () => void;
   }
 > {
   const { usage, cluster } = settings;
@@ -89,7 +89,8 @@ async function featuresOf(
     const receiver = typeof usage.to === "string" ? await usageFile(usage.to) : usage.to;
     features.push(reportingUsage({ cluster, everyMs: usage.everyMs, receiver }));
   }
-  if (!settings.acceptDeploys) return { features, functions: settings.functions };
+  if (!settings.acceptDeploys)
+    return { features, functions: settings.functions, close: () => undefined };
   const { world, functions } = await realCode(settings, platform, await ownModules());
   // Before the hooks of all others, which run users' code.
   features.splice(features.indexOf(deployFeature) + 1, 0, acceptingDeploys(world));

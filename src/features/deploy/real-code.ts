@@ -50,14 +50,14 @@ export async function realCode(
     },
   };
   try {
-    if (file === undefined) return { world, functions: own };
+    if (file === undefined || crashes === undefined) return { world, functions: own };
     const remembered = await read(file);
     const [release] = remembered.history;
-    if (release !== undefined && crashes?.keepsDyingOf(release) === true) {
+    if (release !== undefined && crashes.keepsDyingOf(release)) {
       logger.error(`this node keeps dying of release ${release.number}: run latticework rollback`);
       return { world, functions: own };
     }
-    if (release !== undefined) crashes?.watch(release);
+    if (release !== undefined) crashes.watch(release);
     const bundle = release?.bundle;
     const functions = bundle === undefined ? own : await world.load(bundle, remembered.source);
     return { world: { ...world, remembered }, functions };
