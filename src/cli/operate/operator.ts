@@ -132,9 +132,10 @@ export class Operator {
     }
   }
 
-  /** Sends a text that takes a while to be worked on. A signal replaces the time limit. */
-  send<T>(page: string, body: string, signal?: AbortSignal): Promise<T> {
-    return this.#json("POST", page, signal ? { signal, body } : { timeoutMs: workTimeoutMs, body });
+  /** Sends a text that takes a while to be worked on. @param limit milliseconds, or a signal */
+  send<T>(page: string, body: string, limit: number | AbortSignal = workTimeoutMs): Promise<T> {
+    const until = typeof limit === "number" ? { timeoutMs: limit } : { signal: limit };
+    return this.#json("POST", page, { ...until, body });
   }
 
   /** Unlike an order, a question can be repeated at another node. */
