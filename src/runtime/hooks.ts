@@ -10,8 +10,8 @@ import type { Entity } from "../state/entity.ts";
 import type { Message } from "../wire/messages.ts";
 import type { ConnectedClient } from "./clients/connected-client.ts";
 import { contextClass, type ContextMember } from "./context/turn-context.ts";
-import type { Charge } from "./metering/charge.ts";
 import { Operations, type InternalOperation } from "./operations.ts";
+import type { EntityAddress } from "./turns/entity-address.ts";
 import type { TurnOutcome } from "./turns/ports.ts";
 import type { OwnCall } from "./turns/turn-request.ts";
 import type { Turn } from "./turns/turn.ts";
@@ -65,6 +65,15 @@ interface Callbacks {
   readonly onMessage: (client: ConnectedClient, message: Message) => boolean;
   /** A client's connection takes messages again, or is gone. */
   readonly onConnection: (client: ConnectedClient, event: "drained" | "closed") => void;
+}
+
+/** What a part of a task, or a computation in a thread, has used for a principal. */
+export interface Charge {
+  readonly address: EntityAddress;
+  readonly principal: string;
+  readonly calls?: number;
+  readonly failures?: number;
+  readonly cpuMs?: number;
 }
 
 export type Admission =

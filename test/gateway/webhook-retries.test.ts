@@ -43,7 +43,13 @@ test("an event is remembered for idempotencyKeyMs, but a failure in a failover i
   gateway.open(entrance.node!);
   const deliver = async (id: string): Promise<string | number> => {
     const readBody = () => Promise.resolve(Buffer.from(id));
-    const request = { method: "POST", target: "/webhooks/payments", headers: {}, readBody };
+    const request = {
+      method: "POST",
+      target: "/webhooks/payments",
+      originalTarget: "/webhooks/payments",
+      headers: {},
+      readBody,
+    };
     const answer = gateway.router.answer({ ...request, remoteAddress: "" });
     const { status, headers } = await time.settled(answer);
     return headers["count"] ?? status;

@@ -1,7 +1,7 @@
 /** Bills a run of a task to the principal who started the task. */
 import type { EntityName } from "../../model/ids.ts";
 import type { Runtime } from "../../runtime/feature.ts";
-import type { Charge } from "../../runtime/metering/charge.ts";
+import type { Charge } from "../../runtime/hooks.ts";
 
 export class TaskMeter {
   readonly #runtime: Runtime;

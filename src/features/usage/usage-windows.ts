@@ -2,7 +2,7 @@
 import { connectorKindOf } from "../../definition/connector.ts";
 import { isoTime } from "../../platform/iso-time.ts";
 import type { Runtime } from "../../runtime/feature.ts";
-import type { Charge } from "../../runtime/metering/charge.ts";
+import type { Charge } from "../../runtime/hooks.ts";
 import type { TurnOutcome } from "../../runtime/turns/ports.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import { StoredBytesScan } from "./stored-bytes.ts";

@@ -10,8 +10,7 @@
  */
 import type { LatticeError } from "../../model/error.ts";
 import type { Clock } from "../../platform/platform.ts";
-import type { HookLists } from "../hooks.ts";
-import type { Charge } from "./charge.ts";
+import type { Charge, HookLists } from "../hooks.ts";
 import { HandlerFailures } from "./handler-failures.ts";
 import { Metering } from "./metering.ts";
 import type { Turn } from "../turns/turn.ts";
