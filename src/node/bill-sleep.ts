@@ -8,9 +8,9 @@ import { isFinal } from "../membership/member.ts";
 import type { LatticeNode } from "./lattice-node.ts";
 
 /** Reports the sleep that has just ended, and records the next one when the node has left. */
-export function billSleep({ parts, identity }: LatticeNode, dataDir: string): void {
+export function billSleep({ parts, identity }: LatticeNode, dataDir: string | undefined): void {
   const windows = parts.feature(usageFeature)?.windows;
-  if (windows === undefined) return;
+  if (windows === undefined || dataDir === undefined) return;
   const { disk, platform } = parts.foundation;
   const attempt = (work: () => void): void => {
     try {

@@ -59,7 +59,7 @@ export async function launchRealNode(
       awaitsPeers: () => inherited?.open(),
     });
     void node.stopped.then(() => compute.close());
-    if (dataDir !== undefined) billSleep(node, dataDir);
+    billSleep(node, dataDir);
     gateway.open(node);
     // Whoever has woken the node has waited until now.
     inherited?.open();
