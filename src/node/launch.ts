@@ -101,7 +101,7 @@ export async function beginNode(
     if (world.folder !== undefined) disk = await NodeDisk.open({ folder: world.folder, platform });
     const storedCount = given.takesStoredCount ? disk?.owner?.partitionCount : undefined;
     const settings = { ...given, partitionCount: storedCount ?? given.partitionCount };
-    const auth = settings.auth && watched(settings.auth, () => node!);
+    const auth = watched(settings.auth, () => node!);
     const access = new Access(auth, platform);
     const identity = identityOf(settings, listener.address, platform, disk?.owner);
     checkOwner(settings, identity, disk?.owner, world.folder);
@@ -129,7 +129,11 @@ export async function beginNode(
 }
 
 /** Runs `auth` under the watchdog of a node, which is made later. */
-function watched(auth: Authenticate, node: () => LatticeNode): Authenticate {
+function watched(
+  auth: Authenticate | undefined,
+  node: () => LatticeNode,
+): Authenticate | undefined {
+  if (auth === undefined) return undefined;
   return async (credentials) => {
     const lifetime = { isOver: false };
     const site = { entity: undefined, operation: "[auth]", lifetime } as const;

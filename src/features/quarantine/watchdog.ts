@@ -150,18 +150,23 @@ export class Watchdog implements StallWatcher {
     if (!isOwnCode(stack)) suspect.stack = stack;
     const isLong = suspect.sampleCount >= samplesMin && stalledMs >= warnAfterMs;
     // A process that is running out of memory may not live to see another sample.
-    if (!isLong && !isFillingMemory) return;
-    const blockedMs = stalledMs - suspect.firstMs;
+    const isUrgent = isFillingMemory && suspect.stack !== undefined;
+    if (isLong || isUrgent) this.#judge(run, suspect, sample);
+  }
+
+  #judge(run: CodeRun, suspect: Suspect, sample: StallSample): void {
+    const blockedMs = sample.stalledMs - suspect.firstMs;
     const leftMs = this.#patienceMsOf(run) - blockedMs;
     // The others must know before the process is killed, so this is one round of warnings early.
-    const isRunaway = isLong && leftMs <= warnEveryMs;
+    const isRunaway = leftMs <= warnEveryMs;
     if (suspect.stack === undefined && !isRunaway) return;
-    const record = suspect.record ?? this.#recordOf(run, blockedMs, suspect.stack ?? stack);
+    const record =
+      suspect.record ?? this.#recordOf(run, blockedMs, suspect.stack ?? sample.stack());
     if (suspect.record === undefined) this.#blame(run, suspect, record);
-    if (record.isTentative === true && (isRunaway || isFillingMemory)) {
+    if (record.isTentative === true && (isRunaway || sample.isFillingMemory)) {
       this.#publish(suspect, { ...record, isTentative: false });
     }
-    if (isRunaway && leftMs <= 0) this.#overdue(run, suspect, record);
+    if (leftMs <= 0 && suspect.sampleCount >= samplesMin) this.#overdue(run, suspect, record);
   }
 
   #recordOf(run: CodeRun, blockedMs: number, stack: readonly string[]): StallRecord {
