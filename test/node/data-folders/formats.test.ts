@@ -17,13 +17,22 @@ import { functionsThat, partitionCount } from "./functions.ts";
 import * as tasks from "./tasks/functions.ts";
 import * as transactions from "./transactions/functions.ts";
 
-const formats = (await readdir(import.meta.dirname)).filter((name) => name.startsWith("format-"));
+/** Lists the formats in which a sample is kept. Every sample has at least format 2. */
+async function formatsOf(sample: string): Promise<string[]> {
+  const names = await readdir(path.join(import.meta.dirname, sample));
+  assert.ok(names.includes("format-2"));
+  return names.filter((name) => name.startsWith("format-"));
+}
 
-test("there is a data folder of a released format", () => {
-  assert.ok(formats.includes("format-1"));
+const kindFormats = await formatsOf(".");
+const eventFormats = await formatsOf("events-and-texts");
+const taskFormats = await formatsOf("tasks");
+
+test("there are data folders of the first format", () => {
+  assert.ok(kindFormats.includes("format-1") && eventFormats.includes("format-1"));
 });
 
-for (const format of [...formats, "image-parts/format-3"]) {
+for (const format of kindFormats) {
   test(`a cluster goes on with its data folders of ${format}`, async (t) => {
     const nodes = await open(t, format, functionsThat({ isOpen: true }));
     // The fifth is there once what was sent before has arrived.
@@ -39,7 +48,14 @@ for (const format of [...formats, "image-parts/format-3"]) {
     }
     const timers = nodes.reduce((sum, node) => sum + node.status().timers, 0);
     assert.equal(timers, 3);
+    const hasGeneration = nodes[0]!.parts.fence.features.some((each) =>
+      each.startsWith("restored="),
+    );
+    assert.equal(hasGeneration, format === "format-3");
   });
+}
+
+for (const format of eventFormats) {
 }
 
 for (const format of formats) {
@@ -70,7 +86,7 @@ for (const format of formats) {
   });
 }
 
-for (const format of formats.filter((name) => name !== "format-1")) {
+for (const format of taskFormats) {
   test(`tasks go on from data folders of ${format}`, async (t) => {
     const [node] = await open(t, `tasks/${format}`, tasks.functionsThat({ isOpen: true }));
     const job = (id: string) =>
