@@ -35,7 +35,7 @@ const full = defineFunction({
   state: {
     blob: crdt.register<Value>(null),
     deep: crdt.register<Value>(null),
-    list: crdt.list<Value>(),
+    list: crdt.list(),
     text: crdt.text(),
   },
   events: { noted: event<Uint8Array>() },
