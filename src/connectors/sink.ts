@@ -14,7 +14,8 @@ import { crdt, type Shape } from "../definition/kinds.ts";
 import type { StartOptions, TaskEnd } from "../definition/tasks.ts";
 import { fullJitterMs } from "../model/back-off.ts";
 import { limits } from "../model/limits.ts";
-import type { Value } from "../model/value.ts";
+import { checkValue } from "../model/value-check.ts";
+import { maxValueDepth, type Value } from "../model/value.ts";
 import type { SinkAdapter } from "./adapter.ts";
 import { problemOf, within } from "./attempt.ts";
 import { Places } from "./places.ts";
@@ -104,6 +105,10 @@ type Context = HandlerContext<typeof state> & {
 /** Below the limits of a state and of a task's input. */
 const queueBytesMax = 900 * 1024;
 const entryBytes = 96;
+/** A `Job` wraps a message's data in three arrays, and must itself be a value. */
+const dataBounds = { depthMax: maxValueDepth - 3, nodesMax: limits.valueNodesMax };
+/** Reports cut longer ids, which might not fit in an event. */
+const reportedIdLengthMax = 16 * 1024;
 const batchSizeMax = 256;
 const patienceMs = 30_000;
 /** A batch ends early after this, so that a crash repeats little. */
@@ -184,6 +189,7 @@ function enqueue(ctx: Context, id: string, data: Value): void {
       `a sink takes messages of up to ${most}: send a reference instead`,
     );
   }
+  checkValue(data, "a sink's message", dataBounds);
   if (bytes.value + size > queueBytesMax) port.overloaded("its queue is full");
   if (asideBytes.value + bytes.value + size > queueBytesMax) {
     port.overloaded("messages that were set aside fill its queue: call resend or discard");
@@ -334,7 +340,8 @@ function dequeue({ state: { queue, first, bytes } }: Context, count: number): Qu
 
 /** Sets a message aside, and returns a line about it for operators. */
 function reject(ctx: Context, message: Queued, error: string): string {
-  const [id, , bytes, data] = message;
+  const [wholeId, , bytes, data] = message;
+  const id = wholeId.slice(0, reportedIdLengthMax);
   const { aside, asideBytes } = ctx.state;
   const isKept = takeFormat10(ctx);
   if (isKept) {

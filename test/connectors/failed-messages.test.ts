@@ -79,6 +79,22 @@ test("when rejected messages fill a key, later ones wait until discard", async (
   assert.deepEqual(receiver.taken, ["c".repeat(400_000)]);
 });
 
+test("a message that is nested too deeply does not hold up its key", async (t) => {
+  const { receiver, put, sink } = await start(t, () => waitFor(Infinity));
+  const nested = (depth: number) => JSON.parse("[".repeat(depth) + "]".repeat(depth)) as string;
+  await put("a", nested(61), nested(62), "b");
+  receiver.answer = () => undefined;
+  await sink.resend();
+  await put();
+  assert.deepEqual(receiver.taken, ["a", nested(61), "b"]);
+});
+
+test("a rejected message is set aside even if its id is too long for an event", async (t) => {
+  const { put, sink } = await start(t, () => ({ rejected: "no" }), { id: (data) => data });
+  await put("é".repeat(50_000), "b");
+  assert.equal((await sink.status()).setAside, 2);
+});
+
 test("a sink waits as long as its receiver asks, or until resend", async (t) => {
   for (const [ms, attemptCount] of [
     [100_000, 2],
