@@ -37,6 +37,16 @@ describe("bad releases", { concurrency: 2 }, () => {
     assert.match(await outputOf(project, node, "deploy good.mjs"), /^release 1 /);
   });
 
+  test("a fault whose message varies is not blamed on its fix", async (t) => {
+    const fault = 'process.getBuiltinModule("fs").createReadStream(crypto.randomUUID());';
+    const project = new Project(t, { ...files, "bad.mjs": later(fault) });
+    const node = await project.start("--accept-deploys");
+    await outputOf(project, node, "deploy bad.mjs --trial 0s");
+    project.write("now", "");
+    await node.process.said(/would have ended this node/);
+    assert.match(await outputOf(project, node, "deploy good.mjs"), /^release 2 /);
+  });
+
   test("a fault after the trial ends no node, and shows until the rollback", async (t) => {
     const exits = 'process.on("uncaughtException", () => process.exit(1));';
     const project = new Project(t, {

@@ -19,6 +19,8 @@ export class Probation {
   readonly #faults = new Map<string, string>();
   /** Faults that came after a first one. They may recur, and say nothing about the next bundle. */
   readonly #recurring = new Set<string>();
+  /** The same faults by `kindOf`, which recognizes them when their messages vary. */
+  readonly #recurringKinds = new Set<string>();
   /** The bundles that this process has loaded for a deploy or a rollback, the newest first. */
   #bundles: readonly Bundle[] = [];
   #timer: ReturnType<Timers["after"]> | undefined;
@@ -59,14 +61,24 @@ export class Probation {
     if (error instanceof LatticeError && error.code === "cancelled") return;
     const fault = describeError(error);
     const name = traceNameIn(error);
-    const isKnown = this.#recurring.has(fault);
-    if (!isKnown)
+    const kind = kindOf(error);
+    if (!this.#recurring.has(fault))
       this.#platform.logger.error("deployed code would have ended this node", { error });
     // The stack of a failed connection names no code, so the newest bundle gets the blame.
     const blamed = this.#bundles.find((bundle) =>
-      name === undefined ? !isKnown : name === traceNameOf(bundle),
+      name === undefined ? !this.#recurringKinds.has(kind) : name === traceNameOf(bundle),
     );
     if (blamed !== undefined && !this.#faults.has(blamed.id)) this.#faults.set(blamed.id, fault);
-    else if (this.#recurring.size < faultsKept) this.#recurring.add(fault);
+    else {
+      if (this.#recurring.size < faultsKept) this.#recurring.add(fault);
+      if (this.#recurringKinds.size < faultsKept) this.#recurringKinds.add(kind);
+    }
   }
+}
+
+/** Describes an error without what varies between its repeats: paths, addresses and numbers. */
+function kindOf(error: unknown): string {
+  const { syscall, code } = Object(error) as Partial<NodeJS.ErrnoException>;
+  if (syscall !== undefined && code !== undefined) return `${syscall} ${code}`;
+  return describeError(error).replace(/\d+/g, "0");
 }
