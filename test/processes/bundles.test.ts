@@ -12,7 +12,8 @@ const files = {
   "node_modules/dual/package.json":
     '{ "exports": { "module": "./web.js", "default": "./node.js" } }',
   "node_modules/dual/web.js": 'export default "web";',
-  "node_modules/dual/node.js": 'module.exports = "node";',
+  "node_modules/dual/node.js":
+    'module.exports = ["node", typeof require.cache, typeof require.extensions];',
   "node_modules/letters/index.js": `module.exports = (name, language) =>
     [__dirname, __filename, require.resolve("./texts/de"), "äö", require(name), require("./texts/" + language)];`,
   "node_modules/letters/texts/de.js": 'module.exports = "hallo";',

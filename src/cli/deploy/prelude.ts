@@ -6,8 +6,13 @@
 /**
  * Defines `latticeworkFileAt(name)`, which returns what Node.js would give a module at that path in the
  * node's working directory, and `latticeworkImports`, the external packages that have been imported.
+ * It also gives the bundle's `require` the properties `cache` and `extensions`.
  */
 export const prelude = String.raw`
+{
+  const { cache, extensions } = latticeworkHost.require("node:module").createRequire(globalThis.process.execPath);
+  Object.assign(latticeworkHost.require, { cache, extensions });
+}
 const latticeworkImports = {};
 const latticeworkFileAt = (name) => {
   const [path, Module, util] = ["node:path", "node:module", "node:util"].map(latticeworkHost.require);
