@@ -61,6 +61,12 @@ const harms = {
   exit() { process.exit(3); },
   uncaught: () => new Promise(() => setTimeout(() => { throw new Error("lost"); })),
   memory() { for (const kept = []; ; ) kept.push({ at: [kept.length] }); },
+  async leak() {
+    for (const pages = []; ; ) {
+      await new Promise((resolve) => setTimeout(resolve, 10));
+      pages.push(Array.from({ length: 500 }, () => new Array(200).fill(0)));
+    }
+  },
 };
 export const worker = defineFunction({
   deadlineMs: 5000,
@@ -194,7 +200,7 @@ describe("in a cluster of three", sideBySide, () => {
     });
   }
 
-  for (const harm of ["loop", "exit", "uncaught", "memory"]) {
+  for (const harm of ["loop", "exit", "uncaught", "memory", "leak"]) {
     test(`a step of a task costs one node: ${harm}`, async (t) => {
       const nodes = await startThree(t);
       const job = await clientOf(t, nodes);
@@ -205,7 +211,7 @@ describe("in a cluster of three", sideBySide, () => {
         const { calls } = await admin<QuarantineView>(node, "quarantine");
         const names = calls.map((call) => `${call.function}/${call.key!} ${call.operation}`);
         assert.deepEqual(names, ["worker/bad [task work]"]);
-        assert.match(calls[0]!.stack!.join(), /functions\.mjs/);
+        if (harm !== "leak") assert.match(calls[0]!.stack!.join(), /functions\.mjs/);
       }
     });
   }

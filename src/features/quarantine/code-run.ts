@@ -21,6 +21,12 @@ export function hasKey(run: CodeRun): boolean {
   return run instanceof Turn ? !isWebhook(run) : run.entity !== undefined;
 }
 
+/** The code of an aborted turn may go on, and nothing tells when it ends. */
+export function mayBeRunning(run: CodeRun): boolean {
+  if (run instanceof Turn) return run.phase !== "settled" || run.wasAborted;
+  return run.lifetime?.isOver === false;
+}
+
 export function isWebhook({ operation: { function: registered } }: Turn): boolean {
   return registered.isStateless && webhookOf(registered.definition) !== undefined;
 }

@@ -36,8 +36,10 @@ export interface StallRecord {
   readonly overdueAt: number;
   /** The run may be honest: it has not reached its deadline, filled the memory or ended the process. */
   readonly isTentative?: boolean;
-  /** The run ended the process, by `process.exit` or an uncaught exception. */
+  /** The run ended the process, by `process.exit`, an uncaught exception or a leak. */
   readonly hasExited?: boolean;
+  /** The run seems to be filling the memory. The record applies only once its process is gone. */
+  readonly isForecast?: boolean;
   /** The run is not lost when its key moves to another node. This is true of tasks. */
   readonly survivesTakeover?: boolean;
   /** Makes the record a strike: a lost run that is over, and holds its call back only until then. */

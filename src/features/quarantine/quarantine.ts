@@ -49,6 +49,8 @@ export class Quarantine {
   readonly #table = new QuarantineTable();
   /** The records that are about the code of this node. */
   #active: readonly StallRecord[] = [];
+  /** The forecasts about the code of this node, whether dormant or active. */
+  #forecasts: readonly StallRecord[] = [];
   /** The ids of records whose node was replaced while it was blocked, so that the run is lost. */
   readonly #lost = new Set<string>();
   readonly #pauseEnd = newJob(() => this.#update());
@@ -60,12 +62,14 @@ export class Quarantine {
 
   /** Those that this node holds back, oldest first. */
   get calls(): readonly (StallRecord & { readonly isWide: boolean })[] {
+    this.#checkForecasts();
     const now = this.#runtime.clusterNow();
     return this.#active.map((stall) => ({ ...stall, isWide: isWide(this.#active, stall, now) }));
   }
 
   /** Why a turn must not run, if so. */
   refusal(turn: Turn): LatticeError | undefined {
+    this.#checkForecasts();
     if (this.#active.length === 0) return undefined;
     const call = nameOf(turn);
     const routes =
@@ -83,6 +87,7 @@ export class Quarantine {
 
   /** Why other user code must not run, if so. */
   siteRefusal(site: CodeSite, deadlineAt = Infinity): LatticeError | undefined {
+    this.#checkForecasts();
     if (this.#active.length === 0) return undefined;
     const call = nameOf(site);
     const cause = causeOf(this.#active, call, this.#runtime.clusterNow());
@@ -124,6 +129,10 @@ export class Quarantine {
 
   linkedTo(node: NodeId): void {
     void this.#tell([node], this.#table.all);
+  }
+
+  add(stall: StallRecord): Promise<void> {
+    return this.#take({ stalls: [stall], ended: [] });
   }
 
   /** Resolves when the linked nodes know. */
@@ -206,7 +215,11 @@ export class Quarantine {
     const { stalls, ended, removed } = this.#table.merge(news);
     if (stalls.length + ended.length === 0) return;
     const lost = removed.filter(
-      (run) => this.#lost.has(run.id) && !isStrike(run) && run.survivesTakeover !== true,
+      (run) =>
+        this.#lost.has(run.id) &&
+        !isStrike(run) &&
+        run.survivesTakeover !== true &&
+        run.isForecast !== true,
     );
     const strikes = this.#table.merge({ stalls: this.#strikesFor(lost), ended: [] }).stalls;
     const told = this.#tell(this.#runtime.requests.peers, {
@@ -216,6 +229,20 @@ export class Quarantine {
     this.store();
     this.#update();
     await told;
+  }
+
+  /** Applies the forecasts of nodes that have gone, and suspends those of nodes that are back. */
+  #checkForecasts(): void {
+    for (const stall of this.#forecasts) {
+      if (this.#isDormant(stall) === this.#active.includes(stall)) this.#update();
+    }
+  }
+
+  #isDormant({ isForecast, node, boot }: StallRecord): boolean {
+    if (isForecast !== true) return false;
+    const { cluster, requests } = this.#runtime;
+    const member = cluster.members.get(node);
+    return member?.boot === boot && isLive(member) && requests.peers.includes(node);
   }
 
   /** Applies the table, and announces what that changes. */
@@ -234,13 +261,15 @@ export class Quarantine {
   /** A process that gets here is not blocked, whatever it still hears about itself. */
   #select(): void {
     const { registry, scheduler, self, boot } = this.#runtime;
-    this.#active = this.#table.stalls.filter(
+    const relevant = this.#table.stalls.filter(
       (stall) =>
         (isStrike(stall) || stall.node !== self || stall.boot !== boot) &&
         this.#isInForce(stall) &&
         registry.has(stall.functionName) &&
         fingerprintOf(registry, stall) === stall.code,
     );
+    this.#forecasts = relevant.filter(({ isForecast }) => isForecast === true);
+    this.#active = relevant.filter((stall) => !this.#isDormant(stall));
     const nextAt = Math.min(...this.#active.map(({ pausedUntil = Infinity }) => pausedUntil));
     if (nextAt < Infinity) scheduler.at(nextAt, this.#pauseEnd);
   }

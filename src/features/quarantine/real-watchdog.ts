@@ -1,6 +1,7 @@
 /** What the quarantine needs of a real process: the watchdog's thread, and a file in the data folder. */
 import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import path from "node:path";
+import { nodeAllocationMeter } from "../../platform/node/node-allocation-meter.ts";
 import { nodeStallMonitor } from "../../platform/node/node-stall-monitor.ts";
 import type { Logger } from "../../platform/platform.ts";
 import type { QuarantineFile } from "./quarantine.ts";
@@ -14,6 +15,7 @@ export function realWatchdog(
 ): WatchdogWorld {
   return {
     monitor: watchdog === "off" ? undefined : nodeStallMonitor(taskUrl(logger)),
+    meter: nodeAllocationMeter,
     file: dataDir === undefined ? undefined : fileAt(path.resolve(dataDir, "quarantine.json")),
   };
 }

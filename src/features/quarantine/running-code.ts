@@ -11,7 +11,7 @@ import type { AroundHandler } from "../../runtime/hooks.ts";
 import type { RegisteredOperation } from "../../runtime/registry/registry.ts";
 import type { CodeSite } from "../../runtime/registry/user-code.ts";
 import { Turn } from "../../runtime/turns/turn.ts";
-import { isWebhook, type CodeRun } from "./code-run.ts";
+import { isWebhook, mayBeRunning, type CodeRun } from "./code-run.ts";
 
 export class RunningCode {
   readonly #runtime: Runtime;
@@ -31,8 +31,7 @@ export class RunningCode {
     if (this.#synchronous !== undefined) return this.#synchronous;
     const run = this.#context.getStore();
     // Sockets and timers keep the context in which they were made, long after its run.
-    if (run instanceof Turn) return run.phase !== "settled" || run.wasAborted ? run : undefined;
-    return run?.lifetime?.isOver === false ? run : undefined;
+    return run !== undefined && mayBeRunning(run) ? run : undefined;
   }
 
   /** A turn that the present code may belong to, if there is no `current` run. */

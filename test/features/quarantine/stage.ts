@@ -9,10 +9,12 @@ import {
 import { allFeatures } from "../../../src/node/features.ts";
 import { checkNodeOptions, type NodeSettings } from "../../../src/node/options.ts";
 import type { StallSample, StallWatcher } from "../../../src/platform/stall-monitor.ts";
-import type { Feature } from "../../../src/runtime/feature.ts";
+import type { VirtualMemory } from "../../../src/platform/virtual/virtual-memory.ts";
+import type { Feature, Runtime } from "../../../src/runtime/feature.ts";
 import { VirtualCluster } from "../../node/support/virtual-cluster.ts";
 
 const tickMs = 100;
+const memoryBytes = 1e9;
 
 export class Stage {
   readonly cluster = new VirtualCluster();
@@ -25,6 +27,8 @@ export class Stage {
   });
   readonly #watchers = new Map<string, StallWatcher>();
   readonly #files = new Map<string, string>();
+  readonly #memories = new Map<string, VirtualMemory>();
+  readonly #meters = new Map<string, (bytes: number) => void>();
   #threadCount = 0;
 
   /** Data folders hold nothing but the quarantine. */
@@ -33,7 +37,7 @@ export class Stage {
     // Each node starts on the host of its id.
     const watchdog: Feature = (runtime) => {
       const settings = { ...checkNodeOptions({ functions: {} }), ...changes };
-      return watchdogFeature(settings, stage.#worldOf(runtime.self))(runtime);
+      return watchdogFeature(settings, stage.#worldOf(runtime))(runtime);
     };
     stage.cluster.features = [...allFeatures, watchdog];
     await stage.cluster.form(hosts, { functions: { ledger: stage.ledger }, ...changes });
@@ -47,6 +51,21 @@ export class Stage {
 
   countOn(host: string): number {
     return this.cluster.node(host).status().quarantinedCalls;
+  }
+
+  /** Sets the share of its memory that the node uses, and gives it time to notice. */
+  useMemory(host: string, share: number): Promise<void> {
+    this.#memories.get(host)!.used = share;
+    return this.cluster.sleep(1_000);
+  }
+
+  isMeasuring(host: string): boolean {
+    return this.#meters.has(host);
+  }
+
+  /** Acts as if the code that calls this had allocated a share of the node's memory. */
+  allocate(host: string, share: number): void {
+    this.#meters.get(host)?.(share * memoryBytes);
   }
 
   watcherOf(host: string): StallWatcher {
@@ -96,7 +115,8 @@ export class Stage {
     };
   }
 
-  #worldOf(host: string): WatchdogWorld {
+  #worldOf({ self: host, platform }: Runtime): WatchdogWorld {
+    this.#memories.set(host, platform.memory as VirtualMemory);
     return {
       monitor: {
         watch: (watcher) => {
@@ -104,6 +124,13 @@ export class Stage {
           return () => undefined;
         },
         exit: () => void this.exits.push(host),
+      },
+      meter: {
+        usedBytes: () => platform.memory.share() * memoryBytes,
+        measure: (currentOwner, charge) => {
+          this.#meters.set(host, (bytes) => charge(currentOwner()!, bytes));
+          return () => void this.#meters.delete(host);
+        },
       },
       file: {
         read: () => this.#files.get(host),

@@ -1,0 +1,139 @@
+/**
+ * Finds the call that fills the memory between awaits, and so never blocks the event loop. A process
+ * that runs out of memory cannot warn anybody, so the call is named beforehand, in a forecast. It may
+ * be an honest call that makes much garbage, so a forecast holds nothing back while this node is up.
+ */
+import { entityName } from "../../model/ids.ts";
+import type { AllocationMeter } from "../../platform/allocation-meter.ts";
+import type { Runtime } from "../../runtime/feature.ts";
+import { ampleShare, tightShare } from "../../runtime/partitions/memory-watch.ts";
+import { hasKey, mayBeRunning, nameOf, type CodeRun } from "./code-run.ts";
+import { fingerprintOf } from "./fingerprint.ts";
+import type { CallName } from "./quarantine-table.ts";
+import type { Quarantine } from "./quarantine.ts";
+import type { RunningCode } from "./running-code.ts";
+
+const lookEveryMs = 100;
+/** Memory counts as growing while it exceeds its peak by this share at least once in `quietMs`. */
+const riseShare = 0.01;
+const quietMs = 300_000;
+/** No call is suspected until the use of memory has grown by this share during the measurement. */
+const grownShareMin = 0.05;
+
+interface LeakWatchOptions {
+  readonly runtime: Runtime;
+  readonly quarantine: Pick<Quarantine, "add" | "end">;
+  readonly running: Pick<RunningCode, "current">;
+  readonly meter: AllocationMeter;
+}
+
+interface Measurement {
+  readonly startShare: number;
+  readonly startBytes: number;
+  readonly bytesByRun: Map<CodeRun, number>;
+  readonly stop: () => void;
+}
+
+export class LeakWatch {
+  readonly #options: LeakWatchOptions;
+  #peak = { share: 0, at: 0 };
+  #measurement: Measurement | undefined;
+  #forecast: { readonly id: string; readonly label: string } | undefined;
+  #forecastCount = 0;
+  #isStopped = false;
+
+  constructor(options: LeakWatchOptions) {
+    this.#options = options;
+  }
+
+  start(): void {
+    this.#options.runtime.scheduler.after(lookEveryMs, () => {
+      if (this.#isStopped) return;
+      this.start();
+      this.#look();
+    });
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#rest();
+  }
+
+  #look(): void {
+    const { platform, format } = this.#options.runtime;
+    const share = platform.memory.share();
+    const now = platform.clock.now();
+    const isAmple = share < ampleShare;
+    if (isAmple || share >= this.#peak.share + riseShare) this.#peak = { share, at: now };
+    // Nodes of version 0.2 would hold a call back as soon as they heard the forecast.
+    if (isAmple || now - this.#peak.at > quietMs || format.current < 10) this.#rest();
+    else if (this.#measurement === undefined) this.#measurement = this.#measure(share);
+    else this.#judge(this.#measurement, share);
+  }
+
+  #measure(startShare: number): Measurement {
+    const { meter, running } = this.#options;
+    const bytesByRun = new Map<CodeRun, number>();
+    const stop = meter.measure(
+      () => running.current,
+      (run, bytes) => bytesByRun.set(run, (bytesByRun.get(run) ?? 0) + bytes),
+    );
+    return { startShare, startBytes: meter.usedBytes(), bytesByRun, stop };
+  }
+
+  #judge({ startShare, startBytes, bytesByRun }: Measurement, share: number): void {
+    // A handler can outlive its deadline and run beside its retries, so the runs of a call add up.
+    const calls = new Map<string, { label: string; call: CallName; bytes: number }>();
+    for (const [run, bytes] of bytesByRun) {
+      if (mayBeRunning(run) && hasKey(run)) {
+        const call = nameOf(run);
+        const label = `${entityName(call.functionName, call.key)} ${call.operation}`;
+        calls.set(label, { label, call, bytes: bytes + (calls.get(label)?.bytes ?? 0) });
+      } else bytesByRun.delete(run);
+    }
+    const grownBytes = this.#options.meter.usedBytes() - startBytes;
+    const suspects = [...calls.values()].filter(({ bytes }) => bytes > grownBytes / 2);
+    if (suspects.some(({ label }) => label === this.#forecast?.label)) return;
+    this.#withdraw();
+    if (grownBytes <= 0 || share < Math.max(tightShare, startShare + grownShareMin)) return;
+    const [largest] = suspects.sort((a, b) => b.bytes - a.bytes);
+    if (largest !== undefined) this.#publish(largest.label, largest.call);
+  }
+
+  #publish(label: string, call: CallName): void {
+    const { runtime, quarantine } = this.#options;
+    const { self: node, boot, registry, platform } = runtime;
+    const id = `${node}#${boot}.leak.${++this.#forecastCount}`;
+    const at = Math.round(runtime.clusterNow());
+    const code = fingerprintOf(registry, call);
+    this.#forecast = { id, label };
+    platform.logger.warn("a call may be filling the memory, and is quarantined if this node dies", {
+      function: call.functionName,
+      key: call.key,
+      operation: call.operation,
+    });
+    void quarantine.add({
+      id,
+      node,
+      boot,
+      ...call,
+      code,
+      stack: [],
+      at,
+      overdueAt: at,
+      hasExited: true,
+      isForecast: true,
+    });
+  }
+
+  #withdraw(): void {
+    if (this.#forecast !== undefined) void this.#options.quarantine.end([this.#forecast.id]);
+    this.#forecast = undefined;
+  }
+
+  #rest(): void {
+    this.#measurement?.stop();
+    this.#measurement = undefined;
+    this.#withdraw();
+  }
+}
