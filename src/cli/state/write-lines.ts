@@ -81,9 +81,7 @@ export class LineWriter {
       let answer: Answer;
       try {
         const body = left.map(({ text }) => text).join("\n");
-        answer = await cluster
-          .next()
-          .send<Answer>(page, body, AbortSignal.timeout(timeoutMsOf(body)));
+        answer = await cluster.next().send<Answer>(page, body, timeoutMsOf(body));
       } catch (error) {
         await patience.after(error);
         continue;

@@ -23,15 +23,14 @@ export function watchdogFeature(settings: WatchdogSettings, world: WatchdogWorld
     const { monitor, meter, file } = world;
     const { quarantine } = runtime.use(quarantineFeature);
     if (file !== undefined) quarantine.keepIn(file);
-    return monitor === undefined ? {} : watching(runtime, quarantine, monitor, meter, settings);
+    return monitor === undefined ? {} : watching(runtime, quarantine, { monitor, meter }, settings);
   };
 }
 
 function watching(
   runtime: Runtime,
   quarantine: Quarantine,
-  monitor: StallMonitor,
-  meter: AllocationMeter,
+  { monitor, meter }: { readonly monitor: StallMonitor; readonly meter: AllocationMeter },
   settings: WatchdogSettings,
 ): Hooks {
   const running = new RunningCode(runtime);

@@ -95,7 +95,7 @@ test("quarantine.json of version 0.3.0 is read, and keeps strikes out of the sig
   const run =
     '"node":"a","boot":1,"functionName":"report","key":"june","code":"x","stack":[],"at":5,"overdueAt":5';
   const text =
-    `{"stalls":[{"id":"a#1.2",${run},"operation":"[task render]","isTentative":false,"survivesTakeover":true,"hasExited":true}],` +
+    `{"stalls":[{"id":"a#1.2",${run},"operation":"[task render]","isTentative":false,"survivesTakeover":true,"hasExited":true,"isForecast":true}],` +
     `"ended":["a#1.1"],"strikes":[{"id":"a#1.1/strike",${run},"operation":"make","pausedUntil":60005}]}`;
   const news = parseNews(text)!;
   assert.equal(news.stalls.length, 2);

@@ -32,7 +32,7 @@ test("there are data folders of the first format", () => {
   assert.ok(kindFormats.includes("format-1") && eventFormats.includes("format-1"));
 });
 
-for (const format of kindFormats) {
+for (const format of [...kindFormats, "image-parts/format-3"]) {
   test(`a cluster goes on with its data folders of ${format}`, async (t) => {
     const nodes = await open(t, format, functionsThat({ isOpen: true }));
     // The fifth is there once what was sent before has arrived.
@@ -56,9 +56,6 @@ for (const format of kindFormats) {
 }
 
 for (const format of eventFormats) {
-}
-
-for (const format of formats) {
   test(`events, followers and texts go on from data folders of ${format}`, async (t) => {
     const nodes = await open(
       t,
