@@ -293,9 +293,9 @@ export class NodeParts {
   }
 
   /** Runs other definitions from the next turn on. @throws LatticeError as `Registry.replace` does */
-  replaceFunctions(functions: Functions): void {
+  replaceFunctions(functions: Functions, releasedAt?: number): void {
     this.registry.replace(functions);
-    this.hooks.tellNode({ type: "reloaded" });
+    this.hooks.tellNode({ type: "reloaded", releasedAt });
     this.catalogueChanged();
     for (const link of this.links.upLinks()) link.send("data", this.ownFunctions());
     for (let partition = 0; partition < this.settings.partitionCount; partition += 1) {

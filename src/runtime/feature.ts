@@ -59,8 +59,8 @@ export interface Runtime extends TurnServices {
   readonly format: Pick<ClusterFormat, "current" | "require" | "speaks">;
   readonly clients: Pick<ClientSessions, "isConnected" | "push" | "hasRoom">;
 
-  /** Runs other definitions from the next turn on. */
-  readonly replaceFunctions: (functions: Functions) => void;
+  /** Runs other definitions from the next turn on. `releasedAt` is the cluster time of their deploy. */
+  readonly replaceFunctions: (functions: Functions, releasedAt: number) => void;
   /** Stops the node, which cannot go on. */
   readonly fatal: (error: LatticeError) => void;
 

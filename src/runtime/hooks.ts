@@ -102,8 +102,8 @@ type NodeChange =
   | { readonly type: "started" | "leaving" | "stopped" }
   /** What is sent to that node now arrives before anything about partitions. */
   | { readonly type: "linked"; readonly node: NodeId }
-  /** It runs other definitions. */
-  | { readonly type: "reloaded" }
+  /** It runs other definitions. `releasedAt` is the cluster time of their deploy, if they had one. */
+  | { readonly type: "reloaded"; readonly releasedAt?: number | undefined }
   /** The cluster's clock has jumped. The scheduler has taken care of its jobs. */
   | { readonly type: "clock-set" }
   /** An owner, which uses this share of its memory, wants room in its partitions. */

@@ -63,6 +63,29 @@ describe("bad releases", { concurrency: 2 }, () => {
     assert.doesNotMatch(await run("status"), /no rates/);
   });
 
+  test("a quarantine outlasts a node that fetches the release, and ends with the next deploy", async (t) => {
+    const exits =
+      "export const job = defineFunction({ state: {}, handlers: { run: () => process.exit(1) } });";
+    const project = new Project(t, { ...files, "bad.mjs": code("bad", exits) });
+    const start = () => project.start("--accept-deploys", "--data-dir", "data");
+    let node = await start();
+    await outputOf(project, node, "deploy bad.mjs --trial 0s");
+    // A restart ends the protection against exits.
+    node.process.signal("SIGTERM");
+    await node.process.ended;
+    node = await start();
+    await assert.rejects(
+      fetch(`${node.address.replace("ws", "http")}/fn/job/a/run`, { method: "POST" }),
+    );
+    await node.process.ended;
+    rmSync(project.at("data/deployed-code"));
+    node = await start();
+    await node.process.said(/runs another release/);
+    assert.match(await outputOf(project, node, "status"), /job\/a/);
+    await outputOf(project, node, "deploy bad.mjs --trial 0s");
+    await node.process.said(/quarantine.ended/);
+  });
+
   const deaths = {
     "an exception": 'throw new Error("no rates");',
     "an exit": "process.exit(0);",

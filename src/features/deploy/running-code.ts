@@ -165,7 +165,7 @@ export class RunningCode {
     const { functions, source } = isVerified ? verified.loaded : await this.#load(release?.bundle);
     await this.#world.remember({ history, source });
     // Kinds were checked against the release before, which this node may never have run.
-    if (release !== undefined) this.#runtime.replaceFunctions(functions);
+    if (release !== undefined) this.#runtime.replaceFunctions(functions, release.at);
     this.#running = { history, source };
     if (release === undefined) return;
     const fields = { release: release.number, by: release.by, sha256: release.bundle?.sha256 };

@@ -41,7 +41,7 @@ export const quarantineFeature = (runtime: Runtime) => {
     onNode: (event) => {
       if (event.type === "linked") quarantine.linkedTo(event.node);
       else if (event.type === "started") quarantine.pardon();
-      else if (event.type === "reloaded") quarantine.reloaded();
+      else if (event.type === "reloaded") quarantine.reloaded(event.releasedAt);
     },
   } satisfies Hooks & { quarantine: Quarantine; overruns: Overruns };
 };

@@ -162,10 +162,12 @@ export class Quarantine {
   /**
    * The fix may be in code that the fingerprint does not cover, so what would still be held back is
    * released. The other records stay for the nodes that have yet to reload.
+   * @param releasedAt when the code was deployed. Later records stay, so that a node which starts and
+   *   fetches the current release ends no quarantine.
    */
-  reloaded(): void {
+  reloaded(releasedAt = Infinity): void {
     this.#update();
-    void this.#forgive(this.#active);
+    void this.#forgive(this.#active.filter(({ at }) => at < releasedAt));
   }
 
   /** Writes the file, with what the watchdog knows beyond the table. */

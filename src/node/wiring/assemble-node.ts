@@ -37,7 +37,7 @@ function runtimeOf(parts: NodeParts): Runtime {
     boot: identity.boot,
     ownToken: access.ownToken,
     follow: watches.watch,
-    replaceFunctions: (functions) => parts.replaceFunctions(functions),
+    replaceFunctions: (functions, releasedAt) => parts.replaceFunctions(functions, releasedAt),
     fatal: (error) => parts.foundation.fatal(error),
     operations: parts.hooks.operations,
     buggify: parts.settings.buggify ?? {},
