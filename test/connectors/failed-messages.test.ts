@@ -1,9 +1,13 @@
 /** What a sink does with messages that its receiver rejects or fails on, on virtual time. */
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
-import { defineFunction } from "latticework";
+import { defineFunction, event, on } from "latticework";
 import { defineSink, type OutgoingMessage, type Rejection } from "latticework/connectors";
 import { createTestCluster } from "latticework/testing";
+import { doctorOf } from "../../src/gateway/views/doctor.ts";
+import { overviewOf } from "../../src/gateway/views/overview.ts";
+import { refusedOf } from "../../src/gateway/views/refused.ts";
+import { anybody } from "../../src/runtime/clients/access.ts";
 import { VirtualCluster } from "../node/support/virtual-cluster.ts";
 
 type Answer = (data: unknown) => Rejection | Error | undefined;
@@ -126,6 +130,41 @@ test("during an upgrade, a sink keeps nothing that version 0.2.0 would delete", 
     code: "failed_precondition",
     message: /upgrade finish/,
   });
+});
+
+test("status and doctor show each kind of problem, and refused shows the message", async () => {
+  const shop = defineFunction({
+    state: {},
+    events: { sold: event<string>() },
+    handlers: { tell: (ctx, data: string) => ctx.emit("sold", data) },
+  });
+  const publish = ({ key }: OutgoingMessage) =>
+    key === "bad"
+      ? Promise.resolve({ rejected: "no" })
+      : Promise.reject(waitFor(key === "away" ? 0 : Infinity));
+  const out = defineSink<string>({
+    to: { publish },
+    id: (data) => (data === "odd" ? assert.fail("no id") : data),
+    follows: [on(shop.events.sold, (data) => data, "put")],
+  });
+  const cluster = new VirtualCluster();
+  await cluster.form(["a", "b", "c"], { functions: { shop, out }, partitionCount: 16 });
+  const node = cluster.node("a");
+  await cluster.sleep(5_000);
+  for (const data of ["bad", "away", "gone1", "gone2", "odd"]) {
+    await cluster.settled(node.get<typeof shop>("shop", "1").tell(data));
+  }
+  await cluster.sleep(5_000);
+  const { troubles } = await cluster.settled(overviewOf(node, anybody));
+  const { findings } = await cluster.settled(doctorOf(node, anybody));
+  for (const remarks of [troubles, findings.filter(({ isGood }) => !isGood)]) {
+    const text = remarks.map(({ what, command = [] }) => `${what} ${command.join(" ")}`).join("\n");
+    assert.match(text, /2 keys of out, such as out\/gone., have stopped/);
+    assert.match(text, /1 key of out cannot publish: busy call out\/away skip/);
+    assert.match(text, /out\/bad has undelivered messages: .* call out\/bad resend/);
+  }
+  const { sends } = await cluster.settled(refusedOf(node, anybody, { sender: "" }));
+  assert.equal(sends[0]?.input, '"odd"');
 });
 
 test("messages whose id is missing do not share one", async (t) => {

@@ -8,6 +8,18 @@ import type { EntityName, PartitionId } from "../../model/ids.ts";
 import type { Registry } from "../../runtime/registry/registry.ts";
 import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
 
+/** The kinds of problem, the most urgent first. */
+export const problemKinds = ["stopped", "retrying", "setAside"] as const;
+
+/** The number of keys that have one kind of problem, with one of them as an example. */
+export interface ConnectorProblem {
+  readonly kind: (typeof problemKinds)[number];
+  readonly count: number;
+  readonly key: string;
+  readonly problem: string;
+  readonly remedy: readonly string[];
+}
+
 /** One connector on one node. Counters are since the node started. */
 export interface ConnectorFigures {
   readonly name: string;
@@ -15,13 +27,15 @@ export interface ConnectorFigures {
   /** How many of the keys that are led here are in each state. */
   readonly states: Readonly<Partial<Record<ConnectorNews["state"], number>>>;
   readonly lag: number;
-  /** The number of keys with a problem, and the most urgent of them. */
+  /** Nodes of version 0.2.0 do not report this. */
+  readonly problems?: readonly ConnectorProblem[];
+  /** The number of keys with any problem. */
   readonly failingCount: number;
+  /** The most urgent problem, in the form that nodes of version 0.2.0 report and read. */
   readonly failing?: {
     readonly key: string;
     readonly problem: string;
     readonly isStopped: boolean;
-    readonly remedy?: readonly string[];
   };
   readonly passed: number;
   readonly rejected: number;
@@ -82,21 +96,25 @@ function summaryOf(standings: readonly Standing[]) {
   const states: Partial<Record<Standing["state"], number>> = {};
   for (const { state } of standings) states[state] = (states[state] ?? 0) + 1;
   const failing = standings.filter(({ problem }) => problem !== "");
-  const first =
-    failing.find(({ state }) => state === "stopped") ??
-    failing.find(({ state }) => state === "retrying") ??
-    failing[0];
+  const problems = problemKinds.flatMap((kind) => {
+    const keys = failing.filter((standing) => problemKindOf(standing) === kind);
+    if (keys.length === 0) return [];
+    const { address, problem, remedy = [] } = keys[0]!;
+    return { kind, count: keys.length, key: address.key, problem, remedy };
+  });
+  const [first] = problems;
   return {
     states,
     lag: standings.reduce((sum, { lag }) => sum + lag, 0),
     failingCount: failing.length,
+    problems,
     ...(first && {
-      failing: {
-        key: first.address.key,
-        problem: first.problem,
-        isStopped: first.state === "stopped",
-        ...(first.remedy && { remedy: first.remedy }),
-      },
+      failing: { key: first.key, problem: first.problem, isStopped: first.kind === "stopped" },
     }),
   };
+}
+
+function problemKindOf({ state }: Standing): ConnectorProblem["kind"] {
+  if (state === "idle" || state === "publishing") return "setAside";
+  return state === "stopped" ? "stopped" : "retrying";
 }

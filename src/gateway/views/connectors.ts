@@ -1,5 +1,9 @@
 /** Do messages come in and go out? */
-import type { ConnectorFigures } from "../../features/connectors/connector-board.ts";
+import {
+  problemKinds,
+  type ConnectorFigures,
+  type ConnectorProblem,
+} from "../../features/connectors/connector-board.ts";
 import type { Principal } from "../../model/principal.ts";
 import { isGranted } from "../../model/principal.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
@@ -23,7 +27,9 @@ export async function connectorsOf(
   );
   return {
     connectors: byName.map((figures) => viewOf(figures, seesData)),
-    troubles: byName.flatMap((figures) => troubleOf(figures, seesData)),
+    troubles: byName.flatMap((figures) =>
+      problemsOf(figures).map((problem) => troubleOf(figures[0]!, problem, seesData)),
+    ),
   };
 }
 
@@ -33,10 +39,9 @@ function viewOf(figures: readonly ConnectorFigures[], seesData: boolean): Connec
     sum(figures, (each) => each[of]);
   const states = [...new Set(figures.flatMap(({ states }) => Object.keys(states)))].sort();
   const rejection = figures.find(({ lastRejection }) => lastRejection !== "")?.lastRejection;
-  const failing = failingOf(figures);
+  const [failing] = problemsOf(figures);
   // If messages are merely set aside, the reason for that says more than their number.
-  const isFlowing =
-    failing === undefined || (failing.remedy?.[0] === "resend" && !failing.isStopped);
+  const isFlowing = failing === undefined || failing.kind === "setAside";
   return {
     ...{ name, kind, lag: total("lag"), passed: total("passed") },
     ...{ rejected: total("rejected"), dropped: total("dropped") },
@@ -45,32 +50,54 @@ function viewOf(figures: readonly ConnectorFigures[], seesData: boolean): Connec
   };
 }
 
-function troubleOf(figures: readonly ConnectorFigures[], seesData: boolean): readonly Remark[] {
-  const failing = failingOf(figures);
-  if (failing === undefined) return [];
-  const { name, kind } = figures[0]!;
-  const count = sum(figures, ({ failingCount }) => failingCount);
+function troubleOf(
+  { name, kind }: ConnectorFigures,
+  failing: ConnectorProblem,
+  seesData: boolean,
+): Remark {
+  const { count } = failing;
+  // A stopped source may not know where to resume.
+  const remedy =
+    failing.kind === "stopped" && failing.remedy.length === 0 ? ["seek", "oldest"] : failing.remedy;
   const problem = printable(failing.problem);
   const target = `${name}/${seesData ? printable(failing.key) : "KEY"}`;
-  // Nodes of version 0.2.0 report no remedy.
-  const { remedy = failing.isStopped ? ["seek", "oldest"] : [] } = failing;
   const command = ["call", target, ...remedy.map((word) => printable(word))];
-  if (failing.isStopped) {
-    const advice = `to go on with what the ${kind === "source" ? "stream" : "sink"} still has, run`;
-    return [{ what: `${target} has stopped: ${problem}`, advice, command }];
+  const keys = `${counted(count, "key")} of ${name}`;
+  const subject = count === 1 ? `${target} has` : `${keys}, such as ${target}, have`;
+  switch (failing.kind) {
+    case "stopped": {
+      const advice = `to go on with what the ${kind === "source" ? "stream" : "sink"} still has, run`;
+      return { what: `${subject} stopped: ${problem}`, advice, command };
+    }
+    case "retrying": {
+      const what = `${keys} cannot ${kind === "source" ? "read" : "publish"}: ${problem}`;
+      const waiting = "it keeps trying, and the messages wait";
+      if (remedy.length === 0) return { what, advice: waiting };
+      return { what, advice: `${waiting}; if only the first message is at fault, run`, command };
+    }
+    case "setAside": {
+      const advice = "when the receiver is ready for them, run";
+      return { what: `${subject} undelivered messages: ${problem}`, advice, command };
+    }
   }
-  const verb = kind === "source" ? "read" : "publish";
-  const what = `${counted(count, "key")} of ${name} cannot ${verb}: ${problem}`;
-  const waiting = "it keeps trying, and the messages wait";
-  if (remedy.length === 0) return [{ what, advice: waiting }];
-  const advice =
-    remedy[0] === "skip"
-      ? `${waiting}; if only the first message is at fault, run`
-      : "when the receiver is ready for them, run";
-  return [{ what, advice, command }];
 }
 
-function failingOf(figures: readonly ConnectorFigures[]): ConnectorFigures["failing"] {
-  const all = figures.flatMap(({ failing }) => failing ?? []);
-  return all.find(({ isStopped }) => isStopped) ?? all[0];
+/** Adds up the problems of all nodes by kind, the most urgent first. */
+function problemsOf(figures: readonly ConnectorFigures[]): readonly ConnectorProblem[] {
+  const all = figures.flatMap((each) => each.problems ?? problemsOfOlderNode(each));
+  return problemKinds.flatMap((kind) => {
+    const alike = all.filter((problem) => problem.kind === kind);
+    return alike.length === 0 ? [] : { ...alike[0]!, count: sum(alike, ({ count }) => count) };
+  });
+}
+
+function problemsOfOlderNode({
+  failing,
+  failingCount,
+}: ConnectorFigures): readonly ConnectorProblem[] {
+  if (failing === undefined) return [];
+  const { key, problem, isStopped } = failing;
+  return isStopped
+    ? [{ kind: "stopped", count: 1, key, problem, remedy: [] }]
+    : [{ kind: "retrying", count: failingCount, key, problem, remedy: [] }];
 }

@@ -5,6 +5,7 @@ import { refusalText } from "../../views/failure-rows.ts";
 import { quarantineRemarks } from "../../views/quarantine-text.ts";
 import type { DoctorView, Finding, RefusedView } from "../../views/views.ts";
 import { counted } from "../../views/wording.ts";
+import { connectorsOf } from "./connectors.ts";
 import { quarantineOf } from "./quarantine.ts";
 import { refusedOf } from "./refused.ts";
 import { membersOf, survey, type Survey } from "./survey.ts";
@@ -16,17 +17,19 @@ const nodesForSafety = 3;
 
 export async function doctorOf(node: LatticeNode, principal: Principal): Promise<DoctorView> {
   const members = membersOf(node);
-  const [health, setup, refused, quarantine] = await Promise.all([
+  const [health, setup, refused, quarantine, connectors] = await Promise.all([
     survey(node, "health"),
     survey(node, "setup"),
     refusedOf(node, principal, { sender: "", limit: "1" }),
     quarantineOf(node, principal),
+    connectorsOf(node, principal),
   ]);
   const troubles = troublesOf(members, health).map((trouble) => ({ isGood: false, ...trouble }));
   const well = { isGood: true, what: "all nodes answer, and every key has its copies" };
   const findings = [
     ...(troubles.length === 0 ? [well] : troubles),
     ...quarantineRemarks(quarantine).map((remark) => ({ isGood: false, ...remark })),
+    ...connectors.troubles.map((remark) => ({ isGood: false, ...remark })),
     ...setupFindingsOf(setup),
     upgradeFindingOf(node.parts.format.stages, health),
     refusedSends(refused),

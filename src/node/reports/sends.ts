@@ -1,6 +1,7 @@
 /** Sent calls as one node reports them to another. Nothing is hidden yet but inputs. */
 import { decodeValue } from "../../codec/value-bytes.ts";
 import { valueToJson } from "../../codec/value-json.ts";
+import { onPrefix } from "../../features/events/messages.ts";
 import { sendIdText } from "../../runtime/outbox/outbox-caller.ts";
 import { isInternalName } from "../../runtime/registry/internal-name.ts";
 import type { Registry } from "../../runtime/registry/registry.ts";
@@ -21,8 +22,10 @@ export function showsState(registry: Registry, entity: EntityName): boolean {
 }
 
 export function sendOf(send: OutboxEntry, withInput: boolean): SendView {
-  // That of an event is bookkeeping, which names other keys.
-  const input = isInternalName(send.operation) ? new Uint8Array() : send.input;
+  // Internal operations carry bookkeeping that names other keys, except the one that hands
+  // an event's data or a source's message to a handler.
+  const isBookkeeping = isInternalName(send.operation) && !send.operation.startsWith(onPrefix);
+  const input = isBookkeeping ? new Uint8Array() : send.input;
   return {
     id: sendIdText(send),
     target: entityName(send.functionName, send.key),
