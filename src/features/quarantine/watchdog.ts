@@ -39,6 +39,7 @@ const foreignAfterMs = 5_000;
 
 /** Options of the node. */
 export interface WatchdogSettings extends Pick<Warning, "cluster" | "secrets"> {
+  readonly dataDir?: string | undefined;
   readonly watchdog: WatchdogMode;
   readonly onStall: ((stall: Stall) => void) | undefined;
 }
@@ -253,7 +254,10 @@ export class Watchdog implements StallWatcher {
     const memberCount = warning.addresses.length + 1;
     this.#warnAtMs = sample.stalledMs + warnEveryMs;
     sample.runTask(warning, (heardCount = 0) => {
-      for (const suspect of blamed) suspect.isHeard = (heardCount as number) > memberCount / 2;
+      const isHeard = (heardCount as number) > memberCount / 2;
+      // If a second node blocks meanwhile, a restart from the data folder brings the majority back.
+      const hasDisk = this.#options.settings.dataDir !== undefined;
+      for (const suspect of blamed) suspect.isHeard = isHeard || (hasDisk && suspect.isHeard);
     });
   }
 

@@ -72,6 +72,20 @@ for (const [name, phases, ...given] of cases) {
   });
 }
 
+test("if the majority stops hearing a blocked node, it exits only if it has a data folder", async () => {
+  for (const dataDir of [undefined, "data"]) {
+    const stage = await Stage.form(["a", "b", "c"], { watchdog: "exit", dataDir });
+    stage.onRun = () => {
+      stage.onRun = () => undefined;
+      stage.stall("a", { toMs: 2_000, heardBy: 2 });
+      stage.stall("a", { fromMs: 2_100, toMs: 8_000, heardBy: 1 });
+    };
+    await stage.cluster.settled(stage.get("a", stage.cluster.keyLedBy("a")).run());
+    assert.deepEqual(stage.exits, dataDir === undefined ? [] : ["a"]);
+    await stage.cluster.end();
+  }
+});
+
 test("a program that exits right after a long call leaves no quarantine in its data folder", async () => {
   const stage = await Stage.form(["a"]);
   const { cluster } = stage;
