@@ -1,11 +1,11 @@
 /** Where turns of benches read and commit, without copies. */
 import type { EntityAddress, OpenEntity } from "../../src/runtime/turns/entity-address.ts";
-import type { Confirmed, Release, Store } from "../../src/runtime/turns/ports.ts";
+import type { Confirmed, Confirmation, Store } from "../../src/runtime/turns/ports.ts";
 import type { EntityName } from "../../src/model/ids.ts";
 import type { StateCommit } from "../../src/state/commit.ts";
 import { Entity } from "../../src/state/entity.ts";
 
-const confirmed: Release = { type: "ok", copies: 1, synced: false, degraded: false };
+const confirmed: Confirmation = { type: "ok", copies: 1, synced: false, degraded: false };
 
 /** Entities in a map; every change is confirmed at once. */
 export class MapStore implements Store {
@@ -54,16 +54,16 @@ export class MapStore implements Store {
   }
 
   confirmTerm(_address: EntityAddress, _acks: unknown, turn: Confirmed): void {
-    turn.released(confirmed);
+    turn.confirmed(confirmed);
   }
 
   commit({ name }: EntityAddress, commit: StateCommit, _acks: unknown, turn: Confirmed): void {
     this.#entities.get(name)?.apply(commit);
-    turn.released(confirmed);
+    turn.confirmed(confirmed);
   }
 
   confirm(_address: EntityAddress, _acks: unknown, turn: Confirmed): void {
-    turn.released(confirmed);
+    turn.confirmed(confirmed);
   }
 
   hybridTime(): number {

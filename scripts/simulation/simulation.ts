@@ -9,7 +9,7 @@ import { partitionOf } from "../../src/ring/partition.ts";
 import type { Entity } from "../../src/state/entity.ts";
 import { jitteryLink } from "../../src/testing/simulated-network.ts";
 import { SimulatedCluster } from "../../src/testing/simulated-cluster.ts";
-import { timersWaiting, unrest, viewsDiffer } from "../../src/testing/unrest.ts";
+import { timersWaiting, whyBusy, viewsDiffer } from "../../src/testing/why-busy.ts";
 import { askAcross } from "./workload/crossing-asks.ts";
 import { Faults } from "./faults/faults.ts";
 import { recordingLogger, type LoggedRecords } from "./judges/logged-records.ts";
@@ -319,7 +319,7 @@ class Simulation {
   #whyNotAtRest(): string | undefined {
     const problem = this.#viewProblem();
     const nodes = this.#cluster.running();
-    return problem === "" ? (unrest(nodes) ?? timersWaiting(nodes)) : problem;
+    return problem === "" ? (whyBusy(nodes) ?? timersWaiting(nodes)) : problem;
   }
 
   async #rest(limitMs: number): Promise<boolean> {

@@ -7,7 +7,7 @@ import { limits } from "../model/limits.ts";
 import type { LatticeNode } from "../node/lattice-node.ts";
 import { bodyText } from "../transport/http-body.ts";
 import type { HttpAnswer } from "../transport/http.ts";
-import { demand, type AdmittedRequest } from "./admission.ts";
+import { demand, type AdmittedRequest } from "./authorization.ts";
 import { callOptionsOf } from "./call-headers.ts";
 import { inputOf, inputOfQuery, jsonAnswer } from "./json.ts";
 import { checkMethod } from "./router.ts";

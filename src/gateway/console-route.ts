@@ -11,7 +11,7 @@ import { isGranted } from "../model/principal.ts";
 import type { Access } from "../runtime/clients/access.ts";
 import type { HttpAnswer, HttpRequest } from "../transport/http.ts";
 import type { Visitor } from "../views/views.ts";
-import { principalOf } from "./admission.ts";
+import { principalOf } from "./authorization.ts";
 import { checkMethod, type RoutedRequest } from "./router.ts";
 
 // No file of an application that has bundled this one is called so.

@@ -15,7 +15,7 @@ import type { Value } from "../model/value.ts";
 import type { LatticeNode } from "../node/lattice-node.ts";
 import type { Platform, Timers } from "../platform/platform.ts";
 import { acceptsEvents, type HttpAnswer } from "../transport/http.ts";
-import type { AdmittedRequest } from "./admission.ts";
+import type { AdmittedRequest } from "./authorization.ts";
 import { callOptionsOf } from "./call-headers.ts";
 import { endWithCredentials, keepAlive, keepAliveMs } from "./event-stream.ts";
 import { problemEvent, refusedId, streamHeaders, takeLastEventId } from "./event-stream.ts";

@@ -11,7 +11,7 @@ import { answerExchange } from "../transport/node/http-exchange.ts";
 import type { RequestHandler } from "../transport/node/websocket-listener.ts";
 import type { SocketRoute } from "../transport/node/websocket-transport.ts";
 import { AllowedOrigins } from "../transport/origins.ts";
-import { demand, principalOf, type AdmittedRequest } from "./admission.ts";
+import { demand, principalOf, type AdmittedRequest } from "./authorization.ts";
 import { answerAdmin, permissionFor } from "./admin/admin-route.ts";
 import { answerExports } from "./admin/forwarded-export.ts";
 import { answerCall } from "./call-route.ts";

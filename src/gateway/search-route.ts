@@ -17,7 +17,7 @@ import type { LatticeNode } from "../node/lattice-node.ts";
 import { bodyText } from "../transport/http-body.ts";
 import { acceptsEvents, type HttpAnswer } from "../transport/http.ts";
 import type { KeysView, MatchesView } from "../views/views.ts";
-import { demand, type AdmittedRequest } from "./admission.ts";
+import { demand, type AdmittedRequest } from "./authorization.ts";
 import { callOptionsOf, numberOr } from "./call-headers.ts";
 import { inputOf, jsonAnswer } from "./json.ts";
 import { checkMethod } from "./router.ts";

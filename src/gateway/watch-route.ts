@@ -16,7 +16,7 @@ import { SharedWatches } from "../features/watch/shared-watches.ts";
 import type { LatticeNode } from "../node/lattice-node.ts";
 import type { Platform } from "../platform/platform.ts";
 import type { HttpAnswer } from "../transport/http.ts";
-import { demand, type AdmittedRequest } from "./admission.ts";
+import { demand, type AdmittedRequest } from "./authorization.ts";
 import { callOptionsOf, numberOr } from "./call-headers.ts";
 import {
   endWithCredentials,

@@ -297,9 +297,9 @@ export class Membership {
 
   #acknowledge(to: NodeId, sequence: number, now: number): void {
     const clock = this.#clock.reading(now);
-    const clockSettled = this.#clock.isSettled;
+    const clockSynchronized = this.#clock.isSynchronized;
     const updates = this.#gossip.piggyback(to);
-    this.#sink.send(to, { type: "ack", sequence, clock, clockSettled, updates });
+    this.#sink.send(to, { type: "ack", sequence, clock, clockSynchronized, updates });
   }
 
   #upkeep(now: number): void {

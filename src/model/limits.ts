@@ -75,7 +75,7 @@ export const limits = {
 
   /** Tasks of one entity, and the bytes of all that they have recorded. */
   tasksMax: 256,
-  journalBytesMax: 8 * 1024 * 1024,
+  taskRecordsBytesMax: 8 * 1024 * 1024,
 
   /** Encoded data of one broadcast, and the broadcasts of one run. */
   broadcastBytesMax: 64 * 1024,

@@ -9,7 +9,7 @@
 import { decodeValue, encodeValue } from "../codec/value-bytes.ts";
 import type { Functions } from "../definition/function-definition.ts";
 import type { Feature } from "../runtime/feature.ts";
-import { CommitNews } from "../runtime/partitions/commit-news.ts";
+import { CommitNotifier } from "../runtime/partitions/commit-notifier.ts";
 import { Registry } from "../runtime/registry/registry.ts";
 import { turnSettingsDefault, type TurnServices } from "../runtime/turns/turn-services.ts";
 import { Turns } from "../runtime/turns/turns.ts";
@@ -54,7 +54,7 @@ import { PeerBook } from "../runtime/partitions/peer-book.ts";
 import type { PartitionEvents } from "../runtime/partitions/partition-events.ts";
 import { Partitions } from "../runtime/partitions/partitions.ts";
 import { RunningHandlers } from "../runtime/partitions/running-handlers.ts";
-import type { CallDoor } from "../runtime/clients/call-door.ts";
+import type { ConnectionCalls } from "../runtime/clients/connection-calls.ts";
 import { ClientSessions } from "../runtime/clients/client-sessions.ts";
 import type { DiskEvents } from "../runtime/disk/node-disk.ts";
 import { Scheduler } from "../runtime/scheduler/scheduler.ts";
@@ -98,12 +98,12 @@ export class NodeParts {
   readonly requests: NodeRequests;
   readonly calls: CallServer;
   readonly caller: NodeCaller;
-  readonly commits: CommitNews;
+  readonly commits: CommitNotifier;
   readonly outbox: OutboxDriver;
   readonly memory: MemoryWatch;
   readonly clients: ClientSessions;
   /** Calls in flight that came over each link. */
-  readonly doors = new Map<NodeId, CallDoor>();
+  readonly callsByPeer = new Map<NodeId, ConnectionCalls>();
   readonly counts = {
     takeovers: 0,
     forksMerged: 0,
@@ -203,7 +203,7 @@ export class NodeParts {
     this.turns = new Turns(this.turnServices, hooks);
     this.calls = this.#makeCallServer();
     this.outbox = this.#makeOutbox();
-    this.commits = new CommitNews({ timers, defects, partitions, hooks });
+    this.commits = new CommitNotifier({ timers, defects, partitions, hooks });
     this.clients = this.#makeClients();
     this.bootstrap = this.#makeBootstrap();
   }

@@ -6,7 +6,7 @@ import type { Owners, PartitionMessage } from "../wire/replication-messages.ts";
 export type ReplicationEffect =
   | { readonly type: "send"; readonly to: ProcessId; readonly message: PartitionMessage }
   /** The answer that waits under `token` can be sent, or its outcome will never be known. */
-  | { readonly type: "release"; readonly token: unknown; readonly outcome: ReleaseOutcome }
+  | { readonly type: "confirmation"; readonly token: unknown; readonly outcome: Confirmation }
   /**
    * The known-committed part of these entities moved on, or in degraded service their fork: for
    * watchers, replica reads, outboxes.
@@ -55,7 +55,7 @@ export type Role = "absent" | "removed" | "follower" | "candidate" | "primary";
 /** How calls are run here: with authority, on a fork, or not at all. */
 export type Serving = "primary" | "degraded" | undefined;
 
-export type ReleaseOutcome =
+export type Confirmation =
   | {
       readonly type: "ok";
       readonly copies: number;

@@ -109,7 +109,7 @@ export function noteFollowing(s: PartitionState): void {
   const { copy, primary } = s;
   s.isSteady =
     copy !== undefined &&
-    copy.isSettled &&
+    copy.isFullyCommitted &&
     s.infers &&
     s.role === "follower" &&
     sameTerm(s.promised, copy.synced) &&
@@ -149,7 +149,7 @@ export function onCommitted(
 /** Rule 27: replaced owner sets do not count any more. */
 export function onSettled(
   s: PartitionState,
-  { term, position }: Message<"settled">,
+  { term, position }: Message<"sets-dropped">,
   now: number,
 ): void {
   const { copy } = s;

@@ -125,7 +125,7 @@ export function everyOwner(owners: Owners): readonly ProcessId[] {
 }
 
 /** Forgets predecessors whose replacement is committed, but for those that disks remember. */
-export function settledOwners(owners: Owners, committed: number): Owners {
+export function withoutCommittedSets(owners: Owners, committed: number): Owners {
   if (owners.previous.length === 0) return owners;
   return withPrevious(
     owners,
@@ -134,7 +134,7 @@ export function settledOwners(owners: Owners, committed: number): Owners {
 }
 
 /** Forgets predecessors that were replaced up to this position (rule 27). */
-export function settledUpTo(owners: Owners, upTo: number): Owners {
+export function withoutSetsUpTo(owners: Owners, upTo: number): Owners {
   return withPrevious(
     owners,
     owners.previous.filter(({ position }) => position > upTo),

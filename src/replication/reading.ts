@@ -107,5 +107,5 @@ export function confirmTerm(s: PartitionState, waiter: Waiter, now: number): voi
     leadership.waitForTerm(waiter, outlet, now);
     return;
   }
-  outlet.emit({ type: "release", token: waiter.token, outcome: { type: "indeterminate" } });
+  outlet.emit({ type: "confirmation", token: waiter.token, outcome: { type: "indeterminate" } });
 }

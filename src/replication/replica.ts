@@ -385,8 +385,8 @@ export class Replica<E extends ReplicatedEntity<E>> {
   }
 
   /** Brings what the steady state needs into the cache. The number has no meaning. */
-  fetch(): number {
-    return steady.fetch(this.#state);
+  prefetch(): number {
+    return steady.prefetch(this.#state);
   }
 
   /** The slot of an entity that is not packed, to bring it into the cache. */
@@ -529,7 +529,7 @@ export class Replica<E extends ReplicatedEntity<E>> {
         return following.onDelta(s, from, message, now);
       case "synced":
         return leading.onSynced(s, from, message, now);
-      case "settled":
+      case "sets-dropped":
         return following.onSettled(s, message, now);
       case "committed":
         return following.onCommitted(s, message, now);
@@ -569,7 +569,7 @@ export class Replica<E extends ReplicatedEntity<E>> {
   #releaseDegraded(waiter: Waiter | undefined): void {
     if (waiter === undefined) return;
     this.#state.outlet.emit({
-      type: "release",
+      type: "confirmation",
       token: waiter.token,
       outcome: { type: "ok", copies: 1, synced: false, degraded: true },
     });

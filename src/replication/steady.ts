@@ -53,7 +53,7 @@ export function advance({ leadership }: PartitionState, position: number, now: n
 }
 
 /** Reads what the steps above need, to bring it into the cache. The number has no meaning. */
-export function fetch({ leadership, copy, outlet }: PartitionState): number {
-  const ofPrimary = leadership === undefined ? 0 : leadership.fetchStream() + outlet.count;
-  return ofPrimary + (copy?.fetch() ?? 0);
+export function prefetch({ leadership, copy, outlet }: PartitionState): number {
+  const ofPrimary = leadership === undefined ? 0 : leadership.prefetchStream() + outlet.count;
+  return ofPrimary + (copy?.prefetch() ?? 0);
 }

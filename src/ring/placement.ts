@@ -82,9 +82,9 @@ export function placementOf(
   const { partitionCount = defaultPartitionCount, replicas = 3, epsilon = 0.25 } = settings;
   const sorted = sortMembers(members);
   assert(replicas >= 1 && replicas <= 64, `${String(replicas)} replicas`);
-  const settled = { partitionCount, replicas, epsilon };
-  const inputs = inputsOf(sorted, settled);
-  const placement = lately.get(inputs) ?? compute(sorted, settled, inputs);
+  const resolved = { partitionCount, replicas, epsilon };
+  const inputs = inputsOf(sorted, resolved);
+  const placement = lately.get(inputs) ?? compute(sorted, resolved, inputs);
   lately.delete(inputs);
   lately.set(inputs, placement);
   for (const oldest of lately.keys()) if (lately.size > keptMax) lately.delete(oldest);
@@ -92,7 +92,7 @@ export function placementOf(
 }
 
 /** Everything that the table depends on. */
-function inputsOf(members: readonly PlacementMember[], settings: Settled): string {
+function inputsOf(members: readonly PlacementMember[], settings: ResolvedSettings): string {
   const { partitionCount, replicas, epsilon } = settings;
   const inputs = members.map(({ id, weight, zone }) => [id, Math.round(weight * 10), zone]);
   return JSON.stringify([placementVersion, partitionCount, replicas, epsilon, inputs]);
@@ -100,7 +100,7 @@ function inputsOf(members: readonly PlacementMember[], settings: Settled): strin
 
 function compute(
   sorted: readonly PlacementMember[],
-  settings: Settled,
+  settings: ResolvedSettings,
   inputs: string,
 ): ComputedPlacement {
   const { partitionCount } = settings;
@@ -129,7 +129,7 @@ function sortMembers(members: readonly PlacementMember[]): readonly PlacementMem
   return sorted;
 }
 
-type Settled = Required<PlacementSettings>;
+type ResolvedSettings = Required<PlacementSettings>;
 
 /** The table under construction, with the load of each member so far. */
 class Table {
@@ -144,7 +144,7 @@ class Table {
   readonly #zones: Uint16Array;
   readonly #zoneCap: number;
 
-  constructor(members: readonly PlacementMember[], settings: Settled) {
+  constructor(members: readonly PlacementMember[], settings: ResolvedSettings) {
     const { partitionCount, replicas, epsilon } = settings;
     this.#members = members;
     this.#replicas = replicas;
@@ -239,7 +239,7 @@ class ComputedPlacement implements Placement {
   constructor(
     members: readonly PlacementMember[],
     table: Table,
-    { partitionCount, replicas }: Settled,
+    { partitionCount, replicas }: ResolvedSettings,
     tableId: number,
   ) {
     this.tableId = tableId;

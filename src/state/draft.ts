@@ -29,11 +29,11 @@ import {
   documentField,
   expiryField,
   followedField,
-  journalField,
+  taskRecordsField,
   reservedField,
   versionField,
 } from "./crdt/field-tag.ts";
-import { Journal, journalBytes } from "./envelope/journal.ts";
+import { TaskRecords, taskRecordsBytes } from "./envelope/task-records.ts";
 import type { EndedCall } from "./envelope/call-record.ts";
 import type { EndOperation, Path } from "./operation.ts";
 import { OperationList } from "./drafts/operation-list.ts";
@@ -116,7 +116,7 @@ export class Draft<S extends Shape = Shape> {
   /** See `keepUntil`; 0: no longer than before. */
   #keptUntil = 0;
   #timers: TimersDraft | undefined;
-  #journal: Journal | undefined;
+  #taskRecords: TaskRecords | undefined;
   #followed: ElementsDraft | undefined;
   #authors: ElementsDraft | undefined;
   #whole: WholeState | undefined;
@@ -243,9 +243,9 @@ export class Draft<S extends Shape = Shape> {
   }
 
   /** The entity's tasks, this turn's changes included. */
-  get journal(): Journal {
+  get taskRecords(): TaskRecords {
     this.#scope.checkReadable();
-    return (this.#journal ??= new Journal(() => this.#scope.committed(journalField)));
+    return (this.#taskRecords ??= new TaskRecords(() => this.#scope.committed(taskRecordsField)));
   }
 
   /** The entities that it follows: a token by name. */
@@ -383,7 +383,7 @@ export class Draft<S extends Shape = Shape> {
     this.#expiry = undefined;
     this.#fields?.reset();
     this.#timers?.reset();
-    this.#journal?.reset();
+    this.#taskRecords?.reset();
     this.#followed?.reset();
   }
 
@@ -486,7 +486,7 @@ export class Draft<S extends Shape = Shape> {
 
   #collectHidden(): void {
     this.#timers?.collect(gathered);
-    this.#journal?.collect(gathered, this.#scope.writer);
+    this.#taskRecords?.collect(gathered, this.#scope.writer);
     this.#followed?.collect(gathered);
     this.#authors?.collect(gathered);
     if (this.#expiry !== undefined) this.#write(expiryPath, this.#expiry);
@@ -607,7 +607,7 @@ export class Draft<S extends Shape = Shape> {
     if (isSmall && !isTyped) return;
     const trial = entity.clone();
     trial.apply(commit);
-    const bytes = trial.contents.bytes - journalBytes(trial.contents);
+    const bytes = trial.contents.bytes - taskRecordsBytes(trial.contents);
     if (bytes > scalarBytesMax) throw tooLarge(entity.name, bytes);
   }
 }

@@ -29,7 +29,7 @@ import type { EntityParts, StoredParts } from "./entity-parts.ts";
 import { expireAtIn, expiryTimerIn, lapsedAtIn } from "./envelope/expiry.ts";
 import { FailedSends } from "./envelope/failed-sends.ts";
 import { Feed } from "./envelope/feed.ts";
-import { expiryField, journalField, timersField, versionField } from "./crdt/field-tag.ts";
+import { expiryField, taskRecordsField, timersField, versionField } from "./crdt/field-tag.ts";
 import { highHalf, joinHalves, lowHalf } from "./encoding/halves.ts";
 import { performCommit } from "./operation-effects.ts";
 import { Outbox } from "./envelope/outbox.ts";
@@ -113,8 +113,9 @@ export class Entity implements EntityParts {
    * Reads what a call usually needs, to bring it into the cache; the returned number has no
    * meaning.
    */
-  fetch(): number {
-    const parts = this.contents.fetch() + this.context.get(0) + (this.dedupeIfAny?.fetch() ?? 0);
+  prefetch(): number {
+    const parts =
+      this.contents.prefetch() + this.context.get(0) + (this.dedupeIfAny?.prefetch() ?? 0);
     return parts + this.name.length + (this.#timeLow & 1);
   }
 
@@ -352,7 +353,7 @@ export class Entity implements EntityParts {
 
   /** Whether its journal holds anything. */
   get hasTasks(): boolean {
-    return this.contents.get(journalField) !== undefined;
+    return this.contents.get(taskRecordsField) !== undefined;
   }
 
   /** Read only: changed by commits. */

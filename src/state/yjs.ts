@@ -27,7 +27,7 @@ export function useYjs(module: typeof Yjs): void {
 }
 
 /** Loads Yjs in the background if it is installed, for an owner that did not need it until now. */
-export function fetchYjs(): void {
+export function preloadYjs(): void {
   loadYjs().catch(() => undefined);
 }
 

@@ -27,7 +27,7 @@ import type { VirtualTime } from "../platform/virtual/virtual-time.ts";
 import { drivenClient, drivenHandle, drivenIterator, drivenSearcher } from "./driven-client.ts";
 import { SimulatedCluster } from "./simulated-cluster.ts";
 import type { SimulatedNetwork } from "./simulated-network.ts";
-import { idleMs, unrest } from "./unrest.ts";
+import { idleMs, whyBusy } from "./why-busy.ts";
 
 export interface TestClusterOptions<F extends Functions> {
   /** The functions under test, by name. */
@@ -386,5 +386,5 @@ function whyNotAtRest(cluster: SimulatedCluster): string | undefined {
     const b = ids.find((other) => cluster.network.paths.isCut(a, other));
     if (b !== undefined) return `the path from ${a} to ${b} is cut`;
   }
-  return unrest(running);
+  return whyBusy(running);
 }

@@ -50,7 +50,7 @@ export type MembershipMessage =
       /** The sender's clock when it answered; 0: a relayed answer. */
       readonly clock: HybridTime;
       /** That clock shows the time of a cluster, not just that of a wall clock at the start. */
-      readonly clockSettled: boolean;
+      readonly clockSynchronized: boolean;
       readonly updates: readonly MemberUpdate[];
     }
   | {

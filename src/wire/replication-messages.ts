@@ -122,7 +122,7 @@ export type PartitionMessage =
   /** Its disk holds everything up to this position. */
   | { readonly type: "synced"; readonly term: Term; readonly position: number }
   /** Replaced owner sets up to this position do not count any more (rule 27). */
-  | { readonly type: "settled"; readonly term: Term; readonly position: number }
+  | { readonly type: "sets-dropped"; readonly term: Term; readonly position: number }
   /**
    * Asks for a snapshot. `have`: the position of the copy that it can build on; `undefined` asks
    * for a full one.

@@ -14,7 +14,7 @@ import { maxValueDepth } from "../../src/model/value.ts";
 import type { LatticeNode } from "../../src/node/lattice-node.ts";
 import { failedSendsMax } from "../../src/state/envelope/failed-sends.ts";
 import { writtenOf } from "../../src/state/plain.ts";
-import { unrest } from "../../src/testing/unrest.ts";
+import { whyBusy } from "../../src/testing/why-busy.ts";
 import { runCli } from "./cli-process.ts";
 
 const mebibyte = 1024 * 1024;
@@ -155,7 +155,7 @@ test("a key that is full in every way survives a restart, a join, a backup and a
 
   for (const names of [["alone"], ["a", "b", "c"]]) {
     for (const name of names) await start(name);
-    await until("all have joined", patienceMs, () => unrest(running) === undefined);
+    await until("all have joined", patienceMs, () => whyBusy(running) === undefined);
     await state("restore", "backup");
     for (const node of running) assert.deepEqual(await contentsAt(node), expected);
     await stopAll();

@@ -13,7 +13,7 @@ import { launchInspectable } from "../../scripts/cluster/launch-inspectable.ts";
 import { until } from "../../scripts/cluster/until.ts";
 import { patienceMs } from "../../scripts/cluster/patience.ts";
 import type { LatticeNode } from "../../src/node/lattice-node.ts";
-import { unrest } from "../../src/testing/unrest.ts";
+import { whyBusy } from "../../src/testing/why-busy.ts";
 import { Shell } from "../support/shell.ts";
 import { functions as kept } from "./backups/functions.ts";
 import { functions as underWay } from "./backups/under-way.ts";
@@ -315,14 +315,14 @@ test("a backup begins again if a node dies while it is read, or fails if it cann
   const nodes = [first];
   t.after(() => Promise.all(nodes.map((node) => node.stop())));
   for (let i = 0; i < 3; i++) nodes.push(await start([first.identity.address]));
-  await until("all have joined", patienceMs, () => unrest(nodes) === undefined);
+  await until("all have joined", patienceMs, () => whyBusy(nodes) === undefined);
   // While they are empty, partitions go to their first owners at once.
   const { routes } = first.parts;
   const isHome = (_: unknown, at: number) => routes.primaryOf(at) === routes.ownersOf(at)[0];
   await until("each leads its share", patienceMs, () => Array.from({ length: 16 }).every(isHome));
   await resultOf(first, "import", all);
   const whileOneDies = async (to: string): Promise<Ended> => {
-    await until("all is copied", patienceMs, () => unrest(nodes) === undefined);
+    await until("all is copied", patienceMs, () => whyBusy(nodes) === undefined);
     const node = nodes.findLast((each) => each.status().primaries.length > 0) ?? assert.fail();
     const read = node.readPartition.bind(node);
     t.mock.method(node, "readPartition", async function* (...what: Parameters<typeof read>) {
@@ -353,7 +353,7 @@ test("backups of every released format can be restored", async (t) => {
     const target = await start([], { ...kept, ...underWay });
     t.after(() => target.stop());
     await resultOf(target, "restore", path.join(backups, format));
-    await until("all is delivered", patienceMs, () => unrest([target]) === undefined);
+    await until("all is delivered", patienceMs, () => whyBusy([target]) === undefined);
     const expected = await readFile(path.join(backups, format, "exported.ndjson"), "utf8");
     assert.deepEqual(lasting((await run(target, "export")).stdout), lasting(expected));
     assert.equal(target.failedSends({}).length, format === "format-1" ? 0 : 1);

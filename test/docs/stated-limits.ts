@@ -57,7 +57,7 @@ export const statedLimits: Readonly<Record<string, string>> = {
   "pending timers": count(timersMax),
   "total size of timer inputs": bytes(timerInputBytesMax),
   "[tasks](tasks.md) that have not ended": count(limits.tasksMax),
-  "total size of their inputs and records": bytes(limits.journalBytesMax),
+  "total size of their inputs and records": bytes(limits.taskRecordsBytesMax),
   "refused sends kept": count(failedSendsMax),
   "`afterCommit` callbacks per handler run": count(afterCommitMax),
   "values in an index": count(limits.indexValuesMax),

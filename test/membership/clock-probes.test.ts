@@ -15,9 +15,9 @@ function newcomer(): { readonly core: Membership; readonly clock: ClusterClock }
   return { core: singleCore([], { clock }), clock };
 }
 
-function answerOf(sequence: number, atMs: number, clockSettled = true) {
+function answerOf(sequence: number, atMs: number, clockSynchronized = true) {
   const clock = (wallMs + atMs) * hybridTicksPerMs;
-  return { ...ack(sequence), clock, clockSettled };
+  return { ...ack(sequence), clock, clockSynchronized };
 }
 
 /** The pings among the effects. */
@@ -44,10 +44,10 @@ test("an answer counts once, from whom was asked, and only with a reading", () =
   core.linkUp(peer("b"), 10);
   core.receive("b", answerOf(sequence, 11), 12);
   core.receive("a", answerOf(sequence + 7, 11), 12);
-  assert.equal(clock.isSettled, false);
+  assert.equal(clock.isSynchronized, false);
   core.receive("a", ack(sequence), 12);
   core.receive("a", answerOf(sequence, 11), 12);
-  assert.equal(clock.isSettled, false, "the answer to a question that is over");
+  assert.equal(clock.isSynchronized, false, "the answer to a question that is over");
 });
 
 test("probes read the clocks of the others", () => {
@@ -66,13 +66,13 @@ test("a ping is answered with a reading, and one that is passed on without", () 
   const [answer] = sent(
     core.receive("a", { type: "ping", sequence: 5, target: "me", updates: [] }, 40),
   );
-  assert.ok(answer?.message.type === "ack" && answer.message.clockSettled);
+  assert.ok(answer?.message.type === "ack" && answer.message.clockSynchronized);
   assert.equal(answer.message.clock, (wallMs + 40) * hybridTicksPerMs);
   const ask = { type: "ping-request", sequence: 6, target: "b", updates: [] } as const;
   const [own] = pings(core.receive("a", ask, 50));
   const [passed] = sent(core.receive("b", answerOf(own!.sequence, 51), 52));
   assert.ok(passed?.message.type === "ack");
-  assert.deepEqual([passed.message.clock, passed.message.clockSettled], [0, false]);
+  assert.deepEqual([passed.message.clock, passed.message.clockSynchronized], [0, false]);
 });
 
 test("who is gone is asked no more, and neither is its clock remembered", () => {
@@ -82,5 +82,5 @@ test("who is gone is asked no more, and neither is its clock remembered", () => 
   runAlone(core, 30_000);
   assert.equal(core.members.get("a")?.status, "dead");
   core.receive("a", answerOf(asked!.sequence, 30_001), 30_002);
-  assert.equal(clock.isSettled, false);
+  assert.equal(clock.isSynchronized, false);
 });

@@ -12,9 +12,9 @@ const wallMs = Date.UTC(2026, 0);
 const hourMs = 3_600_000;
 
 /** A clock that started at 0 and is so far off. */
-function clockOff(byMs: number, isSettled = true): ClusterClock {
+function clockOff(byMs: number, isSynchronized = true): ClusterClock {
   const clock = new ClusterClock(0, wallMs + byMs);
-  if (isSettled) clock.settle();
+  if (isSynchronized) clock.settle();
   return clock;
 }
 
@@ -25,14 +25,14 @@ interface Reading {
   readonly roundTripMs?: number;
   /** How much of the round trip had passed when the reading was taken. */
   readonly share?: number;
-  readonly isSettled?: boolean;
+  readonly isSynchronized?: boolean;
 }
 
 function read(clock: ClusterClock, node: string, reading: Reading): number {
-  const { offMs, at, roundTripMs = 2, share = 0.5, isSettled = true } = reading;
+  const { offMs, at, roundTripMs = 2, share = 0.5, isSynchronized = true } = reading;
   const askedAt = at - roundTripMs;
   const readMs = wallMs + askedAt + share * roundTripMs + offMs;
-  return clock.sample(node, { readMs, isSettled, askedAt, answeredAt: at });
+  return clock.sample(node, { readMs, isSynchronized, askedAt, answeredAt: at });
 }
 
 function offOf(clock: ClusterClock, now: number): number {
@@ -52,7 +52,7 @@ test("a newcomer takes the time of the first member over, whatever its wall cloc
     const aheadMs = read(clock, "a", { offMs: 0, at: 10 });
     assert.equal(offOf(clock, 10), 0);
     assert.equal(aheadMs, Math.abs(byMs) > clockSkewMsMax ? byMs : 0);
-    assert.equal(clock.isSettled, true);
+    assert.equal(clock.isSynchronized, true);
     assert.equal(hybridTimeToMs(clock.stamp(11)), wallMs + 11);
   }
 });
@@ -60,7 +60,7 @@ test("a newcomer takes the time of the first member over, whatever its wall cloc
 test("half the round trip is subtracted, and a slow answer says nothing", () => {
   const clock = clockOff(hourMs, false);
   assert.equal(read(clock, "a", { offMs: 0, at: 5_000, roundTripMs: 2_500 }), 0);
-  assert.equal(clock.isSettled, false);
+  assert.equal(clock.isSynchronized, false);
   read(clock, "a", { offMs: 0, at: 6_000, roundTripMs: 400 });
   assert.equal(offOf(clock, 6_000), 0);
 });
@@ -68,18 +68,18 @@ test("half the round trip is subtracted, and a slow answer says nothing", () => 
 test("a settled clock minds settled ones only", () => {
   const clock = clockOff(0);
   for (const node of ["a", "b", "c"]) {
-    assert.equal(read(clock, node, { offMs: hourMs, at: 10, isSettled: false }), 0);
+    assert.equal(read(clock, node, { offMs: hourMs, at: 10, isSynchronized: false }), 0);
   }
   assert.equal(offOf(clock, 60_000), 0);
 });
 
 test("before a cluster exists the one that is wrong goes with the majority", () => {
   const clock = clockOff(hourMs, false);
-  assert.equal(read(clock, "a", { offMs: 20, at: 10, isSettled: false }), 0);
-  const aheadMs = read(clock, "b", { offMs: 0, at: 11, isSettled: false });
+  assert.equal(read(clock, "a", { offMs: 20, at: 10, isSynchronized: false }), 0);
+  const aheadMs = read(clock, "b", { offMs: 0, at: 11, isSynchronized: false });
   assert.equal(Math.round(aheadMs), hourMs - 20);
   assert.equal(offOf(clock, 11), 20);
-  assert.equal(clock.isSettled, false);
+  assert.equal(clock.isSynchronized, false);
   // What it heard before is forgotten as soon as somebody knows the time.
   read(clock, "c", { offMs: 7, at: 12 });
   assert.equal(offOf(clock, 12), 7);

@@ -229,7 +229,7 @@ test("a replay with a packed store sends the same images as the copy, from where
               ? { entity, writer: 7, sequence: 0, delta: new Uint8Array(0), kind }
               : turn(newest, entity, ({ count }) => count.add(1));
           newest.appendCommitted(commit);
-          if (kind !== "append" && copy.isSettled) copy.appendCommitted(commit);
+          if (kind !== "append" && copy.isFullyCommitted) copy.appendCommitted(commit);
           else copy.append(commit);
         }
         stands.push(copy.at);

@@ -14,7 +14,9 @@ function waiting(...acks: readonly Acks[]) {
     /** Who is told at this time that the outcome is unknown. */
     givenUp: (now: number, movement: Movement): unknown[] => {
       waiters.expire(now, outlet, movement);
-      return outlet.take().flatMap((effect) => (effect.type === "release" ? [effect.token] : []));
+      return outlet
+        .take()
+        .flatMap((effect) => (effect.type === "confirmation" ? [effect.token] : []));
     },
   };
 }

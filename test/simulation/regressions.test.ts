@@ -11,7 +11,7 @@ import { Replica } from "../../src/replication/replica.ts";
 import { partitionOf } from "../../src/ring/partition.ts";
 import { Entity } from "../../src/state/entity.ts";
 import { SimulatedCluster } from "../../src/testing/simulated-cluster.ts";
-import { unrest } from "../../src/testing/unrest.ts";
+import { whyBusy } from "../../src/testing/why-busy.ts";
 import { jitteryLink } from "../../src/testing/simulated-network.ts";
 
 const tally = defineFunction({
@@ -79,7 +79,7 @@ test("an owner that misses what is committed learns it from the next digest", as
   });
   const ids = ["n1", "n2", "n3", "n4", "n5"];
   for (const id of ids) cluster.start(id, { join: id === "n1" ? [] : ["n1"] });
-  const isAtRest = (): boolean => unrest(cluster.running()) === undefined;
+  const isAtRest = (): boolean => whyBusy(cluster.running()) === undefined;
   assert.equal(await cluster.time.run({ untilAt: 30_000, condition: isAtRest }), "condition");
   const client = await cluster.time.settled(cluster.connect<{ tally: typeof tally }>(ids));
   await cluster.time.settled(client.get("tally", "one").add(1));
@@ -112,7 +112,7 @@ for (const [lost, who] of [
     });
     const ids = ["n1", "n2", "n3"];
     for (const id of ids) cluster.start(id, { join: id === "n1" ? [] : ["n1"] });
-    const isAtRest = (): boolean => unrest(cluster.running()) === undefined;
+    const isAtRest = (): boolean => whyBusy(cluster.running()) === undefined;
     assert.equal(await cluster.time.run({ untilAt: 30_000, condition: isAtRest }), "condition");
     await cluster.time.sleep(1_000);
     for (const id of ids) cluster.powerOff(id);
@@ -141,7 +141,7 @@ test("nobody leaves before the owners who stay know that they are enough", async
   });
   const ids = ["n1", "n2", "n3"];
   for (const id of ids) cluster.start(id, { join: id === "n1" ? [] : ["n1"] });
-  const isAtRest = (): boolean => unrest(cluster.running()) === undefined;
+  const isAtRest = (): boolean => whyBusy(cluster.running()) === undefined;
   assert.equal(await cluster.time.run({ untilAt: 30_000, condition: isAtRest }), "condition");
   const leads = (id: string): boolean =>
     cluster.life(id).node?.parts.partitions.isPrimary(0) === true;

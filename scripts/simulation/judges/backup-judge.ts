@@ -5,7 +5,7 @@ import type { ImageEntry } from "../../../src/features/backup/state-entry.ts";
 import { entryOf } from "../../../src/gateway/admin/state-lines.ts";
 import type { LatticeNode } from "../../../src/node/lattice-node.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
-import { timersWaiting, unrest } from "../../../src/testing/unrest.ts";
+import { timersWaiting, whyBusy } from "../../../src/testing/why-busy.ts";
 import { accountKeys } from "../workload/backups.ts";
 import { bankFunctions, tillsOf, tillTags } from "../workload/bank-functions.ts";
 import type { Violations } from "./invariants.ts";
@@ -40,7 +40,7 @@ export async function judgeBackup(
   await pass("reserve", lines);
   await time.sleep(betweenPassesMs);
   await pass("fill", lines.filter(isActive));
-  const whyBusy = (): string | undefined => unrest(nodes) ?? timersWaiting(nodes);
+  const whyBusy = (): string | undefined => whyBusy(nodes) ?? timersWaiting(nodes);
   for (const untilAt = time.now + restLimitMs; time.now < untilAt && whyBusy() !== undefined;) {
     await time.sleep(250);
   }

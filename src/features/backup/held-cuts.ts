@@ -17,7 +17,7 @@ export type CutRequest =
   | { readonly step: "confirm" | "keep" | "end"; readonly id: string };
 
 /** The answer to each: the partitions that a node leads, has frozen, or has confirmed. */
-export interface Led {
+export interface LedPartitions {
   readonly node: NodeId;
   readonly partitions: readonly PartitionId[];
   /** It holds changes that no primary has yet. */
@@ -71,7 +71,7 @@ export class HeldCuts {
   }
 
   /** @throws LatticeError `unavailable` or `overloaded` if this attempt at a cut has failed */
-  async answer(request: CutRequest): Promise<Led> {
+  async answer(request: CutRequest): Promise<LedPartitions> {
     switch (request.step) {
       case "survey":
         return this.#answerWith(this.#led().map(([partition]) => partition));
@@ -106,7 +106,7 @@ export class HeldCuts {
     if (cut !== undefined) this.#release(cut, partition);
   }
 
-  #answerWith(partitions: readonly PartitionId[]): Led {
+  #answerWith(partitions: readonly PartitionId[]): LedPartitions {
     const held = [...this.#runtime.partitions.held()];
     const hasFork = held.some(([, { forkCommits }]) => forkCommits > 0);
     return { node: this.#runtime.self, partitions, hasFork };
@@ -165,7 +165,7 @@ export class HeldCuts {
     return new Promise((resolve) => {
       // Any number of copies up to a majority counts as a majority.
       this.#runtime.partitions.confirmTerm(partition, 2, {
-        released: ({ type }) => resolve(type === "ok"),
+        confirmed: ({ type }) => resolve(type === "ok"),
       });
     });
   }

@@ -8,7 +8,7 @@ import { isFinal } from "../../membership/member.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { NodeId } from "../../model/ids.ts";
 import type { Runtime } from "../../runtime/feature.ts";
-import { cutOperation, type CutRequest, type Led } from "./held-cuts.ts";
+import { cutOperation, type CutRequest, type LedPartitions } from "./held-cuts.ts";
 
 export interface Cut {
   readonly id: string;
@@ -37,7 +37,7 @@ export async function takeCut(runtime: Runtime): Promise<Cut> {
   const id = runtime.platform.ids.unique();
   const { nodes, roundTripMs } = await survey(runtime);
   const pauseMs = Math.min(pauseMsMax, pauseMsMin + pauseRoundTrips * roundTripMs);
-  const askAll = (request: CutRequest, timeoutMs: number): Promise<Led[]> =>
+  const askAll = (request: CutRequest, timeoutMs: number): Promise<LedPartitions[]> =>
     Promise.all(nodes.map((node) => ask(runtime, node, request, timeoutMs)));
   try {
     holdersOf(runtime, await askAll({ step: "freeze", id, pauseMs }, pauseMs));
@@ -82,7 +82,7 @@ async function survey(
 }
 
 /** @throws LatticeError `unavailable` unless these nodes lead everything */
-function holdersOf({ routes }: Runtime, all: readonly Led[]): readonly NodeId[] {
+function holdersOf({ routes }: Runtime, all: readonly LedPartitions[]): readonly NodeId[] {
   const holders = new Array<NodeId>(routes.partitionCount).fill("");
   for (const { node, partitions, hasFork } of all) {
     if (hasFork) {
@@ -112,7 +112,7 @@ function ask(
   node: NodeId,
   input: CutRequest,
   timeoutMs: number,
-): Promise<Led> {
+): Promise<LedPartitions> {
   const request = { operation: cutOperation, functionName: "", input, timeoutMs };
   return requests.ask(node, { ...request, isWanted: () => true });
 }

@@ -15,7 +15,7 @@ import { messageOf } from "../../runtime/turns/turn-failures.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import type { Draft } from "../../state/draft.ts";
 import { checkName, decoded, encoded, hasRoom } from "./stored-task.ts";
-import { journalIsFull, StoredTask, viewsOf } from "./stored-task.ts";
+import { taskRecordsAreFull, StoredTask, viewsOf } from "./stored-task.ts";
 
 /** For operators. Its input is the id of a task, and its result whether there was one. */
 export const cancelTaskOperation = "(cancel-task)";
@@ -38,15 +38,15 @@ export function taskMembers(runtime: Runtime): Record<string, ContextMember> {
         return notify(writing(turn, "notify"), id, name, data);
       },
     cancelTask: (turn) => (id: string) => cancel(underWay(writing(turn, "cancelTask").draft!, id)),
-    tasks: (turn) => () => viewsOf(withState(turn, "tasks").draft!.journal),
+    tasks: (turn) => () => viewsOf(withState(turn, "tasks").draft!.taskRecords),
   };
 }
 
 /** It also takes a task whose end waits for an `onEnd` that the code lacks. */
 export function cancellation({ registry, clusterNow }: Runtime): TurnOperation {
-  return draftOperation(registry, ({ entity, journal }, { request }) => {
+  return draftOperation(registry, ({ entity, taskRecords }, { request }) => {
     const id = decoded(request.input);
-    const tasks = entity.hasExpired(clusterNow()) ? [] : StoredTask.all(journal);
+    const tasks = entity.hasExpired(clusterNow()) ? [] : StoredTask.all(taskRecords);
     return cancel(tasks.filter(({ start }) => start.id === id));
   });
 }
@@ -79,13 +79,16 @@ function start(turn: Turn, runtime: Runtime, request: StartRequest): string {
   const { id = token, onEnd = "" } = options;
   const input = encoded(request.input, `the input of the task ${name}`);
   if (options.id !== undefined && underWay(draft, id).length > 0) return id;
-  const tokens = draft.journal.tokens();
-  if (tokens.length >= limits.tasksMax && StoredTask.all(draft.journal).length >= limits.tasksMax)
+  const tokens = draft.taskRecords.tokens();
+  if (
+    tokens.length >= limits.tasksMax &&
+    StoredTask.all(draft.taskRecords).length >= limits.tasksMax
+  )
     throw overloaded(turn, `a key may have ${String(limits.tasksMax)} tasks`);
   reserve(turn, input);
   const { principal } = turn.request.metadata;
   const at = Math.floor(runtime.clusterNow());
-  StoredTask.add(draft.journal, token, { id, name, input, onEnd, principal, at });
+  StoredTask.add(draft.taskRecords, token, { id, name, input, onEnd, principal, at });
   return id;
 }
 
@@ -122,14 +125,14 @@ function cancel(tasks: readonly StoredTask[]): boolean {
 }
 
 /** There are two if both sides of a split have started one. */
-function underWay({ journal }: Draft, id: string): StoredTask[] {
+function underWay({ taskRecords }: Draft, id: string): StoredTask[] {
   checkName(id, "the id of a task");
-  return StoredTask.all(journal).filter((task) => task.start.id === id && !task.isEnding);
+  return StoredTask.all(taskRecords).filter((task) => task.start.id === id && !task.isEnding);
 }
 
 function reserve(turn: Turn, { length }: Uint8Array): void {
   const bytes = (addedBytes.get(turn) ?? 0) + length;
-  if (!hasRoom(turn.draft!.entity, bytes)) throw overloaded(turn, journalIsFull);
+  if (!hasRoom(turn.draft!.entity, bytes)) throw overloaded(turn, taskRecordsAreFull);
   addedBytes.set(turn, bytes);
 }
 

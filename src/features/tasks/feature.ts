@@ -10,7 +10,7 @@ import type { Requests } from "./messages.ts";
 import { Runs } from "./runs.ts";
 import { StoredTask } from "./stored-task.ts";
 import { TaskDriver } from "./task-driver.ts";
-import { journalOperation, journalTurn, TaskTurns, triggerOf } from "./task-turns.ts";
+import { taskRecordsOperation, taskRecordsTurn, TaskTurns, triggerOf } from "./task-turns.ts";
 
 /** Time for readers to get the last of a task's output. */
 const outputKeptMs = 60_000;
@@ -26,7 +26,7 @@ export const tasksFeature = (runtime: Runtime) => {
     context: taskMembers(runtime),
     operations: {
       [cancelTaskOperation]: cancellation(runtime),
-      [journalOperation]: journalTurn(runtime),
+      [taskRecordsOperation]: taskRecordsTurn(runtime),
       ...answer("(task-report)", (report) => turns.report(report)),
       ...answer("(task-call)", (call) => turns.call(call)),
       ...answer("(task-heartbeat)", (heartbeats) => driver.heard(heartbeats)),
@@ -61,6 +61,6 @@ function answer<N extends keyof Requests>(
 
 function outputKeptSince({ draft, operation }: Turn): number {
   if (Object.keys(operation.function.definition.tasks ?? {}).length === 0) return Infinity;
-  const stamps = StoredTask.all(draft!.journal).map((task) => task.get("output") ?? Infinity);
+  const stamps = StoredTask.all(draft!.taskRecords).map((task) => task.get("output") ?? Infinity);
   return Math.min(draft!.hybridTime - outputKeptMs * hybridTicksPerMs, ...stamps);
 }

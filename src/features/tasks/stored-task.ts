@@ -16,7 +16,7 @@ import { checkOptionalValue } from "../../model/value-check.ts";
 import type { Value } from "../../model/value.ts";
 import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
 import type { Entity } from "../../state/entity.ts";
-import { Journal, journalBytes } from "../../state/envelope/journal.ts";
+import { TaskRecords, taskRecordsBytes } from "../../state/envelope/task-records.ts";
 
 export interface Start {
   readonly id: string;
@@ -75,40 +75,40 @@ interface Entries {
 export class StoredTask {
   readonly token: string;
   readonly start: Start;
-  readonly #journal: Journal;
+  readonly #taskRecords: TaskRecords;
 
-  private constructor(journal: Journal, token: string, start: Start) {
-    this.#journal = journal;
+  private constructor(taskRecords: TaskRecords, token: string, start: Start) {
+    this.#taskRecords = taskRecords;
     this.token = token;
     this.start = start;
   }
 
   /** `undefined` also for what a fork has asked of a task that had ended on the other side. */
-  static find(journal: Journal, token: string): StoredTask | undefined {
-    const start = journal.get(token, "start") as Start | undefined;
-    return start && new StoredTask(journal, token, start);
+  static find(taskRecords: TaskRecords, token: string): StoredTask | undefined {
+    const start = taskRecords.get(token, "start") as Start | undefined;
+    return start && new StoredTask(taskRecords, token, start);
   }
 
-  static all(journal: Journal): StoredTask[] {
-    return journal.tokens().flatMap((token) => StoredTask.find(journal, token) ?? []);
+  static all(taskRecords: TaskRecords): StoredTask[] {
+    return taskRecords.tokens().flatMap((token) => StoredTask.find(taskRecords, token) ?? []);
   }
 
-  static add(journal: Journal, token: string, start: Start): void {
-    new StoredTask(journal, token, start).set("start", start);
+  static add(taskRecords: TaskRecords, token: string, start: Start): void {
+    new StoredTask(taskRecords, token, start).set("start", start);
   }
 
   get<N extends keyof Entries>(entry: N): Entries[N] | undefined {
-    return this.#journal.get(this.token, entry) as Entries[N] | undefined;
+    return this.#taskRecords.get(this.token, entry) as Entries[N] | undefined;
   }
 
   set<N extends keyof Entries>(entry: N, value: Entries[N] | undefined): void {
-    this.#journal.set(this.token, entry, value as Value | undefined);
+    this.#taskRecords.set(this.token, entry, value as Value | undefined);
   }
 
   /** All records or notifications, by name. */
   list<K extends "step" | "note">(kind: K): Map<string, Entries[`${K}:${string}`]> {
     const found = new Map<string, Entries[`${K}:${string}`]>();
-    for (const entry of this.#journal.entries(this.token)) {
+    for (const entry of this.#taskRecords.entries(this.token)) {
       if (!entry.startsWith(`${kind}:`)) continue;
       found.set(entry.slice(kind.length + 1), this.get(entry as `${K}:${string}`)!);
     }
@@ -140,7 +140,7 @@ export class StoredTask {
   }
 
   remove(): void {
-    this.#journal.remove(this.token);
+    this.#taskRecords.remove(this.token);
   }
 }
 
@@ -149,18 +149,18 @@ export function isOutcome(record: StepRecord | undefined): record is Outcome {
 }
 
 /** Tasks end with the state. @param now the cluster's time */
-export function journalOf(entity: Entity | undefined, now: number): Journal {
+export function taskRecordsOf(entity: Entity | undefined, now: number): TaskRecords {
   const isThere = entity !== undefined && !entity.hasExpired(now);
-  return isThere ? Journal.of(entity.contents) : new Journal(() => undefined);
+  return isThere ? TaskRecords.of(entity.contents) : new TaskRecords(() => undefined);
 }
 
 /** The tasks of an entity as operators see them, the oldest first. @param now the cluster's time */
 export function tasksOf(entity: Entity, now: number): TaskView[] {
-  return viewsOf(journalOf(entity, now));
+  return viewsOf(taskRecordsOf(entity, now));
 }
 
-export function viewsOf(journal: Journal): TaskView[] {
-  const views = StoredTask.all(journal).map(viewOf);
+export function viewsOf(taskRecords: TaskRecords): TaskView[] {
+  const views = StoredTask.all(taskRecords).map(viewOf);
   return views.sort((a, b) => a.startedAt - b.startedAt || (a.id < b.id ? -1 : 1));
 }
 
@@ -186,11 +186,11 @@ function viewOf(task: StoredTask): TaskView {
 
 /** Whether the journal of an entity can take so many more bytes. */
 export function hasRoom({ contents }: Entity, bytes: number): boolean {
-  const left = limits.journalBytesMax - bytes;
-  return contents.bytes <= left || journalBytes(contents) <= left;
+  const left = limits.taskRecordsBytesMax - bytes;
+  return contents.bytes <= left || taskRecordsBytes(contents) <= left;
 }
 
-export const journalIsFull = `the tasks of one key may record ${String(limits.journalBytesMax)} bytes`;
+export const taskRecordsAreFull = `the tasks of one key may record ${String(limits.taskRecordsBytesMax)} bytes`;
 
 const noBytes = new Uint8Array(0);
 

@@ -12,12 +12,12 @@ import { notQueued } from "../../runtime/scheduler/due-queue.ts";
 import type { Job } from "../../runtime/scheduler/scheduler.ts";
 import { WorkQueue } from "../../runtime/scheduler/work-queue.ts";
 import type { Entity } from "../../state/entity.ts";
-import type { Journal } from "../../state/envelope/journal.ts";
+import type { TaskRecords } from "../../state/envelope/task-records.ts";
 import { LedEntities } from "../timers/led-entities.ts";
 import { codeOf } from "./context.ts";
 import { ask, heartbeatMs, type Heartbeat } from "./messages.ts";
 import { taskSite, type Runs } from "./runs.ts";
-import { journalOf, StoredTask, type Claim } from "./stored-task.ts";
+import { taskRecordsOf, StoredTask, type Claim } from "./stored-task.ts";
 import type { TaskTurns } from "./task-turns.ts";
 
 const silentRoundsMax = 5;
@@ -29,9 +29,9 @@ const comebackMs = 3_000;
 const actionsMax = 256;
 
 /** An entity with tasks. It is its own job, to save memory where many sleep. */
-class Led implements Job {
+class EntityWithTasks implements Job {
   readonly name: EntityName;
-  readonly #look: (led: Led) => void;
+  readonly #reconcile: (led: EntityWithTasks) => void;
   dueAt = Infinity;
   wakeAt = Infinity;
   queueIndex: number = notQueued;
@@ -39,13 +39,13 @@ class Led implements Job {
   failureCount = 0;
   hasWarned = false;
 
-  constructor(name: EntityName, look: (led: Led) => void) {
+  constructor(name: EntityName, look: (led: EntityWithTasks) => void) {
     this.name = name;
-    this.#look = look;
+    this.#reconcile = look;
   }
 
   run(): void {
-    this.#look(this);
+    this.#reconcile(this);
   }
 }
 
@@ -60,10 +60,10 @@ export class TaskDriver {
   readonly #runtime: Runtime;
   readonly #turns: TaskTurns;
   readonly #runs: Runs;
-  readonly #led = new Map<EntityName, Led>();
+  readonly #led = new Map<EntityName, EntityWithTasks>();
   readonly #byPartition = new LedEntities();
   /** The claims of each entity that has some, by id. */
-  readonly #watched = new Map<Led, ReadonlyMap<string, Watched>>();
+  readonly #watched = new Map<EntityWithTasks, ReadonlyMap<string, Watched>>();
   /** The entity and the token of each task that an action is under way for. */
   readonly #busy = new Set<string>();
   readonly #actions: WorkQueue<() => Promise<void>>;
@@ -100,7 +100,7 @@ export class TaskDriver {
     const { name, hasTasks } = entity;
     if (!hasTasks && this.#led.size === 0) return;
     if (hasTasks && !this.#led.has(name)) {
-      this.#led.set(name, new Led(name, this.#guardedLook));
+      this.#led.set(name, new EntityWithTasks(name, this.#guardedLook));
       this.#byPartition.add(partition, name);
     }
     this.#lookSoon(this.#led.get(name));
@@ -117,43 +117,43 @@ export class TaskDriver {
       const led = this.#led.get(heartbeat.entity);
       const watched = led && this.#watched.get(led)?.get(heartbeat.claim);
       if (watched !== undefined) watched.silentCount = 0;
-      const task = StoredTask.find(this.#journalOf(heartbeat.entity), heartbeat.token);
+      const task = StoredTask.find(this.#taskRecordsOf(heartbeat.entity), heartbeat.token);
       return task?.isClaimedBy(heartbeat.claim) !== true || task.hasNote(heartbeat.awaited);
     });
   }
 
-  #journalOf(name: EntityName): Journal {
+  #taskRecordsOf(name: EntityName): TaskRecords {
     const { partitions, clusterNow } = this.#runtime;
     const entity = partitions.replica(partitions.partitionOf(name))?.committedEntity(name);
-    return journalOf(entity, clusterNow());
+    return taskRecordsOf(entity, clusterNow());
   }
 
-  #lookSoon(led: Led | undefined): void {
+  #lookSoon(led: EntityWithTasks | undefined): void {
     if (led === undefined || this.#led.get(led.name) !== led) return;
     this.#runtime.scheduler.at(this.#runtime.clusterNow(), led);
   }
 
-  #forget(led: Led): void {
+  #forget(led: EntityWithTasks): void {
     this.#runtime.scheduler.cancel(led);
     this.#led.delete(led.name);
     this.#watched.delete(led);
   }
 
-  readonly #guardedLook = (led: Led): void => {
-    this.#runtime.defects.run(() => this.#look(led));
+  readonly #guardedLook = (led: EntityWithTasks): void => {
+    this.#runtime.defects.run(() => this.#reconcile(led));
   };
 
-  #look(led: Led): void {
+  #reconcile(led: EntityWithTasks): void {
     const { scheduler, partitions } = this.#runtime;
-    const journal = this.#journalOf(led.name);
-    const tokens = journal.tokens();
-    this.#watch(led, StoredTask.all(journal));
+    const taskRecords = this.#taskRecordsOf(led.name);
+    const tokens = taskRecords.tokens();
+    this.#watch(led, StoredTask.all(taskRecords));
     let nextAt = Infinity;
     for (const token of tokens) {
       if (this.#busy.has(`${led.name} ${token}`)) continue;
-      const task = StoredTask.find(journal, token);
+      const task = StoredTask.find(taskRecords, token);
       if (task === undefined) this.#act(led, token, () => this.#remove(led, token));
-      else nextAt = Math.min(nextAt, this.#tend(led, task));
+      else nextAt = Math.min(nextAt, this.#advance(led, task));
     }
     if (nextAt < Infinity) scheduler.at(nextAt, led);
     if (tokens.length === 0) {
@@ -164,7 +164,7 @@ export class TaskDriver {
   }
 
   /** @returns when to look at the task again, unless something happens before */
-  #tend(led: Led, task: StoredTask): number {
+  #advance(led: EntityWithTasks, task: StoredTask): number {
     const { clusterNow } = this.#runtime;
     const claim = task.get("claim");
     if (task.isEnding) {
@@ -181,7 +181,7 @@ export class TaskDriver {
     return Infinity;
   }
 
-  #canRun(led: Led, { start }: StoredTask): boolean {
+  #canRun(led: EntityWithTasks, { start }: StoredTask): boolean {
     const { registry } = this.#runtime;
     const { functionName } = splitEntityName(led.name);
     if (registry.has(functionName) && codeOf(registry.find(functionName), start.name) !== undefined)
@@ -190,7 +190,7 @@ export class TaskDriver {
     return false;
   }
 
-  #canEnd(led: Led, task: StoredTask): boolean {
+  #canEnd(led: EntityWithTasks, task: StoredTask): boolean {
     const { name, onEnd } = task.start;
     const { functionName } = splitEntityName(led.name);
     const isThere = onEnd === "" || this.#runtime.registry.hasOperation(functionName, onEnd);
@@ -199,7 +199,7 @@ export class TaskDriver {
     return false;
   }
 
-  #warnOfMissing(led: Led, fields: Readonly<Record<string, string>>): void {
+  #warnOfMissing(led: EntityWithTasks, fields: Readonly<Record<string, string>>): void {
     if (led.hasWarned) return;
     led.hasWarned = true;
     const message = "a task waits for code that this node lacks: deploy it, or cancel the task";
@@ -207,7 +207,7 @@ export class TaskDriver {
   }
 
   /** One action for a task at a time; afterwards the journal says what is left to do. */
-  #act(led: Led, token: string, action: () => Promise<void>): void {
+  #act(led: EntityWithTasks, token: string, action: () => Promise<void>): void {
     const { scheduler, platform } = this.#runtime;
     const busy = `${led.name} ${token}`;
     const free = (): void => {
@@ -231,7 +231,11 @@ export class TaskDriver {
   }
 
   /** @param lost the claim that it replaces */
-  async #claim({ name: entity }: Led, token: string, lost: string | undefined): Promise<void> {
+  async #claim(
+    { name: entity }: EntityWithTasks,
+    token: string,
+    lost: string | undefined,
+  ): Promise<void> {
     const { self: node, boot, platform } = this.#runtime;
     const id = platform.ids.unique();
     const start = await this.#turns.change(entity, token, (task) => {
@@ -251,7 +255,7 @@ export class TaskDriver {
     start?.();
   }
 
-  async #end(led: Led, task: StoredTask): Promise<void> {
+  async #end(led: EntityWithTasks, task: StoredTask): Promise<void> {
     const { id, name, onEnd } = task.start;
     const end = task.get("end");
     try {
@@ -270,14 +274,14 @@ export class TaskDriver {
     this.#runtime.platform.logger.warn("a task without onEnd has failed", fields);
   }
 
-  #remove({ name }: Led, token: string): Promise<void> {
-    return this.#turns.change(name, token, (task, { journal }) => {
-      if (task?.isEnding !== false) journal.remove(token);
+  #remove({ name }: EntityWithTasks, token: string): Promise<void> {
+    return this.#turns.change(name, token, (task, { taskRecords }) => {
+      if (task?.isEnding !== false) taskRecords.remove(token);
     });
   }
 
   /** Keeps track of an entity's claims, and tells the runs of those that have ended. */
-  #watch(led: Led, tasks: readonly StoredTask[]): void {
+  #watch(led: EntityWithTasks, tasks: readonly StoredTask[]): void {
     const before = this.#watched.get(led);
     const claims = new Map<string, Watched>();
     for (const task of tasks) {

@@ -16,10 +16,17 @@ import type { Turn } from "../../runtime/turns/turn.ts";
 import { valueBytes } from "../../state/crdt/stored-value.ts";
 import type { Draft } from "../../state/draft.ts";
 import type { Change, HandlerCall, Notes, Report } from "./messages.ts";
-import { decoded, encoded, hasRoom, isOutcome, journalIsFull, StoredTask } from "./stored-task.ts";
+import {
+  decoded,
+  encoded,
+  hasRoom,
+  isOutcome,
+  taskRecordsAreFull,
+  StoredTask,
+} from "./stored-task.ts";
 import type { Outcome } from "./stored-task.ts";
 
-export const journalOperation = "(journal)";
+export const taskRecordsOperation = "(journal)";
 
 const noBytes = new Uint8Array(0);
 
@@ -39,7 +46,7 @@ export class TaskTrigger implements Trigger {
 }
 
 /** A turn without a handler: its trigger does the work. */
-export function journalTurn({ registry }: Runtime): TurnOperation {
+export function taskRecordsTurn({ registry }: Runtime): TurnOperation {
   return draftOperation(registry, () => undefined);
 }
 
@@ -71,10 +78,10 @@ export class TaskTurns {
     const trigger = new TaskTrigger(entity, [token]);
     trigger.before = (draft) => {
       const hasExpired = draft.entity.hasExpired(this.#runtime.clusterNow());
-      result = change(hasExpired ? undefined : StoredTask.find(draft.journal, token), draft);
+      result = change(hasExpired ? undefined : StoredTask.find(draft.taskRecords, token), draft);
     };
     await this.#run(entity, {
-      operation: journalOperation,
+      operation: taskRecordsOperation,
       input: noBytes,
       principal: "",
       trigger,
@@ -99,13 +106,13 @@ export class TaskTurns {
     const entry = `step:${name}` as const;
     const trigger = new TaskTrigger(entity, [token, name]);
     let recorded: Outcome | undefined;
-    trigger.before = ({ journal }) => {
-      const task = StoredTask.find(journal, token);
+    trigger.before = ({ taskRecords }) => {
+      const task = StoredTask.find(taskRecords, token);
       if (task?.isClaimedBy(claim) !== true || isOutcome(task.get(entry))) throw superseded();
     };
-    trigger.after = ({ journal }, result) => {
+    trigger.after = ({ taskRecords }, result) => {
       recorded = { state: "done", result: result.slice() };
-      StoredTask.find(journal, token)?.set(entry, recorded);
+      StoredTask.find(taskRecords, token)?.set(entry, recorded);
     };
     let outcome: Outcome | undefined;
     try {
@@ -133,8 +140,8 @@ export class TaskTurns {
     const { token, start } = ending;
     const end = endOf(ending);
     const trigger = new TaskTrigger(entity, [token]);
-    trigger.before = ({ journal }) => {
-      const task = StoredTask.find(journal, token);
+    trigger.before = ({ taskRecords }) => {
+      const task = StoredTask.find(taskRecords, token);
       if (task?.isEnding !== true || endOf(task).status !== end.status) throw superseded();
       task.remove();
     };
@@ -179,7 +186,7 @@ function record(task: StoredTask, draft: Draft, { number, changes }: Report): vo
     if (change.type === "step") {
       bytes += valueBytes(change.record as Value);
       if (!hasRoom(draft.entity, bytes)) {
-        const message = `task ${task.start.name}, step ${change.name}: ${journalIsFull}; return less, or start a new task`;
+        const message = `task ${task.start.name}, step ${change.name}: ${taskRecordsAreFull}; return less, or start a new task`;
         task.end({ state: "failed", error: { code: "too_large", message } });
         return;
       }

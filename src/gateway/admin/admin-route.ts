@@ -30,7 +30,7 @@ import { reportOf } from "../../node/reports/reports.ts";
 import type { NodeStats } from "../../node/stats.ts";
 import { finishUpgrade } from "../../runtime/cluster/finish-upgrade.ts";
 import type { HttpAnswer } from "../../transport/http.ts";
-import type { AdmittedRequest } from "../admission.ts";
+import type { AdmittedRequest } from "../authorization.ts";
 import { checkMethod } from "../router.ts";
 import { copiesOf } from "../views/copies.ts";
 import { doctorOf } from "../views/doctor.ts";

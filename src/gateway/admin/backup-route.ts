@@ -11,7 +11,7 @@ import type { Cut } from "../../features/backup/take-cut.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
 import { isoTime } from "../../platform/iso-time.ts";
-import type { AdmittedRequest } from "../admission.ts";
+import type { AdmittedRequest } from "../authorization.ts";
 import { demandForKey } from "./deploy-route.ts";
 import { entryOf } from "./state-lines.ts";
 import { writeLines, type WrittenLines } from "./transfer-route.ts";

@@ -10,7 +10,7 @@ import { checkFunctionName, checkKey } from "../../model/names.ts";
 import type { Value } from "../../model/value.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
 import type { Adoption } from "../../state/whole-state.ts";
-import type { AdmittedRequest } from "../admission.ts";
+import type { AdmittedRequest } from "../authorization.ts";
 import { demandForKey } from "./deploy-route.ts";
 
 /**

@@ -16,7 +16,7 @@ import type { LatticeNode } from "../../node/lattice-node.ts";
 import type { HttpRequest } from "../../transport/http.ts";
 import { isLoopbackAddress, isLoopbackHostHeader } from "../../transport/loopback.ts";
 import { hasRelayHeader } from "../../transport/node/port-policy.ts";
-import { demand, type AdmittedRequest } from "../admission.ts";
+import { demand, type AdmittedRequest } from "../authorization.ts";
 
 const nameLengthMax = 256;
 /** HTTP clients do not wait much longer for an answer. */

@@ -22,7 +22,7 @@ import { bodyText } from "../../transport/http-body.ts";
 import type { HttpAnswer } from "../../transport/http.ts";
 import { isoTime, parseIsoTime } from "../../platform/iso-time.ts";
 import type { Adoption } from "../../state/whole-state.ts";
-import { demand, type AdmittedRequest } from "../admission.ts";
+import { demand, type AdmittedRequest } from "../authorization.ts";
 import { deleteKey } from "./delete-key.ts";
 import { demandForKey } from "./deploy-route.ts";
 import { forwardedLines } from "./forwarded-export.ts";

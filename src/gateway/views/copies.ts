@@ -3,7 +3,7 @@ import type { LatticeNode } from "../../node/lattice-node.ts";
 import { reportOf } from "../../node/reports/reports.ts";
 import { changesOf } from "../../views/changes.ts";
 import type { CopyView } from "../../views/views.ts";
-import { demand, type AdmittedRequest } from "../admission.ts";
+import { demand, type AdmittedRequest } from "../authorization.ts";
 
 /** @throws LatticeError `permission_denied` for whoever may not watch the state */
 export async function copiesOf(

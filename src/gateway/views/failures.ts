@@ -3,7 +3,7 @@ import { failuresKept, type FailingHandler } from "../../runtime/metering/handle
 import { entityName } from "../../model/ids.ts";
 import type { Principal } from "../../model/principal.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
-import { Sight } from "../../node/reports/sight.ts";
+import { Visibility } from "../../node/reports/visibility.ts";
 import { sum } from "../../views/sum.ts";
 import type { FailuresView, FailureView, HandlerView } from "../../views/views.ts";
 import { notReported, survey } from "./survey.ts";
@@ -31,15 +31,19 @@ export async function failuresOf(
       byHandler.set(name, [...(byHandler.get(name) ?? []), { ...each, node: id }]);
     }
   }
-  const sight = new Sight(principal, node.registry);
-  const handlers = [...byHandler.values()].map((all) => handlerOf(all, sight, latestCount));
+  const visibility = new Visibility(principal, node.registry);
+  const handlers = [...byHandler.values()].map((all) => handlerOf(all, visibility, latestCount));
   return {
     handlers: handlers.sort((a, b) => b.errors - a.errors || b.refusals - a.refusals),
     notReported: notReported(node, reports),
   };
 }
 
-function handlerOf(reports: readonly Reported[], sight: Sight, latestCount: number): HandlerView {
+function handlerOf(
+  reports: readonly Reported[],
+  visibility: Visibility,
+  latestCount: number,
+): HandlerView {
   const { functionName, handler } = reports[0]!;
   const latestOf = (kind: FailureView["kind"]): FailureView[] =>
     reports
@@ -50,10 +54,10 @@ function handlerOf(reports: readonly Reported[], sight: Sight, latestCount: numb
         const entity = entityName(functionName, key);
         return {
           ...{ at, node, kind, code },
-          key: sight.seesName(entity) ? key : undefined,
-          message: sight.seesMessages(entity) ? message : undefined,
+          key: visibility.seesName(entity) ? key : undefined,
+          message: visibility.seesMessages(entity) ? message : undefined,
           // An exception may quote more than the key holds, such as a service's answer.
-          thrown: sight.mayOperate ? thrown : undefined,
+          thrown: visibility.mayOperate ? thrown : undefined,
         };
       });
   return {

@@ -1,9 +1,9 @@
 /** What has a key yet to do? */
 import type { LatticeNode } from "../../node/lattice-node.ts";
 import { reportOf } from "../../node/reports/reports.ts";
-import { Sight } from "../../node/reports/sight.ts";
+import { Visibility } from "../../node/reports/visibility.ts";
 import type { InspectionView } from "../../views/views.ts";
-import { demand, type AdmittedRequest } from "../admission.ts";
+import { demand, type AdmittedRequest } from "../authorization.ts";
 
 /**
  * @param name `function/key`
@@ -17,23 +17,23 @@ export async function inspectionOf(
 ): Promise<InspectionView> {
   const [functionName = "", ...rest] = name.split("/");
   const key = rest.join("/");
-  const sight = new Sight(request.principal, node.registry);
-  if (!sight.mayOperate) {
+  const visibility = new Visibility(request.principal, node.registry);
+  if (!visibility.mayOperate) {
     demand(request, "watch", functionName, key);
     node.registry.checkStateForClients(functionName);
   }
   const { primary } = node.where(functionName, key);
   const work = await reportOf(node.parts, primary, "pendingWork", [name]);
   if (work === undefined) return { node: primary };
-  const seesInputs = sight.seesState(name);
+  const seesInputs = visibility.seesState(name);
   return {
     node: primary,
     work: {
       ...work,
       timers: work.timers.map((timer) => (seesInputs ? timer : { ...timer, input: undefined })),
-      sends: work.sends.map((send) => sight.send(name, send)),
-      refused: work.refused.map((send) => sight.refusedSend(send)),
-      tasks: (work.tasks ?? []).map((task) => sight.task(task)),
+      sends: work.sends.map((send) => visibility.send(name, send)),
+      refused: work.refused.map((send) => visibility.refusedSend(send)),
+      tasks: (work.tasks ?? []).map((task) => visibility.task(task)),
     },
   };
 }

@@ -3,7 +3,7 @@ import type { CallName } from "../../features/quarantine/quarantine-table.ts";
 import { entityName } from "../../model/ids.ts";
 import type { Principal } from "../../model/principal.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
-import { Sight } from "../../node/reports/sight.ts";
+import { Visibility } from "../../node/reports/visibility.ts";
 import type { QuarantineView } from "../../views/views.ts";
 import { survey } from "./survey.ts";
 
@@ -13,10 +13,10 @@ export async function quarantineOf(
   principal: Principal,
 ): Promise<QuarantineView> {
   const reports = [...(await survey(node, "quarantine")).values()];
-  const sight = new Sight(principal, node.registry);
+  const visibility = new Visibility(principal, node.registry);
   const named = ({ functionName, key, operation }: CallName) => ({
     function: functionName,
-    key: sight.seesName(entityName(functionName, key)) ? key : undefined,
+    key: visibility.seesName(entityName(functionName, key)) ? key : undefined,
     operation,
   });
   const calls = new Map(reports.flatMap((report) => report.calls).map((call) => [call.id, call]));
@@ -32,7 +32,7 @@ export async function quarantineOf(
         node: call.node,
         at: call.at,
         // It shows the names of files, like what a handler threw.
-        stack: sight.mayOperate ? call.stack : undefined,
+        stack: visibility.mayOperate ? call.stack : undefined,
       })),
     overruns: reports
       .flatMap((report) => report.overruns)

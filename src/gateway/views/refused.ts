@@ -5,7 +5,7 @@ import { denial, type Principal } from "../../model/principal.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
 import { comparePlaces } from "../../node/reports/refused-sends.ts";
 import type { RefusedQuery, SendPlace } from "../../node/reports/refused-sends.ts";
-import { Sight } from "../../node/reports/sight.ts";
+import { Visibility } from "../../node/reports/visibility.ts";
 import { sum } from "../../views/sum.ts";
 import { refusedPageMax, type RefusedView } from "../../views/views.ts";
 import { notReported, survey } from "./survey.ts";
@@ -31,8 +31,8 @@ export async function refusedOf(
 ): Promise<RefusedView> {
   // Not the object itself, to which an application's `auth` may have added anything.
   const principal = { id, grants };
-  const sight = new Sight(principal, node.registry);
-  if (sender.includes("/") && !sight.seesName(sender)) {
+  const visibility = new Visibility(principal, node.registry);
+  if (sender.includes("/") && !visibility.seesName(sender)) {
     const { functionName, key } = splitEntityName(sender);
     throw denial(principal, "list", functionName, key);
   }
@@ -56,7 +56,7 @@ export async function refusedOf(
   return {
     count,
     hiddenCount: sum(reports, ({ hiddenCount }) => hiddenCount),
-    sends: found.slice(0, limit).map(({ send }) => sight.refusedSend(send)),
+    sends: found.slice(0, limit).map(({ send }) => visibility.refusedSend(send)),
     next: found.length > limit ? textOf(found[limit - 1]!.place) : undefined,
     missingPartitions: Math.max(0, node.parts.settings.partitionCount - covered),
     notReported: notReported(node, answers),

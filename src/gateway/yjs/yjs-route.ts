@@ -17,7 +17,7 @@ import type {
   SocketTaker,
 } from "../../transport/node/websocket-transport.ts";
 import { closeCodes } from "../../wire/close-codes.ts";
-import { tokenIn } from "../admission.ts";
+import { tokenIn } from "../authorization.ts";
 import { decodePart } from "../router.ts";
 import { closeWith, YjsSession } from "./yjs-session.ts";
 

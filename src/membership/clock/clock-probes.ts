@@ -25,7 +25,7 @@ interface Question {
 
 type ClockAnswer = Pick<
   Extract<MembershipMessage, { readonly type: "ack" }>,
-  "sequence" | "clock" | "clockSettled"
+  "sequence" | "clock" | "clockSynchronized"
 >;
 
 export class ClockProbes {
@@ -40,7 +40,7 @@ export class ClockProbes {
   /** A newcomer asks every member it meets. */
   meet(node: NodeId, now: number): void {
     const { clock, sequence, sink } = this.#parts;
-    if (clock.isSettled) return;
+    if (clock.isSynchronized) return;
     const number = sequence.next();
     this.sent(node, number, now);
     sink.send(node, { type: "ping", sequence: number, target: node, updates: [] });
@@ -60,7 +60,7 @@ export class ClockProbes {
     clock.keep((node) => table.live(node) !== undefined);
     const aheadMs = clock.sample(from, {
       readMs: ack.clock / hybridTicksPerMs,
-      isSettled: ack.clockSettled,
+      isSynchronized: ack.clockSynchronized,
       askedAt: question.askedAt,
       answeredAt: now,
     });

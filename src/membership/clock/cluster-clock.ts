@@ -37,7 +37,7 @@ export interface ClockReading {
   /** Milliseconds since the epoch, by the clock of the other node. */
   readonly readMs: number;
   /** It is the time of a cluster, not just that of the wall clock when a node started. */
-  readonly isSettled: boolean;
+  readonly isSynchronized: boolean;
   /** Of our monotonic clock. */
   readonly askedAt: number;
   readonly answeredAt: number;
@@ -49,7 +49,7 @@ export class ClusterClock {
   #offsetMs: number;
   #targetMs: number;
   #setAt: number;
-  #isSettled = false;
+  #isSynchronized = false;
   #last: HybridTime = 0;
 
   /** @param now of the monotonic clock */
@@ -60,13 +60,13 @@ export class ClusterClock {
   }
 
   /** Whether it is the time of a cluster, not just that of a wall clock. */
-  get isSettled(): boolean {
-    return this.#isSettled;
+  get isSynchronized(): boolean {
+    return this.#isSynchronized;
   }
 
   /** This process created the cluster: its time is the cluster's. */
   settle(): void {
-    this.#isSettled = true;
+    this.#isSynchronized = true;
   }
 
   /** Milliseconds since the epoch, fractions included. */
@@ -81,7 +81,7 @@ export class ClusterClock {
 
   /** The stamp of a new event here. */
   stamp(now: number): HybridTime {
-    this.#isSettled = true;
+    this.#isSynchronized = true;
     this.#last = nextHybridTime(this.#last, this.read(now));
     return this.#last;
   }
@@ -104,13 +104,13 @@ export class ClusterClock {
    *   that was more than `clockSkewMsMax`; otherwise 0
    */
   sample(node: NodeId, reading: ClockReading): number {
-    const { isSettled, askedAt, answeredAt: now } = reading;
-    if (now - askedAt > roundTripMsMax || (this.#isSettled && !isSettled)) return 0;
-    const isTakenOver = isSettled && !this.#isSettled;
+    const { isSynchronized, askedAt, answeredAt: now } = reading;
+    if (now - askedAt > roundTripMsMax || (this.#isSynchronized && !isSynchronized)) return 0;
+    const isTakenOver = isSynchronized && !this.#isSynchronized;
     // Samples of unsettled clocks are worthless now.
     if (isTakenOver) this.#samples.clear();
     const theirsMs = this.#samples.add(node, reading);
-    this.#isSettled = isSettled;
+    this.#isSynchronized = isSynchronized;
     const ownMs = this.#offsetAt(now);
     this.#targetMs = isTakenOver ? theirsMs : this.#samples.medianWith(ownMs);
     const aheadMs = ownMs - this.#targetMs;

@@ -81,7 +81,7 @@ export class Relays {
   #answer(relay: Relay): void {
     const { gossip, sink } = this.#parts;
     const updates = gossip.piggyback(relay.asker);
-    const answer = { sequence: relay.askerSequence, clock: 0, clockSettled: false, updates };
+    const answer = { sequence: relay.askerSequence, clock: 0, clockSynchronized: false, updates };
     sink.send(relay.asker, { type: "ack", ...answer });
   }
 }

@@ -7,7 +7,7 @@ import { compareSends, type TimedSend } from "../../state/envelope/send.ts";
 import type { RefusedSendView } from "../../views/views.ts";
 import type { NodeParts } from "../node-parts.ts";
 import { refusedSendOf, showsState } from "./sends.ts";
-import { Sight } from "./sight.ts";
+import { Visibility } from "./visibility.ts";
 
 /** The place of a refused send among those of the whole cluster. */
 export interface SendPlace extends TimedSend {
@@ -48,7 +48,7 @@ export function refusedSendsOf(
   { principal, sender: wanted, after, limit }: RefusedQuery,
 ): RefusedReport {
   const { registry, partitions } = parts;
-  const sight = new Sight(principal, registry);
+  const visibility = new Visibility(principal, registry);
   const oldest = new Oldest(limit);
   let count = 0;
   let hiddenCount = 0;
@@ -56,7 +56,7 @@ export function refusedSendsOf(
   for (const { name: sender, sends } of parts.feature(failedSendsFeature)?.index.senders() ?? []) {
     if (!isWanted(sender)) continue;
     count += sends.length;
-    if (!sight.seesName(sender)) {
+    if (!visibility.seesName(sender)) {
       hiddenCount += sends.length;
       continue;
     }

@@ -37,8 +37,8 @@ export function linkEvents(parts: NodeParts): LinkEvents {
       parts.peers.linkDown(process);
       parts.memory.lost(peer.id);
       parts.attempts.linkLost(peer.id);
-      parts.doors.get(peer.id)?.close();
-      parts.doors.delete(peer.id);
+      parts.callsByPeer.get(peer.id)?.close();
+      parts.callsByPeer.delete(peer.id);
       parts.partitions.linkDown(process);
       // By then, an unanswered re-dial counts as a loss.
       parts.scheduler.after(unansweredRedialMs, () => {
@@ -61,7 +61,7 @@ export function linkEvents(parts: NodeParts): LinkEvents {
       }
     },
     drained: (node) => {
-      parts.doors.get(node)?.drained();
+      parts.callsByPeer.get(node)?.drained();
       const process = parts.peers.presentOf(node);
       if (process !== undefined) parts.partitions.drained(process);
     },

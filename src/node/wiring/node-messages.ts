@@ -1,7 +1,7 @@
 /** Which part gets a message from another node. */
 import { processId, type NodeId } from "../../model/ids.ts";
 import type { Message, NodeIdentity } from "../../wire/messages.ts";
-import { CallDoor } from "../../runtime/clients/call-door.ts";
+import { ConnectionCalls } from "../../runtime/clients/connection-calls.ts";
 import type { NodeParts } from "../node-parts.ts";
 
 export function receive(parts: NodeParts, peer: NodeIdentity, message: Message): void {
@@ -15,10 +15,10 @@ export function receive(parts: NodeParts, peer: NodeIdentity, message: Message):
       if (message.to === parts.self) parts.partitions.receive(message.from, message.message);
       return;
     case "call":
-      doorOf(parts, peer.id).serve(message);
+      connectionCallsOf(parts, peer.id).serve(message);
       return;
     case "cancel":
-      parts.doors.get(peer.id)?.cancel(message.id);
+      parts.callsByPeer.get(peer.id)?.cancel(message.id);
       return;
     case "reply":
     case "failure":
@@ -59,17 +59,17 @@ export function receive(parts: NodeParts, peer: NodeIdentity, message: Message):
   }
 }
 
-function doorOf(parts: NodeParts, node: NodeId): CallDoor {
-  let door = parts.doors.get(node);
-  if (door === undefined) {
-    door = new CallDoor({
+function connectionCallsOf(parts: NodeParts, node: NodeId): ConnectionCalls {
+  let inFlight = parts.callsByPeer.get(node);
+  if (inFlight === undefined) {
+    inFlight = new ConnectionCalls({
       node,
       self: parts.foundation.identity.id,
       server: parts.calls,
       send: (message) => parts.links.send(node, "data", message),
       hasRoom: () => parts.links.roomFor(node) !== "full",
     });
-    parts.doors.set(node, door);
+    parts.callsByPeer.set(node, inFlight);
   }
-  return door;
+  return inFlight;
 }

@@ -24,7 +24,7 @@ import { addModulo, digestPart } from "./copy-digest.ts";
 import { FrozenCopy } from "./frozen-copy.ts";
 import { Lineage } from "./lineage.ts";
 import type { Journal, JournalEntry, LazyImage } from "./journal.ts";
-import { settledOwners, settledUpTo } from "../owner-sets.ts";
+import { withoutCommittedSets, settledUpTo } from "../owner-sets.ts";
 import { CallMemory } from "../primary/call-memory.ts";
 import type { AnyEntity, EntityFactory, ReplicatedEntity } from "../replicated-entity.ts";
 import { Slot, touchedAfter, type Touched } from "./slot.ts";
@@ -126,14 +126,14 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     return this.#slots.size === 0;
   }
   /** All of it is known to be committed. */
-  get isSettled(): boolean {
+  get isFullyCommitted(): boolean {
     return this.#committed > this.#position && this.#owners.previous.length === 0;
   }
   get entityCount(): number {
     return this.#slots.size;
   }
-  /** See `Slot.fetch`: of its first, middle and last fields. */
-  fetch(): number {
+  /** See `Slot.prefetch`: of its first, middle and last fields. */
+  prefetch(): number {
     return this.calls.retryBytes + this.#logHead + this.#synced.number + this.#committed;
   }
   /** Everything that has a commit, committed or not. */
@@ -365,10 +365,10 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
 
   /** Owner sets that were replaced up to this position do not count any more (rule 27). */
   settle(upTo: number): void {
-    const owners = settledUpTo(this.#owners, upTo);
+    const owners = withoutSetsUpTo(this.#owners, upTo);
     if (owners === this.#owners) return;
     this.#owners = owners;
-    this.#journal?.write({ type: "settled", position: upTo });
+    this.#journal?.write({ type: "sets-dropped", position: upTo });
   }
 
   /** Takes a position that was written down. */
@@ -421,7 +421,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     this.#applyLog(count, touched);
     if (this.#committed === 0) this.#lineage.inheritedIsCommitted();
     this.#committed = count;
-    this.#owners = settledOwners(this.#owners, count);
+    this.#owners = withoutCommittedSets(this.#owners, count);
     this.#advanceCalls(count);
   }
 

@@ -35,7 +35,7 @@ export type JournalEntry =
       readonly term: Term;
       readonly owners: Owners;
     }
-  | { readonly type: "settled"; readonly position: number }
+  | { readonly type: "sets-dropped"; readonly position: number }
   /** No copy any more. */
   | { readonly type: "dropped"; readonly promised: Term | undefined }
   /** A promise that counts after a restart too (rule 28). */

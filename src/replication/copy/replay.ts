@@ -44,7 +44,7 @@ export class Replay<E extends ReplicatedEntity<E>> implements Restored<E> {
         this.copy?.advance(entry.committed, []);
         this.copy?.inherit(entry.term, entry.owners);
         return;
-      case "settled":
+      case "sets-dropped":
         this.copy?.settle(entry.position);
         return;
       case "dropped":

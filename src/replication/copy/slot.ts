@@ -19,7 +19,7 @@ export interface Service<E> {
   readonly watermark: number;
   readonly durable: number;
   commitAlone(slot: Slot<E>, commit: Commit): void;
-  fetch(): number;
+  prefetch(): number;
 }
 
 /** In which stream and where an entity was touched last. */
@@ -109,8 +109,8 @@ export class Slot<E> {
   }
 
   /** Brings what a commit needs into the cache; the number has no meaning. */
-  fetch(): number {
-    return this.retryBytes + this.leadership.fetch();
+  prefetch(): number {
+    return this.retryBytes + this.leadership.prefetch();
   }
 
   /**

@@ -108,7 +108,7 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
   #hasDeadSeats = false;
   /** Commits wait for disks, or replaced owner sets do. */
   #needsDisks = false;
-  #settledUpTo: number | undefined;
+  #setsDroppedUpTo: number | undefined;
   readonly #beganInMemory: boolean;
   /** When acknowledgements must be looked at again. */
   resyncAt = Infinity;
@@ -305,14 +305,14 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
     this.#copy.appendCommittedTo(slot, commit);
   }
 
-  /** See `Slot.fetch`. */
-  fetch(): number {
-    const ofStream = this.canCommitLocally ? 0 : this.fetchStream();
-    return this.writer + this.watermark + this.#copy.fetch() + ofStream;
+  /** See `Slot.prefetch`. */
+  prefetch(): number {
+    const ofStream = this.canCommitLocally ? 0 : this.prefetchStream();
+    return this.writer + this.watermark + this.#copy.prefetch() + ofStream;
   }
 
   /** The same for what a commit with followers needs besides. */
-  fetchStream(): number {
+  prefetchStream(): number {
     let sum = this.waiters.size + this.tips.aheadCount + this.#ownerLinks.length;
     for (const link of this.#links) sum += link.acked;
     return sum + this.#copy.owners.processes.length + this.#copy.logLength;
@@ -334,7 +334,7 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
   wait(waiter: Waiter, outlet: Outlet, now: number): void {
     if (waiter.acks === 1 && this.#copy.owners.processes.length > 1) {
       const outcome = { type: "ok", copies: 1, synced: false, degraded: false } as const;
-      outlet.emit({ type: "release", token: waiter.token, outcome });
+      outlet.emit({ type: "confirmation", token: waiter.token, outcome });
       return;
     }
     if (waiter.acks === "durable" && !this.#isAsked) {
@@ -496,14 +496,18 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
     if (last === undefined || previous[open]?.position === last) return;
     this.#copy.settle(last);
     this.alignLinks();
-    this.#settledUpTo = last;
-    for (const { process } of this.#links) this.tellSettled(process);
+    this.#setsDroppedUpTo = last;
+    for (const { process } of this.#links) this.tellSetsDropped(process);
   }
 
   /** Rule 27: owner sets that were replaced up to there do not count any more. */
-  tellSettled(process: ProcessId): void {
-    if (this.#settledUpTo === undefined) return;
-    this.#outlet.send(process, { type: "settled", term: this.term, position: this.#settledUpTo });
+  tellSetsDropped(process: ProcessId): void {
+    if (this.#setsDroppedUpTo === undefined) return;
+    this.#outlet.send(process, {
+      type: "sets-dropped",
+      term: this.term,
+      position: this.#setsDroppedUpTo,
+    });
   }
 
   #stream(

@@ -277,7 +277,7 @@ export function sendDigests(s: PartitionState, share: number | undefined): void 
   } as const;
   for (const { process } of links) {
     s.outlet.send(process, message);
-    leadership.tellSettled(process);
+    leadership.tellSetsDropped(process);
   }
 }
 

@@ -62,7 +62,7 @@ function nextOwners(
   const hasDead = living.length < present.length;
   const keepsSeats = hasDisks(present, peers);
   if (hasDead && !keepsSeats && possible(living)) return living;
-  if (degraded || !isSettled(copy) || table.length === 0) return undefined;
+  if (degraded || !hasStableOwners(copy) || table.length === 0) return undefined;
   const missing = wanted.filter((process) => !present.includes(process));
   const ready = missing.filter(caughtUp);
   const isSpared = (next: readonly ProcessId[]): boolean => sparesFailing(present, next, peers);
@@ -95,7 +95,7 @@ function sparesFailing(
 }
 
 /** The last change is committed, and no earlier set counts. */
-function isSettled({ owners, committed }: Copy): boolean {
+function hasStableOwners({ owners, committed }: Copy): boolean {
   return committed > owners.position && owners.previous.length === 0;
 }
 

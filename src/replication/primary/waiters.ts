@@ -154,7 +154,11 @@ export class Waiters {
     const staying = (movedAt: number) => (entry: Waiter) => {
       const deadlineAt = Math.max(entry.deadlineAt, movedAt + timing.standstillMs);
       if (deadlineAt <= now) {
-        outlet.emit({ type: "release", token: entry.token, outcome: { type: "indeterminate" } });
+        outlet.emit({
+          type: "confirmation",
+          token: entry.token,
+          outcome: { type: "indeterminate" },
+        });
         return false;
       }
       earliest = Math.min(earliest, deadlineAt);
@@ -184,7 +188,7 @@ function releaseOne(entry: Waiter, position: number, progress: Progress, outlet:
   if (copies < copiesWanted(entry.acks, owners)) return false;
   const synced = position < progress.durable;
   outlet.emit({
-    type: "release",
+    type: "confirmation",
     token: entry.token,
     outcome: { type: "ok", copies, synced, degraded: false },
   });

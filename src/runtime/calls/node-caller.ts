@@ -63,7 +63,7 @@ export interface NodeCallerOptions {
   readonly links: Links;
   readonly attempts: Attempts;
   readonly partitionCount: number;
-  readonly clusterClock: Pick<ClusterClock, "isSettled" | "read" | "reading">;
+  readonly clusterClock: Pick<ClusterClock, "isSynchronized" | "read" | "reading">;
   readonly watch: HandleCallee["watch"];
 }
 
@@ -94,7 +94,7 @@ export class NodeCaller implements Calls, NodeCallOwner {
 
   /** Whether this node knows the cluster's time, and not just what its own clock shows. */
   get knowsTime(): boolean {
-    return this.#options.clusterClock.isSettled;
+    return this.#options.clusterClock.isSynchronized;
   }
 
   now(): number {

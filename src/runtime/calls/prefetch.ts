@@ -32,12 +32,12 @@ export class Prefetch {
     for (const call of calls) found.push(this.#addresses.known(call));
     let sum = 0;
     for (const address of found) if (address !== undefined) sum += address.partition;
-    for (const address of found) if (address !== undefined) sum += this.#metering.fetch(address);
-    this.sum = sum + this.#fetchEntities(found);
+    for (const address of found) if (address !== undefined) sum += this.#metering.prefetch(address);
+    this.sum = sum + this.#prefetchEntities(found);
     return found;
   }
 
-  #fetchEntities(addresses: readonly (EntityAddress | undefined)[]): number {
+  #prefetchEntities(addresses: readonly (EntityAddress | undefined)[]): number {
     const served = this.#served;
     served.length = 0;
     for (const address of addresses) {
@@ -46,8 +46,8 @@ export class Prefetch {
     }
     let sum = 0;
     for (const { entity } of served) sum += entity.incarnation;
-    for (const opened of served) sum += opened.fetch();
-    for (const { entity } of served) sum += entity.fetch();
+    for (const opened of served) sum += opened.prefetch();
+    for (const { entity } of served) sum += entity.prefetch();
     return sum;
   }
 }

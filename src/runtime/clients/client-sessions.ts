@@ -15,10 +15,10 @@ import type { HelloMessage, Message, TableMessage, WelcomeMessage } from "../../
 import { callerFeature, credentialsFeature, stayingFeature } from "../../wire/messages.ts";
 import type { HookLists } from "../hooks.ts";
 import { anybody, type Access } from "./access.ts";
-import { Admission } from "./admission.ts";
+import { ClientLogin } from "./client-login.ts";
 import type { CallServer } from "../calls/call-server.ts";
 import type { Routes } from "../cluster/routes.ts";
-import { CallDoor } from "./call-door.ts";
+import { ConnectionCalls } from "./connection-calls.ts";
 import type { ConnectedClient } from "./connected-client.ts";
 
 /** Changes of the table within this time are sent to each client as one message. */
@@ -39,7 +39,7 @@ export interface ClientSessionsOptions {
 interface Session extends ConnectedClient {
   principal: Principal;
   readonly channel: MessageChannel;
-  readonly door: CallDoor;
+  readonly inFlight: ConnectionCalls;
   /** The id under which it calls, if it has said so. */
   readonly caller: string | undefined;
   /** When it was last asked for an echo, and whether it has answered that. */
@@ -68,7 +68,7 @@ export class ClientSessions {
 
   get callsInFlight(): number {
     let count = 0;
-    for (const { door } of this.#sessions.values()) count += door.count;
+    for (const { inFlight } of this.#sessions.values()) count += inFlight.count;
     return count;
   }
 
@@ -111,7 +111,7 @@ export class ClientSessions {
       return this.#admit(channel, hello, anybody);
     }
     let session: Session | undefined;
-    return new Admission(
+    return new ClientLogin(
       {
         ...{ access, platform, channel },
         admitted: (principal) => {
@@ -161,7 +161,7 @@ export class ClientSessions {
         ?.slice(callerFeature.length),
       askedAt: -Infinity,
       hasAnswered: true,
-      door: new CallDoor({
+      inFlight: new ConnectionCalls({
         node: "",
         self,
         server: calls,
@@ -182,7 +182,7 @@ export class ClientSessions {
     channel.sendTable(this.#wholeTable());
     return {
       calls: (messages) => {
-        session.door.serveAll(messages);
+        session.inFlight.serveAll(messages);
       },
       message: (message) => {
         this.#received(session, message);
@@ -191,7 +191,7 @@ export class ClientSessions {
         this.#end(session);
       },
       drain: () => {
-        session.door.drained();
+        session.inFlight.drained();
         this.#tell(session, "drained");
       },
     };
@@ -252,10 +252,10 @@ export class ClientSessions {
   #received(session: Session, message: Message): void {
     switch (message.type) {
       case "call":
-        session.door.serve(message);
+        session.inFlight.serve(message);
         return;
       case "cancel":
-        session.door.cancel(message.id);
+        session.inFlight.cancel(message.id);
         return;
       case "echo":
         if (message.reply) session.hasAnswered = true;
@@ -272,7 +272,7 @@ export class ClientSessions {
   #end(session: Session): void {
     this.#sessions.delete(session.link);
     this.#file(session, (all) => all.filter((other) => other !== session));
-    session.door.close();
+    session.inFlight.close();
     this.#tell(session, "closed");
   }
 
@@ -283,7 +283,7 @@ export class ClientSessions {
 
 function become(session: Session, principal: Principal): void {
   session.principal = principal;
-  session.door.principal = principal;
+  session.inFlight.principal = principal;
   session.channel.principal = principal.id;
 }
 

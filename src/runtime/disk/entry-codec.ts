@@ -57,7 +57,7 @@ const entry = union<JournalEntry>({
   position: { code: 1, field: position },
   image,
   begin: { code: 3, fields: { committed: varint, term, owners } },
-  settled: { code: 4, fields: { position: varint } },
+  "sets-dropped": { code: 4, fields: { position: varint } },
   dropped: { code: 5, fields: { promised: optional(term) } },
   promised: { code: 6, fields: { term } },
 });

@@ -67,7 +67,7 @@ export class Links {
   readonly #timers: Timers;
   readonly #dialler: Dialler;
   #judgedUntil = 0;
-  readonly #door: Acceptor;
+  readonly #inFlight: Acceptor;
   #closed = false;
 
   constructor(options: LinksOptions) {
@@ -81,7 +81,7 @@ export class Links {
         this.#dialled(attempt.address, attempt.kind, outcome);
       },
     });
-    this.#door = new Acceptor({
+    this.#inFlight = new Acceptor({
       ...options,
       handlersFor: (peer, kind, channel) => this.#handlersFor(peer, kind, channel),
       admitted: (peer, kind, channel) => {
@@ -115,7 +115,7 @@ export class Links {
 
   /** Connections that have not finished the hand shake. */
   get greetingCount(): number {
-    return this.#door.greetingCount;
+    return this.#inFlight.greetingCount;
   }
 
   /**
@@ -183,13 +183,13 @@ export class Links {
 
   /** Takes an incoming connection from the transport. */
   accept(connection: Connection): ConnectionHandlers {
-    return this.#door.accept(connection);
+    return this.#inFlight.accept(connection);
   }
 
   /** Says goodbye to everybody and drops all links. */
   close(): void {
     this.#closed = true;
-    this.#door.close();
+    this.#inFlight.close();
     this.#dialler.close();
     for (const wait of this.#politeWaits.values()) wait.cancel();
     for (const link of this.#links.values()) {
@@ -394,7 +394,7 @@ export class Links {
 
   #evidence(node: NodeId, boot: number, evidence: LinkEvidence): void {
     this.#options.events.evidence(node, boot, evidence);
-    this.#door.judgeAgain(node);
+    this.#inFlight.judgeAgain(node);
   }
 
   /**

@@ -79,7 +79,7 @@ export class Metering {
   /**
    * Reads the row of the entity, if it has one, into the cache; the returned number has no meaning.
    */
-  fetch({ meterGeneration, meterPlace }: EntityAddress): number {
+  prefetch({ meterGeneration, meterPlace }: EntityAddress): number {
     return meterGeneration === this.#generation ? this.#rows[meterPlace]! : 0;
   }
 

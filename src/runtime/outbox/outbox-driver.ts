@@ -242,7 +242,7 @@ export class OutboxDriver {
     const { partitions, platform } = this.#options;
     const now = platform.clock.now();
     const token: Confirmed = {
-      released: ({ type }) => {
+      confirmed: ({ type }) => {
         const isThere = type === "ok";
         done(
           isThere ? undefined : new LatticeError("unavailable", "its sender is not on disk yet"),

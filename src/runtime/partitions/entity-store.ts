@@ -8,7 +8,7 @@ import { LatticeError } from "../../model/error.ts";
 import type { LogPosition } from "../../model/log-position.ts";
 import type { HybridTime } from "../../model/time.ts";
 import type { EntityAddress, OpenEntity } from "../turns/entity-address.ts";
-import type { Confirmed, CopyStanding, Release, Store } from "../turns/ports.ts";
+import type { Confirmed, CopyStanding, Confirmation, Store } from "../turns/ports.ts";
 import type { ClusterClock } from "../../membership/clock/cluster-clock.ts";
 import type { Clock } from "../../platform/platform.ts";
 import type { Replica } from "../../replication/replica.ts";
@@ -25,7 +25,7 @@ const readOnly = Object.freeze({
   ...{ writer: 0, usedUp: 0, degraded: false, watermark: 0, copiesMax: 0 },
   leadership: {},
 });
-const alone: Release = { type: "ok", copies: 1, synced: false, degraded: false };
+const alone: Confirmation = { type: "ok", copies: 1, synced: false, degraded: false };
 
 export interface EntityStoreOptions {
   readonly partitions: Partitions;
@@ -83,7 +83,7 @@ export class EntityStore implements Store {
     const { opened, partition } = address;
     if (acks !== "durable" && opened?.commitAlone(commit) === true) {
       this.#partitions.committedAlone(partition, opened.entity);
-      turn.released(alone);
+      turn.confirmed(alone);
       return;
     }
     this.#append(address, commit, acks, turn);
@@ -110,7 +110,7 @@ export class EntityStore implements Store {
 
   confirm(address: EntityAddress, acks: Acks, turn: Confirmed): void {
     if (acks !== "durable" && address.opened?.isAlone === true) {
-      turn.released(alone);
+      turn.confirmed(alone);
       return;
     }
     const now = this.#clock.now();

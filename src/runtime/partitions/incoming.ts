@@ -56,7 +56,7 @@ export class Incoming {
     const except: number[] = [];
     let latest: HybridTime = 0;
     for (let index = 0; index < entries.length; index++) {
-      if (index % groupSize === 0) this.#fetchEntities(entries, index);
+      if (index % groupSize === 0) this.#prefetchEntities(entries, index);
       const entry = entries[index]!;
       const { partition, message } = entry;
       if (message.type === "delta") {
@@ -93,7 +93,7 @@ export class Incoming {
     const entries = batches.close(from, batch);
     let skipped = 0;
     for (let index = 0; index < entries.length; index++) {
-      if (index % groupSize === 0) this.#fetchPartitions(entries, index);
+      if (index % groupSize === 0) this.#prefetchPartitions(entries, index);
       const { partition, message } = entries[index]!;
       if (skipped < except.length && except[skipped] === index) skipped += 1;
       else if (message.type === "delta") {
@@ -107,23 +107,23 @@ export class Incoming {
     }
   }
 
-  #fetchPartitions(entries: Entries, start: number): void {
+  #prefetchPartitions(entries: Entries, start: number): void {
     const { replicas } = this.#options;
     const end = Math.min(entries.length, start + groupSize);
     let sum = 0;
-    for (let at = start; at < end; at++) sum += replicas[entries[at]!.partition]?.fetch() ?? 0;
+    for (let at = start; at < end; at++) sum += replicas[entries[at]!.partition]?.prefetch() ?? 0;
     this.sum = sum;
   }
 
-  #fetchEntities(entries: Entries, start: number): void {
+  #prefetchEntities(entries: Entries, start: number): void {
     const count = Math.min(entries.length - start, groupSize);
     if (count === 1) return;
-    this.#fetchPartitions(entries, start);
+    this.#prefetchPartitions(entries, start);
     const slots = this.#slots;
     for (let at = 0; at < count; at++) slots[at] = this.#slotOf(entries[start + at]!);
     let sum = 0;
     for (let at = 0; at < count; at++) sum += slots[at]?.committed?.incarnation ?? 0;
-    for (let at = 0; at < count; at++) sum += slots[at]?.committed?.fetch() ?? 0;
+    for (let at = 0; at < count; at++) sum += slots[at]?.committed?.prefetch() ?? 0;
     slots.fill(undefined);
     this.sum = sum;
   }

@@ -420,8 +420,8 @@ export class Partitions implements Serving {
         if (effect.message.type === "snapshot") this.#snapshots.sent(effect.to, partition);
         this.#outgoing.push(effect.to, partition, effect.message);
         return;
-      case "release":
-        (effect.token as Confirmed).released(effect.outcome);
+      case "confirmation":
+        (effect.token as Confirmed).confirmed(effect.outcome);
         return;
       case "committed":
         events.committed(partition, effect.entities);

@@ -56,6 +56,6 @@ export interface ServedEntity extends OpenEntity {
   readonly isAlone: boolean;
   /** Commits at once if there is nothing to wait for; otherwise does nothing and returns false. */
   commitAlone(commit: StateCommit): boolean;
-  /** See `Entity.fetch`: what a commit needs of its partition. */
-  fetch(): number;
+  /** See `Entity.prefetch`: what a commit needs of its partition. */
+  prefetch(): number;
 }

@@ -69,10 +69,10 @@ export interface CopyStanding {
 /** Something that waits for replication. */
 export interface Confirmed {
   /** Called once. */
-  released(release: Release): void;
+  confirmed(confirmation: Confirmation): void;
 }
 
-export type Release =
+export type Confirmation =
   | {
       readonly type: "ok";
       readonly copies: number;
@@ -136,7 +136,7 @@ export type TurnOutcome =
       /** Encoded result; empty for `undefined`. */
       readonly value: Uint8Array;
       readonly copies: number;
-      /** See `Release`. */
+      /** See `Confirmation`. */
       readonly synced: boolean;
       readonly degraded: boolean;
       readonly fromDedupe: boolean;

@@ -7,9 +7,9 @@ import type { Acks } from "../../model/acks.ts";
 import type { HybridTime } from "../../model/time.ts";
 import { Entity } from "../../state/entity.ts";
 import type { EntityAddress, OpenEntity } from "./entity-address.ts";
-import type { Confirmed, Release, Store } from "./ports.ts";
+import type { Confirmed, Confirmation, Store } from "./ports.ts";
 
-const done: Release = { type: "ok", copies: 0, synced: false, degraded: false };
+const done: Confirmation = { type: "ok", copies: 0, synced: false, degraded: false };
 
 export class StatelessStore implements Store {
   readonly #store: Pick<Store, "timeAt">;
@@ -61,11 +61,11 @@ export class StatelessStore implements Store {
   }
 
   confirm(_address: EntityAddress, _acks: Acks, turn: Confirmed): void {
-    turn.released(done);
+    turn.confirmed(done);
   }
 
   confirmTerm(_address: EntityAddress, _acks: Acks, turn: Confirmed): void {
-    turn.released(done);
+    turn.confirmed(done);
   }
 
   standingOf(): undefined {

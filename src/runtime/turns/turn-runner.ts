@@ -23,7 +23,7 @@ import { callDigest, okOutcome } from "../../state/envelope/outcome.ts";
 import type { Outcome } from "../../state/envelope/outcome.ts";
 import type { Admission, HookLists, Prelude } from "../hooks.ts";
 import type { OpenEntity } from "./entity-address.ts";
-import type { Release, TurnOutcome } from "./ports.ts";
+import type { Confirmation, TurnOutcome } from "./ports.ts";
 import { comesUntil, failsUntil } from "./retention.ts";
 import { mustBeFresh, noteStanding, seenBy } from "./session-turn.ts";
 import type { Turn, TurnPhase } from "./turn.ts";
@@ -208,14 +208,14 @@ export class TurnRunner {
   #answer(turn: Turn, outcome: Outcome): void {
     if (outcome.type === "ok") {
       if (outcome.seen !== undefined) turn.noteSeen(outcome.seen);
-      this.#release(turn, outcome.value, undefined, true);
+      this.#answerWhenConfirmed(turn, outcome.value, undefined, true);
       return;
     }
     const data = outcome.data.length === 0 ? undefined : this.#services.values.decode(outcome.data);
     const { functionName, key } = turn.request.address;
     const { code, message } = outcome;
     const details = { function: functionName, key, call: turn.callId, data };
-    this.#releaseFailure(turn, new LatticeError(code, message, details), undefined);
+    this.#failWhenConfirmed(turn, new LatticeError(code, message, details), undefined);
   }
 
   #wrapped<A>(turn: Turn, run: (turn: Turn, argument: A) => unknown, argument: A): unknown {
@@ -263,7 +263,7 @@ export class TurnRunner {
     if (operation.isQuery) {
       const value = this.#encodeResult(turn, result);
       turn.revoke();
-      this.#release(turn, value, undefined, false);
+      this.#answerWhenConfirmed(turn, value, undefined, false);
       return;
     }
     if (turn.rollback !== undefined) throw turn.rollback.error;
@@ -285,7 +285,7 @@ export class TurnRunner {
       throw refusalOf(turn, error);
     }
     turn.revoke();
-    this.#release(turn, value, commit, false);
+    this.#answerWhenConfirmed(turn, value, commit, false);
   }
 
   #finishJoined(
@@ -318,14 +318,19 @@ export class TurnRunner {
   }
 
   /** Commits, or just confirms what was seen, and answers when enough copies hold it. */
-  #release(turn: Turn, value: Uint8Array, commit: Change | undefined, fromDedupe: boolean): void {
+  #answerWhenConfirmed(
+    turn: Turn,
+    value: Uint8Array,
+    commit: Change | undefined,
+    fromDedupe: boolean,
+  ): void {
     const hasCommit = commit !== undefined;
     turn.answer = { value, error: undefined, fromDedupe, hasCommit };
     this.#hold(turn, commit);
   }
 
   /** A refusal depends on what the handler saw, so it too is sent only once that is confirmed. */
-  #releaseFailure(turn: Turn, error: LatticeError, commit: StateCommit | undefined): void {
+  #failWhenConfirmed(turn: Turn, error: LatticeError, commit: StateCommit | undefined): void {
     const hasCommit = commit !== undefined;
     turn.answer = { value: noBytes, error, fromDedupe: false, hasCommit };
     this.#hold(turn, commit);
@@ -353,7 +358,7 @@ export class TurnRunner {
       draft.recordResult({ ...recordOf(turn, { type: "failed", code, message, data }), until });
       commit = draft.finish(this.#services.settings);
     }
-    this.#releaseFailure(turn, error, commit);
+    this.#failWhenConfirmed(turn, error, commit);
   }
 
   #hold(turn: Turn, commit: Change | undefined): void {
@@ -363,7 +368,7 @@ export class TurnRunner {
     try {
       if (commit !== undefined) this.#commit(turn, commit);
       else if (turn.heldBy > 0)
-        turn.released({ type: "ok", copies: turn.heldBy, synced: false, degraded: false });
+        turn.confirmed({ type: "ok", copies: turn.heldBy, synced: false, degraded: false });
       else if (mustBeFresh(turn)) store.confirmTerm(address, this.#confirmAcks(turn), turn);
       else store.confirm(address, this.#confirmAcks(turn), turn);
     } catch (error) {
@@ -384,12 +389,12 @@ export class TurnRunner {
   }
 
   /** Enough copies hold what the turn did or saw, or the outcome is unknown. */
-  released(turn: Turn, release: Release): void {
+  confirmed(turn: Turn, confirmation: Confirmation): void {
     const { answer } = turn;
     if (answer === undefined) return;
     const { value, error, fromDedupe, hasCommit } = answer;
-    if (release.type === "ok") {
-      const { copies, synced, degraded } = release;
+    if (confirmation.type === "ok") {
+      const { copies, synced, degraded } = confirmation;
       if (error !== undefined) this.#end(turn, failed(error));
       else
         this.#end(turn, {

@@ -20,7 +20,7 @@ import type { WheelEntry } from "../../platform/deadline-wheel.ts";
 import type { Draft } from "../../state/draft.ts";
 import type { Age } from "./age.ts";
 import { isHeld } from "../context/call-chain.ts";
-import type { Ask, Confirmed, CopyStanding, Release } from "./ports.ts";
+import type { Ask, Confirmed, CopyStanding, Confirmation } from "./ports.ts";
 import type { RegisteredOperation } from "../registry/registry.ts";
 import type { SubmittedTurn, TurnRequest } from "./turn-request.ts";
 import type { RecordedSpan } from "./turn-span.ts";
@@ -41,7 +41,7 @@ export interface ConfirmingAnswer {
 /** What a turn reports to those that run it. */
 export interface TurnWatcher {
   /** Enough copies hold what it waits for, or the outcome is unknown. */
-  released(turn: Turn, release: Release): void;
+  confirmed(turn: Turn, confirmation: Confirmation): void;
   cancelled(turn: Turn): void;
   expired(turn: Turn): void;
   /** It has started to ask another entity. */
@@ -233,8 +233,8 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
   }
 
   /** Called by the store. */
-  released(release: Release): void {
-    this.#watcher.released(this, release);
+  confirmed(confirmation: Confirmation): void {
+    this.#watcher.confirmed(this, confirmation);
   }
 
   cancel(): void {

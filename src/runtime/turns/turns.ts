@@ -24,7 +24,7 @@ import { reentry, tooDeep } from "../context/ask.ts";
 import type { HookLists, Prelude } from "../hooks.ts";
 import { EntityQueue } from "./entity-queue.ts";
 import type { EntityAddress } from "./entity-address.ts";
-import type { Release, TurnOutcome } from "./ports.ts";
+import type { Confirmation, TurnOutcome } from "./ports.ts";
 import type { RegisteredOperation } from "../registry/registry.ts";
 import { isInternalName } from "../registry/internal-name.ts";
 import { internalOperation } from "../registry/internal-operation.ts";
@@ -246,8 +246,8 @@ export class Turns implements TurnWatcher, TurnEnds {
     this.#wheel.clear();
   }
 
-  released(turn: Turn, release: Release): void {
-    this.#runner.released(turn, release);
+  confirmed(turn: Turn, confirmation: Confirmation): void {
+    this.#runner.confirmed(turn, confirmation);
   }
 
   cancelled(turn: Turn): void {

@@ -42,8 +42,8 @@ export class Contents {
     return this.#bytes;
   }
 
-  /** See `Entity.fetch`. */
-  fetch(): number {
+  /** See `Entity.prefetch`. */
+  prefetch(): number {
     return this.#bytes + (this.#node?.type === "counter" ? this.#node.last + this.#node.token : 0);
   }
 

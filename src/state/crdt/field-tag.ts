@@ -18,8 +18,8 @@ export type LeafType = "counter" | "cell";
 export const expiryField = "r/";
 /** Internal field for the timers, by id. */
 export const timersField = "v/";
-/** Internal field for the journal of tasks (`../envelope/journal.ts`). */
-export const journalField = "mmr/";
+/** Internal field for the journal of tasks (`../envelope/task-records.ts`). */
+export const taskRecordsField = "mmr/";
 /** Internal field for the version of the code that wrote last. */
 export const versionField = "n/";
 /** Internal field for the entities that it follows: a token by name. */

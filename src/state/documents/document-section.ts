@@ -21,7 +21,7 @@ import type { Value } from "../../model/value.ts";
 import { keepFormatting } from "./text.ts";
 import { treeOf } from "./tree.ts";
 import { plainOfPart } from "./values.ts";
-import { fetchYjs, loadedYjs, requireYjs } from "../yjs.ts";
+import { preloadYjs, loadedYjs, requireYjs } from "../yjs.ts";
 
 /** Bytes of all texts, lists and documents of one entity. */
 export const documentBytesMax = 4 * 1024 * 1024;
@@ -215,7 +215,7 @@ export class DocumentSection {
   #compact(): void {
     const yjs = loadedYjs();
     if (yjs === undefined) {
-      if (this.#updates.length % updatesMax === 0) fetchYjs();
+      if (this.#updates.length % updatesMax === 0) preloadYjs();
       return;
     }
     try {

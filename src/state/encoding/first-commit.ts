@@ -6,7 +6,7 @@ import { ByteReader } from "../../codec/byte-reader.ts";
 import type { CommitLike } from "../commit-like.ts";
 import { beginningVersion, codes, followingVersion } from "./delta-bytes.ts";
 import { entityDigest } from "./digest.ts";
-import { expiryField, feedField, journalField, timersField } from "../crdt/field-tag.ts";
+import { expiryField, feedField, taskRecordsField, timersField } from "../crdt/field-tag.ts";
 import { readName, readNumber } from "./scalar-bytes.ts";
 import { shortBytesMax } from "./short-bytes.ts";
 
@@ -41,7 +41,7 @@ export function packedDigestOf({
   return entityDigest(entity, incarnation, [writer, sequence]);
 }
 
-const tendedFields = [timersField, expiryField, feedField, journalField];
+const tendedFields = [timersField, expiryField, feedField, taskRecordsField];
 
 /** False unless it adds or writes where nothing was, in a field that nobody has to look after. */
 function skipsChange(reader: ByteReader, code: number): boolean {

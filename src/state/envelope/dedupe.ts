@@ -75,8 +75,8 @@ export class DedupeTable {
     return this.#outcome === undefined ? 0 : bytesOfCall(this.#lone());
   }
 
-  /** See `Entity.fetch`: of its first, middle and last fields. */
-  fetch(): number {
+  /** See `Entity.prefetch`: of its first, middle and last fields. */
+  prefetch(): number {
     return this.#bytes + this.#number + this.#shortTail;
   }
 

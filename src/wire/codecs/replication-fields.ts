@@ -221,7 +221,7 @@ const partitionMessage = union<PartitionMessage | ImagePiece>({
   merged: { code: 16, fields: { commits: list(mergedCommit, itemsMax) } },
   hello: { code: 17, fields: { standing } },
   synced: { code: 19, field: progress("synced") },
-  settled: { code: 20, fields: { term, position: varint } },
+  "sets-dropped": { code: 20, fields: { term, position: varint } },
   piece: {
     code: 18,
     fields: {

@@ -8,7 +8,7 @@ import { until } from "../../../scripts/cluster/until.ts";
 import { crdt, defineFunction, event, internal, on } from "../../../src/entry/main.ts";
 import { createTestCluster, type TestCluster } from "../../../src/entry/testing.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
-import { unrest } from "../../../src/testing/unrest.ts";
+import { whyBusy } from "../../../src/testing/why-busy.ts";
 import { collect } from "../../support/collect.ts";
 import { nextOf } from "../../support/next-of.ts";
 
@@ -323,7 +323,7 @@ describe("ctx.follow", () => {
     const launch = () => launchInspectable(options, { ways: new Map(), partitionCount: 1 });
     const [old, fresh] = await Promise.all([launch(), launch()]);
     t.after(() => Promise.all([old.stop(), fresh.stop()]));
-    const idle = () => until("all has arrived", patienceMs, () => unrest([fresh]) === undefined);
+    const idle = () => until("all has arrived", patienceMs, () => whyBusy([fresh]) === undefined);
     await old.get<typeof user>("user", "ann").join();
     const backup = old.readPartition(0, { functions: undefined, after: "", form: "images" });
     for (const entry of (await collect(backup)).flat()) await fresh.writeState(entry);
@@ -358,7 +358,7 @@ describe("ctx.follow", () => {
     for (const key of keys) await time.settled(fresh.get<typeof room>("room", key).rate("1"));
     await time.sleep(5_000);
     assert.equal(await time.settled(fresh.get<typeof fan>("fan", "ann").heard()), keys.length);
-    assert.equal(unrest([fresh]), undefined);
+    assert.equal(whyBusy([fresh]), undefined);
   });
 
   it("costs the source 32 calls an event for ten thousand keys that join at once", async () => {

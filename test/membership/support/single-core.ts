@@ -52,7 +52,7 @@ export function runAlone(core: Membership, until: number): readonly MembershipEf
 
 /** The answer to a ping, of a node that does not know the time. */
 export function ack(sequence: number): MembershipMessage {
-  return { type: "ack", sequence, clock: 0, clockSettled: false, updates: [] };
+  return { type: "ack", sequence, clock: 0, clockSynchronized: false, updates: [] };
 }
 
 /** What a hello says. */

@@ -34,7 +34,7 @@ export function receive(world: World, node: Node, message: Message): void {
       if (term > node.promised) node.election = null;
       yieldTo(world, node, message);
       return;
-    case "settled":
+    case "sets-dropped":
       if (node.copy.stream === term) {
         forgetOwners(world, node, message.committed, message.synced);
       }

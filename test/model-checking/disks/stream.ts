@@ -103,7 +103,7 @@ function endSay(world: World, primary: Node, committed: number, synced: number):
   if (!forgetOwners(world, primary, committed, synced)) return false;
   const { promised: term } = primary;
   for (const to of audienceOf(primary)) {
-    tell(world, primary, to, { type: "settled", term, committed, synced });
+    tell(world, primary, to, { type: "sets-dropped", term, committed, synced });
   }
   return true;
 }

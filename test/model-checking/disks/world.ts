@@ -60,7 +60,7 @@ export type Content =
   | { readonly type: "ask"; readonly term: Term; readonly position: number }
   /** Owner sets that were replaced up to these positions have no say any more, in memory and on disk. */
   | {
-      readonly type: "settled";
+      readonly type: "sets-dropped";
       readonly term: Term;
       readonly committed: number;
       readonly synced: number;

@@ -8,7 +8,7 @@
  */
 import { seededRandom } from "../../../src/platform/seeded-random.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
-import { unrest } from "../../../src/testing/unrest.ts";
+import { whyBusy } from "../../../src/testing/why-busy.ts";
 import type { ReplicationMessage } from "../../../src/wire/replication-messages.ts";
 import { functions, type Functions } from "../support/tallies/functions.ts";
 import { atMost, none, type Proof, type ProofOptions, type Verdict } from "../proof.ts";
@@ -88,7 +88,7 @@ async function runOnce(seed: number, control: boolean): Promise<Run> {
   const { time } = cluster;
   const ids = Array.from({ length: nodeCount }, (_, index) => `n${String(index + 1)}`);
   for (const id of ids) cluster.start(id, { join: id === "n1" ? [] : ["n1"] });
-  const isAtRest = (): boolean => unrest(cluster.running()) === undefined;
+  const isAtRest = (): boolean => whyBusy(cluster.running()) === undefined;
   await time.run({ untilAt: bootstrapLimitMs, condition: isAtRest });
   const client = await time.settled(cluster.connect<Functions>(ids));
   isLossy = true;

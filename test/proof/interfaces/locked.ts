@@ -45,7 +45,7 @@ async function run({ control, smoke, say }: ProofOptions): Promise<Verdict> {
     say(`opening ${String(connections)} connections that say nothing`);
     const flood = await floodOf(address, child, connections);
     return {
-      figures: [...doors, ...(smoke ? flood.slice(0, 1) : flood)],
+      figures: [...callsByPeer, ...(smoke ? flood.slice(0, 1) : flood)],
       counts: { doors: doors.length, connections },
       records: [],
     };

@@ -1,7 +1,7 @@
 /** A handful of replicas, a queue of what they sent, and full control over who hears whom. */
 import { nodeOf, processId } from "../../../src/model/ids.ts";
 import type { ProcessId } from "../../../src/model/ids.ts";
-import type { ReleaseOutcome, ReplicationEffect } from "../../../src/replication/effect.ts";
+import type { Confirmation, ReplicationEffect } from "../../../src/replication/effect.ts";
 import { Replica } from "../../../src/replication/replica.ts";
 import type { Waiter } from "../../../src/replication/primary/waiters.ts";
 import type { PartitionMessage } from "../../../src/wire/replication-messages.ts";
@@ -27,7 +27,7 @@ export class Mesh {
   /** Under way, in order. */
   readonly sent: Sent[] = [];
   readonly effects: { readonly at: ProcessId; readonly effect: ReplicationEffect }[] = [];
-  readonly outcomes = new Map<unknown, ReleaseOutcome>();
+  readonly outcomes = new Map<unknown, Confirmation>();
   /** `a>b`: nothing from a reaches b, and neither believes in the other. */
   readonly cuts = new Set<string>();
   readonly gone = new Set<ProcessId>();
@@ -89,7 +89,7 @@ export class Mesh {
     for (const effect of effects) {
       this.effects.push({ at, effect });
       if (effect.type === "send") this.sent.push({ from: at, ...effect });
-      if (effect.type === "release") this.outcomes.set(effect.token, effect.outcome);
+      if (effect.type === "confirmation") this.outcomes.set(effect.token, effect.outcome);
     }
   }
 

@@ -287,7 +287,7 @@ export class World {
           this.senders[i]?.[j]?.push({ from: id, to: effect.to });
           break;
         }
-        case "release":
+        case "confirmation":
           this.#released(effect.token as Token, effect.outcome);
           break;
         case "committed":

@@ -8,7 +8,7 @@ import type { NodeParts } from "../../../src/node/node-parts.ts";
 import { finishUpgrade } from "../../../src/runtime/cluster/finish-upgrade.ts";
 import { formatDemandedAt } from "../../../src/runtime/cluster/format-stage.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
-import { unrest } from "../../../src/testing/unrest.ts";
+import { whyBusy } from "../../../src/testing/why-busy.ts";
 import { formatStages, type FormatStage } from "../../../src/wire/messages.ts";
 import { isThorough } from "../../support/is-thorough.ts";
 
@@ -45,7 +45,7 @@ async function atRest(cluster: SimulatedCluster): Promise<void> {
   const why = (): string | undefined =>
     [...cluster.lives.values()].some(({ state, node }) => state === "up" && node === undefined)
       ? "a node starts"
-      : unrest(cluster.running());
+      : whyBusy(cluster.running());
   for (let looks = 0; looks < 1_200 && why() !== undefined; looks++) await cluster.time.sleep(100);
   assert.equal(why(), undefined, `seed ${String(cluster.time.seed)}`);
 }

@@ -6,7 +6,7 @@ import { nodeOf } from "../../../src/model/ids.ts";
 import type { NodeEvent } from "../../../src/runtime/diagnostics/node-event.ts";
 import type { LatticeNode } from "../../../src/node/lattice-node.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
-import { unrest } from "../../../src/testing/unrest.ts";
+import { whyBusy } from "../../../src/testing/why-busy.ts";
 import { functions } from "../../node/support/functions.ts";
 
 const downMs = 15_000;
@@ -29,9 +29,9 @@ async function started(
 
 async function settled(cluster: SimulatedCluster): Promise<void> {
   const untilAt = cluster.time.now + settleLimitMs;
-  const condition = (): boolean => unrest(cluster.running()) === undefined;
+  const condition = (): boolean => whyBusy(cluster.running()) === undefined;
   await cluster.time.run({ untilAt, condition });
-  assert.equal(unrest(cluster.running()), undefined);
+  assert.equal(whyBusy(cluster.running()), undefined);
 }
 
 /** Kills a node and starts it anew after a while. */

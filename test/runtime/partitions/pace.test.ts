@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Defects } from "../../../src/runtime/diagnostics/defects.ts";
-import { CommitNews } from "../../../src/runtime/partitions/commit-news.ts";
+import { CommitNotifier } from "../../../src/runtime/partitions/commit-notifier.ts";
 import {
   SnapshotFlow,
   snapshotsUnderWayMax,
@@ -178,7 +178,7 @@ test("what is left to do in partitions that a node begins to lead is taken up a 
     awakeEntities: () => ["f/a", "f/b"].map((name) => Entity.create(name)),
   };
   const timers = new Scheduler(time.timers, () => time.now);
-  const news = new CommitNews({
+  const news = new CommitNotifier({
     timers,
     defects: new Defects(time.clock, silentLogger),
     partitions: { replica: () => replica } as unknown as Partitions,

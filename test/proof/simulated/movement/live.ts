@@ -10,7 +10,7 @@ import { compareTerms } from "../../../../src/model/term.ts";
 import type { Replica } from "../../../../src/replication/replica.ts";
 import type { Entity } from "../../../../src/state/entity.ts";
 import { SimulatedCluster } from "../../../../src/testing/simulated-cluster.ts";
-import { unrest } from "../../../../src/testing/unrest.ts";
+import { whyBusy } from "../../../../src/testing/why-busy.ts";
 import { functions, type Functions } from "../../support/tallies/functions.ts";
 import { targets } from "../../targets.ts";
 
@@ -180,16 +180,18 @@ class LiveRun {
     });
   }
 
-  /** Calls that are just running are no unrest. */
+  /** Calls that are just running are no whyBusy. */
   async #rest(): Promise<void> {
     const { time } = this.cluster;
     const isAtRest = (): boolean =>
       [...this.cluster.lives.values()].every(
         ({ state, node }) => state !== "up" || node?.isReady,
-      ) && unrest(this.cluster.running()) === undefined;
+      ) && whyBusy(this.cluster.running()) === undefined;
     await time.run({ untilAt: time.now + restLimitMs, condition: isAtRest });
     if (!isAtRest()) {
-      throw new Error(`seed ${time.seed}: no rest: ${unrest(this.cluster.running()) ?? "a start"}`);
+      throw new Error(
+        `seed ${time.seed}: no rest: ${whyBusy(this.cluster.running()) ?? "a start"}`,
+      );
     }
   }
 

@@ -17,7 +17,7 @@ const renewShare = 0.1;
 /** Longest time of one timer. */
 const timerMsMax = 2 ** 31 - 1;
 
-export interface AdmissionOptions {
+export interface ClientLoginOptions {
   readonly access: Access;
   readonly platform: Pick<Platform, "clock" | "timers">;
   readonly channel: MessageChannel;
@@ -28,14 +28,14 @@ export interface AdmissionOptions {
 }
 
 /** Finds out who a client is, once and whenever its credentials expire. */
-export class Admission implements MessageHandlers {
-  readonly #options: AdmissionOptions;
+export class ClientLogin implements MessageHandlers {
+  readonly #options: ClientLoginOptions;
   #next: MessageHandlers | undefined;
   #timer: Timer | undefined;
   #isAsked = false;
   #isClosed = false;
 
-  constructor(options: AdmissionOptions, hello: HelloMessage) {
+  constructor(options: ClientLoginOptions, hello: HelloMessage) {
     this.#options = options;
     options.channel.isKnown = false;
     if (hello.features.includes(credentialsFeature)) {

@@ -8,11 +8,11 @@ import type { Value } from "../../model/value.ts";
 import { seenInCell, winner, type CellEntry } from "../crdt/cell-entry.ts";
 import type { Contents } from "../crdt/contents.ts";
 import { asCell, asDict, nodeBytes, type DictNode, type StateNode } from "../crdt/dict-node.ts";
-import { journalField } from "../crdt/field-tag.ts";
+import { taskRecordsField } from "../crdt/field-tag.ts";
 import type { OperationList } from "../drafts/operation-list.ts";
 
 /** A journal as it is stored, with the changes of one turn on top. */
-export class Journal {
+export class TaskRecords {
   readonly #stored: () => StateNode | undefined;
   readonly #changes = new Map<string, Map<string, Value | undefined>>();
 
@@ -22,8 +22,8 @@ export class Journal {
   }
 
   /** For reading. */
-  static of(contents: Contents): Journal {
-    return new Journal(() => contents.get(journalField));
+  static of(contents: Contents): TaskRecords {
+    return new TaskRecords(() => contents.get(taskRecordsField));
   }
 
   tokens(): string[] {
@@ -68,7 +68,7 @@ export class Journal {
     for (const [token, changes] of this.#changes) {
       for (const [entry, value] of changes) {
         const cell = this.#cell(token, entry);
-        const path = [journalField, token, entry];
+        const path = [taskRecordsField, token, entry];
         const seen = seenInCell(cell, writer);
         if (value !== undefined) operations.push({ type: "write", path, seen, value });
         else if (cell !== undefined) operations.push({ type: "remove", path, seen, floors: [] });
@@ -86,6 +86,6 @@ export class Journal {
 }
 
 /** Its share of `contents.bytes`. Costs a pass over its entries. */
-export function journalBytes(contents: Contents): number {
-  return nodeBytes(contents.get(journalField));
+export function taskRecordsBytes(contents: Contents): number {
+  return nodeBytes(contents.get(taskRecordsField));
 }

@@ -38,7 +38,7 @@ interface HeldCall {
   readonly arrivedAt: number;
 }
 
-export class CallDoor implements Origin {
+export class ConnectionCalls implements Origin {
   readonly node: NodeId;
   readonly #self: NodeId;
   readonly #server: CallServer;

@@ -9,7 +9,7 @@ import { isGranted, type Permission, type Principal } from "../../model/principa
 import type { PendingTaskView, RefusedSendView, SendView } from "../../views/views.ts";
 import { showsState } from "./sends.ts";
 
-export class Sight {
+export class Visibility {
   readonly mayOperate: boolean;
   readonly #principal: Principal;
   readonly #registry: Registry;

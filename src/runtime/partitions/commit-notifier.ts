@@ -13,7 +13,7 @@ import type { Partitions } from "./partitions.ts";
 
 const takeoverPace: Pace = { sliceSize: 4, pauseMs: 2 };
 
-export interface CommitNewsOptions {
+export interface CommitNotifierOptions {
   /** Closed when the node stops. */
   readonly timers: Timers;
   readonly defects: Defects;
@@ -21,11 +21,11 @@ export interface CommitNewsOptions {
   readonly hooks: Pick<HookLists, "onCommit" | "onPartition">;
 }
 
-export class CommitNews {
-  readonly #options: CommitNewsOptions;
+export class CommitNotifier {
+  readonly #options: CommitNotifierOptions;
   readonly #takeoverScan: PacedScan<PartitionId>;
 
-  constructor(options: CommitNewsOptions) {
+  constructor(options: CommitNotifierOptions) {
     this.#options = options;
     this.#takeoverScan = new PacedScan(options.timers, takeoverPace, (partition) => {
       this.#replay(partition);

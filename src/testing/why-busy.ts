@@ -15,7 +15,7 @@ import type { Replica } from "../replication/replica.ts";
 import type { Entity } from "../state/entity.ts";
 
 /** The first reason why these nodes, which must be all running ones, are not idle. */
-export function unrest(nodes: readonly LatticeNode[]): string | undefined {
+export function whyBusy(nodes: readonly LatticeNode[]): string | undefined {
   const parts = nodes.map((node) => node.parts);
   const first = parts[0];
   if (first === undefined) return "no node runs";
