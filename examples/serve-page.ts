@@ -28,15 +28,16 @@ export async function servePage(
 ): Promise<void> {
   const folder = path.dirname(fileURLToPath(main));
   const { outputFiles } = await build({
-    ...{ absWorkingDir: folder, entryPoints: [...sources, "../style.css"], entryNames: "[name]" },
-    ...{
-      bundle: true,
-      splitting: true,
-      format: "esm",
-      outdir: "out",
-      write: false,
-      tsconfigRaw: {},
-    },
+    absWorkingDir: folder,
+    entryPoints: [...sources, "../style.css"],
+    entryNames: "[name]",
+
+    bundle: true,
+    splitting: true,
+    format: "esm",
+    outdir: "out",
+    write: false,
+    tsconfigRaw: {},
   });
   const files = new Map(outputFiles.map((file) => [`/${path.basename(file.path)}`, file.text]));
   files.set("/", readFileSync(path.join(folder, "index.html"), "utf8"));
@@ -49,7 +50,5 @@ export async function servePage(
   if ("attach" in node) node.attach(server);
   else files.set("/nodes.json", JSON.stringify(node));
   await once(server.listen(Number(process.env["PORT"] ?? 8080), "127.0.0.1"), "listening");
-  console.log(
-    `Open http://127.0.0.1:${String((server.address() as AddressInfo).port)}/ (Ctrl-C stops it)`,
-  );
+  console.log(`Open http://127.0.0.1:${(server.address() as AddressInfo).port}/ (Ctrl-C stops it)`);
 }

@@ -26,8 +26,8 @@ Plants known mistakes, one at a time, into a copy of the source, and runs simula
 one of the named invariants fails that holds on the same seed without the mistake. Without a name
 it takes all of scripts/mutants/.
 
-  --starts N      hunt from so many starting seeds, one million apart (default ${String(startsDefault)})
-  --seeds N       seeds of one hunt; a median above it is "survived" (default ${String(seedsDefault)})
+  --starts N      hunt from so many starting seeds, one million apart (default ${startsDefault})
+  --seeds N       seeds of one hunt; a median above it is "survived" (default ${seedsDefault})
   --workers N     processes at once (default: one per core)
   --no-compile    do not check first that each mutant compiles
   --list          name the mutants and what they do wrong
@@ -116,7 +116,7 @@ async function judgeAll(options: Options): Promise<number> {
   }
   console.log(`\n${tableOf(rows, options.starts)}`);
   const caughtCount = rows.filter(({ failure }) => failure === undefined).length;
-  console.log(`${String(caughtCount)} of ${String(rows.length)} mutants caught`);
+  console.log(`${caughtCount} of ${rows.length} mutants caught`);
   return caughtCount === rows.length ? exits.allCaught : exits.survived;
 }
 
@@ -131,7 +131,7 @@ async function judge(name: string, options: Options): Promise<Row> {
     const caught = await huntAll(name, tree.root, options);
     // The median of the starts tells, so more than half of them have to find it.
     const survives = caught.length * 2 <= options.starts;
-    const failure = survives ? `survived ${String(options.seedsMax)} seeds` : undefined;
+    const failure = survives ? `survived ${options.seedsMax} seeds` : undefined;
     return { mutant, caught, failure };
   } catch (error) {
     return { mutant, caught: [], failure: error instanceof Error ? error.message : String(error) };

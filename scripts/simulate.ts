@@ -18,7 +18,7 @@ const usage = `Usage: npm run simulate -- [options]
 Runs whole clusters on a virtual clock and a simulated network, hurts them as the seed says, and
 judges what is left by named invariants. At the end it prints what was exercised.
 
-  --seeds N       so many seeds (default ${String(seedsDefault)})
+  --seeds N       so many seeds (default ${seedsDefault})
   --from S        beginning with this one (default 1)
   --workers W     processes at once (default: one per core)
   --seed N        this seed alone: what happened in it, and why it failed

@@ -136,7 +136,7 @@ async function demonstrate(options: Options): Promise<number> {
   printTable(story);
   const { alive, comparison, unequalCopies } = story;
   const exit = exitOf(story);
-  console.log(`\nlost ${String(comparison.lost)}, double ${String(comparison.double)}`);
+  console.log(`\nlost ${comparison.lost}, double ${comparison.double}`);
   if (exit === exits.provedNothing) {
     console.log("proved nothing: the killed node had nothing to lose");
   }
@@ -164,9 +164,7 @@ async function tell(nodes: readonly NodeProcess[], options: Options): Promise<St
   const board = new Board(client);
   const record = options.record === undefined ? undefined : createWriteStream(options.record);
 
-  console.log(
-    `\nReplaying ${String(flights.length)} flights, ${String(concurrency)} calls at once`,
-  );
+  console.log(`\nReplaying ${flights.length} flights, ${concurrency} calls at once`);
   const progress = new Progress("flights", flights.length);
   const victim = nodes[nodes.length - 1]!;
   const { primaries } = await victim.status();
@@ -207,7 +205,7 @@ async function tell(nodes: readonly NodeProcess[], options: Options): Promise<St
 }
 
 async function startNodes(options: Options): Promise<NodeProcess[]> {
-  console.log(`Starting ${String(nodeCount)} nodes`);
+  console.log(`Starting ${nodeCount} nodes`);
   const ports = await freePorts(nodeCount, inCi ? 0 : firstPort);
   const nodes: NodeProcess[] = [];
   for (const port of ports) nodes.push(await startNext(nodes, String(port), options));
@@ -221,19 +219,19 @@ async function startNext(
 ): Promise<NodeProcess> {
   const first = nodes[0];
   const join = first === undefined ? [] : ["--join", first.address];
-  const folder = dataDir && path.resolve(dataDir, `node-${String(nodes.length + 1)}`);
+  const folder = dataDir && path.resolve(dataDir, `node-${nodes.length + 1}`);
   const node = await NodeProcess.start([
     ...["--port", port, "--functions", functionsFile, "--cluster", "flights"],
     ...["--partitions", String(partitions), ...join],
     ...(folder === undefined ? [] : ["--data-dir", folder, "--durable"]),
   ]);
-  console.log(`  ● ${node.address}  pid ${String(node.pid)}`);
+  console.log(`  ● ${node.address}  pid ${node.pid}`);
   return node;
 }
 
 /** Every partition has all its copies, and every node leads its share. */
 async function balanced(nodes: readonly NodeProcess[], partitions: number): Promise<void> {
-  process.stdout.write(`Spreading ${String(partitions)} partitions … `);
+  process.stdout.write(`Spreading ${partitions} partitions … `);
   const startedAt = performance.now();
   const isBalanced = async (): Promise<boolean> => {
     const all = await Promise.all(nodes.map((node) => node.status()));
@@ -310,7 +308,7 @@ function printTable(story: Story): void {
   const counts = countsOf(story);
   const percent = Math.round((killed.atCall / result.answered) * 100);
   const rows: readonly (readonly [string, string | number])[] = [
-    ["SIGKILL of", `${killed.node} (pid ${String(killed.pid)}) at ${String(percent)} %`],
+    ["SIGKILL of", `${killed.node} (pid ${killed.pid}) at ${percent} %`],
     ["calls in flight at the kill", counts.callsInFlight],
     ["partitions it led", counts.partitionsLed],
     ["calls answered", counts.answered],

@@ -162,7 +162,7 @@ function announce(node: LatticeNode): void {
   const { members, cluster, address } = node.status();
   const alive = members.filter((member) => member.status === "alive").length;
   console.log(
-    `● latticework  cluster "${cluster}"  ${address}  nodes alive: ${String(alive)}\n` +
+    `● latticework  cluster "${cluster}"  ${address}  nodes alive: ${alive}\n` +
       `  Ctrl-C leaves\n` +
       `  Next: npm run node -- --port 0 --join ${address}`,
   );

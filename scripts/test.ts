@@ -111,8 +111,11 @@ function runNode(entries: readonly Entry[], record: string, notes: string): Prom
   const temporary = path.join(notes, "t");
   mkdirSync(temporary);
   const env = {
-    ...{ ...others, TMPDIR: temporary, TEMP: temporary },
-    ...{ [notesVariable]: notes, [thoroughVariable]: String(tier === "verify") },
+    ...others,
+    TMPDIR: temporary,
+    TEMP: temporary,
+    [notesVariable]: notes,
+    [thoroughVariable]: String(tier === "verify"),
   };
   const child = spawn(process.execPath, flags, { cwd: repositoryRoot, stdio: "inherit", env });
   let hung: readonly string[] = [];

@@ -38,13 +38,12 @@ export async function buildBaseline(commit: string): Promise<void> {
       stdin: { contents, resolveDir: path.join(root, "src/entry") },
       outfile: path.join(folder, `${version}.mjs`),
       tsconfig: path.join(repositoryRoot, "tsconfig.json"),
-      ...{
-        bundle: true,
-        platform: "node",
-        format: "esm",
-        target: "node20.19",
-        packages: "external",
-      },
+
+      bundle: true,
+      platform: "node",
+      format: "esm",
+      target: "node20.19",
+      packages: "external",
     });
   }
 }

@@ -69,7 +69,7 @@ export const w1: ClusterBench = {
     if (ratio === undefined || ratio >= ceilingMin) return undefined;
     return (
       `the batched reference is ${ratio.toFixed(2)} × the raw echo at c = 256, ` +
-      `below ${String(ceilingMin)}: something else used the processors`
+      `below ${ceilingMin}: something else used the processors`
     );
   },
 };
@@ -80,8 +80,11 @@ export function benchesAgainst(commit: string): readonly ClusterBench[] {
     ["3 nodes", "tree-replicated", "baseline-replicated"],
   ] as const;
   const calls = pairs.map(([where, own, other]): ClusterBench => ({
-    ...{ name: other, title: `W1 on ${where}, beside ${commit}`, loads: [saturating] },
-    ...{ subjects: [own, other], references: [other] },
+    name: other,
+    title: `W1 on ${where}, beside ${commit}`,
+    loads: [saturating],
+    subjects: [own, other],
+    references: [other],
     targets: [
       {
         name: where,
@@ -94,8 +97,11 @@ export function benchesAgainst(commit: string): readonly ClusterBench[] {
     ],
   }));
   const start: ClusterBench = {
-    ...{ name: "start", title: `W1 on a new node, beside ${commit}`, loads: [firstSecond] },
-    ...{ subjects: ["tree", "baseline"], references: ["baseline"] },
+    name: "start",
+    title: `W1 on a new node, beside ${commit}`,
+    loads: [firstSecond],
+    subjects: ["tree", "baseline"],
+    references: ["baseline"],
     targets: [
       {
         name: "start",

@@ -26,8 +26,12 @@ export function copiesBench(commit?: string): ClusterBench {
     commit === undefined ? ["one-node"] : ["one-node", "one-node-baseline"];
   const targets = [...own, ...earlier].flatMap((subject) =>
     aims.map(({ load, says, atMost }): Target => ({
-      ...{ name: subject, says: `${says}, beside a plain call on one node`, atMost },
-      ...{ measured: "serverUsPerCall", of: [subject, load], to: ["one-node", plain] },
+      name: subject,
+      says: `${says}, beside a plain call on one node`,
+      atMost,
+      measured: "serverUsPerCall",
+      of: [subject, load],
+      to: ["one-node", plain],
     })),
   );
   return {
@@ -44,19 +48,31 @@ export function copiesBench(commit?: string): ClusterBench {
 function changes(): readonly Target[] {
   const [measured, atMost] = ["serverUsPerCall", 1] as const;
   const start = (subject: SubjectName): Target => ({
-    ...{ name: subject, says: "a start, beside the baseline's", measured: "startCpuMs" },
-    ...{ of: [subject, plain], to: ["three-nodes-baseline", plain], atMost: 0.5 },
+    name: subject,
+    says: "a start, beside the baseline's",
+    measured: "startCpuMs",
+    of: [subject, plain],
+    to: ["three-nodes-baseline", plain],
+    atMost: 0.5,
   });
   return [
     start("three-nodes"),
     start("three-nodes-128"),
     {
-      ...{ name: "one-node", says: "a plain call, beside the baseline's", measured, atMost },
-      ...{ of: ["one-node", plain], to: ["one-node-baseline", plain] },
+      name: "one-node",
+      says: "a plain call, beside the baseline's",
+      measured,
+      atMost,
+      of: ["one-node", plain],
+      to: ["one-node-baseline", plain],
     },
     {
-      ...{ name: "three-nodes", says: "a call on 100 KB, beside the baseline's", measured, atMost },
-      ...{ of: ["three-nodes", large], to: ["three-nodes-baseline", large] },
+      name: "three-nodes",
+      says: "a call on 100 KB, beside the baseline's",
+      measured,
+      atMost,
+      of: ["three-nodes", large],
+      to: ["three-nodes-baseline", large],
     },
   ];
 }

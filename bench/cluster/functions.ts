@@ -5,7 +5,7 @@ export type Profile = Readonly<Record<string, string>>;
 
 /** 1 KiB as JSON. */
 export const profile: Profile = Object.fromEntries(
-  Array.from({ length: 10 }, (_, index) => [`field${String(index)}`, "x".repeat(89)]),
+  Array.from({ length: 10 }, (_, index) => [`field${index}`, "x".repeat(89)]),
 );
 
 /** Some 50 µs of a processor, which no caller spends. */

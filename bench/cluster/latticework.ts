@@ -145,7 +145,11 @@ function subject(cluster: Cluster, call: Call): Subject {
 function start(cluster: Cluster, join: readonly string[]): Promise<Node<Functions>> {
   const { acks, replicas, partitions, auth, hasDisks = false, product = own } = cluster;
   return product.startNode({
-    ...{ functions: functionsWith(acks), replicas, listen: { port: 0 }, join, logger: "silent" },
+    functions: functionsWith(acks),
+    replicas,
+    listen: { port: 0 },
+    join,
+    logger: "silent",
     // Earlier versions do not know these.
     ...(auth && { auth }),
     ...(partitions && { partitions }),
@@ -178,5 +182,5 @@ export async function settled(node: Pick<Node<Functions>, "status">, count: numb
     if (members.length === count && primaries.length > 0 && underReplicated.length === 0) return;
     await pause(settlePollMs);
   }
-  throw new Error(`${String(count)} nodes did not settle within 30 s`);
+  throw new Error(`${count} nodes did not settle within 30 s`);
 }

@@ -14,8 +14,7 @@ const worker = defineFunction({
   state: { done: crdt.counter(), failed: crdt.counter() },
   tasks: {
     async steps(task) {
-      for (let step = 0; step < stepCount; step++)
-        await task.step(`step ${String(step)}`, () => step);
+      for (let step = 0; step < stepCount; step++) await task.step(`step ${step}`, () => step);
     },
     nap: (task) => task.sleep("nap", dayMs),
   },

@@ -34,8 +34,8 @@ export const usage = `npm run bench -- [bench …] [options]
 Measures the product beside reference programs in one interleaved run. Without a name all benches run.
 
   --smoke            the small size: W1 at c = 1 and 256, at most 30 s
-  --repetitions N    interleaved repetitions of every measurement (${String(repetitionsDefault)})
-  --ms N             length of one measurement in milliseconds (${String(measureMsDefault)})
+  --repetitions N    interleaved repetitions of every measurement (${repetitionsDefault})
+  --ms N             length of one measurement in milliseconds (${measureMsDefault})
   --json FILE        writes everything that was measured as JSON
   --html FILE        writes a page with charts
   --markdown         prints the figures as Markdown
@@ -110,5 +110,5 @@ function count(option: string, text: string | undefined, preset: number, most: n
   if (text === undefined) return preset;
   const value = Number(text);
   if (Number.isInteger(value) && value >= 1 && value <= most) return value;
-  throw new Error(`${option} takes a whole number, 1 … ${String(most)}`);
+  throw new Error(`${option} takes a whole number, 1 … ${most}`);
 }

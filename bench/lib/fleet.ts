@@ -146,7 +146,10 @@ export class Fleet {
     const isPinned = serverCountOf(this.#subject) === 1 && canPin();
     const core = role === "server" ? 0 : 1;
     return HostProcess.start({
-      ...{ role, subject: this.#subject, addresses, ...this.#options },
+      role,
+      subject: this.#subject,
+      addresses,
+      ...this.#options,
       core: isPinned ? core : undefined,
     });
   }

@@ -113,7 +113,7 @@ export class HostProcess {
       };
       const timer = setTimeout(() => {
         done();
-        reject(new Error(`${this.#name}: no ${type} within ${String(timeoutMs)} ms`));
+        reject(new Error(`${this.#name}: no ${type} within ${timeoutMs} ms`));
       }, timeoutMs);
       this.#child.on("message", take);
       void this.#ended.then((how) => {
@@ -125,5 +125,5 @@ export class HostProcess {
 }
 
 function profileName({ subject, role, addresses }: HostProcessOptions): string {
-  return `${subject}-${role}-${String(addresses.length)}.cpuprofile`;
+  return `${subject}-${role}-${addresses.length}.cpuprofile`;
 }

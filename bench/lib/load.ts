@@ -70,7 +70,7 @@ export const keyCount = 10_000;
 export const newKeysFrom = 10_000_000;
 
 export function keyOf(index: number): string {
-  return `account-${String(index)}`;
+  return `account-${index}`;
 }
 
 const smallKeysMax = 20_000;
@@ -101,10 +101,10 @@ export function loadName(load: Load): string {
   const { concurrency, keys, operation, ageMs, kills, callCount } = load;
   const parts = [
     operation,
-    `c = ${String(concurrency)}`,
+    `c = ${concurrency}`,
     keys === undefined ? undefined : keysName(keys),
     callCount === undefined ? undefined : `${callCount.toLocaleString("en-US")} in all`,
-    ageMs === undefined ? undefined : `after ${String(ageMs / 1_000)} s`,
+    ageMs === undefined ? undefined : `after ${ageMs / 1_000} s`,
     kills === true ? "one killed" : undefined,
   ];
   return parts.filter((part) => part !== undefined).join(", ");

@@ -69,7 +69,9 @@ async function compare({ task, subject, reference }: Comparison, timeMs: number)
   }
   const warm = (times: readonly number[]): number[] => times.slice(times.length >> 2);
   return {
-    ...{ task, nsPerOperation: median(warm(subjects)), samples: warm(subjects).length },
+    task,
+    nsPerOperation: median(warm(subjects)),
+    samples: warm(subjects).length,
     ratio: medianRatio(warm(subjects), warm(references)),
   };
 }

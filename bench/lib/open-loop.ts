@@ -46,7 +46,7 @@ export async function openLoop(
       }, fail);
     }
     if (made - answered > underWayMax) {
-      throw new Error(`${String(load.callsPerS)} calls/s are more than it can answer`);
+      throw new Error(`${load.callsPerS} calls/s are more than it can answer`);
     }
     await turn();
   }

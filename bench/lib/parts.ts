@@ -58,8 +58,10 @@ export async function measureParts(work: Work, measureMs: number): Promise<PartT
     }) as [Map<string, number>, Map<string, number>];
     return [...new Set([...client.keys(), ...server.keys()])]
       .map((part) => ({
-        ...{ work: work.name, part },
-        ...{ clientUs: client.get(part) ?? 0, serverUs: server.get(part) ?? 0 },
+        work: work.name,
+        part,
+        clientUs: client.get(part) ?? 0,
+        serverUs: server.get(part) ?? 0,
       }))
       .sort((a, b) => b.clientUs + b.serverUs - a.clientUs - a.serverUs);
   } finally {
@@ -104,7 +106,7 @@ async function run(
 
 /** 0 where the system does not tell: only Linux does. */
 function mainThreadsUs(pids: readonly number[]): number {
-  const files = pids.map((pid) => `/proc/${String(pid)}/schedstat`).filter(existsSync);
+  const files = pids.map((pid) => `/proc/${pid}/schedstat`).filter(existsSync);
   return files.reduce((us, file) => us + parseInt(readFileSync(file, "utf8"), 10) / 1_000, 0);
 }
 

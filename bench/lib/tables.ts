@@ -15,12 +15,10 @@ export function origin({ machine, repetitions, peers, clusters, micro }: Report)
   const { processor, cores, memoryGiB, system, node, commit, date, loadAverage } = machine;
   const beside = peers.length === 0 ? "" : `, beside ${peers.join(", ")}`;
   const isRepeated = clusters.length + micro.length > 0;
-  const method = isRepeated
-    ? `medians of ${String(repetitions)} interleaved repetitions`
-    : "one run";
+  const method = isRepeated ? `medians of ${repetitions} interleaved repetitions` : "one run";
   return (
-    `${processor}, ${String(cores)} cores, ${String(memoryGiB)} GiB, ${system}, Node.js ${node}, ` +
-    `commit ${commit}, ${date.slice(0, 10)}, load ${String(loadAverage)}${beside}; ${method}`
+    `${processor}, ${cores} cores, ${memoryGiB} GiB, ${system}, Node.js ${node}, ` +
+    `commit ${commit}, ${date.slice(0, 10)}, load ${loadAverage}${beside}; ${method}`
   );
 }
 

@@ -30,7 +30,7 @@ export function judge(target: Target, cells: readonly Cell[], cores: number): Ju
   const notJudged = (reason: string): JudgedTarget => {
     return { name, says, limit, wanted, verdict: "not judged", reason };
   };
-  if (cores < coresMin) return notJudged(`needs ${String(coresMin)} processors`);
+  if (cores < coresMin) return notJudged(`needs ${coresMin} processors`);
   const values = valuesAt(of, measured, cells);
   if (values === undefined) return notJudged("not measured");
   const other = to ?? less;

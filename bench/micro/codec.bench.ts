@@ -44,7 +44,7 @@ export const codec: MicroBench = {
   add(bench) {
     for (const message of [call, reply]) {
       const encoder = dataEncoder();
-      bench.add(`encode a batch of ${String(batch)} ${message.type} messages`, () => {
+      bench.add(`encode a batch of ${batch} ${message.type} messages`, () => {
         encodeBatch(encoder, message);
       });
       // Its first frame tells the names, the second uses them: like all frames of a link but one.
@@ -57,10 +57,10 @@ export const codec: MicroBench = {
       };
       decode(decoder, encodeBatch(sender, message), take);
       const frame = encodeBatch(sender, message);
-      bench.add(`decode a batch of ${String(batch)} ${message.type} messages`, () => {
+      bench.add(`decode a batch of ${batch} ${message.type} messages`, () => {
         count = 0;
         decode(decoder, frame, take);
-        if (count !== batch) throw new Error(`${String(count)} messages of ${String(batch)}`);
+        if (count !== batch) throw new Error(`${count} messages of ${batch}`);
       });
     }
   },

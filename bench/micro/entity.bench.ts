@@ -41,7 +41,7 @@ export class CounterTurns {
   constructor(entityCount: number, encode: (result: number) => Uint8Array) {
     this.#encode = encode;
     this.#entities = Array.from({ length: entityCount }, (_, index) => {
-      return Entity.create(`counter/key-${String(index)}`);
+      return Entity.create(`counter/key-${index}`);
     });
     for (const each of this.#entities) this.#turn(each, countMin);
   }

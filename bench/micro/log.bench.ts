@@ -13,7 +13,7 @@ import type { MicroBench } from "../lib/micro.ts";
 const recordCount = 1_000;
 const partitionCount = 1_024;
 const record = new Uint8Array(150).fill(7);
-const records = `${recordCount.toLocaleString("en-US")} records of ${String(record.length)} bytes`;
+const records = `${recordCount.toLocaleString("en-US")} records of ${record.length} bytes`;
 
 export const log: MicroBench = {
   name: "log",

@@ -20,7 +20,7 @@ export const merge: MicroBench = {
     const left = replayed(commits);
     const right = replayed(others);
     const image = right.encode();
-    bench.add(`apply ${String(commitCount)} commits`, () => {
+    bench.add(`apply ${commitCount} commits`, () => {
       replayed(commits);
     });
     bench.add("merge two copies that differ", () => {
@@ -40,7 +40,7 @@ function history(by: number): StateCommit[] {
   return Array.from({ length: commitCount }, (_, index) => {
     const draft = new Draft({ entity, shape, writer: by, hybridTime: index + 1 });
     draft.live.visits.add(1);
-    draft.live.lines.at(`line-${String(index % lineCount)}`).add(2);
+    draft.live.lines.at(`line-${index % lineCount}`).add(2);
     const commit = draft.finish();
     if (commit === undefined) throw new Error("a change made no commit");
     entity.apply(commit);

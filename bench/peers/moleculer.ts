@@ -52,7 +52,7 @@ export const moleculer: Subject = {
       },
     });
     await broker.start();
-    return `${host}:${String(transporter.opts.port)}/${serverId}`;
+    return `${host}:${transporter.opts.port}/${serverId}`;
   },
   async connect(addresses) {
     const { broker } = brokerOf("client", addresses);

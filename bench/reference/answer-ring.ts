@@ -27,8 +27,7 @@ export class AnswerRing {
   resolve(number: number, value: number): void {
     const slot = number % size;
     const resolve = this.#slots[slot];
-    if (resolve === undefined)
-      throw new Error(`an answer to call ${String(number)}, which is over`);
+    if (resolve === undefined) throw new Error(`an answer to call ${number}, which is over`);
     this.#slots[slot] = undefined;
     resolve(value);
   }

@@ -21,7 +21,7 @@ export const bareHttp: Subject = {
       });
     });
     await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
-    return `http://127.0.0.1:${String((server.address() as AddressInfo).port)}`;
+    return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   },
   connect: ([address = ""]) => Promise.resolve(httpCaller((key) => `${address}/${key}`)),
 };

@@ -15,7 +15,7 @@ export async function listen(accept: (socket: WebSocket) => void): Promise<strin
   const server = new WebSocketServer({ ...options, host: "127.0.0.1", port: 0 });
   server.on("connection", accept);
   await once(server, "listening");
-  return `ws://127.0.0.1:${String((server.address() as AddressInfo).port)}`;
+  return `ws://127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
 /** Resolves when the connection is open. A connection that breaks ends the process. */

@@ -27,7 +27,7 @@ export async function* complete(
   });
   if (!response.ok) {
     await response.body?.cancel();
-    const problem = `the model's server answered ${String(response.status)}`;
+    const problem = `the model's server answered ${response.status}`;
     if (response.status >= 500 || response.status === 429) throw new Error(problem);
     fail("failed_precondition", `${problem}: check MODEL_URL, MODEL_NAME and MODEL_API_KEY`);
   }

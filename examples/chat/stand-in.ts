@@ -38,7 +38,7 @@ export async function startStandIn(
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
   return {
-    url: `http://127.0.0.1:${String((server.address() as AddressInfo).port)}/v1`,
+    url: `http://127.0.0.1:${(server.address() as AddressInfo).port}/v1`,
     [Symbol.dispose]: () => server.close().closeAllConnections(),
   };
 }

@@ -8,7 +8,7 @@ const survey = defineFunction({
   onEdit: ({ fields }) => !fields.includes("sightings") || "Sightings are reported by a call.",
   handlers: {
     report({ state: { sightings } }, species: string) {
-      sightings.push(`${String(sightings.length + 1)}. ${species}`);
+      sightings.push(`${sightings.length + 1}. ${species}`);
     },
   },
 });

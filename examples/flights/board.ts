@@ -14,7 +14,7 @@ export class Board {
 
   /** For example `DFW 512  ORD 498`. */
   line(): string {
-    return watched.map((code) => `${code} ${String(this.#departures.get(code) ?? 0)}`).join("  ");
+    return watched.map((code) => `${code} ${this.#departures.get(code) ?? 0}`).join("  ");
   }
 
   /** Its watches end with their next change, or with the client. */

@@ -105,7 +105,7 @@ export function delayBucket(delay: number): string {
   if (delay < 0) return "early";
   if (delay >= 120) return "120…";
   const from = Math.floor(delay / 15) * 15;
-  return `${String(from)}…${String(from + 14)}`;
+  return `${from}…${from + 14}`;
 }
 
 /** The latest flights by date, then by number, newest first. */

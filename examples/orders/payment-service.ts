@@ -18,7 +18,9 @@ export async function charge(
   { idempotencyKey, signal }: { idempotencyKey: string; signal: AbortSignal },
 ): Promise<void> {
   const response = await fetch(setting("PAYMENT_URL"), {
-    ...{ method: "POST", body: JSON.stringify(what), signal },
+    method: "POST",
+    body: JSON.stringify(what),
+    signal,
     headers: { "content-type": "application/json", "idempotency-key": idempotencyKey },
   });
   const text = await response.text();

@@ -23,7 +23,9 @@ const names = Object.keys(customers);
 const numbers = Array.from({ length: orders }, (_, n) => `order-${n + 1}`);
 const placing = numbers.map((number, n) =>
   client.get("order", number).place({
-    ...{ sku: "tea", quantity: 1 + (n % 2), customer: names[n % names.length]! },
+    sku: "tea",
+    quantity: 1 + (n % 2),
+    customer: names[n % names.length]!,
     amount: price * (1 + (n % 2)),
   }),
 );

@@ -7,7 +7,7 @@ export async function freePorts(count: number, from: number): Promise<number[]> 
   const free: number[] = [];
   for (let port = from; free.length < count && port < 65_536; port++) {
     if (await isFree(port)) free.push(port);
-    else console.log(`  port ${String(port)} is taken, trying the next one`);
+    else console.log(`  port ${port} is taken, trying the next one`);
   }
   return free;
 }

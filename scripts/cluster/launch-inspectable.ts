@@ -53,7 +53,9 @@ export async function launchInspectable(
   const transport = new ReroutedTransport(nodeTransport(settings, platform, gateway), ways);
   const compute = new ThreadPool({ logger: platform.logger });
   const world = {
-    ...{ platform, transport, compute },
+    platform,
+    transport,
+    compute,
     folder: folderOf(settings.dataDir, powerRecord),
     connectToWatch: (address: string, auth: string) =>
       connectToWatch(address, auth, { platform, transport }),
@@ -82,5 +84,5 @@ function folderOf(
 function checkPartitionCount(count: number): void {
   if (isPartitionCount(count) && count <= maxPartitionCount) return;
   const range = `a power of two, at most ${maxPartitionCount.toLocaleString("en-US")}`;
-  throw new LatticeError("invalid_argument", `partitions must be ${range}, got ${String(count)}`);
+  throw new LatticeError("invalid_argument", `partitions must be ${range}, got ${count}`);
 }

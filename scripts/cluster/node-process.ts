@@ -136,7 +136,7 @@ export class NodeProcess {
     return new Promise((resolve, reject) => {
       const timer = setTimeout(() => {
         this.#asked.delete(request);
-        reject(new Error(`node ${this.id} (pid ${String(this.pid)}) gives no answer`));
+        reject(new Error(`node ${this.id} (pid ${this.pid}) gives no answer`));
       }, patienceMs);
       this.#asked.set(request, (answer) => {
         clearTimeout(timer);
@@ -147,7 +147,7 @@ export class NodeProcess {
         clearTimeout(timer);
         this.#asked.delete(request);
         const said = this.output.slice(-outputShown);
-        reject(new Error(`node ${this.id} (pid ${String(this.pid)}) is gone:\n${said}`));
+        reject(new Error(`node ${this.id} (pid ${this.pid}) is gone:\n${said}`));
       });
     });
   }

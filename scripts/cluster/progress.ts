@@ -42,7 +42,7 @@ export class Progress {
     const bar = "█".repeat(filled) + "░".repeat(barWidth - filled);
     const percent = `${String(Math.floor((done / this.#total) * 100)).padStart(3)} %`;
     const eta = done === this.#total ? seconds(elapsedMs) : `${seconds(remainingMs)} left`;
-    return `  ${this.#label} ${bar} ${percent}  ${String(Math.round(rate))}/s  ${eta}  ${note}`;
+    return `  ${this.#label} ${bar} ${percent}  ${Math.round(rate)}/s  ${eta}  ${note}`;
   }
 }
 

@@ -14,7 +14,7 @@ export async function until(
 ): Promise<void> {
   for (let waitedMs = 0; !(await holds()); waitedMs += pollMs) {
     if (waitedMs >= timeoutMs) {
-      throw new Error(`not within ${String(timeoutMs)} ms: ${what}`);
+      throw new Error(`not within ${timeoutMs} ms: ${what}`);
     }
     await pause(pollMs);
   }

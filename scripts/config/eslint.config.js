@@ -17,6 +17,10 @@ const habits = [
     selector: "ExportDefaultDeclaration",
     message: "Named exports only: one name for one thing everywhere.",
   },
+  {
+    selector: "ObjectExpression > SpreadElement > ObjectExpression",
+    message: "List these properties directly, even if that takes more lines.",
+  },
   { selector: "Decorator", message: "No decorators: call a function." },
   { selector: "TSEnumDeclaration", message: "No enums: use a union of string literals." },
   {
@@ -114,6 +118,7 @@ const strict = {
   "@typescript-eslint/consistent-type-exports": "error",
   "@typescript-eslint/no-import-type-side-effects": "error",
   "@typescript-eslint/no-explicit-any": "error",
+  "no-duplicate-imports": "error",
   eqeqeq: ["error", "always", { null: "ignore" }],
 };
 

@@ -39,6 +39,6 @@ function cellsOf({ mutant, caught, failure }: Row, starts: number): string[] {
     rule,
     first?.invariant ?? "",
     String(first?.seed),
-    `${String(median)} (${all.join(" ")})`,
+    `${median} (${all.join(" ")})`,
   ];
 }

@@ -66,7 +66,7 @@ function hashOfSources(files: readonly string[], root: string): string {
   for (const file of ["package.json", "package-lock.json", "tsconfig.json", ...sources]) {
     const { mtimeMs = 0, size = 0 } =
       statSync(path.join(root, file), { throwIfNoEntry: false }) ?? {};
-    hash.update(`${file} ${String(mtimeMs)} ${String(size)}\n`);
+    hash.update(`${file} ${mtimeMs} ${size}\n`);
   }
   return hash.digest("hex").slice(0, 16);
 }
@@ -102,7 +102,7 @@ function nameOf(index: number): string {
 
 /** In one step, so that nobody sees a folder that is half full. */
 function write(folder: string, files: readonly OutputFile[]): void {
-  const draft = `${folder}.${String(process.pid)}`;
+  const draft = `${folder}.${process.pid}`;
   mkdirSync(draft, { recursive: true });
   for (const file of files)
     writeFileSync(path.join(draft, path.basename(file.path)), file.contents);

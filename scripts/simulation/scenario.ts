@@ -5,8 +5,7 @@
  */
 import type { DampingRules } from "../../src/membership/flap-damping.ts";
 import { restartsMax } from "../../src/membership/member.ts";
-import type { Random } from "../../src/model/random.ts";
-import { randomBelow } from "../../src/model/random.ts";
+import { randomBelow, type Random } from "../../src/model/random.ts";
 import type { Buggify } from "../../src/runtime/buggify.ts";
 import { seededRandom } from "../../src/platform/seeded-random.ts";
 

@@ -149,7 +149,7 @@ class Simulation {
       const faults = new Faults({
         cluster: this.#cluster,
         scenario: this.#scenario,
-        clients: clients.map((_, index) => `client-${String(index + 1)}`),
+        clients: clients.map((_, index) => `client-${index + 1}`),
         note: (text) => {
           this.#transcript.note(text);
         },
@@ -209,7 +209,7 @@ class Simulation {
   }
 
   async #bootstrap(): Promise<void> {
-    const ids = Array.from({ length: this.#scenario.nodeCount }, (_, i) => `n${String(i + 1)}`);
+    const ids = Array.from({ length: this.#scenario.nodeCount }, (_, i) => `n${i + 1}`);
     for (const id of ids) this.#cluster.start(id, { join: id === "n1" ? [] : ["n1"] });
     const isAtRest = await this.#rest(bootstrapLimitMs);
     this.#violations.check("P3", isAtRest, () => `at bootstrap: ${this.#whyNotAtRest() ?? ""}`);
@@ -222,7 +222,7 @@ class Simulation {
     const wanted = Array.from({ length: clientCount }, () => true);
     if (unprotectedShare > 0 || buggify.tombstoneMs !== undefined) wanted.push(false);
     for (const isProtected of wanted) {
-      const name = `client-${String(clients.length + 1)}`;
+      const name = `client-${clients.length + 1}`;
       const connecting = this.#cluster.connect<unknown>(nodes, { protection: isProtected });
       clients.push({ name, isProtected, client: await this.#cluster.time.settled(connecting) });
     }
@@ -338,7 +338,7 @@ class Simulation {
       this.#violations.check("C7", answer !== undefined, () => `${name} has no answer`);
       if (answer?.type === "ok") {
         const { hops } = answer;
-        this.#violations.check("P4", hops <= 3, () => `${name} took ${String(hops)} hops`);
+        this.#violations.check("P4", hops <= 3, () => `${name} took ${hops} hops`);
       }
       if (sentAt < healedAt || timeoutMs !== successLimitMs) continue;
       this.#violations.check("L1", answer?.type === "ok", () => {
@@ -366,7 +366,7 @@ class Simulation {
         }
         const { value, hops } = look;
         final.set(name, value);
-        this.#violations.check("P4", hops === 1, () => `${name} was read in ${String(hops)} hops`);
+        this.#violations.check("P4", hops === 1, () => `${name} was read in ${hops} hops`);
       } catch (error) {
         this.#violations.check("L1", false, () => `${name} cannot be read: ${String(error)}`);
       }
@@ -395,7 +395,7 @@ class Simulation {
       const other = copies.find(({ text }) => text !== copies[0]?.text);
       this.#violations.check("C1", other === undefined, () => {
         const who = `${copies[0]?.id ?? ""} and ${other?.id ?? ""}`;
-        return `partition ${String(partition)}: ${who} differ: ${copies[0]?.text ?? ""} / ${other?.text ?? ""}`;
+        return `partition ${partition}: ${who} differ: ${copies[0]?.text ?? ""} / ${other?.text ?? ""}`;
       });
     }
   }
@@ -472,9 +472,7 @@ function contentsOf(replica: ReturnType<Partitions["replica"]>): string {
   for (const name of replica?.entityNames() ?? []) {
     const entity = replica?.committedEntity(name);
     if (entity !== undefined) {
-      parts.push(
-        `${name} ${String(entity.digest)} ${String(entity.contentHash(replica?.forgottenBefore))}`,
-      );
+      parts.push(`${name} ${entity.digest} ${entity.contentHash(replica?.forgottenBefore)}`);
     }
   }
   return parts.sort().join(", ");

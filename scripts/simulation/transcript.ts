@@ -90,7 +90,7 @@ function hex(word: number): string {
 function describe(message: Message): string[] {
   if (message.type === "replication") {
     return message.message.entries.map(
-      ({ partition, message: inner }) => `p${String(partition)} ${short(inner)}`,
+      ({ partition, message: inner }) => `p${partition} ${short(inner)}`,
     );
   }
   if (message.type === "membership") return [`membership ${short(message.message)}`];
@@ -101,7 +101,7 @@ const shortLength = 400;
 
 function short(value: unknown): string {
   const text = JSON.stringify(value, (_name, part: unknown) => {
-    if (part instanceof Uint8Array) return `<${String(part.length)} bytes>`;
+    if (part instanceof Uint8Array) return `<${part.length} bytes>`;
     return part;
   });
   return text.length > shortLength ? `${text.slice(0, shortLength)}…` : text;

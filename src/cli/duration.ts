@@ -1,8 +1,12 @@
 import { UsageError } from "./usage-error.ts";
 
 const unitsMs: Readonly<Record<string, number>> = {
-  ...{ ms: 1, s: 1_000, m: 60_000, min: 60_000 },
-  ...{ h: 3_600_000, d: 86_400_000 },
+  ms: 1,
+  s: 1_000,
+  m: 60_000,
+  min: 60_000,
+  h: 3_600_000,
+  d: 86_400_000,
 };
 
 /** `30s`, `5m`, `1.5h` in milliseconds. @throws UsageError, also for a number without a unit */

@@ -45,7 +45,7 @@ export class Progress {
 
 function durationOf(ms: number): string {
   const seconds = Math.ceil(ms / 1_000);
-  if (seconds < 120) return `${String(seconds)} s`;
+  if (seconds < 120) return `${seconds} s`;
   const minutes = Math.ceil(seconds / 60);
-  return minutes < 120 ? `${String(minutes)} min` : `${(minutes / 60).toFixed(1)} h`;
+  return minutes < 120 ? `${minutes} min` : `${(minutes / 60).toFixed(1)} h`;
 }

@@ -190,7 +190,7 @@ export class CallDispatch {
     return {
       ...metadata,
       ageTime: call.ageTime,
-      ageId: `${this.#caller}.${String(call.sequence)}`,
+      ageId: `${this.#caller}.${call.sequence}`,
     };
   }
 }

@@ -51,7 +51,7 @@ export function deadlineError(call: PendingCall, node: string, problem: string):
   const because = problem === "" ? "" : ` (last: ${problem})`;
   return new LatticeError(
     "deadline_exceeded",
-    `${title(call)}: ${asked} in ${String(call.totalMs)} ms${because}; ` +
+    `${title(call)}: ${asked} in ${call.totalMs} ms${because}; ` +
       `allow more time with .with({ timeoutMs }), or check the node`,
     { ...names(call), indeterminate: !call.isQuery && call.wasSent },
   );

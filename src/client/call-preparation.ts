@@ -47,8 +47,8 @@ export function encodeInput(entry: CatalogueEntry, operation: string, input: unk
   if (bytes.length <= limits.clientPayloadBytesMax) return bytes;
   throw new LatticeError(
     "too_large",
-    `${entry.name} ${operation}: the input has ${String(bytes.length)} bytes, at most ` +
-      `${String(limits.clientPayloadBytesMax)} are allowed; send it in parts`,
+    `${entry.name} ${operation}: the input has ${bytes.length} bytes, at most ` +
+      `${limits.clientPayloadBytesMax} are allowed; send it in parts`,
     { function: entry.name },
   );
 }

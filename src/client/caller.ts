@@ -124,7 +124,7 @@ export class Caller implements CallOwner {
     if (!this.#slots.add(call)) {
       throw new LatticeError(
         "overloaded",
-        `${call.entityName} ${call.operation}: this client has ${String(maxPendingCalls)} calls ` +
+        `${call.entityName} ${call.operation}: this client has ${maxPendingCalls} calls ` +
           `in flight; await some of them first`,
       );
     }

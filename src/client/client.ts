@@ -366,7 +366,7 @@ export class Connection implements NodeLinksEvents {
       : ["answered in", "start a node there, or give the address of a running one"];
     return new LatticeError(
       "unavailable",
-      `connect: none of ${nodes.join(", ")} ${outcome} ${String(timeoutMs)} ms ` +
+      `connect: none of ${nodes.join(", ")} ${outcome} ${timeoutMs} ms ` +
         `(${this.links.problem()}); ${advice}`,
       { retryAfterMs: timeoutMs },
     );

@@ -100,7 +100,10 @@ export function checkConnectOptions(options: ConnectOptions): ConnectSettings {
   if (cluster !== "") checkClusterName(cluster);
   const nodes = checkNodes(options.nodes);
   return {
-    ...{ nodes, cluster, timeoutMs, protection },
+    nodes,
+    cluster,
+    timeoutMs,
+    protection,
     direct: direct ?? !nodes.some(hasPath),
     session: positionsOf(session, options.token),
     auth: typeof auth === "string" ? () => auth : auth,
@@ -120,10 +123,7 @@ function checkNodes(nodes: unknown): readonly string[] {
     throw invalid("connect", 'nodes must be a list of addresses, such as ["ws://127.0.0.1:7400"]');
   }
   if (nodes.length > maxJoinAddresses) {
-    throw invalid(
-      "connect",
-      `nodes has at most ${String(maxJoinAddresses)} addresses; a few are enough`,
-    );
+    throw invalid("connect", `nodes has at most ${maxJoinAddresses} addresses; a few are enough`);
   }
   return [...new Set(nodes.map(checkAddress))];
 }

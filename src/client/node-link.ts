@@ -287,7 +287,7 @@ export class NodeLink {
   readonly #patienceOver = (): void => {
     this.#isLate = true;
     this.#timer = this.#owner.platform.timers.after(dialTimeoutMs - patienceMs, () => {
-      this.problem = `no answer in ${String(dialTimeoutMs / 1000)} s`;
+      this.problem = `no answer in ${dialTimeoutMs / 1000} s`;
       this.#channel?.terminate();
     });
     this.#owner.changed(this);
@@ -324,7 +324,7 @@ export class NodeLink {
   /** Every node would close the connection without a word, which looks like an outage. */
   #refuseToken(bytes: number, bytesMax: number): void {
     this.problem =
-      `the token is too long: it has ${String(bytes)} bytes, and ${String(bytesMax)} fit; ` +
+      `the token is too long: it has ${bytes} bytes, and ${bytesMax} fit; ` +
       "leave claims such as groups out of it, or use a cookie";
     this.#refused = { type: "refused", code: "unauthenticated", message: this.problem };
     this.#channel?.terminate();
@@ -430,5 +430,5 @@ export class NodeLink {
 }
 
 function describe(code: number, reason: CloseReason): string {
-  return reason.message === "" ? `code ${String(code)}` : reason.message;
+  return reason.message === "" ? `code ${code}` : reason.message;
 }

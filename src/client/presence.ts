@@ -51,7 +51,7 @@ export class Presence {
     if (this.#readers.size >= limits.eventReadersMax) {
       throw new LatticeError(
         "overloaded",
-        `events: this client has ${String(limits.eventReadersMax)} readers already; leave the loop ` +
+        `events: this client has ${limits.eventReadersMax} readers already; leave the loop ` +
           "of some, or call return() on what events() gave",
       );
     }

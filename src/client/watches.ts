@@ -106,7 +106,7 @@ export class Watches {
     if (this.#sessions.size >= maxWatches) {
       throw new LatticeError(
         "overloaded",
-        `${request.functionName}/${request.key}: this client has ${String(maxWatches)} watches ` +
+        `${request.functionName}/${request.key}: this client has ${maxWatches} watches ` +
           `already; end some of them first`,
       );
     }

@@ -123,7 +123,7 @@ export class ByteReader {
   /** @param bytesMax longer strings are malformed */
   string(bytesMax: number): string {
     const length = this.varint();
-    if (length > bytesMax) fail(`a string is longer than ${String(bytesMax)} bytes`);
+    if (length > bytesMax) fail(`a string is longer than ${bytesMax} bytes`);
     return this.text(length);
   }
 
@@ -158,7 +158,7 @@ export class ByteReader {
   /** A varint count of items of at least `itemBytesMin` (≥ 1) bytes each that must still fit. */
   count(countMax: number, itemBytesMin: number): number {
     const count = this.varint();
-    if (count > countMax) fail(`a list has more than ${String(countMax)} items`);
+    if (count > countMax) fail(`a list has more than ${countMax} items`);
     if (count * itemBytesMin > this.remaining) fail("a list is longer than its bytes");
     return count;
   }

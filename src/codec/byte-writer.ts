@@ -91,7 +91,7 @@ export class ByteWriter {
 
   #longVarint(value: number): void {
     // Not one line, because the message would be built for every number.
-    if (!Number.isSafeInteger(value) || value < 0) assert(false, `not a varint: ${String(value)}`);
+    if (!Number.isSafeInteger(value) || value < 0) assert(false, `not a varint: ${value}`);
     const chunk = this.#chunk;
     let at = this.#end;
     let rest = value;

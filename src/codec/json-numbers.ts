@@ -60,6 +60,6 @@ function refusal(literal: string): LatticeError {
       : "has more digits than a number can hold";
   return new LatticeError(
     "invalid_argument",
-    `${shown} ${problem} and would become ${String(number)}: write it as a string, "${shown}"`,
+    `${shown} ${problem} and would become ${number}: write it as a string, "${shown}"`,
   );
 }

@@ -5,8 +5,7 @@
  */
 import { LatticeError } from "../model/error.ts";
 import { limits } from "../model/limits.ts";
-import { maxValueDepth, setProperty } from "../model/value.ts";
-import type { Value } from "../model/value.ts";
+import { maxValueDepth, setProperty, type Value } from "../model/value.ts";
 import { ByteReader } from "./byte-reader.ts";
 import { ByteWriter } from "./byte-writer.ts";
 import { KeyCache } from "./key-cache.ts";
@@ -171,7 +170,7 @@ export function decodeValue(
   } catch (error) {
     if (!(error instanceof MalformedBytes)) throw error;
     const at = String(reading.bytes.position);
-    const message = `an encoded value ${error.message} (byte ${at} of ${String(bytes.length)})`;
+    const message = `an encoded value ${error.message} (byte ${at} of ${bytes.length})`;
     throw new LatticeError("invalid_argument", message);
   }
 }
@@ -272,7 +271,7 @@ function readFloat(bytes: ByteReader, size: 4 | 8): number {
   const raw = bytes.raw(size);
   const view = new DataView(raw.buffer, raw.byteOffset, size);
   const value = size === 4 ? view.getFloat32(0) : view.getFloat64(0);
-  if (!Number.isFinite(value)) throw new MalformedBytes(`holds ${String(value)}`);
+  if (!Number.isFinite(value)) throw new MalformedBytes(`holds ${value}`);
   return value === 0 ? 0 : value;
 }
 
@@ -308,7 +307,7 @@ function enter(reading: Reading, count: number, itemBytesMin: number): void {
   reading.depth += 1;
   reading.nodes += count;
   if (reading.depth > reading.depthMax) {
-    throw new MalformedBytes(`is nested deeper than ${String(reading.depthMax)} levels`);
+    throw new MalformedBytes(`is nested deeper than ${reading.depthMax} levels`);
   }
   if (reading.nodes > reading.nodesMax) throw new MalformedBytes("has too many parts");
   if (count * itemBytesMin > reading.bytes.remaining) throw new MalformedBytes("ends too early");

@@ -127,7 +127,8 @@ function logOf<M>(fixture: SourceFixture<M>) {
     return "lost" in answer ? assert.fail(`a loss was reported: ${answer.lost}`) : answer;
   };
   return {
-    ...{ read, textOf },
+    read,
+    textOf,
     append: (all: readonly string[]) => fixture.append(all),
     trim: (keptCount: number) => fixture.trim(keptCount),
     recreate: () => fixture.recreate(),

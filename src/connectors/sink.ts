@@ -123,7 +123,8 @@ const accidentalIds = ["", "undefined", "null", "NaN", "[object Object]", "[obje
 
 const rules = {
   to: {
-    ...{ default: null, got: hidden },
+    default: null,
+    got: hidden,
     wanted: "an adapter that publishes, such as webhook({ url, secret })",
     accepts: (value: unknown) => isRecord(value) && typeof value["publish"] === "function",
   },
@@ -145,7 +146,10 @@ export function defineSink<D = Value>(parts: SinkParts<D>): SinkDefinition<D> {
   const put = (ctx: Context, data: Value = null): void =>
     enqueue(ctx, idOf(ctx, parts, data as D), data);
   const definition = defineFunction({
-    ...{ state, whenSplit: "refuse", eventsKept: 1_000, description: parts.description },
+    state,
+    whenSplit: "refuse",
+    eventsKept: 1_000,
+    description: parts.description,
     events: { rejected: event<Unpublishable>() },
     follows: parts.follows as readonly never[] | undefined,
     tasks: {

@@ -8,8 +8,11 @@ import { markConnector, portOf } from "../definition/connector.ts";
 import type { HandlerContext, QueryContext } from "../definition/contexts.ts";
 import { defineFunction } from "../definition/define-function.ts";
 import { event, type EventType } from "../definition/events.ts";
-import { isFunctionDefinition } from "../definition/function-definition.ts";
-import type { AnyFunction, FunctionDefinition } from "../definition/function-definition.ts";
+import {
+  isFunctionDefinition,
+  type AnyFunction,
+  type FunctionDefinition,
+} from "../definition/function-definition.ts";
 import { forOperators, internal } from "../definition/internal.ts";
 import { crdt, type Shape } from "../definition/kinds.ts";
 import { fullJitterMs } from "../model/back-off.ts";
@@ -150,7 +153,10 @@ export function defineSource<M, F extends AnyFunction, H extends keyof F["handle
     throw invalid(where, `handler must be one of the handlers of \`to\`: ${handlers.join(", ")}`);
   }
   return defineFunction({
-    ...{ state, whenSplit: "refuse", eventsKept: 1_000, description: parts.description },
+    state,
+    whenSplit: "refuse",
+    eventsKept: 1_000,
+    description: parts.description,
     events: { rejected: event<Unreadable>() },
     handlers: {
       start: markConnector(

@@ -18,14 +18,14 @@ import {
   type DocumentSettings,
   type OnEdit,
 } from "./documents.ts";
-import { gapEvent } from "./events.ts";
-import type {
-  Emitter,
-  EventSchemas,
-  EventType,
-  EventTypes,
-  Subscription,
-  SubscriptionOf,
+import {
+  gapEvent,
+  type Emitter,
+  type EventSchemas,
+  type EventType,
+  type EventTypes,
+  type Subscription,
+  type SubscriptionOf,
 } from "./events.ts";
 import type {
   AnyFunction,
@@ -33,14 +33,17 @@ import type {
   Published,
   Stateless,
 } from "./function-definition.ts";
-import type { FunctionOptions, StatefulOption } from "./function-options.ts";
-import { checkFunctionOptions, checkStatelessOptions } from "./function-options.ts";
+import {
+  checkFunctionOptions,
+  checkStatelessOptions,
+  type FunctionOptions,
+  type StatefulOption,
+} from "./function-options.ts";
 import { isStandardSchema } from "./handler.ts";
 import type { Shape } from "./kinds.ts";
 import { quote } from "./checks/known-names.ts";
 import { checkMigrate, type Migrate } from "./migration.ts";
-import type { reservedNames } from "./checks/names.ts";
-import { checkFieldName, checkMemberName } from "./checks/names.ts";
+import { checkFieldName, checkMemberName, type reservedNames } from "./checks/names.ts";
 import type { AnyIndex, Index } from "./search.ts";
 import { checkShape } from "./checks/shape.ts";
 import { checkTasks, type KnownTasks, type Tasks, type TaskStarter } from "./tasks.ts";
@@ -237,7 +240,7 @@ function checkOperations(what: "handler" | "query", operations: unknown): void {
   }
   const names = Object.keys(operations);
   if (names.length > operationsMax) {
-    throw invalid(`at most ${String(operationsMax)} ${group}, got ${String(names.length)}`);
+    throw invalid(`at most ${operationsMax} ${group}, got ${names.length}`);
   }
   for (const name of names) {
     checkMemberName(what, name);

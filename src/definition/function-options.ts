@@ -89,7 +89,7 @@ const descriptionLengthMax = 2_000;
 
 /** How many copies must hold a change. */
 export const acksRule = {
-  wanted: `"durable", "all" or an integer 1 … ${String(acksMax)}`,
+  wanted: `"durable", "all" or an integer 1 … ${acksMax}`,
   accepts: (value: unknown): value is Acks =>
     value === "all" || value === "durable" || integer(1, acksMax).accepts(value),
   got: shownForNumber,
@@ -102,17 +102,18 @@ export const whenSplitRule = {
 
 const rules = {
   // The parts of the definition, in the same object.
-  ...{ state: undefined, handlers: undefined, queries: undefined },
-  ...{
-    onExpire: undefined,
-    migrate: undefined,
-    index: undefined,
-    events: undefined,
-    follows: undefined,
-    documents: undefined,
-    onEdit: undefined,
-    tasks: undefined,
-  },
+  state: undefined,
+  handlers: undefined,
+  queries: undefined,
+
+  onExpire: undefined,
+  migrate: undefined,
+  index: undefined,
+  events: undefined,
+  follows: undefined,
+  documents: undefined,
+  onEdit: undefined,
+  tasks: undefined,
   acks: acksRule,
   strictAcks: { ...boolean, default: false },
   whenSplit: { ...whenSplitRule, default: "serve" },
@@ -124,7 +125,7 @@ const rules = {
   eventsKeptMs: milliseconds(timerDelayMsMax),
   version: { ...integer(1), wanted: "an integer ≥ 1", default: 1 },
   description: {
-    wanted: `a string of ≤ ${String(descriptionLengthMax)} characters`,
+    wanted: `a string of ≤ ${descriptionLengthMax} characters`,
     accepts: (value: unknown): value is string =>
       typeof value === "string" && value.length <= descriptionLengthMax,
     got: hidden,

@@ -3,8 +3,12 @@ import { LatticeError } from "../model/error.ts";
 import { checkFunctionName } from "../model/names.ts";
 import type { Connections } from "./define-function.ts";
 import { expireOperation } from "./expiry.ts";
-import { isFunctionDefinition } from "./function-definition.ts";
-import type { AnyFunction, Functions, Operation } from "./function-definition.ts";
+import {
+  isFunctionDefinition,
+  type AnyFunction,
+  type Functions,
+  type Operation,
+} from "./function-definition.ts";
 import { webhookOf } from "./webhook.ts";
 
 export const functionsMax = 1_024;
@@ -17,9 +21,7 @@ export const functionsMax = 1_024;
 export function checkFunctionSet(functions: Functions): void {
   const entries = Object.entries(functions);
   if (entries.length > functionsMax) {
-    throw refusal(
-      `a node has at most ${String(functionsMax)} functions, got ${String(entries.length)}`,
-    );
+    throw refusal(`a node has at most ${functionsMax} functions, got ${entries.length}`);
   }
   const names = new Map<unknown, string>();
   for (const [name, definition] of entries) {

@@ -72,7 +72,7 @@ export function applySchema(schema: StandardSchema, value: unknown, name = "inpu
 function accepted(result: SchemaResult<unknown>, name: string): unknown {
   if (result.issues === undefined) return result.value;
   const [first] = result.issues;
-  const more = result.issues.length > 1 ? ` (and ${String(result.issues.length - 1)} more)` : "";
+  const more = result.issues.length > 1 ? ` (and ${result.issues.length - 1} more)` : "";
   const issue = first === undefined ? "refused by its schema" : describe(first, name);
   throw new LatticeError("invalid_argument", `${issue}${more}`);
 }

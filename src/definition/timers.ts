@@ -87,7 +87,7 @@ export function dueOf(when: ScheduleOptions, now: number): Due {
   const { inMs, at, every } = when;
   const given = [inMs, at, every].filter((option) => option !== undefined);
   if (given.length !== 1) {
-    throw invalid(`it takes exactly one of inMs, at and every, not ${String(given.length)}`);
+    throw invalid(`it takes exactly one of inMs, at and every, not ${given.length}`);
   }
   if (inMs !== undefined) {
     demand(inMs, 0, timerDelayMsMax, "inMs must be milliseconds from 0 to ten years");

@@ -7,8 +7,12 @@ import { didYouMean, quote } from "./checks/known-names.ts";
 import { checkOptions, hidden, invalid, isRecord, milliseconds } from "./checks/options.ts";
 import type { StatelessContext } from "./contexts.ts";
 import { defineFunction } from "./define-function.ts";
-import { isFunctionDefinition } from "./function-definition.ts";
-import type { AnyFunction, FunctionDefinition, Stateless } from "./function-definition.ts";
+import {
+  isFunctionDefinition,
+  type AnyFunction,
+  type FunctionDefinition,
+  type Stateless,
+} from "./function-definition.ts";
 import type { FunctionOptions } from "./function-options.ts";
 
 /** A request to `/webhooks/{name}`, as it arrived. */
@@ -143,14 +147,14 @@ function checkCalls(calls: readonly unknown[]): Webhook["calls"] {
   for (const [index, entry] of calls.entries()) {
     const { function: target, handlers } = isRecord(entry) ? entry : ({} as never);
     if (!isFunctionDefinition(target) || !Array.isArray(handlers)) {
-      const what = `calls[${String(index)}] must have a definition and names of its handlers`;
+      const what = `calls[${index}] must have a definition and names of its handlers`;
       throw invalid(where, `${what}, as in ${callsExample}`);
     }
     const names = handlers.map(String);
     const known = Object.keys({ ...target.handlers, ...target.queries });
     const unknown = names.find((name) => !known.includes(name));
     if (unknown !== undefined) {
-      const what = `calls[${String(index)}] names ${quote(unknown)}${didYouMean(unknown, known)}`;
+      const what = `calls[${index}] names ${quote(unknown)}${didYouMean(unknown, known)}`;
       throw invalid(where, `${what}, but its function has ${known.join(", ") || "no handlers"}`);
     }
     declared.set(target, [...(declared.get(target) ?? []), ...names]);

@@ -49,7 +49,7 @@ export function retryAnswer(error: LatticeError): HttpAnswer {
     status: 200,
     // On the same connection the reader would come back to this node, even after it has stopped.
     headers: { ...streamHeaders, connection: "close" },
-    body: `retry: ${String(retryMs)}\n\n${problemEvent(error).text}`,
+    body: `retry: ${retryMs}\n\n${problemEvent(error).text}`,
   };
 }
 

@@ -17,8 +17,15 @@ import type { Platform, Timers } from "../platform/platform.ts";
 import { acceptsEvents, type HttpAnswer } from "../transport/http.ts";
 import type { AdmittedRequest } from "./authorization.ts";
 import { callOptionsOf } from "./call-headers.ts";
-import { endWithCredentials, keepAlive, keepAliveMs } from "./event-stream.ts";
-import { problemEvent, refusedId, streamHeaders, takeLastEventId } from "./event-stream.ts";
+import {
+  endWithCredentials,
+  keepAlive,
+  keepAliveMs,
+  problemEvent,
+  refusedId,
+  streamHeaders,
+  takeLastEventId,
+} from "./event-stream.ts";
 import { jsonAnswer } from "./json.ts";
 import { checkMethod } from "./router.ts";
 

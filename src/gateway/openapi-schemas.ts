@@ -61,7 +61,7 @@ export class SharedSchemas {
     const first = wanted.replaceAll(/[^\w.-]+/g, "_");
     let name = first;
     for (let count = 2; this.#taken.has(name.toLowerCase()); count++) {
-      name = `${first}${String(count)}`;
+      name = `${first}${count}`;
     }
     this.#taken.add(name.toLowerCase());
     return name;

@@ -17,7 +17,9 @@ const timeout = { $ref: "#/components/parameters/timeout" };
 
 export function searchPaths({ name, definition }: RegisteredFunction, problem: Json): Json {
   const operation = (id: string, summary: string, result: Json): Json => ({
-    ...{ operationId: `${name}:${id}`, tags: [name], summary },
+    operationId: `${name}:${id}`,
+    tags: [name],
+    summary,
     responses: {
       200: { description: summary, content: { "application/json": { schema: result } } },
       default: problem,
@@ -61,8 +63,11 @@ export function searchPaths({ name, definition }: RegisteredFunction, problem: J
     "Their number and a sum, also by groups",
     { by: indexed, sum: indexed, prefix, partial: flag },
     objectOf({
-      ...{ ...sums, groups: listOf(objectOf({ value: scalar, ...sums })) },
-      ...{ at: integer, missing: listOf(integer), versions: listOf(integer) },
+      ...sums,
+      groups: listOf(objectOf({ value: scalar, ...sums })),
+      at: integer,
+      missing: listOf(integer),
+      versions: listOf(integer),
     }),
   );
   return paths;
@@ -79,7 +84,8 @@ export function eventPaths(registered: RegisteredFunction, problem: Json): Json 
     "text/event-stream": { schema: text },
   };
   const get = {
-    ...{ operationId: `${name}:events`, tags: [name] },
+    operationId: `${name}:events`,
+    tags: [name],
     summary: "A page of events; as an event stream, all that come",
     parameters: [
       { $ref: "#/components/parameters/key" },
@@ -93,7 +99,10 @@ export function eventPaths(registered: RegisteredFunction, problem: Json): Json 
 
 function parametersOf(schemas: Readonly<Record<string, Json>>): readonly Json[] {
   const all = Object.entries(schemas).map(([name, { description, ...schema }]) => ({
-    ...{ name, in: "query", schema, description },
+    name,
+    in: "query",
+    schema,
+    description,
   }));
   return [...all, timeout];
 }

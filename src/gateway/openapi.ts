@@ -96,7 +96,10 @@ function watching(name: string): Json {
  */
 function getting(operation: RegisteredOperation): Json {
   const input = {
-    ...{ name: "input", in: "query", required: needsInput(operation), schema: { type: "string" } },
+    name: "input",
+    in: "query",
+    required: needsInput(operation),
+    schema: { type: "string" },
     description: "The input as JSON text. The same path takes it as a typed body by POST.",
   };
   return {
@@ -163,11 +166,15 @@ const components = {
   parameters: {
     key: { name: "key", in: "path", required: true, schema: { type: "string" } },
     timeout: {
-      ...{ name: "Lattice-Timeout-Ms", in: "header", schema: { type: "integer", minimum: 1 } },
+      name: "Lattice-Timeout-Ms",
+      in: "header",
+      schema: { type: "integer", minimum: 1 },
       description: "Longest time of the call in milliseconds",
     },
     idempotencyKey: {
-      ...{ name: "Idempotency-Key", in: "header", schema: { type: "string", maxLength: 256 } },
+      name: "Idempotency-Key",
+      in: "header",
+      schema: { type: "string", maxLength: 256 },
       description: "Calls with the same key take effect once",
     },
   },

@@ -68,7 +68,11 @@ export function problemOf(thrown: unknown): Readonly<Record<string, unknown>> {
     code,
     indeterminate,
     retryable,
-    ...{ retryAfterMs, node, function: error.function, key, call },
+    retryAfterMs,
+    node,
+    function: error.function,
+    key,
+    call,
     data: data === undefined ? undefined : valueToJson(data as Value),
   };
 }

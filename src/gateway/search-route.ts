@@ -61,8 +61,11 @@ export async function answerSearch(
   const { timeoutMs } = mergeCallOptions(noCallOptions, callOptionsOf(request.http.headers) ?? {});
   const search = <T>(options: Parameters): Promise<T> =>
     node.parts.requests.ask<T>(node.identity.id, {
-      ...{ operation: searchOperation, functionName, input: { type, where, options } },
-      ...{ timeoutMs: timeoutMs ?? limits.deadlineMsDefault, isWanted: () => true },
+      operation: searchOperation,
+      functionName,
+      input: { type, where, options },
+      timeoutMs: timeoutMs ?? limits.deadlineMsDefault,
+      isWanted: () => true,
     });
   if (type === "total") return jsonAnswer(await search(given));
   if (type === "find") return jsonAnswer(await find(search, given));

@@ -5,8 +5,7 @@
 import { assert } from "../model/assert.ts";
 import type { NodeId } from "../model/ids.ts";
 import type { Random } from "../model/random.ts";
-import type { Member } from "./member.ts";
-import { digestPart, isLive } from "./member.ts";
+import { digestPart, isLive, type Member } from "./member.ts";
 import { ShuffledCycle } from "./detection/shuffled-cycle.ts";
 
 /** How long dead and left members are remembered: for their boot ids and for the healer. */

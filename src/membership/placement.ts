@@ -6,8 +6,7 @@
  * Damped members are out as well, but only while there are enough others for all copies: moving
  * data once more is better than having one copy less.
  */
-import type { Member } from "./member.ts";
-import { isLive } from "./member.ts";
+import { isLive, type Member } from "./member.ts";
 import type { MemberTable } from "./member-table.ts";
 
 /** How long a member that died stays. */

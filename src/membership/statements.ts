@@ -14,8 +14,14 @@ import type { BootId, NodeId } from "../model/ids.ts";
 import type { MemberIdentity, MemberUpdate } from "../wire/membership-messages.ts";
 import type { EffectSink } from "./effects.ts";
 import type { HardEvidence } from "./detection/hard-evidence.ts";
-import type { Member } from "./member.ts";
-import { firstStatement, isLive, isSound, looksDifferent, statementOf } from "./member.ts";
+import {
+  firstStatement,
+  isLive,
+  isSound,
+  looksDifferent,
+  statementOf,
+  type Member,
+} from "./member.ts";
 import type { Pace } from "./detection/pace.ts";
 import { compareIncarnations, comparePrecedence, refutationsMax } from "./precedence.ts";
 import { sameDamping, type FlapDamping } from "./flap-damping.ts";

@@ -27,7 +27,7 @@ export type WriterId = number;
 export type EntityName = string;
 
 export function processId(node: NodeId, boot: BootId): ProcessId {
-  return `${node}#${String(boot)}`;
+  return `${node}#${boot}`;
 }
 
 export function nodeOf(process: ProcessId): NodeId {
@@ -48,7 +48,7 @@ export function entityName(functionName: string, key: string): EntityName {
  * @param path of a call made by that call: its first ask is `…:7/1`
  */
 export function callId(caller: string, number: number, path = ""): string {
-  const root = `${caller}:${String(number)}`;
+  const root = `${caller}:${number}`;
   return path === "" ? root : `${root}/${path}`;
 }
 

@@ -2,8 +2,7 @@
  * A position in the stream of a partition that a caller has seen: nothing older may be shown again.
  */
 import type { PartitionId } from "./ids.ts";
-import { compareTerms } from "./term.ts";
-import type { Term } from "./term.ts";
+import { compareTerms, type Term } from "./term.ts";
 
 export interface LogPosition {
   readonly term: Term;

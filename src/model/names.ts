@@ -59,11 +59,7 @@ export function checkKey(key: unknown): asserts key is string {
   if (key.length === 0) refuse("key", key, "a key must not be empty");
   const bytes = key.length > limits.keyBytesMax ? key.length : countKeyBytes(key);
   if (bytes > limits.keyBytesMax) {
-    refuse(
-      "key",
-      key,
-      `a key must not be longer than ${String(limits.keyBytesMax)} bytes of UTF-8`,
-    );
+    refuse("key", key, `a key must not be longer than ${limits.keyBytesMax} bytes of UTF-8`);
   }
 }
 
@@ -72,7 +68,7 @@ function countKeyBytes(key: string): number {
   for (let index = 0; index < key.length; index += 1) {
     const code = key.charCodeAt(index);
     if (code < 0x20 || (code >= 0x7f && code < 0xa0)) {
-      refuse("key", key, `remove the control character at index ${String(index)}`);
+      refuse("key", key, `remove the control character at index ${index}`);
     }
     if (code < 0x80) continue;
     bytes += code < 0x800 ? 1 : 2;
@@ -80,7 +76,7 @@ function countKeyBytes(key: string): number {
     // A pair of surrogates is 4 bytes for 2 units, so its second unit adds nothing more.
     const next = code < 0xdc00 ? key.charCodeAt(index + 1) : 0;
     if (!(next >= 0xdc00 && next <= 0xdfff)) {
-      refuse("key", key, `remove the unpaired surrogate at index ${String(index)}`);
+      refuse("key", key, `remove the unpaired surrogate at index ${index}`);
     }
     index += 1;
   }

@@ -106,7 +106,7 @@ const idLengthMax = 256;
 export function checkPrincipal(principal: unknown): asserts principal is Principal {
   const { id, grants, expiresAt } = record("a principal", principal);
   if (typeof id !== "string" || id === "" || id.length > idLengthMax) {
-    throw invalid(`id must be a string of 1 … ${String(idLengthMax)} characters, got ${shown(id)}`);
+    throw invalid(`id must be a string of 1 … ${idLengthMax} characters, got ${shown(id)}`);
   }
   if (expiresAt !== undefined && !(typeof expiresAt === "number" && expiresAt > 0)) {
     throw invalid(`expiresAt must be milliseconds since the epoch, got ${shown(expiresAt)}`);

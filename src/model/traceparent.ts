@@ -37,7 +37,7 @@ export function readTraceparent(header: string): string | undefined {
   const isLater = laterPattern.test(header);
   if (!isLater && !isTraceparent(header)) return undefined;
   const flags = parseInt(header.slice(flagsAt, flagsAt + 2), 16) & (isLater ? sampled : knownFlags);
-  return traceparentOf(traceIdOf(header), spanIdOf(header), `0${String(flags)}`);
+  return traceparentOf(traceIdOf(header), spanIdOf(header), `0${flags}`);
 }
 
 /** The flags of a trace that starts here. @param share of these traces to mark as sampled, 0 … 1 */

@@ -12,8 +12,7 @@ import { isPlainObject, isThenable } from "./any-realm.ts";
 import { DataError } from "./data-error.ts";
 import { limits } from "./limits.ts";
 import { unpairedSurrogateAt } from "./names.ts";
-import { maxValueDepth, setProperty } from "./value.ts";
-import type { Value } from "./value.ts";
+import { maxValueDepth, setProperty, type Value } from "./value.ts";
 
 /** How deep a value may be nested, and how many elements it may have. */
 export interface ValueBounds {
@@ -74,7 +73,7 @@ function checkAny(walk: Walk, value: unknown): Value {
     case "boolean":
       return value;
     case "number":
-      if (!Number.isFinite(value)) refuse(walk, `${String(value)} is not a value`);
+      if (!Number.isFinite(value)) refuse(walk, `${value} is not a value`);
       return value === 0 ? 0 : value;
     case "object":
       return value === null ? null : checkObject(walk, value);
@@ -194,7 +193,7 @@ function checkWellFormed(walk: Walk, text: string): void {
   if (at < 0) return;
   refuse(
     walk,
-    `half a character (an unpaired surrogate) at index ${String(at)}; cut text between characters`,
+    `half a character (an unpaired surrogate) at index ${at}; cut text between characters`,
   );
 }
 
@@ -221,7 +220,7 @@ function refuse(walk: Walk, problem: string): never {
 function spell(walk: Walk): string {
   let text = walk.path;
   for (const key of walk.keys) {
-    if (typeof key === "number") text += `[${String(key)}]`;
+    if (typeof key === "number") text += `[${key}]`;
     else if (/^[A-Za-z_$][\w$]*$/.test(key)) text += `.${key}`;
     else text += `[${JSON.stringify(key.slice(0, 64))}]`;
   }

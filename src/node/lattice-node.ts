@@ -9,7 +9,7 @@ import {
   redeliverOperation,
 } from "../features/failed-sends/failed-send-operations.ts";
 import type { Latency } from "../runtime/metering/latencies.ts";
-import type { Registry } from "../runtime/registry/registry.ts";
+import type { Registry, FunctionSummary } from "../runtime/registry/registry.ts";
 import { assert } from "../model/assert.ts";
 import { LatticeError } from "../model/error.ts";
 import type { BootId, NodeId, PartitionId } from "../model/ids.ts";
@@ -47,7 +47,6 @@ import {
 import type { AnyEntry, StateEntry } from "../features/backup/state-entry.ts";
 import { writeState, type WriteOptions, type Writing } from "../features/backup/write-state.ts";
 import { whereIs, type KeyPlace } from "./where-is.ts";
-import type { FunctionSummary } from "../runtime/registry/registry.ts";
 import { SessionPositions } from "../routing/session-positions.ts";
 import { assembleNode } from "./wiring/assemble-node.ts";
 

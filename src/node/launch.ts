@@ -186,8 +186,8 @@ function checkOwner(
   if (owner.partitionCount !== partitionCount) {
     throw new LatticeError(
       "failed_precondition",
-      `${belongsTo} a cluster with ${String(owner.partitionCount)} partitions, not ` +
-        `${String(partitionCount)}: leave out partitions (--partitions). To change the number, restore ` +
+      `${belongsTo} a cluster with ${owner.partitionCount} partitions, not ` +
+        `${partitionCount}: leave out partitions (--partitions). To change the number, restore ` +
         "a backup into a new cluster",
     );
   }

@@ -135,7 +135,11 @@ export function checkNetworkOptions(
   for (const address of join) checkJoinAddress(address);
   if (advertise !== undefined) checkAdvertised(advertise);
   return {
-    ...{ nodeId, advertise, join, allowedOrigins, insecure },
+    nodeId,
+    advertise,
+    join,
+    allowedOrigins,
+    insecure,
     host: checkOption("startNode", "listen.host", listen.host, hostRule),
     port: checkOption("startNode", "listen.port", listen.port, portRule),
     fd: checkOption("startNode", "listen.fd", listen.fd, integer(0)),

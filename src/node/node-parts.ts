@@ -180,11 +180,17 @@ export class NodeParts {
     });
     this.primaries = this.#makePrimaries();
     this.minCopies = new MinCopies({
-      ...{ self: identity.id, clock: platform.clock, timers: this.scheduler, settings },
-      ...{ routes: this.routes, partitions: () => this.partitions },
+      self: identity.id,
+      clock: platform.clock,
+      timers: this.scheduler,
+      settings,
+      routes: this.routes,
+      partitions: () => this.partitions,
     });
     this.running = new RunningHandlers({
-      ...{ clock: platform.clock, timers: this.scheduler, partitionCount: settings.partitionCount },
+      clock: platform.clock,
+      timers: this.scheduler,
+      partitionCount: settings.partitionCount,
       look: (partition) => this.partitions.look(partition),
     });
     this.partitions = this.#makePartitions();
@@ -393,7 +399,9 @@ export class NodeParts {
   #watchMemory(): MemoryWatch {
     const { platform, identity } = this.foundation;
     return new MemoryWatch({
-      ...{ self: identity.id, memory: platform.memory, events: this.events },
+      self: identity.id,
+      memory: platform.memory,
+      events: this.events,
       ownersOf: (partition) =>
         this.partitions.replica(partition)?.owners?.processes.map(nodeOf) ?? [],
       broadcast: (message) => {
@@ -453,8 +461,12 @@ export class NodeParts {
       values: { encode: encodeValue, decode: decodeValue },
       platform,
       settings: {
-        ...{ acksDefault: this.#acksDefault, replicas },
-        ...{ exposeErrors, traceShare, retireAt, historyBytes },
+        acksDefault: this.#acksDefault,
+        replicas,
+        exposeErrors,
+        traceShare,
+        retireAt,
+        historyBytes,
       },
     };
   }
@@ -464,7 +476,12 @@ export class NodeParts {
     const { turns, caller, requests } = this;
     return new CallServer({
       ...this.#around(),
-      ...{ clock, timers, tracer, turns, caller, requests },
+      clock,
+      timers,
+      tracer,
+      turns,
+      caller,
+      requests,
       operations: this.hooks.operations,
       replicas: this.settings.replicas,
       wayTo: (partition) => nodeOf(this.partitions.replica(partition)?.wayToPrimary ?? ""),
@@ -478,8 +495,18 @@ export class NodeParts {
     const { platform, defects } = this.foundation;
     const { registry, turns, caller, addresses, partitions, events, clusterNow } = this;
     return new OutboxDriver({
-      ...{ platform, defects, registry, turns, caller, addresses, partitions, events, clusterNow },
-      ...{ timers: this.scheduler, moves: this.running, buggify: this.settings.buggify },
+      platform,
+      defects,
+      registry,
+      turns,
+      caller,
+      addresses,
+      partitions,
+      events,
+      clusterNow,
+      timers: this.scheduler,
+      moves: this.running,
+      buggify: this.settings.buggify,
     });
   }
 
@@ -502,8 +529,14 @@ export class NodeParts {
     const { platform } = foundation;
     const { partitionCount, replicas, buggify } = settings;
     return new Partitions({
-      ...{ platform, timers: this.scheduler, defects: foundation.defects },
-      ...{ self, partitionCount, replicas, peers, buggify },
+      platform,
+      timers: this.scheduler,
+      defects: foundation.defects,
+      self,
+      partitionCount,
+      replicas,
+      peers,
+      buggify,
       clusterTime: () => clusterClock.read(platform.clock.now()),
       retryBytesMax: platform.heapBytesMax * limits.retryHeapShare,
       isBusy: (entity) => this.turns.queuedCount(entity) > 0,

@@ -151,7 +151,7 @@ const rules = {
   },
   minNodes: { ...integer(1, 10_000), default: 1 },
   zone: {
-    wanted: `a string of at most ${String(zoneLengthMax)} characters`,
+    wanted: `a string of at most ${zoneLengthMax} characters`,
     accepts: (value: unknown): value is string =>
       typeof value === "string" && value.length <= zoneLengthMax,
     got: hidden,
@@ -165,7 +165,7 @@ const rules = {
   },
   replicas: { ...integer(1, replicasMax), default: 3 },
   partitions: {
-    wanted: `a power of two from ${String(partitionsMin)} to ${String(partitionsMax)}`,
+    wanted: `a power of two from ${partitionsMin} to ${partitionsMax}`,
     accepts: (value: unknown): value is number =>
       integer(partitionsMin, partitionsMax).accepts(value) && isPartitionCount(value),
     got: shownForNumber,
@@ -215,8 +215,20 @@ export function checkNodeOptions(options: NodeOptions): NodeSettings {
   return {
     ...network,
     ...checkServerlessOptions(options, checked, { ...network, functions, auth, dataDir, minNodes }),
-    ...{ functions, cluster, auth, minNodes, zone, replicas, acks, dataDir },
-    ...{ exposeErrors, computeThreads, traceShare, watchdog, onStall, signal },
+    functions,
+    cluster,
+    auth,
+    minNodes,
+    zone,
+    replicas,
+    acks,
+    dataDir,
+    exposeErrors,
+    computeThreads,
+    traceShare,
+    watchdog,
+    onStall,
+    signal,
     weight: tenthsOf(weight) / 10,
     partitionCount: checked.partitions ?? defaultPartitionCount,
     takesStoredCount: checked.partitions === undefined,

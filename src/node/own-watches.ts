@@ -4,6 +4,7 @@
  * which connects with the first watch.
  */
 import type { HandleCallee, HandleWatch } from "../definition/calling/handle.ts";
+import { noop } from "../model/empty.ts";
 import { LatticeError } from "../model/error.ts";
 
 /**
@@ -47,7 +48,7 @@ export class OwnWatches {
   #start(request: HandleWatch): AsyncIterator<unknown> {
     const begun = this.#connected().then((client) => client.watch(request)[Symbol.asyncIterator]());
     // The error is thrown to whoever asks for the next value.
-    begun.catch(nothing);
+    begun.catch(noop);
     this.#uses.add(begun);
     const end = (): void => void this.#uses.delete(begun);
     return {
@@ -58,7 +59,7 @@ export class OwnWatches {
       },
       return: async () => {
         end();
-        await begun.then((values) => values.return?.(), nothing);
+        await begun.then((values) => values.return?.(), noop);
         return { done: true, value: undefined };
       },
     };
@@ -81,16 +82,12 @@ export class OwnWatches {
   /** Disconnects, unless something is under way; the next use connects again. */
   rest(): void {
     if (this.#uses.size > 0) return;
-    void this.#client?.then((client) => client.close(), nothing);
+    void this.#client?.then((client) => client.close(), noop);
     this.#client = undefined;
   }
 
   async close(): Promise<void> {
     this.#isClosed = true;
-    await this.#client?.then((client) => client.close(), nothing);
+    await this.#client?.then((client) => client.close(), noop);
   }
-}
-
-function nothing(): void {
-  return;
 }

@@ -53,7 +53,10 @@ export async function launchRealNode(
     const transport = nodeTransport(settings, platform, gateway, { inherited, visits });
     const compute = new ThreadPool({ logger: platform.logger, threads });
     const node = await launchNode(settings, {
-      ...{ platform, transport, compute, features },
+      platform,
+      transport,
+      compute,
+      features,
       folder: dataDir === undefined ? undefined : nodeFolder(dataDir),
       connectToWatch: (address, auth) => connectToWatch(address, auth, { platform, transport }),
       awaitsPeers: () => inherited?.open(),

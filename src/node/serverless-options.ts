@@ -1,6 +1,11 @@
 /** The options of `startNode` for deploys, usage, and stopping when idle. */
-import { boolean, checkOptions, invalid, milliseconds } from "../definition/checks/options.ts";
-import type { Checked } from "../definition/checks/options.ts";
+import {
+  boolean,
+  checkOptions,
+  invalid,
+  milliseconds,
+  type Checked,
+} from "../definition/checks/options.ts";
 import { codeFunction } from "../features/deploy/code-store.ts";
 import type { UsageOptions } from "../features/usage/usage-event.ts";
 

@@ -80,7 +80,7 @@ class Reading {
   #content(value: object): unknown {
     if (isError(value)) return this.#error(value);
     if (Array.isArray(value)) return this.#list(value);
-    if (isBytes(value)) return `[${String(value.byteLength)} bytes]`;
+    if (isBytes(value)) return `[${value.byteLength} bytes]`;
     if (isSet(value)) return this.#list([...value]);
     // Maps, and headers of requests.
     if (hasMethod(value, "entries") && Symbol.iterator in value) {
@@ -115,7 +115,7 @@ class Reading {
       this.#partCount += 1;
       return isSecret(items[index - 1]) ? redacted : this.show(item);
     });
-    if (items.length > entriesMax) shown.push(`… ${String(items.length - entriesMax)} more`);
+    if (items.length > entriesMax) shown.push(`… ${items.length - entriesMax} more`);
     return shown;
   }
 

@@ -1,15 +1,12 @@
 /** A logger that writes nothing: for tests, benchmarks and the level `silent`. */
+import { noop } from "../model/empty.ts";
 import type { Logger } from "./platform.ts";
-
-function nothing(): void {
-  // Silence is the purpose.
-}
 
 export const silentLogger: Logger = Object.freeze({
   level: "silent" as const,
-  debug: nothing,
-  info: nothing,
-  warn: nothing,
-  error: nothing,
+  debug: noop,
+  info: noop,
+  warn: noop,
+  error: noop,
   child: () => silentLogger,
 });

@@ -1,6 +1,5 @@
 /** How a copy follows a primary's stream: rules 1–3, and the removed one's side of 14. */
-import { compareTerms, sameTerm } from "../model/term.ts";
-import type { Term } from "../model/term.ts";
+import { compareTerms, sameTerm, type Term } from "../model/term.ts";
 import type { ProcessId } from "../model/ids.ts";
 import type { LogPosition } from "../model/log-position.ts";
 import type { CopyImage, PartitionMessage, StreamPosition } from "../wire/replication-messages.ts";

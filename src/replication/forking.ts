@@ -1,8 +1,7 @@
 /** Rules 17 and 18: how a fork gets into the stream of the next primary. */
 import type { ProcessId } from "../model/ids.ts";
 import type { PartitionMessage } from "../wire/replication-messages.ts";
-import { commitId } from "./copy/fork.ts";
-import type { CommitId } from "./copy/fork.ts";
+import { commitId, type CommitId } from "./copy/fork.ts";
 import { presentProcesses } from "./primary/owner-changes.ts";
 import type { PartitionState } from "./partition-state.ts";
 import { limits, timing } from "./timing.ts";

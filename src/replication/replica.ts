@@ -13,8 +13,7 @@ import { assert } from "../model/assert.ts";
 import { noEffects } from "../model/effect-list.ts";
 import type { EntityName, NodeId, ProcessId, WriterId } from "../model/ids.ts";
 import type { LogPosition } from "../model/log-position.ts";
-import { compareTerms, sameTerm } from "../model/term.ts";
-import type { Term } from "../model/term.ts";
+import { compareTerms, sameTerm, type Term } from "../model/term.ts";
 import type { DiskState } from "../wire/messages.ts";
 import type { Commit, Owners, PartitionMessage, Standing } from "../wire/replication-messages.ts";
 import { Copy } from "./copy/copy.ts";
@@ -315,7 +314,7 @@ export class Replica<E extends ReplicatedEntity<E>> {
     }
     assert(
       s.leadership !== undefined,
-      `partition ${String(s.options.partition)}: commit without leadership`,
+      `partition ${s.options.partition}: commit without leadership`,
     );
     s.leadership.commit(commit, now, waiter?.acks === "durable");
     if (waiter !== undefined) s.leadership.wait(waiter, s.outlet, now);
@@ -332,10 +331,7 @@ export class Replica<E extends ReplicatedEntity<E>> {
       this.#releaseDegraded(waiter);
       return s.outlet.take();
     }
-    assert(
-      s.leadership !== undefined,
-      `partition ${String(s.options.partition)}: read without leadership`,
-    );
+    assert(s.leadership !== undefined, `partition ${s.options.partition}: read without leadership`);
     s.leadership.wait(waiter, s.outlet, now);
     if (s.isSteady) return s.outlet.take();
     leading.lead(s, now);

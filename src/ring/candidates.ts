@@ -51,7 +51,7 @@ export class Candidates {
 
   of(partition: PartitionId): readonly NodeId[] {
     if (this.#count === 0) return [];
-    const names = this.#ring.range(`p:${String(partition)}`, this.#count);
+    const names = this.#ring.range(`p:${partition}`, this.#count);
     return names.map((name) => name.slice(idPrefix.length));
   }
 }
@@ -63,6 +63,6 @@ function hash(name: string): Buffer {
 
 function virtualNodes(weight: number): number {
   const count = Math.round(virtualNodesPerWeight * weight);
-  assert(count > forbiddenVirtualNodes, `weight ${String(weight)} is too small for a ring`);
+  assert(count > forbiddenVirtualNodes, `weight ${weight} is too small for a ring`);
   return count;
 }

@@ -29,7 +29,7 @@ export function partitionOf(
   partitionCount: number,
 ): PartitionId {
   if (partitionCount <= 0 || (partitionCount & (partitionCount - 1)) !== 0) {
-    assert(false, `${String(partitionCount)} partitions are not a power of two`);
+    assert(false, `${partitionCount} partitions are not a power of two`);
   }
   // The hash of `routingKey`, without building that string if there is no tag: this runs for every
   // call.

@@ -81,7 +81,7 @@ export function placementOf(
 ): Placement {
   const { partitionCount = defaultPartitionCount, replicas = 3, epsilon = 0.25 } = settings;
   const sorted = sortMembers(members);
-  assert(replicas >= 1 && replicas <= 64, `${String(replicas)} replicas`);
+  assert(replicas >= 1 && replicas <= 64, `${replicas} replicas`);
   const resolved = { partitionCount, replicas, epsilon };
   const inputs = inputsOf(sorted, resolved);
   const placement = lately.get(inputs) ?? compute(sorted, resolved, inputs);
@@ -118,12 +118,12 @@ function compute(
 
 /** By UTF-16 code units, because the order of locales differs between machines. */
 function sortMembers(members: readonly PlacementMember[]): readonly PlacementMember[] {
-  assert(members.length < membersMax, `${String(members.length)} members are too many`);
+  assert(members.length < membersMax, `${members.length} members are too many`);
   const sorted = members
     .map(({ id, weight, zone }) => ({ id, weight, zone }))
     .sort((a, b) => (a.id < b.id ? -1 : a.id > b.id ? 1 : 0));
   for (const [index, { id, weight }] of sorted.entries()) {
-    assert(weight >= weightMin && weight <= weightMax, `${id} has the weight ${String(weight)}`);
+    assert(weight >= weightMin && weight <= weightMax, `${id} has the weight ${weight}`);
     assert(sorted[index + 1]?.id !== id, `${id} is in the placement set twice`);
   }
   return sorted;
@@ -253,7 +253,7 @@ class ComputedPlacement implements Placement {
   ownersOf(partition: PartitionId): readonly NodeId[] {
     const known = this.#lists[partition];
     if (known !== undefined) return known;
-    assert(partition >= 0 && partition < this.partitionCount, `no partition ${String(partition)}`);
+    assert(partition >= 0 && partition < this.partitionCount, `no partition ${partition}`);
     const list: NodeId[] = [];
     const start = partition * this.replicas;
     for (let at = start; at < start + this.replicas; at += 1) {

@@ -137,22 +137,22 @@ export class RoutingTable {
     if (count < 1 || count > maxPartitionCount || (count & (count - 1)) !== 0) {
       throw new LatticeError(
         "incompatible",
-        `a routing table came with ${String(count)} partitions; a power of two up to ` +
-          `${String(maxPartitionCount)} is possible: run one version of latticework everywhere`,
+        `a routing table came with ${count} partitions; a power of two up to ` +
+          `${maxPartitionCount} is possible: run one version of latticework everywhere`,
       );
     }
     if (this.#partitionCount !== 0 && count !== this.#partitionCount) {
       throw new LatticeError(
         "incompatible",
-        `a routing table came with ${String(count)} partitions, this cluster has ` +
-          `${String(this.#partitionCount)}: the join addresses lead to different clusters`,
+        `a routing table came with ${count} partitions, this cluster has ` +
+          `${this.#partitionCount}: the join addresses lead to different clusters`,
       );
     }
     if (message.members.length > maxTableMembers) {
       throw new LatticeError(
         "incompatible",
-        `a routing table names ${String(message.members.length)} members, ` +
-          `at most ${String(maxTableMembers)} are possible`,
+        `a routing table names ${message.members.length} members, ` +
+          `at most ${maxTableMembers} are possible`,
       );
     }
   }

@@ -5,8 +5,7 @@
  */
 import { LatticeError } from "../model/error.ts";
 import type { PartitionId } from "../model/ids.ts";
-import { isNewerPosition } from "../model/log-position.ts";
-import type { LogPosition, SeenPosition } from "../model/log-position.ts";
+import { isNewerPosition, type LogPosition, type SeenPosition } from "../model/log-position.ts";
 import { readToken, writeToken } from "../wire/session-token.ts";
 
 export class SessionPositions {
@@ -31,8 +30,8 @@ export class SessionPositions {
     if (own === 0 || own === partitionCount) return;
     throw new LatticeError(
       "invalid_argument",
-      `the session's token is from a cluster with ${String(own)} partitions, but this one has ` +
-        `${String(partitionCount)}: connect to that cluster, or leave the token out`,
+      `the session's token is from a cluster with ${own} partitions, but this one has ` +
+        `${partitionCount}: connect to that cluster, or leave the token out`,
     );
   }
 

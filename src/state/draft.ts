@@ -10,8 +10,7 @@ import type { WriterId } from "../model/ids.ts";
 import type { HybridTime } from "../model/time.ts";
 import type { Value } from "../model/value.ts";
 import { isTermWriter } from "../model/writer.ts";
-import { versionIn, versionStamp } from "./envelope/code-version.ts";
-import type { Code } from "./envelope/code-version.ts";
+import { versionIn, versionStamp, type Code } from "./envelope/code-version.ts";
 import { StateCommit } from "./commit.ts";
 import type { UnsavedChange } from "./drafts/copies.ts";
 import type { DocumentChange } from "./drafts/document-draft.ts";
@@ -43,18 +42,21 @@ import { removalAt } from "./drafts/removal-draft.ts";
 import { retireAtDefault, retirementBy } from "./crdt/retirement.ts";
 import { scalarBytesMax, Scope, tooLarge } from "./drafts/scope.ts";
 import { seenInCell } from "./crdt/cell-entry.ts";
-import { requestOf } from "./envelope/send.ts";
-import type { SendId, SendRequest } from "./envelope/send.ts";
-import { asCell } from "./crdt/dict-node.ts";
-import type { StateNode } from "./crdt/dict-node.ts";
+import { requestOf, type SendId, type SendRequest } from "./envelope/send.ts";
+import { asCell, type StateNode } from "./crdt/dict-node.ts";
 import { openDocument } from "./drafts/shared-draft.ts";
-import { FieldDrafts, stateShape } from "./drafts/state-shape.ts";
-import type { StateShape } from "./drafts/state-shape.ts";
+import { FieldDrafts, stateShape, type StateShape } from "./drafts/state-shape.ts";
 import { isSameTimer, type EntityTimer } from "./envelope/timers.ts";
 import { TimersDraft } from "./drafts/timers-draft.ts";
 import { loadedYjs } from "./yjs.ts";
-import { adoptionOf, collectFields, sharedIn } from "./whole-state.ts";
-import type { Adoption, WholeEnvelope, WholeState } from "./whole-state.ts";
+import {
+  adoptionOf,
+  collectFields,
+  sharedIn,
+  type Adoption,
+  type WholeEnvelope,
+  type WholeState,
+} from "./whole-state.ts";
 
 export interface DraftOptions<S extends Shape> {
   /** The newest state of the entity. */
@@ -279,8 +281,8 @@ export class Draft<S extends Shape = Shape> {
     const document = openDocument(this.#scope);
     const author = {
       documentId: documentIdOf(this.#scope.entity),
-      owns: (client: number) => authors.has(`${String(client)} ${principal}`),
-      claim: (client: number) => authors.write(`${String(client)} ${principal}`, true),
+      owns: (client: number) => authors.has(`${client} ${principal}`),
+      claim: (client: number) => authors.write(`${client} ${principal}`, true),
       nodes: {
         owns: (client: number) => authors.has(String(client)),
         claim: (client: number) => authors.write(String(client), true),
@@ -322,7 +324,7 @@ export class Draft<S extends Shape = Shape> {
     this.#scope.checkReadable();
     if (this.#record !== undefined || call.received > call.number) {
       const { caller, number } = call;
-      const name = `call ${String(number)} of ${caller}`;
+      const name = `call ${number} of ${caller}`;
       throw new LatticeError("internal", `${this.#scope.entity.name}: ${name} ran twice`);
     }
     this.#record = call;

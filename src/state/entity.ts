@@ -35,8 +35,7 @@ import { performCommit } from "./operation-effects.ts";
 import { Outbox } from "./envelope/outbox.ts";
 import { Postponed } from "./postponed.ts";
 import { refitted, refittedCopy } from "./documents/refit.ts";
-import { timersIn } from "./envelope/timers.ts";
-import type { EntityTimer } from "./envelope/timers.ts";
+import { timersIn, type EntityTimer } from "./envelope/timers.ts";
 
 const noOutbox = new Outbox();
 const noDedupe = new DedupeTable();
@@ -225,7 +224,7 @@ export class Entity implements EntityParts {
    */
   contentHash(watermark = 0): number {
     const documents = this.documentsIfAny?.contentHash() ?? 0;
-    return hash53(`${String(this.stateHash(watermark))} ${String(documents)}`);
+    return hash53(`${this.stateHash(watermark)} ${documents}`);
   }
 
   /**

@@ -94,7 +94,7 @@ function entriesOf(value: Value, path: string): (readonly [string, Value])[] {
   const entries = Object.entries(value as Readonly<Record<string, Value>>);
   const long = entries.find(([key]) => utf8Length(key) > limits.keyBytesMax);
   if (long === undefined) return entries;
-  const most = `${String(limits.keyBytesMax)} bytes of UTF-8`;
+  const most = `${limits.keyBytesMax} bytes of UTF-8`;
   throw refusal(path, `a key must not be longer than ${most}, got ${shown(long[0])}`);
 }
 

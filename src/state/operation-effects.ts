@@ -24,10 +24,8 @@ import type {
   WriteOperation,
 } from "./operation.ts";
 import { Outbox, sendsPerCommitMax, sequenceOfSend } from "./envelope/outbox.ts";
-import { Postponed } from "./postponed.ts";
-import type { DeferrableOperation } from "./postponed.ts";
-import { floorKey, seenPart } from "./crdt/seen.ts";
-import type { Removal, Seen } from "./crdt/seen.ts";
+import { Postponed, type DeferrableOperation } from "./postponed.ts";
+import { floorKey, seenPart, type Removal, type Seen } from "./crdt/seen.ts";
 import { valueBytes } from "./crdt/stored-value.ts";
 
 /** Applies the next commit of its writer. */

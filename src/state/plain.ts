@@ -7,8 +7,7 @@ import { isEmpty, plainOfRoot } from "./documents/values.ts";
 import type { Entity } from "./entity.ts";
 import { kindOf, sharedFieldKey } from "./crdt/field-tag.ts";
 import { plainOfNode, recordOf } from "./crdt/plain-node.ts";
-import { stateShape } from "./drafts/state-shape.ts";
-import type { FieldShape } from "./drafts/state-shape.ts";
+import { stateShape, type FieldShape } from "./drafts/state-shape.ts";
 
 /**
  * A new object with one property per field that has a value; an extreme without any observed value

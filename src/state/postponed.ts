@@ -41,7 +41,7 @@ export class Postponed {
   checkRoom(entity: string): void {
     const count = this.#held.length + this.#deferred.length;
     if (count < postponedMax) return;
-    const waiting = `${String(count)} changes wait for earlier ones that have not arrived`;
+    const waiting = `${count} changes wait for earlier ones that have not arrived`;
     throw new LatticeError("overloaded", `${entity}: ${waiting}; fetch a whole copy instead`);
   }
 

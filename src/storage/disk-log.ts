@@ -299,7 +299,10 @@ export class DiskLog {
     const cleaning = this.#cleaning;
     this.#backlog = new Backlog(place.nextGroup, groupBytes);
     this.#writer = new SegmentWriter({
-      ...{ folder, clock: platform.clock, cleaning, segmentBytes },
+      folder,
+      clock: platform.clock,
+      cleaning,
+      segmentBytes,
       ...place,
       version: () => this.#version,
     });

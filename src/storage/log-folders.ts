@@ -26,11 +26,11 @@ export async function findLogs(folder: Folder): Promise<LogFolders> {
   return {
     current,
     leftovers: logs.filter((name) => name !== current),
-    unused: `log-${String(Math.max(0, ...logs.map(numberOf)) + 1)}`,
+    unused: `log-${Math.max(0, ...logs.map(numberOf)) + 1}`,
     asideName(wallNow) {
       const first = `aside-${dateText(wallNow)}`;
       let name = first;
-      for (let count = 2; names.has(name); count++) name = `${first}-${String(count)}`;
+      for (let count = 2; names.has(name); count++) name = `${first}-${count}`;
       return name;
     },
   };

@@ -89,7 +89,7 @@ export class Replay {
     let isTorn = false;
     for (const segment of segments) {
       if (segment.firstGroup !== this.#nextGroup && segment.firstGroup !== this.#last?.number) {
-        return damaged(`group ${String(this.#nextGroup)} is missing before ${segment.path}`);
+        return damaged(`group ${this.#nextGroup} is missing before ${segment.path}`);
       }
       this.#window.open(segment, segmentHeaderBytes);
       while (await this.#readGroup(segment));
@@ -97,7 +97,7 @@ export class Replay {
       isTorn = restBytes > 0;
       // A segment gets its name when its first group is on the disk.
       if (this.#last?.segment !== segment || (await this.#findLaterGroup())) {
-        return damaged(`${segment.path} is damaged at byte ${String(position)}`);
+        return damaged(`${segment.path} is damaged at byte ${position}`);
       }
       this.#readBytes += segment.bytes;
       this.#visitor.progress(this.#readBytes);

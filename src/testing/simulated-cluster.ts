@@ -136,7 +136,7 @@ export class SimulatedCluster {
   }
 
   addressOf(id: NodeId): string {
-    return `ws://${id}:${String(port)}`;
+    return `ws://${id}:${port}`;
   }
 
   /**
@@ -154,8 +154,12 @@ export class SimulatedCluster {
     const platform = this.time.node(id, this.#options.logger?.(id) ?? silentLogger);
     const startedAt = this.time.now;
     const life: Life = {
-      ...{ id, startedAt, platform, node: undefined },
-      ...{ state: "up", problem: undefined },
+      id,
+      startedAt,
+      platform,
+      node: undefined,
+      state: "up",
+      problem: undefined,
     };
     // A node that left in order still has a host.
     if (known !== undefined) this.network.paths.crash(id);
@@ -164,7 +168,9 @@ export class SimulatedCluster {
     this.allLives.push(life);
     const disk = this.#options.hasDisks === true ? this.#diskOf(id) : undefined;
     const world = {
-      ...{ platform, transport, compute: this.#compute },
+      platform,
+      transport,
+      compute: this.#compute,
       folder: disk && new VirtualFolder(disk, platform),
       connectToWatch: (address: string, auth: string) =>
         connectToWatch(address, auth, { platform, transport }),
@@ -243,7 +249,7 @@ export class SimulatedCluster {
 
   /** Connects a client on a separate host. */
   connect<F>(nodes: readonly NodeId[], options: Partial<ConnectOptions> = {}): Promise<Client<F>> {
-    const name = `client-${String(++this.#clientCount)}`;
+    const name = `client-${++this.#clientCount}`;
     const platform = this.time.node(name);
     const transport = this.network.transportFor(name, platform.input);
     const addresses = nodes.map((id) => this.addressOf(id));

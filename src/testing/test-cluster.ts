@@ -149,7 +149,8 @@ const skipPollMs = 1_000;
 const wakingMs = 5_000;
 const rules = {
   // Nodes check these.
-  ...{ functions: undefined, replicas: undefined },
+  functions: undefined,
+  replicas: undefined,
   nodes: { ...integer(1, nodesMax), default: 3 },
   seed: { ...integer(0), default: 1 },
   partitions: {
@@ -175,7 +176,7 @@ export async function createTestCluster<F extends Functions>(
     ...(replicas === undefined ? {} : { replicas }),
     ...(partitions === undefined ? {} : { partitionCount: partitions }),
   });
-  const ids = Array.from({ length: count }, (_, index) => `node-${String(index + 1)}`);
+  const ids = Array.from({ length: count }, (_, index) => `node-${index + 1}`);
   for (const id of ids)
     cluster.start(id, { join: ids.slice(0, 1).filter((first) => first !== id) });
   await untilRest(cluster, startLimitMs);
@@ -267,7 +268,7 @@ class RunningCluster<F extends Functions> implements Omit<TestCluster<F>, keyof 
   }
 
   async add(): Promise<string> {
-    const id = `node-${String(this.#cluster.lives.size + 1)}`;
+    const id = `node-${this.#cluster.lives.size + 1}`;
     await this.#start(id);
     return id;
   }
@@ -367,7 +368,7 @@ async function untilRest(cluster: SimulatedCluster, limitMs: number): Promise<vo
   if (why === undefined) return;
   throw new LatticeError(
     "failed_precondition",
-    `seed ${String(time.seed)}: the cluster is not at rest after ${String(limitMs)} virtual ms: ` +
+    `seed ${time.seed}: the cluster is not at rest after ${limitMs} virtual ms: ` +
       `${why}; is the network split, or a node paused?`,
   );
 }

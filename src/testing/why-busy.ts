@@ -6,8 +6,7 @@
 import { eventsFeature } from "../features/events/feature.ts";
 import { tasksFeature } from "../features/tasks/feature.ts";
 import { timersFeature } from "../features/timers/feature.ts";
-import { nodeOf } from "../model/ids.ts";
-import type { PartitionId, ProcessId } from "../model/ids.ts";
+import { nodeOf, type PartitionId, type ProcessId } from "../model/ids.ts";
 import { sameTerm } from "../model/term.ts";
 import type { LatticeNode } from "../node/lattice-node.ts";
 import type { NodeParts } from "../node/node-parts.ts";
@@ -32,9 +31,9 @@ export function whyBusy(nodes: readonly LatticeNode[]): string | undefined {
 export function timersWaiting(nodes: readonly LatticeNode[]): string | undefined {
   for (const { parts, identity } of nodes) {
     const count = parts.feature(timersFeature)?.driver.delivery.count ?? 0;
-    if (count > 0) return `${identity.id} has ${String(count)} timers`;
+    if (count > 0) return `${identity.id} has ${count} timers`;
     const withTasks = parts.feature(tasksFeature)?.driver.count ?? 0;
-    if (withTasks > 0) return `${identity.id} has ${String(withTasks)} keys with tasks`;
+    if (withTasks > 0) return `${identity.id} has ${withTasks} keys with tasks`;
   }
   return undefined;
 }
@@ -87,7 +86,7 @@ function partitionsAtWork(parts: readonly NodeParts[]): string | undefined {
   const { partitionCount } = parts[0]!.settings;
   for (let partition = 0; partition < partitionCount; partition++) {
     const why = atWork(partition, parts, byProcess);
-    if (why !== undefined) return `partition ${String(partition)}: ${why}`;
+    if (why !== undefined) return `partition ${partition}: ${why}`;
   }
   return undefined;
 }
@@ -123,7 +122,7 @@ function ownersAtWork(
   const owners = primary.owners?.processes ?? [];
   const { term } = primary;
   const { position, committed } = primary.progress!;
-  if (committed !== position + 1) return `position ${String(position)} is not committed`;
+  if (committed !== position + 1) return `position ${position} is not committed`;
   const table = [...leader.routes.ownersOf(partition)].sort();
   const actual = owners.map(nodeOf).sort();
   if (actual.join() !== table.join()) {
@@ -142,12 +141,12 @@ function ownersAtWork(
 function callsUnderWay(parts: readonly NodeParts[]): string | undefined {
   for (const node of parts) {
     const { turns, outbox, self } = node;
-    if (turns.inFlightCount > 0) return `${self} has ${String(turns.inFlightCount)} turns`;
-    if (outbox.depth > 0) return `${self} has ${String(outbox.depth)} calls in outboxes`;
+    if (turns.inFlightCount > 0) return `${self} has ${turns.inFlightCount} turns`;
+    if (outbox.depth > 0) return `${self} has ${outbox.depth} calls in outboxes`;
     if ((node.feature(eventsFeature)?.driver.busyCount ?? 0) > 0) return `${self} passes events on`;
     if (hasBusyTasks(node)) return `${self} has tasks that are due`;
     const dueCount = node.feature(timersFeature)?.driver.delivery.dueCount(node.clusterNow()) ?? 0;
-    if (dueCount > 0) return `${self} has ${String(dueCount)} timers that are due`;
+    if (dueCount > 0) return `${self} has ${dueCount} timers that are due`;
   }
   return undefined;
 }

@@ -19,16 +19,13 @@ export function checkHost(host: string): void {
 /** @throws `invalid_argument` */
 export function checkPort(port: number): void {
   if (Number.isInteger(port) && port >= 0 && port <= portMax) return;
-  throw new LatticeError(
-    "invalid_argument",
-    `port ${String(port)}: use 0 (any free port) to ${String(portMax)}`,
-  );
+  throw new LatticeError("invalid_argument", `port ${port}: use 0 (any free port) to ${portMax}`);
 }
 
 export function portInUse(host: string, port: number, cause?: unknown): LatticeError {
   return new LatticeError(
     "failed_precondition",
-    `port ${String(port)} on ${host} is in use: choose another one (--port, listen.port), or stop ` +
+    `port ${port} on ${host} is in use: choose another one (--port, listen.port), or stop ` +
       "the other process",
     { cause },
   );

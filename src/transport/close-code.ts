@@ -29,7 +29,7 @@ export function isApplicationCode(code: number): boolean {
  */
 export function checkClose(code: number, reason: string): string {
   const isAllowed = isApplicationCode(code) || serverCodes.has(code);
-  assert(isAllowed, `close code ${String(code)} is neither 1000, 4000–4999 nor one of ours`);
+  assert(isAllowed, `close code ${code} is neither 1000, 4000–4999 nor one of ours`);
   const bytes = encoder.encode(reason);
   if (bytes.length <= reasonBytesMax) return reason;
   // In stream mode, the decoder omits an incomplete last character instead of replacing it.

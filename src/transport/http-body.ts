@@ -13,7 +13,7 @@ export function bodyText(body: Uint8Array): string {
 }
 
 export function bodyTooLarge(bytesMax: number): LatticeError {
-  return new LatticeError("too_large", `the body has more than ${String(bytesMax)} bytes`);
+  return new LatticeError("too_large", `the body has more than ${bytesMax} bytes`);
 }
 
 /** The chunks as one; a single chunk is not copied. */

@@ -7,8 +7,13 @@ import type { Clock, Timer, Timers } from "../platform/platform.ts";
 import { abnormalCode, checkClose, tooLargeCode } from "./close-code.ts";
 import { closeTimeoutMs, pongTimeoutMsDefault, silentMsDefault, stuckMsDefault } from "./limits.ts";
 import type { MemoryPipe, PipeItem } from "./memory-pipe.ts";
-import type { CloseReason, Connection, ConnectionHandlers } from "./transport.ts";
-import { highWaterBytes, lowWaterBytes } from "./transport.ts";
+import {
+  highWaterBytes,
+  lowWaterBytes,
+  type CloseReason,
+  type Connection,
+  type ConnectionHandlers,
+} from "./transport.ts";
 
 /** Limits for the first frame and for later ones, in bytes. */
 export interface FrameBytesMax {
@@ -82,7 +87,7 @@ export class MemoryConnection implements Connection {
     this.#limitTimer = this.#options.timers.after(timeoutMs, () => {
       this.end(abnormalCode, {
         type: "unreachable",
-        message: `${this.remoteAddress}: no answer in ${String(timeoutMs)} ms`,
+        message: `${this.remoteAddress}: no answer in ${timeoutMs} ms`,
       });
     });
   }

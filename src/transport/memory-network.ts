@@ -18,8 +18,7 @@ import { checkHost, checkPort, portInUse } from "./binding.ts";
 import { abnormalCode } from "./close-code.ts";
 import { connectionCountMax, dialTimeoutMsDefault, maxFrameBytesDefault } from "./limits.ts";
 import { MemoryConnection, type FrameBytesMax } from "./memory-connection.ts";
-import type { LinkModel } from "./memory-pipe.ts";
-import { fastLink, MemoryPath, MemoryPipe } from "./memory-pipe.ts";
+import { fastLink, MemoryPath, MemoryPipe, type LinkModel } from "./memory-pipe.ts";
 import type {
   Accept,
   Connection,
@@ -198,7 +197,7 @@ export class MemoryNetwork {
       const bound: Port = { accept, limits: frameBytesMax(options) };
       host.ports.set(port, bound);
       return {
-        address: `ws://${host.name}:${String(port)}`,
+        address: `ws://${host.name}:${port}`,
         close: () => {
           if (host.ports.get(port) === bound) host.ports.delete(port);
           return Promise.resolve();
@@ -275,7 +274,7 @@ export class MemoryNetwork {
       this.#refuse(from, dialled, host.name);
       return;
     }
-    const address = `${from.name}:${String(firstFreePort + (this.#dialCount++ % 16_384))}`;
+    const address = `${from.name}:${firstFreePort + (this.#dialCount++ % 16_384)}`;
     const accepted = this.#makeEnd(host, address, port.limits);
     this.#connect(from, dialled, host, accepted);
     this.#connect(host, accepted, from, dialled);

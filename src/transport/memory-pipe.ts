@@ -6,8 +6,7 @@
  * error. When it heals, the held-back data arrives in order, as if retransmitted by TCP.
  */
 import { LatticeError } from "../model/error.ts";
-import type { Random } from "../model/random.ts";
-import { randomBelow } from "../model/random.ts";
+import { randomBelow, type Random } from "../model/random.ts";
 import type { Clock, Timer, Timers } from "../platform/platform.ts";
 
 /** The behavior of a path, drawn again for every frame. */
@@ -178,7 +177,7 @@ function checkUnchanged(frame: Uint8Array, sent: Uint8Array | undefined): void {
   if (index === frame.length) return;
   throw new LatticeError(
     "internal",
-    `a frame of ${String(frame.length)} bytes was written to after it was sent, at byte ${String(index)}`,
+    `a frame of ${frame.length} bytes was written to after it was sent, at byte ${index}`,
   );
 }
 

@@ -16,8 +16,13 @@ import type { EncodedTable } from "../wire/codecs/encoded-table.ts";
 import type { LinkKind } from "../wire/link-rules.ts";
 import type { CallMessage, Message } from "../wire/messages.ts";
 import type { HttpHeaders } from "./http.ts";
-import { highWaterBytes } from "./transport.ts";
-import type { CloseReason, Connection, ConnectionHandlers, Transport } from "./transport.ts";
+import {
+  highWaterBytes,
+  type CloseReason,
+  type Connection,
+  type ConnectionHandlers,
+  type Transport,
+} from "./transport.ts";
 
 /** A frame with so many messages is sent before the turn of the event loop ends. */
 const batchMessagesMax = 256;

@@ -40,7 +40,12 @@ export function failureRow(failure: LatestFailure, timeText: TimeText): Row {
   const { at, node, kind, code, handler, message = hidden, thrown } = failure;
   const key = `${failure.function}/${failure.key ?? hidden}`;
   return {
-    ...{ time: timeText(at), node, key: printable(key), handler, kind, code },
+    time: timeText(at),
+    node,
+    key: printable(key),
+    handler,
+    kind,
+    code,
     message: printable(thrown ?? withoutLabel(message, `${key} ${handler}`)),
   };
 }
@@ -83,8 +88,13 @@ export function taskRow(task: PendingTaskView, timeText: TimeText): Row {
   const error =
     lastError && `${lastError.code}: ${withoutLabel(lastError.message ?? hidden, label)}`;
   return {
-    ...{ id: printable(id), task: printable(name), started: timeText(startedAt), status },
-    ...{ step: printable(step), attempt, until: wakeAt === undefined ? "" : timeText(wakeAt) },
+    id: printable(id),
+    task: printable(name),
+    started: timeText(startedAt),
+    status,
+    step: printable(step),
+    attempt,
+    until: wakeAt === undefined ? "" : timeText(wakeAt),
     "last error": printable(error ?? ""),
   };
 }

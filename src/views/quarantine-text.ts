@@ -40,7 +40,7 @@ function quarantineRemark(call: QuarantinedCallView): Remark {
 
 function overrunRemark(overrun: OverrunView): Remark {
   const { kind, deadlineMs, missCount } = overrun;
-  const missed = `has missed its deadline of ${String(deadlineMs)} ms ${counted(missCount, "time")} in a row`;
+  const missed = `has missed its deadline of ${deadlineMs} ms ${counted(missCount, "time")} in a row`;
   return {
     what: `the ${kind} ${callText(overrun)} ${missed}, and is retried until it succeeds`,
     advice: "make the handler faster or raise its deadlineMs; for the latest errors, run",

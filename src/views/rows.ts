@@ -53,7 +53,13 @@ export function connectorRow({ name, lastError, ...view }: ConnectorView): Row {
   const { kind, state, lag, passed, rejected, dropped } = view;
   const error = printable(lastError);
   return {
-    ...{ connector: name, kind, state, lag, passed, rejected, dropped },
+    connector: name,
+    kind,
+    state,
+    lag,
+    passed,
+    rejected,
+    dropped,
     "last error": error.length > cellCharsMax ? `${error.slice(0, cellCharsMax)}…` : error,
   };
 }
@@ -69,7 +75,8 @@ export function matchRow({ key, values }: MatchView): Row {
 /** One for each group, and one for all. */
 export function totalRows({ groups, ...all }: TotalView, hasSum: boolean): readonly Row[] {
   const rowOf = (group: string | number, { count, sum }: typeof all): Row => ({
-    ...{ group, count },
+    group,
+    count,
     ...(hasSum && { sum }),
   });
   return [...groups.map((each) => rowOf(indexedCell(each.value), each)), rowOf("(all)", all)];

@@ -85,7 +85,7 @@ function agreeOnSettings(
 ): RefusedMessage | undefined {
   for (const setting of Object.keys(optionNames) as (keyof ClusterSettings)[]) {
     if (mine[setting] === theirs[setting]) continue;
-    const values = `${String(theirs[setting])} here and ${String(mine[setting])} in the cluster`;
+    const values = `${theirs[setting]} here and ${mine[setting]} in the cluster`;
     const advice = "all nodes of a cluster need the same";
     return refuse("settings_mismatch", `${optionNames[setting]} is ${values}: ${advice}`);
   }
@@ -98,5 +98,5 @@ function refuse(code: RefusalCode, message: string): RefusedMessage {
 
 function span(range: ProtocolRange): string {
   const { protocolMin: min, protocolMax: max } = range;
-  return min === max ? String(min) : `${String(min)} to ${String(max)}`;
+  return min === max ? String(min) : `${min} to ${max}`;
 }

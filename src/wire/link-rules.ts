@@ -5,8 +5,7 @@
  * probes are never delayed.
  */
 import { limits } from "../model/limits.ts";
-import { messageCodes } from "./message-codes.ts";
-import type { MessageType } from "./message-codes.ts";
+import { messageCodes, type MessageType } from "./message-codes.ts";
 import type { NameLimits } from "./codecs/link-names.ts";
 
 export type LinkKind = "greeting" | "from-client" | "to-client" | "control" | "data" | "bulk";

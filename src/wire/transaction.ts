@@ -1,7 +1,6 @@
 /** Commits of several entities of a partition that take one position. */
+import { noBytes } from "../model/empty.ts";
 import type { Commit } from "./replication-messages.ts";
-
-const noBytes = new Uint8Array(0);
 
 export function transactionOf(parts: readonly Commit[]): Commit {
   return { entity: "", writer: 0, sequence: 0, delta: noBytes, kind: "transaction", parts };

@@ -24,8 +24,15 @@ function cell(subject: SubjectName, rates: readonly number[], special = {}): Cel
   const measurements = rates.map((callsPerS): Measurement => {
     const us = callsPerS === 0 ? 0 : 1e6 / callsPerS;
     return {
-      ...{ callsPerS, callsInAll: callsPerS, clientUsPerCall: 1, serverUsPerCall: 1 },
-      ...{ p50Us: us, p90Us: us, p99Us: 2 * us, p999Us: 2 * us, maxUs: 2 * us },
+      callsPerS,
+      callsInAll: callsPerS,
+      clientUsPerCall: 1,
+      serverUsPerCall: 1,
+      p50Us: us,
+      p90Us: us,
+      p99Us: 2 * us,
+      p999Us: 2 * us,
+      maxUs: 2 * us,
       ...special,
     };
   });

@@ -5,7 +5,8 @@ import type { Functions } from "./offline-functions.ts";
 export async function start(address: string) {
   const settled: unknown[] = [];
   const client = await connect<Functions>({
-    ...{ nodes: [address], direct: false },
+    nodes: [address],
+    direct: false,
     offline: {
       name: "ann",
       onSettled: ({ input, value, error }) => settled.push([input, error?.code ?? value]),

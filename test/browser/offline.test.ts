@@ -33,7 +33,11 @@ async function stage() {
     return Object.assign(tab, { page });
   };
   return {
-    ...{ node, proxy, load, first: await load(), log: node.get("log", "a") },
+    node,
+    proxy,
+    load,
+    first: await load(),
+    log: node.get("log", "a"),
     newTab: async () => load(await browser.page.context().newPage()),
     goOffline: () => {
       proxy.cut("up", "down");

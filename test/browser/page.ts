@@ -17,7 +17,7 @@ async function calls(address: string): Promise<unknown> {
 /** Many calls at once: their frames are batched, and every one takes effect once. */
 async function many(address: string, count: number): Promise<number> {
   await using client = await connect<Functions>({ nodes: [address] });
-  const keys = Array.from({ length: 8 }, (_, n) => `room-${String(n)}`);
+  const keys = Array.from({ length: 8 }, (_, n) => `room-${n}`);
   await Promise.all(
     Array.from({ length: count }, (_, n) =>
       client.get("room", keys[n % keys.length] ?? "").say({ from: "page", text: String(n) }),
@@ -74,11 +74,11 @@ async function errors(address: string): Promise<Record<string, unknown>> {
 async function steadily(addresses: string[], count: number): Promise<number> {
   await using client = await connect<Functions>({ nodes: addresses });
   for (let n = 0; n < count; n++) {
-    await client.get("room", `steady-${String(n % 16)}`).say({ from: "page", text: String(n) });
+    await client.get("room", `steady-${n % 16}`).say({ from: "page", text: String(n) });
     progress.said = n + 1;
   }
   let total = 0;
-  for (let n = 0; n < 16; n++) total += await client.get("room", `steady-${String(n)}`).count();
+  for (let n = 0; n < 16; n++) total += await client.get("room", `steady-${n}`).count();
   return total;
 }
 

@@ -60,8 +60,12 @@ test("the suggested first call is not one to a source or a sink", () => {
 test("the wait for copies ends with what is missing, even if a node never answers", async () => {
   const isOwn = (): boolean => true;
   const status = {
-    ...{ node: "a", members: [{ id: "a", status: "alive" }], copies: 1, partitionCount: 1 },
-    ...{ primaries: [{ partition: 0 }], underReplicated: [] },
+    node: "a",
+    members: [{ id: "a", status: "alive" }],
+    copies: 1,
+    partitionCount: 1,
+    primaries: [{ partition: 0 }],
+    underReplicated: [],
   } as unknown as NodeStatus;
   const ending = (last: NodeStatus): Promise<string> => {
     const answers = [[last], []];

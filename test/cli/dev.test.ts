@@ -29,7 +29,7 @@ function startDev(t: TestContext, ...options: readonly string[]): CliProcess {
 
 /** The `nth` process that `dev` lists, from 0. */
 async function listed(dev: CliProcess, nth: number): Promise<{ address: string; pid: number }> {
-  const pattern = new RegExp(`(?: pid \\d+\\n[^]*?){${String(nth)}}(ws:\\S+) {2}pid (\\d+)\\n`);
+  const pattern = new RegExp(`(?: pid \\d+\\n[^]*?){${nth}}(ws:\\S+) {2}pid (\\d+)\\n`);
   const [, address = "", pid = ""] = await dev.said(pattern);
   return { address, pid: Number(pid) };
 }
@@ -198,7 +198,7 @@ test("the nodes are named only when one of them may be killed", async () => {
   process.kill(Number(pid), "SIGKILL");
   try {
     const calls = Array.from({ length: 200 }, async (_, key) => {
-      const url = `${address.replace(/^ws/, "http")}/fn/cart/${String(key)}/add`;
+      const url = `${address.replace(/^ws/, "http")}/fn/cart/${key}/add`;
       const answer = await fetch(url, {
         method: "POST",
         headers: { "Lattice-When-Split": "refuse" },

@@ -20,13 +20,13 @@ function project(t: TestContext, type: string) {
 }
 
 const kinds = (n: number): Readonly<Record<string, string>> => ({
-  "a.ts": `export default ${String(n)} as number;`,
+  "a.ts": `export default ${n} as number;`,
   "b.js": `import c from "./deep/c.mjs"; export default await Promise.resolve(c);`,
-  "deep/c.mjs": `export default ${String(n)};`,
+  "deep/c.mjs": `export default ${n};`,
   "d.cjs": `module.exports = require("./deep/e.cjs").e;`,
-  "deep/e.cjs": `exports.e = ${String(n)};`,
-  "f.json": `{ "n": ${String(n)} }`,
-  "g.js": `module.exports = { g: ${String(n)} };`,
+  "deep/e.cjs": `exports.e = ${n};`,
+  "f.json": `{ "n": ${n} }`,
+  "g.js": `module.exports = { g: ${n} };`,
 });
 const main = `
 import a from "./a.ts";
@@ -94,7 +94,7 @@ test("a file that a handler imports later becomes a source", async (t) => {
   const own = write("main.ts", `export const functions = () => import("./late.js");`);
   const file = new FunctionsFile(own, () => (toldCount += 1));
   for (const n of [1, 2]) {
-    const late = write("late.js", `export const n = ${String(n)};`);
+    const late = write("late.js", `export const n = ${n};`);
     const run = (await file.load()).functions as unknown as () => Promise<{ n: number }>;
     toldCount = 0;
     assert.equal((await run()).n, n);

@@ -99,8 +99,12 @@ test("the load of other machines adds no node to this one", () => {
 });
 
 const flags: ScaleFlags = {
-  ...{ scale: "1..8", scaleDownAfter: "5m", host: "127.0.0.1", port: "7400" },
-  ...{ minNodes: "1", replicas: "3" },
+  scale: "1..8",
+  scaleDownAfter: "5m",
+  host: "127.0.0.1",
+  port: "7400",
+  minNodes: "1",
+  replicas: "3",
 };
 
 test("there are no more nodes than processors, unless the range begins higher", () => {

@@ -45,7 +45,7 @@ const phases: readonly (readonly [string, string, readonly string[], RegExp])[] 
 ];
 for (const [index, [phase, lines, flags, sign]] of phases.entries()) {
   test(`SIGTERM ends a node while ${phase}, though its module keeps a timer`, async () => {
-    const file = await moduleWith(`${String(index)}.mjs`, `setInterval(() => {}, 1000);\n${lines}`);
+    const file = await moduleWith(`${index}.mjs`, `setInterval(() => {}, 1000);\n${lines}`);
     const node = new CliProcess(["start", file, "--port", "0", ...flags]);
     await node.said(sign);
     node.signal("SIGTERM");

@@ -58,7 +58,7 @@ before(async () => {
   const first = await start();
   source = [first, await start([first.identity.address])];
   for (let from = 0; from < keyCount; from += 500) {
-    const keys = Array.from({ length: 500 }, (_, at) => `key-${String(from + at)}`);
+    const keys = Array.from({ length: 500 }, (_, at) => `key-${from + at}`);
     await Promise.all(keys.map((key) => cartOf(first, key).add("tea")));
   }
   await cartOf(first, "key-0").remind();
@@ -101,7 +101,9 @@ test("an export goes on where it was killed, and has every key once", async () =
   );
   assert.equal(again.how, 0, again.stderr);
   assert.deepEqual(await resultOf(first, "export", all), {
-    ...{ file: all, keys: keyCount, bytes: sizeOf(all) },
+    file: all,
+    keys: keyCount,
+    bytes: sizeOf(all),
   });
   assert.equal(
     await readFile(path.join(folder, "killed.ndjson"), "utf8"),

@@ -62,7 +62,7 @@ test("the same lines come out of every encoding, whatever ends them", async () =
 test("lines keep their numbers over the pieces in which a file is read", async () => {
   const lines = Array.from(
     { length: 30_000 },
-    (_, index) => `{"n":${"x".repeat(index % 97)}${String(index)}}`,
+    (_, index) => `{"n":${"x".repeat(index % 97)}${index}}`,
   );
   for (const end of ["\n", "\r\n", "\r"])
     assert.deepEqual(await read(Buffer.from(lines.join(end))), lines);

@@ -32,7 +32,7 @@ after(async () => {
 /** Two nodes that advertise `shown`, and reach each other where they really listen. */
 async function startCluster(shown?: readonly string[]) {
   const ports = await pickPorts(2);
-  const real = ports.map((port) => `ws://127.0.0.1:${String(port)}`);
+  const real = ports.map((port) => `ws://127.0.0.1:${port}`);
   const addresses = shown ?? real;
   const ways = new Map(addresses.map((address, at) => [address, real[at]!]));
   const nodes = await Promise.all(
@@ -56,7 +56,7 @@ async function startCluster(shown?: readonly string[]) {
 
 const laptop = await startCluster();
 const server = await startCluster(laptop.addresses);
-const keys = Array.from({ length: 40 }, (_, at) => `key-${String(at)}`);
+const keys = Array.from({ length: 40 }, (_, at) => `key-${at}`);
 const noteOf = (node: LatticeNode, key: string) => node.get<typeof note>("note", key);
 /** Led by the node that the tunnel does not lead to. */
 const isFar = (key: string): boolean =>

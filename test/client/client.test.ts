@@ -36,7 +36,7 @@ test("calls of one turn leave in one frame, in the order in which they were made
   const client = await cluster.connect();
   await cluster.time.settled(client.get("cart", "k").visit());
   const a = cluster.node("a");
-  const keys = Array.from({ length: 100 }, (_, n) => `k${String(n)}`);
+  const keys = Array.from({ length: 100 }, (_, n) => `k${n}`);
   const at: number[] = [];
   a.answer = () => {
     at.push(cluster.time.now);
@@ -271,7 +271,7 @@ test("a call that a crash caught is sent again to another owner under the same n
   await cluster.until(() => a.calls.length === 1);
   a.crash();
   assert.equal(await cluster.time.settled(result), 1);
-  assert.ok(cluster.time.now < 100, `took ${String(cluster.time.now)} ms`);
+  assert.ok(cluster.time.now < 100, `took ${cluster.time.now} ms`);
   const [first] = a.calls;
   const [again] = cluster.node("b").calls;
   assert.deepEqual(
@@ -331,7 +331,7 @@ test("two nodes that name each other do not keep a call for ever, nor burn its t
   const error = await refusal(cluster, handle.visit());
   assert.equal(error.code, "not_owner");
   assert.equal(error.indeterminate, false);
-  assert.ok(cluster.callLog.length < 100, `${String(cluster.callLog.length)} attempts`);
+  assert.ok(cluster.callLog.length < 100, `${cluster.callLog.length} attempts`);
 });
 
 test("unavailable and aborted are tried again inside the deadline, aborted with one age", async () => {
@@ -440,7 +440,7 @@ test("a call that nobody answers ends at its deadline, and its late answer harms
   assert.equal(error.indeterminate, true);
   assert.match(error.message, /cart\/alice visit: no reply from a in 500 ms/);
   const tookMs = cluster.time.now - startedAt;
-  assert.ok(tookMs >= 500 && tookMs < 550, `${String(tookMs)} ms`);
+  assert.ok(tookMs >= 500 && tookMs < 550, `${tookMs} ms`);
   const late = a.calls[1] ?? assert.fail();
   const next = handle.visit();
   await cluster.until(() => a.calls.length === 3);
@@ -534,7 +534,7 @@ test("more calls than a connection takes wait in order and all get their answers
     values,
     Array.from({ length: 3_000 }, (_, n) => n + 1),
   );
-  assert.ok(most <= 1_024, `${String(most)} in flight`);
+  assert.ok(most <= 1_024, `${most} in flight`);
   assert.deepEqual(
     a.calls.map((call) => call.metadata.number),
     values,

@@ -266,7 +266,7 @@ export class FakeCluster {
     this.node(toldBy).broadcast(this.table());
   }
 
-  world(name = `client-${String(++this.#clients)}`): ClientWorld {
+  world(name = `client-${++this.#clients}`): ClientWorld {
     const platform = this.time.node(name);
     return { platform, transport: this.network.transportFor(name, platform.input) };
   }
@@ -284,8 +284,7 @@ export class FakeCluster {
   /** Runs until `condition` holds; fails after `limitMs` of virtual time. */
   async until(condition: () => boolean, limitMs = 10_000): Promise<void> {
     const outcome = await this.time.run({ untilAt: this.time.now + limitMs, condition });
-    if (outcome !== "condition")
-      throw new Error(`not in ${String(limitMs)} virtual ms (${outcome})`);
+    if (outcome !== "condition") throw new Error(`not in ${limitMs} virtual ms (${outcome})`);
   }
 
   static value(value: Value): Answer {

@@ -14,7 +14,7 @@ function browserWorld(cluster: FakeCluster): ClientWorld {
 }
 
 for (const protocol of [7, 8]) {
-  test(`a dead connection that nobody tells of is given up, with nodes of version ${String(protocol)}`, async () => {
+  test(`a dead connection that nobody tells of is given up, with nodes of version ${protocol}`, async () => {
     const cluster = await FakeCluster.start({ protocol });
     const client = await cluster.connect({}, browserWorld(cluster));
     const reader = client.get("cart", "alice").watch()[Symbol.asyncIterator]();
@@ -87,7 +87,7 @@ test("clients that nobody waits for come back one after the other", async () => 
   await a.start();
   await cluster.time.sleep(2_000);
   const early = a.channels.size;
-  assert.ok(early < 25, `${String(early)} of 50 came at once`);
+  assert.ok(early < 25, `${early} of 50 came at once`);
   await cluster.until(() => clients.every((client) => client.status().connected), 30_000);
   assert.equal(a.channels.size, 50);
 });

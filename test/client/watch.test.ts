@@ -68,7 +68,7 @@ test("yields the snapshot, then what the changes make of it, sharing what stayed
 test("a slow reader gets the newest value and no backlog", async () => {
   const { cluster, a, reader } = await watching();
   snapshot(a, "v0", 0);
-  for (let n = 1; n <= 50; n++) change(a, [`v${String(n - 1)}`, `v${String(n)}`], n - 1, n);
+  for (let n = 1; n <= 50; n++) change(a, [`v${n - 1}`, `v${n}`], n - 1, n);
   await cluster.time.sleep(100);
   assert.equal(await read(cluster, reader), 50);
   const next = reader.next();

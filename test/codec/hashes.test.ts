@@ -49,7 +49,7 @@ test("hash53 fills 53 bits and no more, and stays what it is", () => {
   let high = 0;
   const seen = new Set<number>();
   for (let index = 0; index < 20_000; index += 1) {
-    const hash = hash53(`entity/${String(index)}`);
+    const hash = hash53(`entity/${index}`);
     assert.ok(Number.isSafeInteger(hash) && hash >= 0);
     if (hash >= 2 ** 52) high += 1;
     seen.add(hash);

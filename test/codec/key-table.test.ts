@@ -57,7 +57,7 @@ test("keys that differ in one byte or only in length are not taken for each othe
 
 test("ten thousand keys in a row are all found, and none after the table was cleared", () => {
   const table = new KeyTable<number>();
-  const keys = Array.from({ length: 10_000 }, (_, index) => `account-${String(index)}`);
+  const keys = Array.from({ length: 10_000 }, (_, index) => `account-${index}`);
   keys.forEach((key, index) => {
     table.put("f", key, index);
   });
@@ -72,7 +72,7 @@ test("ten thousand keys in a row are all found, and none after the table was cle
 
 test("more functions than it tells apart are let alone", () => {
   const table = new KeyTable<number>();
-  for (let index = 0; index < 70_000; index++) table.put(`f${String(index)}`, "k", index);
+  for (let index = 0; index < 70_000; index++) table.put(`f${index}`, "k", index);
   assert.equal(get(table, "f65534", "k"), 65_534);
   assert.equal(get(table, "f65535", "k"), undefined);
 });

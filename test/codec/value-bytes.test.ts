@@ -5,8 +5,7 @@ import { Packr, Unpackr } from "msgpackr";
 import { decodeValue, encodeValue } from "../../src/codec/value-bytes.ts";
 import { LatticeError } from "../../src/model/error.ts";
 import { checkValue } from "../../src/model/value-check.ts";
-import { maxValueDepth } from "../../src/model/value.ts";
-import type { Value } from "../../src/model/value.ts";
+import { maxValueDepth, type Value } from "../../src/model/value.ts";
 import { anyBytes, anyValue } from "./values.ts";
 
 function hex(text: string): Uint8Array {
@@ -124,7 +123,7 @@ test("a long string keeps its leading U+FEFF", () => {
 
 test("records with more than 65,535 keys survive", () => {
   const value = Object.fromEntries(
-    Array.from({ length: 70_000 }, (_, index) => [`k${String(index)}`, index]),
+    Array.from({ length: 70_000 }, (_, index) => [`k${index}`, index]),
   );
   assert.deepEqual(decodeValue(encodeValue(value)), value);
 });

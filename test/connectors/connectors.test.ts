@@ -2,8 +2,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crdt, defineFunction, event, on } from "latticework";
-import { defineSink, defineSource, redisStream, webhook } from "latticework/connectors";
-import type { OutgoingMessage, SinkAdapter, SourceAdapter } from "latticework/connectors";
+import {
+  defineSink,
+  defineSource,
+  redisStream,
+  webhook,
+  type OutgoingMessage,
+  type SinkAdapter,
+  type SourceAdapter,
+} from "latticework/connectors";
 import { createTestCluster, type TestCluster } from "latticework/testing";
 import { reportingUsage } from "../../src/features/usage/feature.ts";
 import type { UsageEvent } from "../../src/features/usage/usage-event.ts";
@@ -48,7 +55,8 @@ function pipeline(padding = "") {
     queries: { seen: ({ state }) => [state.all.value, state.inOrder.value] },
   });
   const readings = defineSource({
-    ...{ from, to: meter },
+    from,
+    to: meter,
     handler: "read",
     route(message) {
       if (message === "ignored") return undefined;

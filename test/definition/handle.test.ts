@@ -4,8 +4,12 @@ import { test } from "node:test";
 import { inspect } from "node:util";
 import { createAskHandle } from "../../src/definition/calling/ask-handle.ts";
 import { defineFunction } from "../../src/definition/define-function.ts";
-import type { Handle, HandleCall, HandleWatch } from "../../src/definition/calling/handle.ts";
-import { createHandle } from "../../src/definition/calling/handle.ts";
+import {
+  createHandle,
+  type Handle,
+  type HandleCall,
+  type HandleWatch,
+} from "../../src/definition/calling/handle.ts";
 import { crdt } from "../../src/definition/kinds.ts";
 import { createSender } from "../../src/definition/calling/sender.ts";
 import { refuses } from "../support/refuses.ts";

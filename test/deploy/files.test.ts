@@ -41,7 +41,7 @@ test("whoever ends a node gives it the time to hand over", () => {
   const { leaveBudgetMs } = checkNodeOptions({ functions: {} });
   const [, seconds] = /^TimeoutStopSec=(\d+)$/m.exec(read(unit)) ?? [];
   for (const given of [Number(seconds), podSpec.terminationGracePeriodSeconds ?? 0]) {
-    assert.ok(given * 1_000 > leaveBudgetMs, `${String(given)} s are too few`);
+    assert.ok(given * 1_000 > leaveBudgetMs, `${given} s are too few`);
   }
 });
 

@@ -53,5 +53,5 @@ export async function buildImage(context: string, folder: string): Promise<Image
 
 async function runStep(command: string, cwd: string): Promise<void> {
   const { code, output } = await runProgram("sh", ["-c", command], { cwd });
-  if (code !== 0) throw new Error(`${command} ended with ${String(code)}:\n${output}`);
+  if (code !== 0) throw new Error(`${command} ended with ${code}:\n${output}`);
 }

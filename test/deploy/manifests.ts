@@ -26,7 +26,7 @@ export const container = podSpec.containers[0]!;
 export function complaintsOf(all: readonly Manifest[]): readonly string[] {
   const code = all.map(
     ({ apiVersion, kind }, index) =>
-      `export const manifest${String(index)}: import("kubernetes-models/${apiVersion}/${kind}").I${kind} = ` +
+      `export const manifest${index}: import("kubernetes-models/${apiVersion}/${kind}").I${kind} = ` +
       `${JSON.stringify(all[index], undefined, 2)};\n`,
   );
   const file = path.join(repositoryRoot, "manifests-as-code.ts");

@@ -45,7 +45,7 @@ const proxies = {
     await certificates.remove();
     const site = blockOf("nginx", {
       "127.0.0.1:7400": upstream,
-      "443 ssl": `127.0.0.1:${String(port)}`,
+      "443 ssl": `127.0.0.1:${port}`,
       "/etc/ssl/app.crt": "app.pem",
       "/etc/ssl/app.key": "app.pem",
     });
@@ -61,7 +61,7 @@ const proxies = {
   async caddy(folder: string, port: number, upstream: string): Promise<string[]> {
     const site = blockOf("caddyfile", {
       "127.0.0.1:7400": upstream,
-      "app.example.org {": `http://:${String(port)} {\n\tbind 127.0.0.1`,
+      "app.example.org {": `http://:${port} {\n\tbind 127.0.0.1`,
     });
     await writeFile(path.join(folder, "Caddyfile"), `{\n\tadmin off\n\tauto_https off\n}\n${site}`);
     return ["run", "--config", "Caddyfile"];
@@ -71,13 +71,13 @@ const proxies = {
 async function startBehind(name: keyof typeof proxies) {
   const [port = 0, nodePort = 0] = await pickPorts(2);
   const folder = await mkdtemp(path.join(tmpdir(), "proxy-"));
-  const words = await proxies[name](folder, port, `127.0.0.1:${String(nodePort)}`);
+  const words = await proxies[name](folder, port, `127.0.0.1:${nodePort}`);
   const env = { ...process.env, XDG_CONFIG_HOME: folder, XDG_DATA_HOME: folder };
   const proxy = spawn(name, words, { cwd: folder, env, stdio: ["ignore", "ignore", "pipe"] });
   const exited = once(proxy, "close");
   let said = "";
   proxy.stderr.on("data", (text: Buffer) => (said += text.toString()));
-  const base = `http://127.0.0.1:${String(port)}/lattice`;
+  const base = `http://127.0.0.1:${port}/lattice`;
   await soon(async () => {
     assert.equal(proxy.exitCode, null, said);
     return (await fetch(`${base}/healthz/live`).catch(() => undefined)) !== undefined;
@@ -86,7 +86,9 @@ async function startBehind(name: keyof typeof proxies) {
     base,
     start: () =>
       startNode({
-        ...{ ...tallyOptions, listen: { port: nodePort }, secret: "s".repeat(43) },
+        ...tallyOptions,
+        listen: { port: nodePort },
+        secret: "s".repeat(43),
         auth: () => ann,
       }),
     async [Symbol.asyncDispose]() {

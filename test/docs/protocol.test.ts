@@ -32,7 +32,7 @@ function citedRules(text: string): string[] {
       const letter = first.startsWith("H") ? "H" : "";
       const from = Number(first.replace("H", ""));
       const count = Number(last.replace("H", "")) - from + 1;
-      return Array.from({ length: count }, (_, at) => `${letter}${String(from + at)}`);
+      return Array.from({ length: count }, (_, at) => `${letter}${from + at}`);
     }),
   );
 }
@@ -48,7 +48,7 @@ test("every rule that is cited stands in the specification", () => {
     places.some((place) => file.startsWith(place)),
   );
   const cited = files.flatMap((file) => citedRules(read(file)).map((rule) => ({ file, rule })));
-  assert.ok(cited.length > 100, `only ${String(cited.length)} citations were found`);
+  assert.ok(cited.length > 100, `only ${cited.length} citations were found`);
   const missing = cited.filter(({ rule }) => !rules.has(rule));
   assert.deepEqual(missing, []);
 });
@@ -72,7 +72,7 @@ test("every mutant of a rule is named there, and every name is one", () => {
     const [, list = ""] = /^Broken by ([^.]*)\.$/m.exec(section) ?? [];
     return [...list.matchAll(/`([^`]+)`/g)].map(([, name = ""]) => name);
   });
-  assert.ok(named.length > 40, `only ${String(named.length)} mutants are named`);
+  assert.ok(named.length > 40, `only ${named.length} mutants are named`);
   for (const name of named) {
     assert.ok(patches.has(name) || Object.hasOwn(mutants, name), `there is no mutant ${name}`);
   }

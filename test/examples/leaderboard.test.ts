@@ -26,7 +26,7 @@ test("equal scores share a rank, and the next one is behind both", async () => {
   }
   const places = await board.top(4);
   assert.deepEqual(
-    places.map(({ rank, player }) => `${String(rank)} ${player}`),
+    places.map(({ rank, player }) => `${rank} ${player}`),
     ["1 ann", "1 bob", "3 cid"],
   );
 });

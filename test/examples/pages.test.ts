@@ -21,7 +21,8 @@ const chromium = requires("chromium");
 
 async function serve(name: string, env: Record<string, string> = { PORT: "0" }) {
   const child = spawn(process.execPath, ["--import", "tsx", `examples/${name}/main.ts`], {
-    ...{ cwd: repositoryRoot, env: { ...process.env, ...env } },
+    cwd: repositoryRoot,
+    env: { ...process.env, ...env },
     stdio: ["ignore", "pipe", "inherit"],
   });
   const ended = once(child, "exit");

@@ -25,7 +25,7 @@ async function listen(server: Server): Promise<string> {
     server.closeAllConnections();
     server.close();
   });
-  return `127.0.0.1:${String((server.address() as AddressInfo).port)}`;
+  return `127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
 const applications: Readonly<Record<string, () => Promise<[HttpServer, string]>>> = {
@@ -73,7 +73,7 @@ test("node.fetch answers where a framework has mounted it", async () => {
   const handlers = [getRequestListener(hono.fetch), app, getRequestListener(node.fetch)];
   for (const [index, handler] of handlers.entries()) {
     const host = await listen(createServer((request, response) => void handler(request, response)));
-    const path = `http://${host}/grid/fn/cart/mounted-${String(index)}`;
+    const path = `http://${host}/grid/fn/cart/mounted-${index}`;
     const added = await fetch(`${path}/add`, { method: "POST", body: '{"sku":"tea"}' });
     assert.deepEqual([added.status, await added.json()], [200, 1]);
     const followed = await fetch(path, { headers: { accept: "text/event-stream" } });

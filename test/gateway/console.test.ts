@@ -12,7 +12,9 @@ import { visitPage } from "../support/open-page.ts";
 import { requires } from "../support/requires.ts";
 
 const node = await startNode({
-  ...{ functions, listen: { port: 0 }, logger: "silent" },
+  functions,
+  listen: { port: 0 },
+  logger: "silent",
   auth: (shown) =>
     auth({ ...shown, token: /who=(\w+)/.exec(String(shown.headers["cookie"]))?.[1] }),
 });

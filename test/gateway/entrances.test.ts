@@ -16,11 +16,16 @@ import { tallyOptions, type TallyFunctions } from "./support/tally.ts";
 const warnings: string[] = [];
 const quiet = (): void => undefined;
 const logger: Logger = {
-  ...{ level: "warn", debug: quiet, info: quiet, error: quiet, child: () => logger },
+  level: "warn",
+  debug: quiet,
+  info: quiet,
+  error: quiet,
+  child: () => logger,
   warn: (...line) => warnings.push(JSON.stringify(line)),
 };
 const node = await startNode({
-  ...{ ...tallyOptions, logger },
+  ...tallyOptions,
+  logger,
   auth: () => ({ id: "ann" }),
   allowedOrigins: ["https://*.friend.test", "capacitor://localhost", "https://*"],
 });

@@ -30,7 +30,8 @@ function follow(url: string) {
     source.addEventListener(type, ({ data }) => seen.push(String(data)));
   }
   return {
-    ...{ source, seen },
+    source,
+    seen,
     sees(part: string) {
       return soon(() => {
         const isSeen = seen.some((data) => data.includes(part));
@@ -98,7 +99,7 @@ test("an EventSource and a watch come through a restart that takes a while", asy
   const [port = 0] = await pickPorts(1);
   const options = { ...tallyOptions, listen: { port } };
   await using first = await startNode(options);
-  using reader = follow(`http://127.0.0.1:${String(port)}/fn/tally/a`);
+  using reader = follow(`http://127.0.0.1:${port}/fn/tally/a`);
   await using client = await connect<TallyFunctions>({ nodes: [first.address] });
   const watched = (async () => {
     for await (const { count } of client.get("tally", "a").watch()) if (count === 7) return;

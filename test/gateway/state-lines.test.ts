@@ -93,6 +93,8 @@ test("what is wrong in a line is said", () => {
     assert.throws(() => entryOf(line), says, line);
   }
   assert.deepEqual(entryOf(`{${known},"timers":null,"expiresAt":null,"changedAt":null}`), {
-    ...{ function: "f", key: "k", state: {} },
+    function: "f",
+    key: "k",
+    state: {},
   });
 });

@@ -8,8 +8,15 @@ import { Validator } from "@seriousme/openapi-schema-validator";
 import express from "express";
 import { Webhook } from "standardwebhooks";
 import { connect } from "../../src/entry/client.ts";
-import { crdt, defineFunction, defineWebhook, internal } from "../../src/entry/main.ts";
-import type { Functions, WebhookContext, WebhookRequest } from "../../src/entry/main.ts";
+import {
+  crdt,
+  defineFunction,
+  defineWebhook,
+  internal,
+  type Functions,
+  type WebhookContext,
+  type WebhookRequest,
+} from "../../src/entry/main.ts";
 import { startNode, type Logger } from "../../src/entry/node.ts";
 import { limits } from "../../src/model/limits.ts";
 import { listen } from "./support/listen.ts";
@@ -55,11 +62,18 @@ async function start(functions: Functions, join: readonly string[] = []) {
   };
   const quiet = (): void => undefined;
   const logger: Logger = {
-    ...{ level: "warn", debug: quiet, info: quiet, warn: note, error: note },
+    level: "warn",
+    debug: quiet,
+    info: quiet,
+    warn: note,
+    error: note,
     child: () => logger,
   };
   const node = await startNode({
-    ...{ functions: { order, ...functions }, listen: { port: 0 }, logger, join },
+    functions: { order, ...functions },
+    listen: { port: 0 },
+    logger,
+    join,
     auth: ({ token }) => (token === "ann" ? { id: "ann", grants } : undefined),
   });
   const origin = node.address.replace("ws:", "http:");
@@ -77,7 +91,7 @@ async function deliver(url: string, body: string | Uint8Array, signature = sign(
 }
 
 const payment = (id: string, key: string, cents = 5): string =>
-  `{ "id": "${id}",\r\n  "order": "${key}", "cents": ${String(cents)}, "note": "caf\\u00e9 ☕" }`;
+  `{ "id": "${id}",\r\n  "order": "${key}", "cents": ${cents}, "note": "caf\\u00e9 ☕" }`;
 
 const shared = await start({
   payments,

@@ -42,7 +42,10 @@ let node: Node<typeof functions>;
 
 before(async () => {
   node = await startNode({
-    ...{ functions, cluster: "yjs", listen: { port: 0 }, logger: "silent" },
+    functions,
+    cluster: "yjs",
+    listen: { port: 0 },
+    logger: "silent",
     auth: ({ token: id }) =>
       id
         ? { id, grants: grants[id], expiresAt: id === "brief" ? Date.now() + 300 : undefined }

@@ -38,7 +38,7 @@ test("a suspicion grows with the logarithm of the cluster and shrinks with each 
     (memberCount, confirmations) => {
       const suspicions = new Suspicions();
       suspicions.start("x", "accuser", memberCount, 0);
-      for (let n = 0; n < confirmations; n++) suspicions.confirm("x", `witness ${String(n)}`);
+      for (let n = 0; n < confirmations; n++) suspicions.confirm("x", `witness ${n}`);
       return suspicions.nextDueAt;
     },
   );
@@ -124,7 +124,7 @@ test("push/pull becomes rarer above 32 members", () => {
 });
 
 test("every member is looked after by three others, whoever comes and goes", () => {
-  const all = Array.from({ length: 40 }, (_, index) => `node-${String(index)}`);
+  const all = Array.from({ length: 40 }, (_, index) => `node-${index}`);
   for (const ids of [all, all.slice(0, 30), all.slice(7)]) {
     const watchers = new Map<string, number>();
     for (const self of ids) {

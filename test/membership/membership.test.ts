@@ -98,7 +98,7 @@ test("dead records are bounded, forgotten after a day, and their boots known til
   const day = 24 * 60 * 60 * 1000;
   const core = singleCore();
   const updates = Array.from({ length: recordCountMax + 15 }, (_, index) =>
-    update(`x${String(index)}`, { status: "dead", boot: 2000 + index, from: "y" }),
+    update(`x${index}`, { status: "dead", boot: 2000 + index, from: "y" }),
   );
   core.receive("y", { type: "gossip", updates }, 10);
   assert.equal(core.members.size, recordCountMax + 1);
@@ -143,7 +143,7 @@ test("statements out of bounds are ignored and reported", () => {
 });
 
 test("every second probe goes to one of three that it watches, and the others to everybody in turn", () => {
-  const others = Array.from({ length: 120 }, (_, index) => `n${String(index)}`);
+  const others = Array.from({ length: 120 }, (_, index) => `n${index}`);
   const core = singleCore(others);
   const watched = watchedBy("me", others);
   const inTurn: string[] = [];

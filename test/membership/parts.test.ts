@@ -31,7 +31,7 @@ function tableOf(members: readonly Member[]): MemberTable {
 class TenMembers {
   readonly table = tableOf([
     member("me"),
-    ...Array.from({ length: 9 }, (_, index) => member(`n${String(index)}`)),
+    ...Array.from({ length: 9 }, (_, index) => member(`n${index}`)),
   ]);
   readonly #sink = new EffectSink();
   readonly gossip = new Gossip({ table: this.table, sink: this.#sink });
@@ -124,7 +124,7 @@ test("too much news drops what was told most often", () => {
   const ten = new TenMembers();
   ten.gossip.add(update("told"));
   ten.round();
-  for (let index = 0; index < newsCountMax; index++) ten.gossip.add(update(`x${String(index)}`));
+  for (let index = 0; index < newsCountMax; index++) ten.gossip.add(update(`x${index}`));
   const told = new Set<string>();
   while (ten.gossip.dueAt < Infinity) for (const { id } of ten.round().flat()) told.add(id);
   assert.equal(told.size, newsCountMax);
@@ -176,7 +176,7 @@ test("a table keeps its digest up to date through every change of a record", () 
   const hourMs = 3_600_000;
   const statuses = ["alive", "suspect", "dead", "left"] as const;
   for (let step = 0; step < 500; step++) {
-    const id = `m${String(Math.floor(random() * 12))}`;
+    const id = `m${Math.floor(random() * 12)}`;
     const status = statuses[Math.floor(random() * 4)]!;
     memberTable.put(member(id, { status, refutations: step, statusAt: step * hourMs }));
     if (step % 40 === 0) memberTable.expire(step * hourMs);
@@ -232,7 +232,7 @@ test("a newcomer is judged by what is known of its id", () => {
     if (linkedBoot !== undefined) holders.linked({ id: "x", boot: linkedBoot });
     const judgement = holders.judge({ id, boot }, 1000);
     if (judgement.type !== "refuse") return judgement.type;
-    return `${judgement.code} ${String(judgement.rememberedBoot)}`;
+    return `${judgement.code} ${judgement.rememberedBoot}`;
   };
   assert.equal(judge("me", 7, {}), "same_node 7");
   assert.equal(judge("me", 8, {}), "duplicate_node 7");

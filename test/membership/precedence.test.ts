@@ -1,8 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import type { Claim } from "../../src/membership/precedence.ts";
-import { comparePrecedence } from "../../src/membership/precedence.ts";
+import { comparePrecedence, type Claim } from "../../src/membership/precedence.ts";
 import type { MemberStatus, MemberUpdate } from "../../src/wire/membership-messages.ts";
 import { singleCore } from "./support/single-core.ts";
 import { update } from "./support/update.ts";

@@ -3,8 +3,7 @@
  * run before sockets are read after a stall.
  */
 import assert from "node:assert/strict";
-import type { TestContext } from "node:test";
-import { test } from "node:test";
+import { test, type TestContext } from "node:test";
 import { VirtualCluster } from "./support/virtual-cluster.ts";
 
 interface Stalls {

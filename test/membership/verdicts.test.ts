@@ -176,7 +176,7 @@ test("hard evidence of two nodes is a death after one second", () => {
 });
 
 test("witnesses of one loss meet at the members that follow the lost one by id", () => {
-  const others = Array.from({ length: 20 }, (_, index) => `n${String(index + 10)}`);
+  const others = Array.from({ length: 20 }, (_, index) => `n${index + 10}`);
   for (const [lost, next] of [
     ["n15", ["n16", "n17"]],
     ["n28", ["n29", "me"]],

@@ -11,7 +11,7 @@ void test("a node that stopped leaves no timer and no connection behind", async 
   await cluster.end();
   const from = cluster.time.now;
   assert.equal(await cluster.time.run({ untilAt: from + 60_000, condition: () => false }), "idle");
-  assert.ok(cluster.time.now - from < 5_000, `${String(cluster.time.now - from)} ms of timers`);
+  assert.ok(cluster.time.now - from < 5_000, `${cluster.time.now - from} ms of timers`);
   assert.equal(cluster.network.connectionCount(), 0);
 });
 
@@ -109,7 +109,7 @@ void test("a restarted node gets its partitions back and the others let go of wh
   const cluster = new VirtualCluster(8);
   await cluster.form(["a", "b", "c", "d"]);
   const client = await cluster.client("client", ["a"]);
-  for (let i = 0; i < 50; i++) await cluster.settled(client.get("ledger", `k${String(i)}`).add(i));
+  for (let i = 0; i < 50; i++) await cluster.settled(client.get("ledger", `k${i}`).add(i));
   cluster.crash("d");
   await cluster.sleep(1_000);
   await cluster.start("d", { join: [cluster.address("a")] });
@@ -122,7 +122,7 @@ void test("a restarted node gets its partitions back and the others let go of wh
     3 * 64,
   );
   for (let i = 0; i < 50; i++) {
-    assert.equal(await cluster.settled(client.get("ledger", `k${String(i)}`).total()), i);
+    assert.equal(await cluster.settled(client.get("ledger", `k${i}`).total()), i);
   }
   await cluster.end();
 });
@@ -160,7 +160,7 @@ void test("the founder may die at the first moment at which nothing is under-rep
       ["b", "c"]
         .flatMap((host) => [...cluster.node(host).parts.partitions.held()])
         .filter(([, replica]) => replica.serving === "primary").length;
-    await cluster.until(`seed ${String(seed)}: the others lead all`, () => leading() === 64, 5_000);
+    await cluster.until(`seed ${seed}: the others lead all`, () => leading() === 64, 5_000);
     await cluster.end();
   }
 });

@@ -6,10 +6,10 @@ import type { LatticeError } from "../../src/model/error.ts";
 import { functions, type ledger } from "./support/functions.ts";
 import { VirtualCluster } from "./support/virtual-cluster.ts";
 
-const keys = Array.from({ length: 30 }, (_, n) => `key-${String(n)}`);
+const keys = Array.from({ length: 30 }, (_, n) => `key-${n}`);
 
 for (const [seed, hosts] of ["abc", "abc", "abc", "abcde"].map((ids) => ids.split("")).entries()) {
-  test(`${String(hosts.length)} nodes with minNodes lose nothing that they answered first: seed ${String(seed)}`, async () => {
+  test(`${hosts.length} nodes with minNodes lose nothing that they answered first: seed ${seed}`, async () => {
     const cluster = new VirtualCluster(seed);
     const join = hosts.map((host) => cluster.address(host));
     for (const host of hosts) await cluster.begin(host, { join, minNodes: hosts.length });

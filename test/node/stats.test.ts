@@ -41,7 +41,7 @@ function useOf(stats: NodeStats, name = "note"): FunctionStats {
 
 test("a cluster's use of a function is the sum over its nodes", async () => {
   await using cluster = await createTestCluster({ functions, nodes: 3, seed: 2 });
-  const keys = Array.from({ length: 20 }, (_, index) => `key-${String(index)}`);
+  const keys = Array.from({ length: 20 }, (_, index) => `key-${index}`);
   for (const key of keys) {
     await cluster.client.get("note", key).write("x".repeat(1_000));
     await cluster.client.get("note", key).read();
@@ -64,7 +64,7 @@ test("a cluster's use of a function is the sum over its nodes", async () => {
   );
   for (const of of ["bytesIn", "bytesOut", "stateBytes"] as const) {
     const bytes = sum((use) => use[of]);
-    assert.ok(bytes > 20_000 && bytes < 40_000, `${of}: ${String(bytes)}`);
+    assert.ok(bytes > 20_000 && bytes < 40_000, `${of}: ${bytes}`);
   }
   const told = uses.flatMap(({ top = [] }) => top.map(({ key }) => key));
   assert.deepEqual(told.sort(), [...keys].sort());
@@ -80,7 +80,7 @@ test("what a function sends counts where it arrives, and what the system does no
   assert.ok(node !== undefined);
   const { top = [], calls } = useOf(node.stats({ keys: 10 }));
   assert.equal(calls, 2);
-  assert.deepEqual(top.map((use) => `${use.key} ${String(use.calls)}`).sort(), ["a 1", "b 1"]);
+  assert.deepEqual(top.map((use) => `${use.key} ${use.calls}`).sort(), ["a 1", "b 1"]);
 });
 
 test("state that has moved to another node, or was deleted, is not told any more", async () => {

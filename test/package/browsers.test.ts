@@ -50,7 +50,7 @@ test(
       await using other = await visitPage(url);
       await other.page.getByRole("button").click();
       await shown("2 × tea");
-      const answer = Array.from({ length: 4_000 }, (_, index) => `${String(index + 1)},`).join("");
+      const answer = Array.from({ length: 4_000 }, (_, index) => `${index + 1},`).join("");
       const reads = (text: string, buttonCount: number): Promise<void> =>
         until(`the answer reads ${text.slice(0, 20)}`, patienceMs, async () => {
           const [paragraph] = await other.page.locator("p").allTextContents();

@@ -56,7 +56,7 @@ const layouts: Readonly<Record<string, BuildOptions>> = {
 
 for (const [index, [layout, options]] of Object.entries(layouts).entries()) {
   test(`a node runs as ${layout}, and says at once that it has no threads and no console`, async () => {
-    const folder = path.join(project.folder, "bundles", `out-${String(index)}`);
+    const folder = path.join(project.folder, "bundles", `out-${index}`);
     await esbuild.build({
       absWorkingDir: path.join(project.folder, "bundles"),
       entryPoints: ["main.js"],

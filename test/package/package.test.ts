@@ -50,7 +50,7 @@ test("nothing but the entry points can be reached", async () => {
 
 test("the tests of README and docs pass", async (t) => {
   const { files, passedCount } = await runTests(await writePages(project));
-  t.diagnostic(`${String(passedCount)} tests in ${String(files.length)} files`);
+  t.diagnostic(`${passedCount} tests in ${files.length} files`);
   for (const page of [
     "getting-started/poll",
     "functions/functions",

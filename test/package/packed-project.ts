@@ -9,8 +9,18 @@
  * whole, so that an interrupted run leaves none that others would trust.
  */
 import { createHash } from "node:crypto";
-import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync } from "node:fs";
-import { rmSync, statSync, utimesSync, writeFileSync } from "node:fs";
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  utimesSync,
+  writeFileSync,
+} from "node:fs";
 import path from "node:path";
 import { repositoryRoot, sourceFiles } from "../../scripts/checks/source-files.ts";
 import { install } from "./install.ts";
@@ -89,7 +99,7 @@ async function upToDateEntry(): Promise<string> {
 /** Makes nothing when another run has made it while this one waited for the lock. */
 async function make(entry: string): Promise<void> {
   if (existsSync(entry)) return;
-  const draft = path.join(cacheFolder, `${draftPrefix}${String(process.pid)}`);
+  const draft = path.join(cacheFolder, `${draftPrefix}${process.pid}`);
   try {
     await makeProject(draft, false);
     if (hashOfSources() !== path.basename(entry)) return;
@@ -128,7 +138,7 @@ function hashOfSources(): string {
   const hash = createHash("sha256");
   for (const file of files) {
     const text = readFileSync(path.join(repositoryRoot, file));
-    hash.update(`${file}\0${String(text.length)}\0`).update(text);
+    hash.update(`${file}\0${text.length}\0`).update(text);
   }
   return hash.digest("hex").slice(0, 32);
 }

@@ -28,7 +28,7 @@ function oldMebibytes(nodeVersion: number, flags: string, heap: number): number 
 
 test("the young generation is no room for state, whatever version and flags make of it", () => {
   for (const [version, flags, heap, old] of cases) {
-    assert.equal(oldMebibytes(version, flags, heap), old, `${String(version)} ${flags}`);
+    assert.equal(oldMebibytes(version, flags, heap), old, `${version} ${flags}`);
   }
 });
 

@@ -166,14 +166,12 @@ describe("an error in the log", () => {
   });
 
   test("has a bounded size", () => {
-    const wide = Object.fromEntries(
-      Array.from({ length: 100_000 }, (_, i) => [`k${String(i)}`, i]),
-    );
+    const wide = Object.fromEntries(Array.from({ length: 100_000 }, (_, i) => [`k${i}`, i]));
     const broad = Array.from({ length: 200 }, () => Array.from({ length: 200 }, () => ({ wide })));
     let deep: object = { end: true };
     for (let level = 0; level < 100_000; level++) deep = { deep };
     const text = JSON.stringify(readableFields({ wide, broad, deep, long: "x".repeat(1e7) }));
-    assert.ok(text.length < 200_000, `${String(text.length)} characters`);
+    assert.ok(text.length < 200_000, `${text.length} characters`);
     assert.equal((readableFields({ list: Array(70).fill(1) })["list"] as unknown[]).length, 65);
   });
 

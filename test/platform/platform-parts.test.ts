@@ -5,8 +5,7 @@ import { promisify } from "node:util";
 import { patienceMs } from "../../scripts/cluster/patience.ts";
 import { LatticeError } from "../../src/model/error.ts";
 import { consoleLogger } from "../../src/platform/browser/console-logger.ts";
-import type { WheelEntry } from "../../src/platform/deadline-wheel.ts";
-import { DeadlineWheel, notInWheel } from "../../src/platform/deadline-wheel.ts";
+import { DeadlineWheel, notInWheel, type WheelEntry } from "../../src/platform/deadline-wheel.ts";
 import { nodeLoopDelay } from "../../src/platform/node/node-loop-delay.ts";
 import { nodePlatform } from "../../src/platform/node/node-platform.ts";
 import { pinoLogger } from "../../src/platform/node/pino-logger.ts";
@@ -139,7 +138,7 @@ describe("loop delay", () => {
       while (performance.now() < until);
       await turn(30);
       const stalled = delay.takeP99();
-      assert.ok(stalled > 100, `stalled: ${String(stalled)}`);
+      assert.ok(stalled > 100, `stalled: ${stalled}`);
       // A busy machine stalls it now and then; a stall that was told once does not come back for ever.
       let calm = stalled;
       while (calm >= stalled) {
@@ -175,7 +174,7 @@ describe("deadline wheel", () => {
         const entry = new Deadline(() => {
           expiredCount += 1;
           assert.ok(time.now >= dueAt, "early");
-          assert.ok(time.now <= dueAt + 16.01, `late by ${String(time.now - dueAt)}`);
+          assert.ok(time.now <= dueAt + 16.01, `late by ${time.now - dueAt}`);
           assert.notEqual(i % 3, 0);
         });
         wheel.add(entry, delayMs);

@@ -3,8 +3,7 @@ import { describe, test } from "node:test";
 import fc from "fast-check";
 import { LatticeError } from "../../src/model/error.ts";
 import type { Timer } from "../../src/platform/platform.ts";
-import type { VirtualNode } from "../../src/platform/virtual/virtual-node.ts";
-import { slowCallbackMs } from "../../src/platform/virtual/virtual-node.ts";
+import { slowCallbackMs, type VirtualNode } from "../../src/platform/virtual/virtual-node.ts";
 import { VirtualTime } from "../../src/platform/virtual/virtual-time.ts";
 
 function isLatticeError(code: string, text: RegExp): (error: unknown) => boolean {
@@ -48,8 +47,8 @@ describe("virtual time", () => {
     };
     for (let i = 0; i < 3; i++) {
       time.timers.after(1, () => {
-        log.push(`event ${String(i)}`);
-        void work(`work ${String(i)}`);
+        log.push(`event ${i}`);
+        void work(`work ${i}`);
       });
     }
     await time.run();
@@ -182,7 +181,7 @@ async function transcript(seed: number): Promise<string[]> {
   const work = async (node: VirtualNode): Promise<void> => {
     const steps = Math.floor(node.random() * 5);
     for (let i = 0; i < steps; i++) await Promise.resolve();
-    lines.push(`${String(time.now)} ${node.name} ${node.ids.unique()}`);
+    lines.push(`${time.now} ${node.name} ${node.ids.unique()}`);
     node.timers.after(node.random() * 10, () => void work(node));
   };
   for (const node of nodes) void work(node);

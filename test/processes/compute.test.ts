@@ -49,10 +49,7 @@ test("endless computations end with their calls, and the node serves others mean
   assert.equal(await patient.count(100), 25);
   // More of them than there are threads on most machines, so that some wait for one.
   const spinning = Array.from({ length: 8 }, (_, at) =>
-    client
-      .get("primes", `spin-${String(at)}`)
-      .with({ timeoutMs: 2_000 })
-      .spin(),
+    client.get("primes", `spin-${at}`).with({ timeoutMs: 2_000 }).spin(),
   );
   const state = { isOver: false };
   const ended = Promise.allSettled(spinning).finally(() => (state.isOver = true));

@@ -38,7 +38,7 @@ const node = await startNode({
   logger: "silent",
 });
 const handleOf = (key: number) =>
-  node.get(name === "page" ? "page" : "note", `k${String(key)}`).with({ timeoutMs: 5_000 });
+  node.get(name === "page" ? "page" : "note", `k${key}`).with({ timeoutMs: 5_000 });
 
 /** Writes so many keys from the first one on; returns what was refused. */
 async function write(first: number, count: number): Promise<LatticeError | undefined> {

@@ -41,9 +41,9 @@ after(async () => {
 
 /** The node runs, its old client too, and a new one is let in. */
 async function stillServes(): Promise<void> {
-  assert.equal(await client.get("fragile", "witness").count(), 1, `seed ${String(seed)}`);
+  assert.equal(await client.get("fragile", "witness").count(), 1, `seed ${seed}`);
   const fresh = await connect<Functions>({ nodes: [node.address] });
-  assert.equal(await fresh.get("fragile", "witness").count(), 1, `seed ${String(seed)}`);
+  assert.equal(await fresh.get("fragile", "witness").count(), 1, `seed ${seed}`);
   assert.equal(await fresh.get("fragile", "witness").polluted(), 0);
   await fresh.close();
 }
@@ -66,8 +66,12 @@ const hello: HelloMessage = {
 };
 
 const call: CallChanges = {
-  ...{ functionName: "fragile", key: "fuzzed", operation: "add", timeoutMs: 400 },
-  ...{ caller: "fuzz", number: 1 },
+  functionName: "fragile",
+  key: "fuzzed",
+  operation: "add",
+  timeoutMs: 400,
+  caller: "fuzz",
+  number: 1,
 };
 
 /** Well-formed frames of a client that says hello, calls, and calls another key; one per message. */
@@ -139,7 +143,7 @@ async function inParallel(count: number, run: (n: number) => Promise<void>): Pro
 test("noise as the first frame is closed with a code of the protocol", async () => {
   await inParallel(60, async () => {
     const code = await stranger([noise(1 + below(2_000))], patienceMs);
-    assert.ok(code >= 1002 && code !== 1006, `code ${String(code)}, seed ${String(seed)}`);
+    assert.ok(code >= 1002 && code !== 1006, `code ${code}, seed ${seed}`);
   });
   await stillServes();
 });
@@ -152,7 +156,7 @@ test("damaged frames after a good hello end at most their own connection", async
   });
   await stillServes();
   // The good call before the damage arrived, and was one and the same call each time.
-  assert.equal(await client.get("fragile", "fuzzed").count(), 1, `seed ${String(seed)}`);
+  assert.equal(await client.get("fragile", "fuzzed").count(), 1, `seed ${seed}`);
 });
 
 test("text frames, empty frames and frames beyond the limit are closed", async () => {

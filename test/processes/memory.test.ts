@@ -17,7 +17,7 @@ interface Filled {
 async function fill(name: "note" | "page", semiSpaceMiB = 16): Promise<Filled> {
   const [script = ""] = await bundle(["test/processes/fill-memory.ts"]);
   const args = ["--max-old-space-size=96", script, name];
-  const env = { NODE_OPTIONS: `--max-semi-space-size=${String(semiSpaceMiB)}` };
+  const env = { NODE_OPTIONS: `--max-semi-space-size=${semiSpaceMiB}` };
   const { code, output } = await runProgram(process.execPath, args, { cwd: repositoryRoot, env });
   assert.equal(code, 0, output);
   return JSON.parse(output) as Filled;
@@ -38,5 +38,5 @@ test("the same holds with young spaces as large as those of Node.js 24", async (
 test("of a cache old keys make room for new ones, which are not refused", async () => {
   const { refused, evicted, isThere, written } = await fill("page");
   assert.deepEqual([refused, isThere], [undefined, true]);
-  assert.ok(evicted > written / 2, `${String(evicted)} of ${String(written)}`);
+  assert.ok(evicted > written / 2, `${evicted} of ${written}`);
 });

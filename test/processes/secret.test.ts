@@ -35,7 +35,10 @@ function keptWarnings(): { readonly logger: Logger; readonly warnings: string[] 
   const warnings: string[] = [];
   const nothing = (): void => undefined;
   const logger: Logger = {
-    ...{ level: "warn", debug: nothing, info: nothing, error: nothing },
+    level: "warn",
+    debug: nothing,
+    info: nothing,
+    error: nothing,
     warn: (message, fields) => warnings.push(`${message} ${JSON.stringify(fields)}`),
     child: () => logger,
   };
@@ -86,10 +89,18 @@ test("who says hello as a node without a proof learns nothing of the cluster", a
   t.after(() => a.leave());
   const encoder = new LinkEncoder(nodeFrameLimits);
   encoder.write({
-    ...{ type: "hello", protocolMin: protocolMax, protocolMax, features: [], channel: "control" },
+    type: "hello",
+    protocolMin: protocolMax,
+    protocolMax,
+    features: [],
+    channel: "control",
     cluster: "guessed",
     node: {
-      ...{ id: "stranger", boot: 1, address: "ws://127.0.0.1:1", zone: "", weight: 1 },
+      id: "stranger",
+      boot: 1,
+      address: "ws://127.0.0.1:1",
+      zone: "",
+      weight: 1,
       settings: { partitionCount: 1024, replicas: 3, placementVersion: 1 },
     },
   });

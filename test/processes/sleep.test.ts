@@ -61,7 +61,8 @@ async function holder(project: Project) {
   const { fd } = (server as unknown as { _handle: { fd: number } })._handle;
   const script = `while read _; do sh -c 'LISTEN_PID=$$ LISTEN_FDS=1 exec "$@"' sh "$@"; echo "ended $?"; done`;
   const shell = spawn("sh", ["-c", script, "sh", ...command], {
-    ...{ cwd: project.folder, detached: true },
+    cwd: project.folder,
+    detached: true,
     stdio: ["pipe", "pipe", "pipe", fd],
   });
   server.close();

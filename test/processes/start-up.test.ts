@@ -2,8 +2,7 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { mkdtemp, rm } from "node:fs/promises";
-import { createServer } from "node:net";
-import type { AddressInfo } from "node:net";
+import { createServer, type AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { after, test } from "node:test";
@@ -73,7 +72,7 @@ test("a port in use", async () => {
   const ended = await run(["--port", String(port)]);
   server.close();
   assert.equal(ended.code, 1);
-  assert.match(said(ended), new RegExp(`failed_precondition.*${String(port)}`));
+  assert.match(said(ended), new RegExp(`failed_precondition.*${port}`));
 });
 
 test("an address that is not loopback", async () => {
@@ -158,7 +157,7 @@ test("an old Node", async () => {
 
 test("a dead join address: the node serves alone, says so, and joins who comes there", async () => {
   const [port = 0] = await pickPorts(1);
-  const address = `ws://127.0.0.1:${String(port)}`;
+  const address = `ws://127.0.0.1:${port}`;
   const node = await start("--port", "0", "--join", address);
   assert.equal((await node.status()).ready, true);
   assert.match(node.output, new RegExp(`none of ${address} answered.*--join`));
@@ -171,7 +170,7 @@ test("a dead join address: the node serves alone, says so, and joins who comes t
 
 test("its own address among the join addresses, in two ways: it is left out", async () => {
   const [port = 0] = await pickPorts(1);
-  const own = ["127.0.0.1", "localhost"].map((host) => `ws://${host}:${String(port)}`);
+  const own = ["127.0.0.1", "localhost"].map((host) => `ws://${host}:${port}`);
   const node = await start(
     "--port",
     String(port),

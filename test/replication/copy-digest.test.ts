@@ -65,7 +65,7 @@ function copyOf(names: readonly string[]): Copy<Named> {
 }
 
 test("copies that got the same entities in another order do not seem to differ", () => {
-  const names = Array.from({ length: 200 }, (_, index) => `counter/k${String(index)}`);
+  const names = Array.from({ length: 200 }, (_, index) => `counter/k${index}`);
   const digest = copyOf(names).digest();
   assert.equal(copyOf(names.toReversed()).digest(), digest);
   assert.notEqual(copyOf(names.slice(1)).digest(), digest);

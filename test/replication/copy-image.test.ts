@@ -13,7 +13,7 @@ import { commitSets, commitThat, type CommitSet } from "./support/commit-set.ts"
 const owners = { processes: ["a#1", "b#1", "c#1"], position: 0, previous: [] };
 
 function commit(sequence: number): Commit {
-  return commitThat(`commit ${String(sequence)}`, "vault/k", { writer: 7, sequence });
+  return commitThat(`commit ${sequence}`, "vault/k", { writer: 7, sequence });
 }
 
 /** Copies of one stream: each got so many of its commits and knows that the first is committed. */
@@ -90,7 +90,7 @@ test("an image names what was touched since, whatever that is", () => {
       const copy = new Copy(commitSets, "g", term, "a#1");
       const touchedAt = new Map<string, number>();
       for (const [index, key] of drawn.entries()) {
-        const name = `vault/${String(key)}`;
+        const name = `vault/${key}`;
         copy.append(commitThat(String(index), name, { writer: 7, sequence: index + 1 }));
         touchedAt.set(name, copy.position);
       }

@@ -110,9 +110,7 @@ test("an entity that is unpacked and packed again and again takes no more room",
 });
 
 test("a partition packs a few at a time", () => {
-  const copy = copyOf(
-    Array.from({ length: limits.passivated + 5 }, (_, at) => `counter/${String(at)}`),
-  );
+  const copy = copyOf(Array.from({ length: limits.passivated + 5 }, (_, at) => `counter/${at}`));
   passivate(copy);
   assert.equal(awakeCount(copy), 5);
 });
@@ -219,7 +217,7 @@ test("a replay with a packed store sends the same images as the copy, from where
       const newest = copyOf([]);
       const stands = [undefined, copy.at];
       for (const [kind, key] of all) {
-        const entity = `counter/${String(key)}`;
+        const entity = `counter/${key}`;
         if (kind === "term") copy.inherit({ number: stands.length, process: "a#1" }, copy.owners);
         else if (kind === "passivate") copy.passivate(isIdle, hasNoTips);
         else if (kind === "know") copy.advance(copy.position + 1 - (key % 3), []);

@@ -2,8 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { timing } from "../../src/replication/timing.ts";
-import { trio } from "./support/mesh.ts";
-import type { Sent } from "./support/mesh.ts";
+import { trio, type Sent } from "./support/mesh.ts";
 
 test("a removed process keeps its copy for 60 s, then a few bytes (rules 13 and 14)", () => {
   const { mesh, a, c } = trio();

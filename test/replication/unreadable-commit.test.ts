@@ -60,7 +60,7 @@ test("a commit that proves unreadable when it is committed is held until a whole
 test("a copy that cannot apply a commit stays where it was, with all that follows", () => {
   const copy = new Copy(commitSets, "g", { number: 1, process: "a#1" }, "a#1");
   const made = (sequence: number): Commit =>
-    commitThat(`commit ${String(sequence)}`, `vault/k${String(sequence)}`, { writer: 7, sequence });
+    commitThat(`commit ${sequence}`, `vault/k${sequence}`, { writer: 7, sequence });
   copy.append(made(1));
   copy.append({ ...made(2), delta: unreadable });
   copy.append(made(3));

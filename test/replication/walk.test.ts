@@ -14,7 +14,7 @@ test("nothing that was promised breaks in 400 random walks", () => {
   };
   for (let seed = 1; seed <= 400; seed++) {
     const { violation, world, degradedCount } = walk(seed);
-    assert.equal(violation, undefined, `seed ${String(seed)}`);
+    assert.equal(violation, undefined, `seed ${seed}`);
     totals.crashes += world.crashCount;
     totals.primaries += world.takeoverCount;
     totals.acknowledged += world.acknowledged.size;
@@ -24,7 +24,7 @@ test("nothing that was promised breaks in 400 random walks", () => {
     totals.reaped += world.slates.reapedCount;
   }
   for (const [what, count] of Object.entries(totals)) {
-    assert.ok(count >= 20, `${what} happened ${String(count)} times: the walk proves too little`);
+    assert.ok(count >= 20, `${what} happened ${count} times: the walk proves too little`);
   }
 });
 
@@ -34,7 +34,7 @@ test("a seed tells a whole walk", () => {
 
 test("the shortcut for an undisturbed partition changes no message, state or timer", () => {
   for (let seed = 1; seed <= 60; seed++) {
-    assert.equal(transcript(seed), transcript(seed, true), `seed ${String(seed)}`);
+    assert.equal(transcript(seed), transcript(seed, true), `seed ${seed}`);
   }
 });
 
@@ -48,13 +48,13 @@ test("what was answered durable outlasts every crash in 300 random walks with di
   const totals = { powerCuts: 0, lostDisks: 0, durable: 0, acknowledged: 0 };
   for (let seed = 1; seed <= 300; seed++) {
     const { violation, world } = walk(seed, undefined, { hasDisks: true });
-    assert.equal(violation, undefined, `seed ${String(seed)}`);
+    assert.equal(violation, undefined, `seed ${seed}`);
     totals.powerCuts += world.powerCutCount;
     totals.lostDisks += world.lostDiskCount;
     totals.durable += world.durable.size;
     totals.acknowledged += world.acknowledged.size;
   }
   for (const [what, count] of Object.entries(totals)) {
-    assert.ok(count >= 20, `${what} happened ${String(count)} times: the walk proves too little`);
+    assert.ok(count >= 20, `${what} happened ${count} times: the walk proves too little`);
   }
 });

@@ -5,8 +5,7 @@
  *   node --import tsx test/replication/walk.ts <first seed> <count>      or   … <seed> trace
  */
 import { isSlate } from "./support/slates.ts";
-import { seeded, World } from "./support/world.ts";
-import type { Call } from "./support/world.ts";
+import { seeded, World, type Call } from "./support/world.ts";
 
 export interface WalkResult {
   readonly violation: string | undefined;
@@ -60,7 +59,7 @@ export function walk(
     const acks = hasDisks && random() < 0.7 ? "durable" : some;
     world.calls.push({
       call,
-      entity: `f/${String(call % 2)}`,
+      entity: `f/${call % 2}`,
       willing: seed % 3 !== 0,
       acks,
       attempt: 0,
@@ -329,10 +328,10 @@ function checkCalls(world: World, held: ReadonlyMap<string, string>): string | u
   for (const call of world.calls) {
     const count = effects.get(call.call) ?? 0;
     if (count > 1 && !call.consent) {
-      return `P2 call ${String(call.call)} took effect ${String(count)} times`;
+      return `P2 call ${call.call} took effect ${count} times`;
     }
     if (call.answer === "degraded" && count === 0 && !world.anyCrash) {
-      return `P1d degraded call ${String(call.call)} lost though nothing crashed`;
+      return `P1d degraded call ${call.call} lost though nothing crashed`;
     }
   }
   return undefined;
@@ -345,13 +344,13 @@ function checkPromises(world: World, held: ReadonlyMap<string, string>): string 
   const [missed] = world.compared.stale;
   if (missed !== undefined) return `P11 a read of a majority did not show ${missed}`;
   for (const [id, call] of world.acknowledged) {
-    if (held.get(id)?.startsWith(`${String(call)}#`) !== true) {
-      return `P1 acknowledged call ${String(call)} lost (${id})`;
+    if (held.get(id)?.startsWith(`${call}#`) !== true) {
+      return `P1 acknowledged call ${call} lost (${id})`;
     }
   }
   for (const [id, call] of world.durable) {
-    if (held.get(id)?.startsWith(`${String(call)}#`) !== true) {
-      return `D1 durable call ${String(call)} lost (${id})`;
+    if (held.get(id)?.startsWith(`${call}#`) !== true) {
+      return `D1 durable call ${call} lost (${id})`;
     }
   }
   for (const id of world.seen) if (!held.has(id)) return `P5 dirty read of ${id}`;
@@ -389,17 +388,17 @@ function main(first: number, rest: string | undefined): void {
     if (violation === undefined) continue;
     const kind = violation.slice(0, 3).trim();
     found.set(kind, [...(found.get(kind) ?? []), seed]);
-    if (!text.has(kind)) text.set(kind, `seed ${String(seed)}: ${violation}`);
+    if (!text.has(kind)) text.set(kind, `seed ${seed}: ${violation}`);
   }
   console.log(
-    `seeds ${String(first)}..${String(first + count - 1)}: ${String(crashes)} crashes, ` +
-      `${String(takeovers)} primaries, ${String(acknowledged)} acknowledged, ` +
-      `${String(degraded)} degraded answers, ${String(merged)} fork commits merged, ` +
-      `${String(reaped)} reapings, ${String(refused)} late commits refused, ` +
-      `${String(compared)} reads of a majority`,
+    `seeds ${first}..${first + count - 1}: ${crashes} crashes, ` +
+      `${takeovers} primaries, ${acknowledged} acknowledged, ` +
+      `${degraded} degraded answers, ${merged} fork commits merged, ` +
+      `${reaped} reapings, ${refused} late commits refused, ` +
+      `${compared} reads of a majority`,
   );
   for (const [kind, seeds] of found) {
-    console.log(`${kind}: ${String(seeds.length)} (${seeds.slice(0, 8).join(" ")})`);
+    console.log(`${kind}: ${seeds.length} (${seeds.slice(0, 8).join(" ")})`);
   }
   for (const line of text.values()) console.log(line);
   if (found.size > 0) process.exitCode = 1;

@@ -13,7 +13,7 @@ function ringOf(ids: readonly string[]): Candidates {
 }
 
 function names(count: number): string[] {
-  return Array.from({ length: count }, (_, index) => `node-${String(index)}`);
+  return Array.from({ length: count }, (_, index) => `node-${index}`);
 }
 
 test("trap 1: looking up __proto__ pollutes the library's process, and never ours", () => {
@@ -55,10 +55,10 @@ test("trap 2: the default number of virtual nodes shrinks at 49 servers; here it
       if (before.of(partition)[0] !== after.of(partition)[0]) moved += 1;
     }
     // With the trap, members lose points for no reason and keys move between old members.
-    assert.ok(moved <= (1.7 * 1024) / count + 6, `${String(count)}: ${String(moved)} moved`);
+    assert.ok(moved <= (1.7 * 1024) / count + 6, `${count}: ${moved} moved`);
     for (let partition = 0; partition < 1024; partition += 1) {
       const [was, is] = [before.of(partition)[0], after.of(partition)[0]];
-      assert.ok(was === is || is === `node-${String(count - 1)}`, "moved between old members");
+      assert.ok(was === is || is === `node-${count - 1}`, "moved between old members");
     }
   }
 });

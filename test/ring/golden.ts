@@ -1,8 +1,11 @@
 /** What `golden.json` records: 200 keys with their partitions and 20 clusters with their owners. */
 import { hash53 } from "../../src/codec/hash53.ts";
 import { partitionOf } from "../../src/ring/partition.ts";
-import { placementOf } from "../../src/ring/placement.ts";
-import type { PlacementMember, PlacementSettings } from "../../src/ring/placement.ts";
+import {
+  placementOf,
+  type PlacementMember,
+  type PlacementSettings,
+} from "../../src/ring/placement.ts";
 
 interface Cluster {
   readonly members: readonly PlacementMember[];
@@ -11,14 +14,14 @@ interface Cluster {
 
 const functionNames = ["cart", "shop", "airport", "route", "a.b-c_d"];
 const keyForms: readonly ((index: number) => string)[] = [
-  (index) => `k${String(index)}`,
-  (index) => `user-${String(index * 7919)}`,
-  (index) => `{tag${String(index)}}/part`,
-  (index) => `ключ ${String(index)} é𝄞`,
-  (index) => `${"long".repeat(30)}${String(index)}`,
-  (index) => `{}${String(index)}`,
-  (index) => `open{${String(index)}`,
-  (index) => `a/b/${String(index)}`,
+  (index) => `k${index}`,
+  (index) => `user-${index * 7919}`,
+  (index) => `{tag${index}}/part`,
+  (index) => `ключ ${index} é𝄞`,
+  (index) => `${"long".repeat(30)}${index}`,
+  (index) => `{}${index}`,
+  (index) => `open{${index}`,
+  (index) => `a/b/${index}`,
 ];
 
 const keys: readonly (readonly [functionName: string, key: string])[] = Array.from(
@@ -46,10 +49,10 @@ function cluster(
   return { members, settings: more.settings ?? {} };
 }
 
-const local = (index: number): string => `127.0.0.1:${String(7400 + index)}`;
-const pod = (index: number): string => `grid-${String(index)}.grid.prod`;
+const local = (index: number): string => `127.0.0.1:${7400 + index}`;
+const pod = (index: number): string => `grid-${index}.grid.prod`;
 const hostile = ["__proto__", "constructor", "1", "узел", "𝄞", "prototype", "p:1", "n:a"];
-const threeZones = (index: number): string => `zone-${String(index % 3)}`;
+const threeZones = (index: number): string => `zone-${index % 3}`;
 
 const clusters: readonly Cluster[] = [
   ...[1, 2, 3, 4, 5, 7, 10, 11, 14, 30, 31].map((count) => cluster(count, local)),
@@ -84,7 +87,7 @@ export function computeGolden(): Golden {
       const placement = placementOf(members, settings);
       const { owners, replicas, partitionCount } = placement;
       return {
-        members: placement.members.map(({ id, weight, zone }) => `${id} ${String(weight)} ${zone}`),
+        members: placement.members.map(({ id, weight, zone }) => `${id} ${weight} ${zone}`),
         tableId: placement.tableId,
         owners: hash53(owners.join(" ")),
         keys: keys

@@ -43,7 +43,7 @@ test("a partition is an integer below the count", () => {
 test("keys spread evenly over the partitions", () => {
   const counts = new Uint32Array(64);
   for (let index = 0; index < 64_000; index += 1) {
-    counts[partitionOf("counter", `key-${String(index)}`, 64)]! += 1;
+    counts[partitionOf("counter", `key-${index}`, 64)]! += 1;
   }
   // The standard deviation of a fair spread is 31.
   assert.ok(Math.min(...counts) > 850 && Math.max(...counts) < 1150, counts.join(" "));

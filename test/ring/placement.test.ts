@@ -1,12 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { noOwner, placementOf } from "../../src/ring/placement.ts";
-import type { Placement, PlacementMember } from "../../src/ring/placement.ts";
+import {
+  noOwner,
+  placementOf,
+  type Placement,
+  type PlacementMember,
+} from "../../src/ring/placement.ts";
 
 function members(count: number, name = "grid"): readonly PlacementMember[] {
   return Array.from({ length: count }, (_, index) => ({
-    id: `${name}-${String(index)}`,
+    id: `${name}-${index}`,
     weight: 1,
     zone: "",
   }));
@@ -102,7 +106,7 @@ test("no member gets more primaries than its cap while others have room", () => 
       const { primaries } = loadOf(placementOf(list, small));
       for (const { id, weight } of list) {
         const cap = Math.ceil((1.25 * 64 * Math.round(weight * 10)) / sum);
-        assert.ok((primaries.get(id) ?? 0) <= cap, `${id} is above its cap of ${String(cap)}`);
+        assert.ok((primaries.get(id) ?? 0) <= cap, `${id} is above its cap of ${cap}`);
       }
     }),
     { numRuns: 60 },
@@ -116,7 +120,7 @@ test("load is balanced to within 1.3 times the mean", () => {
     assert.equal(held.size, count);
     assert.ok(Math.max(...primaries.values()) <= Math.ceil(1.25 * mean));
     assert.ok(Math.max(...held.values()) <= 1.3 * 3 * mean);
-    assert.ok(Math.min(...held.values()) >= 0.6 * 3 * mean, `${String(count)} members`);
+    assert.ok(Math.min(...held.values()) >= 0.6 * 3 * mean, `${count} members`);
   }
 });
 
@@ -126,12 +130,12 @@ test("a member's load follows its weight", () => {
   for (const { id, weight } of list) {
     const share = (1024 * weight) / 10;
     const count = primaries.get(id) ?? 0;
-    assert.ok(count >= 0.6 * share && count <= 1.3 * share, `${id}: ${String(count)}`);
+    assert.ok(count >= 0.6 * share && count <= 1.3 * share, `${id}: ${count}`);
   }
 });
 
 for (const count of [3, 10, 30]) {
-  test(`${String(count + 1)} members instead of ${String(count)} move little more than they must`, () => {
+  test(`${count + 1} members instead of ${count} move little more than they must`, () => {
     const ideal = (1024 * 3) / (count + 1);
     const ratios: number[] = [];
     for (const name of ["grid", "node", "a", "worker", "eu", "x9", "pod", "edge", "db", "n"]) {
@@ -141,7 +145,7 @@ for (const count of [3, 10, 30]) {
       const leaves = copiesMoved(after, before) / ideal;
       ratios.push(joins, leaves);
       // How much a single newcomer takes depends on where its points fall.
-      assert.ok(Math.max(joins, leaves) <= 1.35, `${name}: ${String(joins)} ${String(leaves)}`);
+      assert.ok(Math.max(joins, leaves) <= 1.35, `${name}: ${joins} ${leaves}`);
     }
     const named = placementOf(members(count));
     assert.ok(copiesMoved(named, placementOf(members(count + 1))) <= 1.25 * ideal);
@@ -162,7 +166,7 @@ test("one member more or less never replaces all owners of a partition", () => {
 });
 
 test("replicas are spread over the zones", () => {
-  const list = members(9).map((member, index) => ({ ...member, zone: `z${String(index % 3)}` }));
+  const list = members(9).map((member, index) => ({ ...member, zone: `z${index % 3}` }));
   const zones = new Map(list.map(({ id, zone }) => [id, zone]));
   const placement = placementOf(list);
   for (let partition = 0; partition < 1024; partition += 1) {

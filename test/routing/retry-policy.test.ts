@@ -243,7 +243,7 @@ test("retries of overloaded calls stay within a tenth of all calls", () => {
     budget.earn();
     if (limited.decide(call(), end("overloaded")).type === "wait") retried++;
   }
-  assert.ok(retried >= 990 && retried <= 1_000 + retryReserve, `${String(retried)} of 10,000`);
+  assert.ok(retried >= 990 && retried <= 1_000 + retryReserve, `${retried} of 10,000`);
 });
 
 test("every failure after an attempt of unknown outcome is indeterminate, but for queries", () => {

@@ -104,7 +104,7 @@ test("a learnt primary moves to the front and the others keep their order", () =
 });
 
 test("a learnt primary that is no owner pushes the last one out when all places are taken", () => {
-  const names = Array.from({ length: maxOwnersKept + 1 }, (_, i) => `n${String(i)}`);
+  const names = Array.from({ length: maxOwnersKept + 1 }, (_, i) => `n${i}`);
   const routes = new RoutingTable();
   const all = names.map((_, index) => index);
   routes.apply(

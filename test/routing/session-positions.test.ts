@@ -62,7 +62,7 @@ test("tokens are read as they were written, and are small", () => {
     (_, p) => [p, at(9, "node-1#1764394234000123", 4_000)] as const,
   );
   const text = writeToken({ partitionCount: 256, positions: new Map(all) });
-  assert.ok(text.length < 2_600, `${String(text.length)} characters for 256 partitions`);
+  assert.ok(text.length < 2_600, `${text.length} characters for 256 partitions`);
   assert.match(text, /^[\w.~-]+$/, "it can stand in a URL and in a header");
 });
 

@@ -191,7 +191,7 @@ test("a node that starts with a log that is due for cleaning does not write its 
     cluster.start("n1", { join: [] });
     await cluster.time.sleep(5_000);
     const [node = assert.fail("it has not started")] = cluster.running();
-    const keys = Array.from({ length: 64 }, (_, n) => `k${String(n)}`);
+    const keys = Array.from({ length: 64 }, (_, n) => `k${n}`);
     return keys.map((key) => node.get<typeof tally>("tally", key).with({ acks: "durable" }));
   };
   for (const one of await start()) await cluster.time.settled(one.add(1));

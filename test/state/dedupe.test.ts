@@ -5,8 +5,7 @@ import type { EndedCall } from "../../src/state/envelope/call-record.ts";
 import { DedupeTable } from "../../src/state/envelope/dedupe.ts";
 import { Draft } from "../../src/state/draft.ts";
 import { Entity } from "../../src/state/entity.ts";
-import { callDigest } from "../../src/state/envelope/outcome.ts";
-import type { Outcome } from "../../src/state/envelope/outcome.ts";
+import { callDigest, type Outcome } from "../../src/state/envelope/outcome.ts";
 
 const none: Outcome = { type: "ok", value: new Uint8Array(0) };
 const numbered = (byte: number): Outcome => ({ type: "ok", value: Uint8Array.of(byte) });
@@ -125,7 +124,7 @@ test("it remembers as many callers and results as there are, and lets go of them
   const entity = Entity.create("f/k");
   const callers = 20_000;
   for (let n = 0; n < callers; n += 1) {
-    record(entity, { caller: `c${String(n)}`, number: 1, until: n < 5 ? 70 : 50 });
+    record(entity, { caller: `c${n}`, number: 1, until: n < 5 ? 70 : 50 });
   }
   record(entity, {
     caller: "large",

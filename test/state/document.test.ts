@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { crdt } from "../../src/definition/kinds.ts";
-import type { Live } from "../../src/definition/kinds.ts";
+import { crdt, type Live } from "../../src/definition/kinds.ts";
 import { Draft } from "../../src/state/draft.ts";
 import { Entity } from "../../src/state/entity.ts";
 import { plainOf } from "../../src/state/plain.ts";
@@ -130,7 +129,7 @@ test("documents", async (t) => {
       for (let index = 0; index < 900; index += 1) live.body.delete(index, 1);
     });
     const delta = turn(entity, 1, ({ live }) => live.body.insert(0, "b"));
-    assert.ok(delta.length < 100, `${String(delta.length)} bytes`);
+    assert.ok(delta.length < 100, `${delta.length} bytes`);
   });
 
   await t.test("a delete starts an empty document", () => {

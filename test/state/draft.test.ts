@@ -187,7 +187,7 @@ test("an entity takes 1 MiB of scalars and no more", () => {
   const atOnce = draftOf(Entity.create("f/k"));
   assert.throws(
     () => {
-      for (let key = 0; key < 5; key += 1) atOnce.live.settings.set(`k${String(key)}`, text);
+      for (let key = 0; key < 5; key += 1) atOnce.live.settings.set(`k${key}`, text);
     },
     { code: "too_large" },
   );

@@ -2,8 +2,7 @@
 import assert from "node:assert/strict";
 import { before, test } from "node:test";
 import { crdt } from "../../src/definition/kinds.ts";
-import { Draft } from "../../src/state/draft.ts";
-import type { DraftOptions } from "../../src/state/draft.ts";
+import { Draft, type DraftOptions } from "../../src/state/draft.ts";
 import { Entity } from "../../src/state/entity.ts";
 import { plainOf } from "../../src/state/plain.ts";
 import { loadYjs } from "../../src/state/yjs.ts";

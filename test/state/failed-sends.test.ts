@@ -3,8 +3,11 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { Draft } from "../../src/state/draft.ts";
 import { Entity } from "../../src/state/entity.ts";
-import { FailedSends, failedSendsMax } from "../../src/state/envelope/failed-sends.ts";
-import type { FailedSend } from "../../src/state/envelope/failed-sends.ts";
+import {
+  FailedSends,
+  failedSendsMax,
+  type FailedSend,
+} from "../../src/state/envelope/failed-sends.ts";
 import type { TimedSend } from "../../src/state/envelope/send.ts";
 
 const name = "f/k";
@@ -134,7 +137,7 @@ test("what was dropped takes no more room than what newer refusals push out", ()
     for (const send of entity.outbox.failed.slice(0, 100)) draft.discardFailed(send);
   });
   assert.equal(entity.outbox.failures.dropped.length, 100);
-  const more = withFailed(...Array.from({ length: 100 }, (_, at) => `new ${String(at)}`));
+  const more = withFailed(...Array.from({ length: 100 }, (_, at) => `new ${at}`));
   const { failures } = more.outbox;
   const joined = entity.outbox.failures.joined(
     FailedSends.of(
@@ -156,7 +159,10 @@ const timedSend: fc.Arbitrary<TimedSend> = fc
   .map(stamp);
 const failedSend: fc.Arbitrary<FailedSend> = timedSend.map((send) => ({
   ...send,
-  ...{ functionName: "f", key: "k", operation: "o", input: Uint8Array.of(send.number) },
+  functionName: "f",
+  key: "k",
+  operation: "o",
+  input: Uint8Array.of(send.number),
   ...refusal,
 }));
 const failedSends: fc.Arbitrary<FailedSends> = fc

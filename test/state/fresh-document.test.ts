@@ -9,10 +9,8 @@ import type { Entity } from "../../src/state/entity.ts";
 import { documentField } from "../../src/state/crdt/field-tag.ts";
 import { plainOf } from "../../src/state/plain.ts";
 import { loadYjs } from "../../src/state/yjs.ts";
-import { shape, shuffled } from "./histories.ts";
-import type { TurnDraft } from "./histories.ts";
-import { Stream } from "./terms.ts";
-import type { Fork } from "./terms.ts";
+import { shape, shuffled, type TurnDraft } from "./histories.ts";
+import { Stream, type Fork } from "./terms.ts";
 
 before(loadYjs);
 
@@ -50,7 +48,7 @@ test("a short text stays small on all owners, however often it is edited", () =>
     const { primary, follower } = stream;
     most = Math.max(most, primary.documents.bytes, follower.documents.bytes);
   }
-  assert.ok(most < 32 * 1024, `${String(most)} bytes`);
+  assert.ok(most < 32 * 1024, `${most} bytes`);
   assert.ok(stream.primary.contents.get(documentField) !== undefined);
   assert.equal(textOf(stream.follower), textOf(stream.primary));
   stream.check();

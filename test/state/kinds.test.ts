@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { crdt } from "../../src/definition/kinds.ts";
-import type { Live, MapKind, Shape } from "../../src/definition/kinds.ts";
+import { crdt, type Live, type MapKind, type Shape } from "../../src/definition/kinds.ts";
 import { Draft } from "../../src/state/draft.ts";
 import { Entity } from "../../src/state/entity.ts";
 import { plainOf } from "../../src/state/plain.ts";
@@ -110,7 +109,7 @@ test("of concurrent writes of a register the later wins, and at one time the hig
     [d, 4],
   ] as const) {
     const draft = new Draft({ entity, shape, writer, hybridTime: 1_000_000 });
-    draft.live.register.set(`by ${String(writer)}`);
+    draft.live.register.set(`by ${writer}`);
     entity.apply(draft.finish()!);
   }
   assert.equal(merged(c, d).register, "by 4");
@@ -184,7 +183,7 @@ test("a deleted counter begins at zero", () => {
 
 test("a delete by the only writer leaves nothing behind", () => {
   const [a] = twins((live) => {
-    for (let key = 0; key < 50; key += 1) live.lines.at(`k${String(key)}`).add(1);
+    for (let key = 0; key < 50; key += 1) live.lines.at(`k${key}`).add(1);
     live.deep.at("x").at("y").add(1);
     live.peaks.at("x").observe(1);
   });

@@ -23,7 +23,10 @@ function imageOf(entity: Entity): object {
     outbox: entity.outbox.entries,
     failed: entity.outbox.failed,
     records: entity.dedupe.records().map(({ caller, number, path, outcome }) => ({
-      ...{ caller, number, path, outcome },
+      caller,
+      number,
+      path,
+      outcome,
     })),
   };
 }

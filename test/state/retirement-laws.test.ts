@@ -5,10 +5,8 @@ import fc from "fast-check";
 import { Entity } from "../../src/state/entity.ts";
 import { plainOf } from "../../src/state/plain.ts";
 import { loadYjs } from "../../src/state/yjs.ts";
-import { name, perform, shape, turn } from "./histories.ts";
-import type { Change, TurnDraft } from "./histories.ts";
-import { Stream } from "./terms.ts";
-import type { Fork } from "./terms.ts";
+import { name, perform, shape, turn, type Change, type TurnDraft } from "./histories.ts";
+import { Stream, type Fork } from "./terms.ts";
 
 before(loadYjs);
 

@@ -6,8 +6,7 @@ import assert from "node:assert/strict";
 import { StateCommit } from "../../src/state/commit.ts";
 import { Draft, upkeepDefault } from "../../src/state/draft.ts";
 import { Entity } from "../../src/state/entity.ts";
-import { name, onTheWire, shape } from "./histories.ts";
-import type { TurnDraft } from "./histories.ts";
+import { name, onTheWire, shape, type TurnDraft } from "./histories.ts";
 
 type Run = (draft: TurnDraft, entity: Entity) => void;
 

@@ -2,15 +2,18 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { defineFunction } from "../../src/definition/define-function.ts";
-import { crdt } from "../../src/definition/kinds.ts";
-import type { Shape } from "../../src/definition/kinds.ts";
+import { crdt, type Shape } from "../../src/definition/kinds.ts";
 import { LatticeError } from "../../src/model/error.ts";
 import { Draft } from "../../src/state/draft.ts";
 import { Entity } from "../../src/state/entity.ts";
 import { timersField } from "../../src/state/crdt/field-tag.ts";
 import { plainOf } from "../../src/state/plain.ts";
-import { nextDueAt, timerInputBytesMax, timersMax } from "../../src/state/envelope/timers.ts";
-import type { TimerSetting } from "../../src/state/envelope/timers.ts";
+import {
+  nextDueAt,
+  timerInputBytesMax,
+  timersMax,
+  type TimerSetting,
+} from "../../src/state/envelope/timers.ts";
 import { viewOf } from "./view-of.ts";
 
 const shape = { names: crdt.map<string>(), count: crdt.counter() };
@@ -29,7 +32,7 @@ function timer(id: string, at: number, rest: Partial<TimerSetting> = {}): TimerS
 }
 
 function dueIn({ timers }: Entity): string[] {
-  return timers.map(({ id, at }) => `${id} ${String(at)}`);
+  return timers.map(({ id, at }) => `${id} ${at}`);
 }
 
 function overloaded(error: unknown): boolean {
@@ -172,7 +175,7 @@ test("sides of a split keep the timers of both; of one id the later one, and it 
 test("too many timers, or too much input, are refused; fewer and shorter ones are not", () => {
   const entity = Entity.create("f/k");
   turn(entity, 1, ({ timers }) => {
-    for (let n = 0; n < timersMax; n += 1) timers.set(timer(`t${String(n)}`, n));
+    for (let n = 0; n < timersMax; n += 1) timers.set(timer(`t${n}`, n));
     assert.throws(() => {
       timers.set(timer("more", 1));
     }, overloaded);
@@ -202,8 +205,8 @@ test("after a split there may be more than fit: no more are added, and those go 
   const left = Entity.create("f/k");
   const right = Entity.create("f/k");
   for (let n = 0; n < timersMax; n += 1) {
-    turn(left, 1, ({ timers }) => timers.set(timer(`l${String(n)}`, 1, { every: 5 })));
-    turn(right, 2, ({ timers }) => timers.set(timer(`r${String(n)}`, 2)));
+    turn(left, 1, ({ timers }) => timers.set(timer(`l${n}`, 1, { every: 5 })));
+    turn(right, 2, ({ timers }) => timers.set(timer(`r${n}`, 2)));
   }
   left.merge(right);
   assert.equal(left.timers.length, 2 * timersMax);
@@ -229,7 +232,7 @@ test("what a later version keeps in the field is not taken for a timer", () => {
     const commit = draft.finish()!;
     const write = commit.operations[0]!;
     assert.equal(write.type, "write");
-    Object.assign(write, { value, path: [timersField, `other${String(index)}`] });
+    Object.assign(write, { value, path: [timersField, `other${index}`] });
     entity.apply(commit);
   }
   assert.deepEqual(dueIn(entity), ["a 10"]);

@@ -193,7 +193,7 @@ test("what does not fit its field is refused with its path", () => {
 
 test("a state that people have made too large is refused; one that was read off an entity is not", () => {
   const large = Object.fromEntries(
-    Array.from({ length: 40_000 }, (_, index) => [`key-${String(index)}`, 1]),
+    Array.from({ length: 40_000 }, (_, index) => [`key-${index}`, 1]),
   );
   const fields = fieldsFromPlain(shape, { lines: large });
   assert.throws(

@@ -83,10 +83,10 @@ for (const { name, partitionCount, liveBytes, skew } of shapes) {
     const changeCount = Math.ceil((6 * liveBytes + 10 * segmentBytes) / changeBytes);
     for (let count = 0; count < changeCount; count++) {
       log.change(draw(), 0);
-      assert.ok(log.bytes <= bytesMax, `${String(log.bytes)} of ${String(bytesMax)}`);
+      assert.ok(log.bytes <= bytesMax, `${log.bytes} of ${bytesMax}`);
     }
     const burstMax = 3 * largest + segmentBytes / 16;
-    assert.ok(log.burstMax <= burstMax, `${String(log.burstMax)} at once`);
+    assert.ok(log.burstMax <= burstMax, `${log.burstMax} at once`);
     assert.ok(log.imageBytes <= 0.6 * changeCount * changeBytes + largest);
   });
 }

@@ -14,12 +14,12 @@ import { Registers } from "./registers.ts";
 const seeds = isThorough ? 800 : 50;
 const livesPerSeed = 6;
 
-test(`${String(seeds)} disks keep what was synced through kills, power cuts and failures`, async () => {
+test(`${seeds} disks keep what was synced through kills, power cuts and failures`, async () => {
   for (let seed = 1; seed <= seeds; seed++) {
     try {
       await runLives(seed);
     } catch (error) {
-      throw new Error(`seed ${String(seed)}: ${String(error)}`, { cause: error });
+      throw new Error(`seed ${seed}: ${String(error)}`, { cause: error });
     }
   }
 });

@@ -61,7 +61,7 @@ export class Registers {
     const apply = (to: Map<number, number>, partition: number, before: number, value: number) => {
       const held = to.get(partition);
       if (held === undefined && before !== 0) return;
-      assert.equal(held ?? 0, before, `partition ${String(partition)} has a gap`);
+      assert.equal(held ?? 0, before, `partition ${partition} has a gap`);
       to.set(partition, value);
     };
     const outcome = await this.log.read((partition, bytes, kind) => {

@@ -93,7 +93,7 @@ test("a changed byte is damage, unless nothing was written after its group", asy
       changed[at]! ^= 0x10;
       const { outcome, groups } = await replay(new Map([...whole, [firstGroup, changed]]));
       const index = Math.floor((at - segmentHeaderBytes) / groupLength);
-      const label = `byte ${String(at)} of segment ${String(firstGroup)}`;
+      const label = `byte ${at} of segment ${firstGroup}`;
       if (at < segmentHeaderBytes) {
         assert.deepEqual([outcome.type, groups], ["read", upTo(5)], label);
       } else {

@@ -18,7 +18,11 @@ export function bareRuntime(
   const features = new Map<Feature, Hooks>();
   const clusterNow = more.clusterNow ?? (() => clusterMs(services));
   const runtime = {
-    ...{ ...services, clusterNow, boot: 1, buggify: {}, routes: { partitionCount: 0 } },
+    ...services,
+    clusterNow,
+    boot: 1,
+    buggify: {},
+    routes: { partitionCount: 0 },
     scheduler: new Scheduler(timers, clusterNow),
     turns: new Turns(services, hooks),
     addresses: new Addresses(64),

@@ -14,7 +14,7 @@ const subnet = "10.77.0";
 const switchName = "switch";
 
 export class HostNetwork {
-  readonly #prefix = `latticework-${String(process.pid)}-`;
+  readonly #prefix = `latticework-${process.pid}-`;
   readonly #made: string[] = [];
   readonly #hosts: readonly string[];
 
@@ -61,7 +61,7 @@ export class HostNetwork {
   }
 
   addressOf(host: string): string {
-    return `${subnet}.${String(this.#hosts.indexOf(host) + 1)}`;
+    return `${subnet}.${this.#hosts.indexOf(host) + 1}`;
   }
 
   /** For processes that run there. */

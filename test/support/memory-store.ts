@@ -2,11 +2,15 @@
 import type { Acks } from "../../src/model/acks.ts";
 import type { EntityName } from "../../src/model/ids.ts";
 import type { LogPosition } from "../../src/model/log-position.ts";
-import type { HybridTime } from "../../src/model/time.ts";
-import { nextHybridTime } from "../../src/model/time.ts";
+import { nextHybridTime, type HybridTime } from "../../src/model/time.ts";
 import type { Clock } from "../../src/platform/platform.ts";
 import type { EntityAddress, OpenEntity } from "../../src/runtime/turns/entity-address.ts";
-import type { Confirmed, CopyStanding, Release, Store } from "../../src/runtime/turns/ports.ts";
+import type {
+  Confirmed,
+  CopyStanding,
+  Confirmation,
+  Store,
+} from "../../src/runtime/turns/ports.ts";
 import { Entity } from "../../src/state/entity.ts";
 import type { StateCommit } from "../../src/state/commit.ts";
 
@@ -124,14 +128,14 @@ export class MemoryStore implements Store {
 
   /** Answers everything that is held back. */
   release(
-    outcome: Release = { type: "ok", copies: 2, synced: false, degraded: this.degraded },
+    outcome: Confirmation = { type: "ok", copies: 2, synced: false, degraded: this.degraded },
   ): void {
-    for (const turn of this.#held.splice(0)) turn.released(outcome);
+    for (const turn of this.#held.splice(0)) turn.confirmed(outcome);
   }
 
   #hold(turn: Confirmed): void {
     if (this.isImmediate)
-      turn.released({ type: "ok", copies: 2, synced: false, degraded: this.degraded });
+      turn.confirmed({ type: "ok", copies: 2, synced: false, degraded: this.degraded });
     else this.#held.push(turn);
   }
 }

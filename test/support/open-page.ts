@@ -41,7 +41,7 @@ const browserArgs = [
 export async function openPage(script: string, host = "127.0.0.1"): Promise<OpenPage> {
   const server = await serve(script);
   const { port } = server.address() as AddressInfo;
-  const open = await visitPage(`http://${host}:${String(port)}/`);
+  const open = await visitPage(`http://${host}:${port}/`);
   return {
     ...open,
     async [Symbol.asyncDispose]() {

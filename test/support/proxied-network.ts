@@ -103,5 +103,5 @@ export class ProxiedNetwork {
 }
 
 function addressOf(port: number): string {
-  return `ws://127.0.0.1:${String(port)}`;
+  return `ws://127.0.0.1:${port}`;
 }

@@ -26,10 +26,10 @@ export function readSnippets(file: string): Snippet[] {
     const line = text.slice(0, index).split("\n").length + 1;
     const name = title.exec(code.split("\n")[0] ?? "")?.groups?.["name"];
     if (name === undefined) {
-      throw new Error(`${file}:${String(line)}: the first line must name the file: // client.ts`);
+      throw new Error(`${file}:${line}: the first line must name the file: // client.ts`);
     }
     if (snippets.some((other) => other.name === name)) {
-      throw new Error(`${file}:${String(line)}: there are two blocks named ${name}`);
+      throw new Error(`${file}:${line}: there are two blocks named ${name}`);
     }
     snippets.push({ name, line, code });
   }

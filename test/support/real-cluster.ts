@@ -171,7 +171,7 @@ export class RealCluster {
     const led = new Set((await node.status()).primaries.map(({ partition }) => partition));
     const keys: string[] = [];
     for (let n = 0; keys.length < count; n++) {
-      const key = `key-${String(n)}`;
+      const key = `key-${n}`;
       if (led.has(partitionOf(functionName, key, this.partitions))) keys.push(key);
     }
     return keys;

@@ -24,7 +24,7 @@ async function runCommand(
   child.stdout.setEncoding("utf8").on("data", (text: string) => output.push(text));
   child.stderr.setEncoding("utf8").on("data", (text: string) => errors.push(text));
   const timer = setTimeout(() => {
-    errors.push(`\nended: it took longer than ${String(patienceMs)} ms`);
+    errors.push(`\nended: it took longer than ${patienceMs} ms`);
     child.kill("SIGKILL");
   }, patienceMs);
   const how = await new Promise<string>((resolve, reject) => {

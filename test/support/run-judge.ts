@@ -14,7 +14,9 @@ export async function runJudge<T>(
   const [script = ""] = await bundle([`test/proof/${folder}/judge.ts`]);
   const { execPath, execArgv, env } = forkedAt(place, ["--enable-source-maps"]);
   const { stdout } = await promisify(execFile)(execPath, [...execArgv, script, ...args], {
-    ...{ env, timeout: patienceMs, maxBuffer: 64 * 1024 * 1024 },
+    env,
+    timeout: patienceMs,
+    maxBuffer: 64 * 1024 * 1024,
   });
   return JSON.parse(stdout) as T;
 }

@@ -10,8 +10,7 @@
  * heal they arrive, as TCP would have sent them again. A target that refuses connections makes the
  * proxy stop listening too, until the target is back: whoever dials the proxy is refused as well.
  */
-import { connect, createServer } from "node:net";
-import type { AddressInfo, Server, Socket } from "node:net";
+import { connect, createServer, type AddressInfo, type Server, type Socket } from "node:net";
 
 export type Direction = "up" | "down";
 
@@ -79,7 +78,7 @@ export class TcpProxy {
 
   /** `ws://127.0.0.1:port` */
   get address(): string {
-    return `ws://${host}:${String(this.#port)}`;
+    return `ws://${host}:${this.#port}`;
   }
 
   /** Connections that pass through. */

@@ -12,8 +12,11 @@ import {
   type SubmittedTurn,
   type TurnRequest,
 } from "../../src/runtime/turns/turn-request.ts";
-import type { TurnServices, TurnSettings } from "../../src/runtime/turns/turn-services.ts";
-import { turnSettingsDefault } from "../../src/runtime/turns/turn-services.ts";
+import {
+  turnSettingsDefault,
+  type TurnServices,
+  type TurnSettings,
+} from "../../src/runtime/turns/turn-services.ts";
 import type { Turns } from "../../src/runtime/turns/turns.ts";
 import { plainMetadata, type CallMetadata } from "../../src/model/call-metadata.ts";
 import type { LatticeError } from "../../src/model/error.ts";
@@ -156,7 +159,10 @@ function warningsTo(lines: string[]): Logger {
   const ignore = (): void => undefined;
   const logger: Logger = {
     level: "warn",
-    ...{ debug: ignore, info: ignore, error: ignore, child: () => logger },
+    debug: ignore,
+    info: ignore,
+    error: ignore,
+    child: () => logger,
     warn: (message, fields) => lines.push(`${message} ${inspect(fields).replace(/\s+/g, " ")}`),
   };
   return logger;

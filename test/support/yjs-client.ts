@@ -17,7 +17,10 @@ export function yjsClient(address: string, room: string, params: Record<string, 
     (event: { code: number } | null) => event && closeCodes.push(event.code),
   );
   return {
-    ...{ doc, provider, closeCodes, body: doc.getText("body") },
+    doc,
+    provider,
+    closeCodes,
+    body: doc.getText("body"),
     synced: new Promise<unknown>((resolve) => provider.once("sync", resolve)),
     socket: () => provider.ws as unknown as WebSocket,
     [Symbol.dispose]() {

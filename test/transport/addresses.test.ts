@@ -40,7 +40,11 @@ test("what a node does not advertise is as bound, and encrypted beyond loopback"
 
 test("a node that others cannot dial where it says is refused with what to do", () => {
   const node = (address: string) => ({
-    ...{ id: "n", boot: 1, address, zone: "", weight: 1 },
+    id: "n",
+    boot: 1,
+    address,
+    zone: "",
+    weight: 1,
     settings: { partitionCount: 1, replicas: 1, placementVersion: 1 },
   });
   const refused = refuseAddress(node("ws://127.0.0.1:7400"), "::ffff:10.0.0.7:50000");

@@ -366,10 +366,10 @@ describe("a network in memory", () => {
       const { a, b } = await pair(world);
       const log: string[] = [];
       a.frame = (frame) => {
-        log.push(`a ${String(frame[0])} ${String(world.time.now)}`);
+        log.push(`a ${String(frame[0])} ${world.time.now}`);
       };
       b.frame = (frame) => {
-        log.push(`b ${String(frame[0])} ${String(world.time.now)}`);
+        log.push(`b ${String(frame[0])} ${world.time.now}`);
         send(b, frame[0] ?? 0);
       };
       for (let i = 0; i < 50; i++) send(a, i);

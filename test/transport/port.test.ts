@@ -90,7 +90,7 @@ test("who decrypts between two nodes is found out", requires("loopbacks"), async
   });
   await new Promise<void>((resolve) => between.listen(0, host, resolve));
   const { port: nearPort } = between.address() as AddressInfo;
-  const dialled = dial(transport, `wss://${host}:${String(nearPort)}`);
+  const dialled = dial(transport, `wss://${host}:${nearPort}`);
   await dialled.closed();
   assert.equal(dialled.ended?.code, closeCodes.unauthenticated);
   assert.ok(!dialled.events.includes("open"));
@@ -126,7 +126,7 @@ test(
     await copyFile(second.key, first.key);
     certificate.look();
     assert.equal(await nameSeen(), "second");
-    const page = `https://${host}:${String(port)}`;
+    const page = `https://${host}:${port}`;
     assert.equal(await statusOf(port, { origin: page }), 404);
     assert.equal(await statusOf(port, { origin: "https://elsewhere.test" }), 403);
     await listener.close();
@@ -182,7 +182,7 @@ test("programs on this machine use the same port without TLS", requires("loopbac
 test("a client has less room for a frame than a node", requires("loopbacks"), async () => {
   const { transport, listener, accepted, port } = await openNode();
   const frame = new Uint8Array(2 * 1024 * 1024);
-  const client = new WebSocket(`ws://${host}:${String(port)}`, { headers: { host: "localhost" } });
+  const client = new WebSocket(`ws://${host}:${port}`, { headers: { host: "localhost" } });
   client.once("open", () => {
     client.send(frame);
   });

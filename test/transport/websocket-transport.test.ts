@@ -1,19 +1,22 @@
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { get } from "node:http";
-import type { AddressInfo, Server, Socket } from "node:net";
-import { connect, createServer } from "node:net";
+import { connect, createServer, type AddressInfo, type Server, type Socket } from "node:net";
 import { after, describe, test } from "node:test";
 import { promisify } from "node:util";
 import { runInNewContext } from "node:vm";
 import { WebSocket } from "ws";
 import { nodePlatform } from "../../src/platform/node/node-platform.ts";
-import type { BrowserSocketConstructor } from "../../src/transport/browser/websocket-transport.ts";
-import { BrowserWebSocketTransport } from "../../src/transport/browser/websocket-transport.ts";
+import {
+  BrowserWebSocketTransport,
+  type BrowserSocketConstructor,
+} from "../../src/transport/browser/websocket-transport.ts";
 import { maxHeaderBytes, unfinishedHandshakeCountMax } from "../../src/transport/limits.ts";
 import type { WebSocketListener } from "../../src/transport/node/websocket-listener.ts";
-import { WebSocketTransport } from "../../src/transport/node/websocket-transport.ts";
-import type { WebSocketTransportOptions } from "../../src/transport/node/websocket-transport.ts";
+import {
+  WebSocketTransport,
+  type WebSocketTransportOptions,
+} from "../../src/transport/node/websocket-transport.ts";
 import { Recorder } from "../../src/testing/conformance/recorder.ts";
 import { transportConformance } from "../../src/testing/conformance/transport.ts";
 import { conform } from "../support/conform.ts";
@@ -58,12 +61,12 @@ async function silentAddress(): Promise<string> {
     for (const socket of sockets) socket.destroy();
     server.close();
   });
-  return `ws://127.0.0.1:${String(port)}`;
+  return `ws://127.0.0.1:${port}`;
 }
 
 const shared = {
   wait: <T>(promise: Promise<T>) => promise,
-  refusingAddress: async () => `ws://127.0.0.1:${String(await freePort())}`,
+  refusingAddress: async () => `ws://127.0.0.1:${await freePort()}`,
   silentAddress,
 };
 
@@ -276,13 +279,7 @@ describe("the HTTP server of a node", () => {
   test("upgrades only requests whose Host and Origin are of this machine", async () => {
     const { listener } = await listenAlone();
     const port = portOf(listener);
-    const here = [
-      "127.0.0.1",
-      "localhost",
-      "LOCALHOST:7400",
-      `127.0.0.1:${String(port)}`,
-      "[::1]:1",
-    ];
+    const here = ["127.0.0.1", "localhost", "LOCALHOST:7400", `127.0.0.1:${port}`, "[::1]:1"];
     for (const host of here) assert.match(await knock(port, upgradeHeaders(host)), / 101 /, host);
     const foreign = [
       "evil.example",

@@ -51,8 +51,13 @@ export async function options(handle: Handle<typeof account>): Promise<void> {
   const whenSplit: WhenSplit = "serve";
   const readFrom: ReadFrom = "any";
   const every = {
-    ...{ timeoutMs: 5, acks, whenSplit, readFrom, signal },
-    ...{ idempotencyKey: "order-7", ordered: true },
+    timeoutMs: 5,
+    acks,
+    whenSplit,
+    readFrom,
+    signal,
+    idempotencyKey: "order-7",
+    ordered: true,
     reply: "value",
   } as const satisfies CallOptions;
   const left: number = await handle.with(every).pay(1);

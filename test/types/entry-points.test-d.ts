@@ -134,7 +134,7 @@ function told(event: NodeEvent): string | number {
     }
     case "clock.skew": {
       const source: "wall" | "cluster" | "stamp" = event.source;
-      return `${source} ${event.node} ${String(event.aheadMs)}`;
+      return `${source} ${event.node} ${event.aheadMs}`;
     }
     case "events.dropped":
       return event.count;

@@ -8,8 +8,7 @@ import type { Handle, HandleOf } from "../../src/definition/calling/handle.ts";
 import { handler } from "../../src/definition/handler.ts";
 import { crdt } from "../../src/definition/kinds.ts";
 import type { StandardSchema } from "../../src/definition/checks/standard-schema.ts";
-import type { Functions, shop } from "./public-surface.test-d.ts";
-import { cart } from "./public-surface.test-d.ts";
+import { cart, type Functions, type shop } from "./public-surface.test-d.ts";
 
 declare function get<N extends keyof Functions & string>(
   name: N,
@@ -154,7 +153,7 @@ export const withoutState = defineFunction({
     checked: handler(schema, (ctx, input) => {
       // @ts-expect-error there is no state in a checked handler either
       void ctx.state;
-      return `${ctx.key} ${String(input.checked)}`;
+      return `${ctx.key} ${input.checked}`;
     }),
   },
   queries: {

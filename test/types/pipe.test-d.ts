@@ -27,7 +27,7 @@ const stock = defineFunction({
       ctx.state.left.add(-order.amount);
       return ctx.state.left.value;
     },
-    count: (ctx, left: number) => `${ctx.key} ${String(left)}`,
+    count: (ctx, left: number) => `${ctx.key} ${left}`,
     touch: () => true,
   },
 });

@@ -114,7 +114,7 @@ export const everything = defineFunction({
         case "function":
           return ctx.caller.functionName;
         case "timer":
-          return `${ctx.caller.id}, ${String(ctx.now() - ctx.caller.at)} ms late`;
+          return `${ctx.caller.id}, ${ctx.now() - ctx.caller.at} ms late`;
       }
     },
     optional(_ctx, input?: { verbose: boolean }) {
@@ -167,7 +167,7 @@ export async function use(): Promise<void> {
   const sku: string = await all.checked({ sku: "tea", quantity: "2" });
   const flag: boolean = (await all.optional()) && (await all.optional({ verbose: true }));
   const elsewhere: number = await all.elsewhere();
-  const text: string = await echo.echo(`${sku} ${String(flag)} ${String(elsewhere)}`);
+  const text: string = await echo.echo(`${sku} ${flag} ${elsewhere}`);
   return text === "" ? nothing : undefined;
 }
 

@@ -1,7 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { agree, negotiate, protocolMax, protocolMin } from "../../src/wire/agreement.ts";
-import type { LocalSide, RemoteSide } from "../../src/wire/agreement.ts";
+import {
+  agree,
+  negotiate,
+  protocolMax,
+  protocolMin,
+  type LocalSide,
+  type RemoteSide,
+} from "../../src/wire/agreement.ts";
 import type { NodeIdentity } from "../../src/wire/messages.ts";
 
 const node: NodeIdentity = {

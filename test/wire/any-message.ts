@@ -8,8 +8,12 @@ import type { Term } from "../../src/model/term.ts";
 import { isTraceparent } from "../../src/model/traceparent.ts";
 import type { MembershipMessage, MemberUpdate } from "../../src/wire/membership-messages.ts";
 import type { MessageType } from "../../src/wire/message-codes.ts";
-import { formatStages, replyFlags } from "../../src/wire/messages.ts";
-import type { Message, NodeIdentity } from "../../src/wire/messages.ts";
+import {
+  formatStages,
+  replyFlags,
+  type Message,
+  type NodeIdentity,
+} from "../../src/wire/messages.ts";
 import type {
   Commit,
   CopyImage,
@@ -144,8 +148,12 @@ const commit: fc.Arbitrary<Commit> = record<Omit<Commit, "parts">>(
 const transaction = listOf(commit).map(transactionOf);
 const standing: fc.Arbitrary<Standing> = record<Standing>(
   {
-    ...{ promised: maybe(term), synced: maybe(term), position: count },
-    ...{ owners: processes, primary: name, genesis: text },
+    promised: maybe(term),
+    synced: maybe(term),
+    position: count,
+    owners: processes,
+    primary: name,
+    genesis: text,
   },
   {},
 );

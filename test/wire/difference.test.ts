@@ -103,7 +103,7 @@ function assertShared(base: Value | undefined, next: Value | undefined, path: st
   if (Array.isArray(base) && Array.isArray(next)) {
     if (base.length !== next.length) return;
     base.forEach((item, index) => {
-      assertShared(item as Value, next[index] as Value, `${path}[${String(index)}]`);
+      assertShared(item as Value, next[index] as Value, `${path}[${index}]`);
     });
   } else if (!Array.isArray(base) && !Array.isArray(next)) {
     const from = base as Readonly<Record<string, Value>>;
@@ -125,7 +125,7 @@ test("parts that did not change are the very same objects", () => {
 });
 
 test("a change of one field of a large state is small", () => {
-  const base = Object.fromEntries(Array.from({ length: 1_000 }, (_, i) => [`k${String(i)}`, i]));
+  const base = Object.fromEntries(Array.from({ length: 1_000 }, (_, i) => [`k${i}`, i]));
   const difference = differenceOf(base, { ...base, k500: -1 });
   assert.deepEqual(difference, [1, { k500: [0, -1] }, []]);
 });

@@ -17,8 +17,13 @@ const table: TableMessage = {
   ],
   functions: [
     {
-      ...{ name: "cart", handlers: ["add"], queries: ["total"] },
-      ...{ whenSplit: "serve", acks: 2, deadlineMs: 30_000, stateless: true },
+      name: "cart",
+      handlers: ["add"],
+      queries: ["total"],
+      whenSplit: "serve",
+      acks: 2,
+      deadlineMs: 30_000,
+      stateless: true,
     },
   ],
 };

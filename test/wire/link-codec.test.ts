@@ -1,11 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { LatticeError } from "../../src/model/error.ts";
-import type { ErrorCode } from "../../src/model/error.ts";
+import { LatticeError, type ErrorCode } from "../../src/model/error.ts";
 import { limits } from "../../src/model/limits.ts";
 import { oversizedInput } from "../../src/wire/codecs/call-codec.ts";
-import { closeCodes } from "../../src/wire/close-codes.ts";
-import type { CloseAdvice } from "../../src/wire/close-codes.ts";
+import { closeCodes, type CloseAdvice } from "../../src/wire/close-codes.ts";
 import { clientFrameLimits } from "../../src/wire/codecs/client-codecs.ts";
 import { LinkDecoder, LinkEncoder } from "../../src/wire/codecs/link-codec.ts";
 import { nodeFrameLimits } from "../../src/wire/codecs/node-codecs.ts";
@@ -73,7 +71,7 @@ test("a name crosses once", () => {
 test("more names than slots still arrive right, and memory stays bounded", () => {
   const link = new Link("from-client");
   const calls = Array.from({ length: 1000 }, (_, id) =>
-    callMessage({ id, operation: `operation-${String(id % 300)}`, caller: `c${String(id % 7)}` }),
+    callMessage({ id, operation: `operation-${id % 300}`, caller: `c${id % 7}` }),
   );
   for (const call of calls) assert.deepEqual(link.pass([call]), [call]);
 });
@@ -93,11 +91,11 @@ test("callers of an outbox take no slots", () => {
 test("a refused message that filled the last slots hands them back", () => {
   const link = new Link("from-client");
   const call = (id: number): ReturnType<typeof callMessage> =>
-    callMessage({ id, functionName: "f", operation: `o${String(id % 150)}` });
+    callMessage({ id, functionName: "f", operation: `o${id % 150}` });
   for (let id = 0; id < 600; id += 1) {
     assert.throws(() => {
       const key = "k".repeat(5000);
-      link.encoder.write({ ...call(id), functionName: `g${String(id)}`, key });
+      link.encoder.write({ ...call(id), functionName: `g${id}`, key });
     }, LatticeError);
     assert.deepEqual(link.pass([call(id)]), [call(id)]);
   }
@@ -134,7 +132,7 @@ test("frames that were taken are not written to again", () => {
   const link = new Link();
   const kept: [Uint8Array, Uint8Array][] = [];
   for (let id = 0; id < 2000; id += 1) {
-    for (const frame of link.frames([callMessage({ id, key: `key-${String(id)}` })])) {
+    for (const frame of link.frames([callMessage({ id, key: `key-${id}` })])) {
       kept.push([frame, frame.slice()]);
     }
   }
@@ -370,7 +368,7 @@ test("names beyond the slots of a client are malformed", () => {
   const node = new Link("from-client");
   let advice: CloseAdvice | undefined;
   for (let id = 0; id < 200 && advice === undefined; id += 1) {
-    advice = node.receive(link.frames([callMessage({ operation: `o${String(id)}` })])[0]!).advice;
+    advice = node.receive(link.frames([callMessage({ operation: `o${id}` })])[0]!).advice;
   }
   assert.match(advice?.reason ?? "", /^call puts a name into slot 128/);
 });

@@ -47,8 +47,13 @@ export class Link {
 /** A call whose bytes the tests of this folder know. */
 export function callMessage(changes: CallChanges = {}): CallMessage {
   return anyCallMessage({
-    ...{ partition: 2, tableId: 3, functionName: "cart", key: "alice", keySlot: noSlot },
-    ...{ timeoutMs: 500, input: new Uint8Array(0) },
+    partition: 2,
+    tableId: 3,
+    functionName: "cart",
+    key: "alice",
+    keySlot: noSlot,
+    timeoutMs: 500,
+    input: new Uint8Array(0),
     ...changes,
   });
 }

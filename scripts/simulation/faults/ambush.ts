@@ -4,8 +4,7 @@
  * commit that waits for its acknowledgements, and never the second moment that many mistakes need:
  * that whoever was left behind is back just when its successor falls.
  */
-import type { NodeId, PartitionId } from "../../../src/model/ids.ts";
-import { nodeOf } from "../../../src/model/ids.ts";
+import { nodeOf, type NodeId, type PartitionId } from "../../../src/model/ids.ts";
 import { randomBelow } from "../../../src/model/random.ts";
 import { compareTerms } from "../../../src/model/term.ts";
 import { partitionOf } from "../../../src/ring/partition.ts";
@@ -81,7 +80,7 @@ export class Ambush {
   /** False when nobody leads the partition now. */
   begin(): boolean {
     if (this.#cast() === undefined) return false;
-    this.#ledger.note(`ambush on partition ${String(this.#partition)}`);
+    this.#ledger.note(`ambush on partition ${this.#partition}`);
     this.#goOn();
     return true;
   }

@@ -114,7 +114,7 @@ export class FaultLedger {
   }
 
   temporary(what: string, durationMs: number, end: () => void): () => void {
-    this.note(`${what} for ${String(Math.round(durationMs))} ms`);
+    this.note(`${what} for ${Math.round(durationMs)} ms`);
     const finish = (): void => {
       if (!this.#ends.delete(finish)) return;
       this.changedAt = this.now;

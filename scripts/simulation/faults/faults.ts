@@ -299,7 +299,7 @@ export class Faults {
     const byMs = this.#drawJump();
     platform.jumpWallClock(byMs);
     this.#wallOffMs.set(id, (this.#wallOffMs.get(id) ?? 0) + byMs);
-    this.#ledger.note(`clock of ${id} jumps by ${String(Math.round(byMs))} ms`);
+    this.#ledger.note(`clock of ${id} jumps by ${Math.round(byMs)} ms`);
     return true;
   }
 
@@ -318,7 +318,7 @@ export class Faults {
   #join(): boolean {
     const known = this.#cluster.lives.size;
     if (known >= this.#scenario.nodeCount + joinedMax) return false;
-    const id = `n${String(known + 1)}`;
+    const id = `n${known + 1}`;
     this.#ledger.note(`join ${id}`);
     if (this.#scenario.faults.includes("clock-jump")) this.#wallOffMs.set(id, this.#drawJump());
     this.#start(id, { join: [...this.#cluster.lives.keys()] });

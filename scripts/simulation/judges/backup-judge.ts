@@ -40,13 +40,13 @@ export async function judgeBackup(
   await pass("reserve", lines);
   await time.sleep(betweenPassesMs);
   await pass("fill", lines.filter(isActive));
-  const whyBusy = (): string | undefined => whyBusy(nodes) ?? timersWaiting(nodes);
-  for (const untilAt = time.now + restLimitMs; time.now < untilAt && whyBusy() !== undefined;) {
+  const busyReason = (): string | undefined => whyBusy(nodes) ?? timersWaiting(nodes);
+  for (const untilAt = time.now + restLimitMs; time.now < untilAt && busyReason() !== undefined;) {
     await time.sleep(250);
   }
   const sum = await time.settled(moneyIn(node));
-  violations.check("C29", sum === 0 && whyBusy() === undefined, () => {
-    return `a restored backup adds up to ${String(sum)}, not 0; ${whyBusy() ?? "it is at rest"}`;
+  violations.check("C29", sum === 0 && busyReason() === undefined, () => {
+    return `a restored backup adds up to ${sum}, not 0; ${busyReason() ?? "it is at rest"}`;
   });
   cluster.crash("anew");
 }

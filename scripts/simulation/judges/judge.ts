@@ -55,7 +55,7 @@ class Judgement {
     if (answer === undefined || call.operation === "seen") return;
     const count = this.#effects(call.functionName, call.key, call.id);
     const what = (): string =>
-      `${nameOf(call)} was answered ${answerOf(call)} and took effect ${String(count)} times`;
+      `${nameOf(call)} was answered ${answerOf(call)} and took effect ${count} times`;
     // A chain may fail behind its first stage.
     if (answer.type === "failed" && !answer.indeterminate && call.operation !== "pass") {
       this.#violations.check("P6", count === 0, what);
@@ -116,7 +116,7 @@ class Judgement {
       this.#violations.check(
         "C2",
         sum === count,
-        () => `${name} counts ${String(count)} and its calls sum up to ${String(sum)}`,
+        () => `${name} counts ${count} and its calls sum up to ${sum}`,
       );
       if (name.startsWith("note/")) this.#judgeText(name, Object.keys(effects), text);
       this.#judgeRemovals(name, new Set(tags));
@@ -194,7 +194,7 @@ class Judgement {
       if (!this.isStrict(name)) continue;
       const count = this.#effects(name, key, sentId(post.id, index));
       this.#violations.check("C3", count === 1, () => {
-        return `${nameOf(post)} took effect ${String(count)} times at ${name}/${key}`;
+        return `${nameOf(post)} took effect ${count} times at ${name}/${key}`;
       });
     }
   }
@@ -242,7 +242,7 @@ class Judgement {
       if (!this.isStrict(name)) continue;
       const sent = this.#effects(name, key, sentId(call.id, index));
       this.#violations.check("C3", sent === count, () => {
-        const times = `${String(count)} times, its call of ${name}/${key} ${String(sent)} times`;
+        const times = `${count} times, its call of ${name}/${key} ${sent} times`;
         return `${nameOf(call)} took effect ${times}`;
       });
     }
@@ -259,7 +259,7 @@ class Judgement {
       const isLost = above > 0 && count === 0 && !this.#isLossy;
       const holds = !isStrict || (!isLost && (count <= 1 || !call.isProtected));
       this.#violations.check("C4", holds, () => {
-        const times = `${String(count)} times at ${name}/${key} and ${String(above)} times above`;
+        const times = `${count} times at ${name}/${key} and ${above} times above`;
         return `${nameOf(call)}: ${id} took effect ${times}`;
       });
       above = count;
@@ -278,7 +278,7 @@ class Judgement {
       const isWrong = isLost || count > 1 || (count > 0 && before === 0);
       const isJudged = isStrict && call.isProtected && !this.#isLossy;
       this.#violations.check("C19", !isJudged || !isWrong, () => {
-        const times = `${String(count)} times at ${name}/${key}, the stage before ${String(before)} times`;
+        const times = `${count} times at ${name}/${key}, the stage before ${before} times`;
         return `${nameOf(call)}, answered ${answerOf(call)}: ${id} took effect ${times}`;
       });
       before = count;
@@ -297,8 +297,8 @@ class Judgement {
     const left = wanted - firings.length;
     const holds = isOnce && (ended === 0 ? left === 0 : ended === 1 && left >= 1);
     this.#violations.check("C13", holds, () => {
-      const did = firings.map(([effect, times]) => `${effect} ${String(times)} times`);
-      const told = `set ${String(count)} times, cancelled or replaced ${String(ended)} times`;
+      const did = firings.map(([effect, times]) => `${effect} ${times} times`);
+      const told = `set ${count} times, cancelled or replaced ${ended} times`;
       return `the timer of ${nameOf(call)}, ${told}, took effect as ${did.join(", ") || "nothing"}`;
     });
   }

@@ -17,7 +17,7 @@ export function judgeLeases(records: readonly LeaseRecord[], court: RelayCourt):
     const isKept = isLossy || answer !== "ok" || count > 0;
     const isTrue = answer !== "failed" || count === 0;
     violations.check("C21", (count <= 1 || mayRepeat) && isKept && isTrue, () => {
-      return `${where} was answered ${answer ?? "never"} and told of ${String(count)} times`;
+      return `${where} was answered ${answer ?? "never"} and told of ${count} times`;
     });
   }
 }

@@ -126,7 +126,7 @@ export class Observer {
         this.#violations.check(
           "P7",
           entity?.includes(writer, sequence) === true,
-          () => `${name}: commit ${String(sequence)} of writer ${String(writer)} is gone`,
+          () => `${name}: commit ${sequence} of writer ${writer} is gone`,
         );
       }
     }
@@ -154,7 +154,7 @@ export class Observer {
 
   #watchBounds(node: LatticeNode): void {
     const { turns, attempts, outbox } = node.parts;
-    const busy = `${String(turns.inFlightCount)} turns, ${String(attempts.count)} attempts`;
+    const busy = `${turns.inFlightCount} turns, ${attempts.count} attempts`;
     const within =
       turns.inFlightCount <= limits.callsPerNodeMax &&
       attempts.count <= limits.callsPerNodeMax &&
@@ -168,7 +168,7 @@ export class Observer {
     const { wallNow } = this.#cluster.time;
     const offMs = clusterClock.read(foundation.platform.clock.now()) - wallNow;
     const aheadMs = hybridTimeToMs(latest) - wallNow;
-    const isFar = clusterClock.isSettled && Math.abs(offMs) > clockToleranceMs;
+    const isFar = clusterClock.isSynchronized && Math.abs(offMs) > clockToleranceMs;
     this.#violations.check("C9", !isFar && aheadMs <= clockToleranceMs, () => {
       const off = `its clock is off by ${offMs.toFixed(0)} ms`;
       return `${node.identity.id}: ${off}, its latest stamp ahead by ${aheadMs.toFixed(0)} ms`;
@@ -231,8 +231,8 @@ export class Observer {
     const { length } = record.termsAt;
     const areLate = this.#isLossy || this.#faults.ledger.networkTroubleAt === Infinity;
     this.#violations.check("P3", length <= (areLate ? lateTermsMax : termsMax), () => {
-      const window = `${String(Math.round(this.#now - since))} ms`;
-      return `partition ${String(partition)} had ${String(length)} metadata in ${window}`;
+      const window = `${Math.round(this.#now - since)} ms`;
+      return `partition ${partition} had ${length} metadata in ${window}`;
     });
   }
 
@@ -250,8 +250,7 @@ export class Observer {
     this.#violations.check(
       "P8",
       processes.length >= most,
-      () =>
-        `partition ${String(partition)} went from ${before ?? ""} to ${key} at ${String(this.#now)}`,
+      () => `partition ${partition} went from ${before ?? ""} to ${key} at ${this.#now}`,
     );
     record.ownerCount = processes.length;
   }

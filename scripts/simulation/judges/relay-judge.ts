@@ -23,7 +23,7 @@ export function judgeRelays(records: readonly RelayRecord[], court: RelayCourt):
     const count = final.get(`${name}/${key}`)?.effects[askedId(id)] ?? 0;
     const isKept = isLossy || answer !== "ok" || count > 0;
     violations.check("C18", count <= 1 && isKept, () => {
-      return `${where} was answered ${answer ?? "never"} and took effect ${String(count)} times`;
+      return `${where} was answered ${answer ?? "never"} and took effect ${count} times`;
     });
   }
 }

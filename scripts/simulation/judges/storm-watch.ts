@@ -28,7 +28,7 @@ export class StormWatch {
     }
     this.#count += 1;
     if (this.#count <= frameCountMax) return;
-    const what = `${String(frameCountMax)} frames in ${(now - this.#beganAt).toFixed(0)} ms`;
+    const what = `${frameCountMax} frames in ${(now - this.#beganAt).toFixed(0)} ms`;
     this.#violations.check("B3", false, () => what);
     throw new Error(`the nodes do not come to rest: ${what}`);
   }

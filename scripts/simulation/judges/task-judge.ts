@@ -38,7 +38,7 @@ export function judgeTasks(
   for (const task of record.started) {
     const runs = record.runs.filter(({ id }) => id === task.id);
     const what = (): string => {
-      const ran = runs.map(({ index, attempt }) => `${String(index)}.${String(attempt)}`);
+      const ran = runs.map(({ index, attempt }) => `${index}.${attempt}`);
       const did = [...record.effects].filter(([effect]) => effect.startsWith(`${task.id} `));
       return `task ${task.id}, answered ${task.answer ?? "never"}, ran the attempts ${ran.join(" ")}: ${did.join("; ")}`;
     };
@@ -78,7 +78,7 @@ function keepsRecords(
   own: readonly StepRun[],
   { runs, effects }: TaskRecord,
 ): boolean {
-  const attempts = new Set(own.map(({ index, attempt }) => `${String(index)}.${String(attempt)}`));
+  const attempts = new Set(own.map(({ index, attempt }) => `${index}.${attempt}`));
   const keys = new Set(own.map(({ idempotencyKey }) => idempotencyKey));
   const steps = new Set(own.map(({ index }) => index));
   const recorded = runs[(effects.get(`${id} result`) ?? 0) - 1];

@@ -51,7 +51,7 @@ export class LeaseCalls {
     const able = clients.filter(({ isProtected }) => isProtected);
     for (let i = 0; i < leaseCallCount; i++) {
       this.#cluster.time.timers.after(this.#random() * durationMs, () => {
-        this.#call(able[randomBelow(this.#random, able.length)]!, `e${String(i + 1)}`);
+        this.#call(able[randomBelow(this.#random, able.length)]!, `e${i + 1}`);
       });
     }
   }

@@ -65,7 +65,7 @@ export class MotionCalls {
       void guest.close();
     });
     for (let i = 0; i < motionCallCount; i++) {
-      time.timers.after(this.#random() * durationMs, () => this.#doSomething(`m${String(i)}`));
+      time.timers.after(this.#random() * durationMs, () => this.#doSomething(`m${i}`));
     }
     this.#readEvents(this.#client, pressKeys[0], this.#liveEvents);
     this.#each(totalOf(this.#client).watch(), (total) => (this.#liveTotal = total));
@@ -100,8 +100,13 @@ export class MotionCalls {
         this.#liveTotal?.sum === total.sum,
     );
     return {
-      ...{ calls: this.#calls, listings: this.#listings, problems: this.#problems, logs, events },
-      ...{ liveEvents: this.#liveEvents, totals: [total, this.#liveTotal] },
+      calls: this.#calls,
+      listings: this.#listings,
+      problems: this.#problems,
+      logs,
+      events,
+      liveEvents: this.#liveEvents,
+      totals: [total, this.#liveTotal],
     };
   }
 

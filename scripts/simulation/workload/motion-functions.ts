@@ -29,7 +29,9 @@ const queries = {
 };
 
 const press = defineFunction({
-  ...{ state, queries, eventsKept: 1_000 },
+  state,
+  queries,
+  eventsKept: 1_000,
   events: { printed: event<Issue>() },
   index: { count: ({ log }) => log.size, isEven: ({ log }) => log.size % 2 === 0 },
   handlers: {
@@ -50,7 +52,9 @@ const press = defineFunction({
 });
 
 const kiosk = defineFunction({
-  ...{ state, queries, eventsKept: 0 },
+  state,
+  queries,
+  eventsKept: 0,
   events: { sold: event<Issue>() },
   follows: [on(press.events.printed, kioskOf, "sell")],
   handlers: {
@@ -62,7 +66,8 @@ const kiosk = defineFunction({
 });
 
 const archive = defineFunction({
-  ...{ state, queries },
+  state,
+  queries,
   follows: [on(kiosk.events.sold, (_, key) => [key, "all"], "keep")],
   handlers: { keep: (ctx, issue: Issue) => note(ctx.state, issue, ctx.random) },
 });
@@ -71,7 +76,9 @@ const archive = defineFunction({
 export const quitEntry = "quit";
 
 const subscriber = defineFunction({
-  ...{ state, queries, whenSplit: "refuse" },
+  state,
+  queries,
+  whenSplit: "refuse",
   follows: [on(press.events.printed, "read")],
   handlers: {
     subscribe: (ctx, key: string) => ctx.follow(press, key),
@@ -83,7 +90,9 @@ const subscriber = defineFunction({
 });
 
 const lobby = defineFunction({
-  ...{ state, queries, whenSplit: "refuse" },
+  state,
+  queries,
+  whenSplit: "refuse",
   handlers: {
     enter: (ctx, id: string) => ctx.whileConnected("leave", id, { graceMs: 1_000 }),
     leave: (ctx, id: string) => note(ctx.state, id, ctx.random),

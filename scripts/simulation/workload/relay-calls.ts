@@ -41,7 +41,7 @@ export class RelayCalls {
     const { relayCallCount, durationMs } = this.#scenario;
     for (let i = 0; i < relayCallCount; i++) {
       this.#cluster.time.timers.after(this.#random() * durationMs, () => {
-        this.#call(clients[randomBelow(this.#random, clients.length)]!, `r${String(i + 1)}`);
+        this.#call(clients[randomBelow(this.#random, clients.length)]!, `r${i + 1}`);
       });
     }
   }
@@ -52,7 +52,7 @@ export class RelayCalls {
     const record: RelayRecord = { id, target, answer: undefined };
     this.records.push(record);
     const timeoutMs = this.#scenario.callTimeoutMs * (0.5 + this.#random());
-    const key = `d${String(randomBelow(this.#random, 8))}`;
+    const key = `d${randomBelow(this.#random, 8)}`;
     const desk = (client as { get(f: string, k: string): unknown }).get("desk", key) as DeskHandle;
     const relaying = desk.with({ timeoutMs }).relay({ id, to: target });
     void relaying.then(

@@ -108,7 +108,7 @@ export class SessionCalls {
         ({ value: seen, degraded, copies, hops, node: by }) => {
           const how = { type: "ok", degraded, copies, hops, node: by, seen } as const;
           const answer = { ...how, at: this.#cluster.time.now, order: this.#workload.nextOrder() };
-          const call = { ...insideCall, id: `inside-${String(sentOrder)}`, functionName, key };
+          const call = { ...insideCall, id: `inside-${sentOrder}`, functionName, key };
           this.#workload.calls.push({ ...call, timeoutMs, sentAt, sentOrder, answer });
         },
         (error: unknown) => {

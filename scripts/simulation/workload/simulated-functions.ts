@@ -95,7 +95,7 @@ interface RingInput {
 }
 
 /** Ids of what a call makes others do. */
-export const sentId = (id: string, index: number): string => `${id}>${String(index)}`;
+export const sentId = (id: string, index: number): string => `${id}>${index}`;
 /** Of the next stage of a chain. */
 export const passedId = (id: string): string => `${id}|`;
 export const askedId = (id: string): string => `${id}?`;
@@ -306,7 +306,7 @@ function countEffect(state: Turn["state"], id: string): void {
 function takeEffect({ state, now }: Turn, id: string): Seen {
   countEffect(state, id);
   state.high.observe(state.count.value);
-  state.values.set(`v${String(state.count.value % 5)}`, now());
+  state.values.set(`v${state.count.value % 5}`, now());
   state.latest.set(id);
   if ("text" in state) {
     const text = state.text as { readonly length: number; insert(at: number, s: string): void };

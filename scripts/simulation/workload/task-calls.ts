@@ -54,7 +54,7 @@ export class TaskCalls {
     const { taskCount, durationMs } = this.#scenario;
     for (let i = 0; i < taskCount; i++) {
       cluster.time.timers.after(this.#random() * durationMs * 0.85, () => {
-        void this.#start(who, `t${String(i + 1)}`);
+        void this.#start(who, `t${i + 1}`);
       });
     }
   }
@@ -113,7 +113,7 @@ export class TaskCalls {
         run: async (task, { id, stepMs, sleepMs, waitMs }: Plan) => {
           const step = (index: number, attempts: number, ms: number): Promise<number> =>
             task.step(
-              `step ${String(index)}`,
+              `step ${index}`,
               async ({ attempt, idempotencyKey }) => {
                 const isFailing = attempts > 1 && this.#random() < 0.15;
                 const number =

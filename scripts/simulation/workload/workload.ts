@@ -226,7 +226,7 @@ export class Workload {
     const isSlate = slateNames.includes(functionName);
     const calls = isSlate ? this.slateCalls : this.calls;
     const record: CallRecord = {
-      id: `${isSlate ? "s" : ""}${String(calls.length + 1)}`,
+      id: `${isSlate ? "s" : ""}${calls.length + 1}`,
       client: who.name,
       functionName,
       key,
@@ -387,6 +387,6 @@ function drawEntities(scenario: Scenario, random: Random): EntityId[] {
   return Array.from({ length: scenario.entityCount }, (_, index): EntityId => {
     const serves = random() < scenario.serveShare;
     const isNote = serves && scenario.hasText && random() < 0.5;
-    return [isNote ? "note" : serves ? "ledger" : "vault", `k${String(index)}`];
+    return [isNote ? "note" : serves ? "ledger" : "vault", `k${index}`];
   });
 }

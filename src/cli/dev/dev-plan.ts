@@ -26,7 +26,7 @@ export async function planOf({ words: [file = ""], options }: Invocation): Promi
   const count = wholeNumberOf("nodes", options["nodes"], 1, nodesMax);
   const port = wholeNumberOf("port", options["port"], 0, portMax - count + 1);
   const dataDir = options["dataDir"] as string | undefined;
-  const folderOf = (index: number): string => path.join(dataDir ?? "", `node-${String(index + 1)}`);
+  const folderOf = (index: number): string => path.join(dataDir ?? "", `node-${index + 1}`);
   let storedCount = 0;
   while (dataDir !== undefined && existsSync(folderOf(storedCount))) storedCount += 1;
   if (storedCount > count) {
@@ -52,7 +52,7 @@ export async function planOf({ words: [file = ""], options }: Invocation): Promi
 function wholeNumberOf(name: string, text: unknown, min: number, max: number): number {
   const number = Number(text);
   if (Number.isInteger(number) && number >= min && number <= max) return number;
-  throw new UsageError(`--${name} takes a whole number from ${String(min)} to ${String(max)}`);
+  throw new UsageError(`--${name} takes a whole number from ${min} to ${max}`);
 }
 
 async function freePorts(count: number): Promise<readonly number[]> {

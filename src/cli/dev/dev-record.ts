@@ -59,7 +59,7 @@ function recordOf(address: string): DevRecord | undefined {
 function fileOf(address: string): string | undefined {
   const [, port] = /^ws:\/\/(?:127\.0\.0\.1|localhost):(\d+)$/.exec(address) ?? [];
   if (port === undefined) return undefined;
-  return path.join(tmpdir(), `latticework-dev-${String(userId())}-${port}.json`);
+  return path.join(tmpdir(), `latticework-dev-${userId()}-${port}.json`);
 }
 
 /** Windows has no such ids, and gives each user a temporary folder. */

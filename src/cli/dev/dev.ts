@@ -73,7 +73,7 @@ class Dev implements SupervisorEvents {
     const terminal = this.#terminal;
     const { file, nodes } = this.#plan;
     const { serving } = this.#nodes;
-    const where = nodes.length === 1 ? "one node" : `${String(nodes.length)} nodes`;
+    const where = nodes.length === 1 ? "one node" : `${nodes.length} nodes`;
     this.#say(
       "green",
       `${terminal.paint("bold", functions.join(", "))} on ${where}; ` +
@@ -86,13 +86,13 @@ class Dev implements SupervisorEvents {
   }
 
   #list(address: string, { pid }: NodeProcess): void {
-    this.#terminal.result({ address, pid }, () => `  ${address}  pid ${String(pid)}`);
+    this.#terminal.result({ address, pid }, () => `  ${address}  pid ${pid}`);
   }
 
   async #awaitCopies(): Promise<void> {
     const copies = await copiesMade(this.#nodes);
     if (copies === "whole" || this.#nodes.serving.length === 0) return;
-    const waited = `after ${String(copiesWaitMsMax / 1_000)} s`;
+    const waited = `after ${copiesWaitMsMax / 1_000} s`;
     this.#say(
       "yellow",
       copies === "lacking"

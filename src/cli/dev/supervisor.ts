@@ -55,7 +55,10 @@ export class Supervisor implements WatchedNodes {
     this.#events = events;
     this.#slots = plan.nodes.map((node) => ({
       ...node,
-      ...{ process: undefined, ready: undefined, fate: "restarts", crashCount: 0 },
+      process: undefined,
+      ready: undefined,
+      fate: "restarts",
+      crashCount: 0,
       wasReplaced: false,
     }));
   }
@@ -201,5 +204,5 @@ export class Supervisor implements WatchedNodes {
 }
 
 function addressOf({ port }: Slot): string {
-  return `ws://127.0.0.1:${String(port)}`;
+  return `ws://127.0.0.1:${port}`;
 }

@@ -28,7 +28,7 @@ export const run: RunVerb = async (invocation, terminal) => {
 /** Undefined once the node has stopped. */
 async function progressOf(node: Operator): Promise<string | undefined> {
   try {
-    return `; partitions left: ${String((await node.status()).copies)}`;
+    return `; partitions left: ${(await node.status()).copies}`;
   } catch (error) {
     if (error instanceof LatticeError && error.code === "unavailable") return undefined;
     throw error;

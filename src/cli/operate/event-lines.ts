@@ -40,7 +40,7 @@ function lineOf({ at, type, ...fields }: NodeEvent): string {
 }
 
 function sumOf({ at, type }: NodeEvent, count: number): string {
-  return [timeOf(at), type.padEnd(24), `${String(count)} partitions`].join("  ");
+  return [timeOf(at), type.padEnd(24), `${count} partitions`].join("  ");
 }
 
 function timeOf(at: number): string {

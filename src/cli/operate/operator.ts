@@ -179,7 +179,7 @@ export class Operator {
     if (response.ok) return response;
     const problem = (await response.json().catch(() => undefined)) as Problem | undefined;
     if (problem?.code !== undefined) throw new LatticeError(problem.code, problem.detail);
-    throw new LatticeError("unavailable", `${this.address} answered ${String(response.status)}`);
+    throw new LatticeError("unavailable", `${this.address} answered ${response.status}`);
   }
 
   #unreachable(error: unknown): LatticeError {

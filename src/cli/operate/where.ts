@@ -13,7 +13,7 @@ export const run: RunVerb = async (invocation, terminal) => {
   terminal.result(place, () => {
     const { primary, owners, partition } = place;
     const copies = owners.filter((owner) => owner !== primary).join(", ");
-    return `${primary} runs its calls; copies: ${copies || "none"}; partition ${String(partition)}`;
+    return `${primary} runs its calls; copies: ${copies || "none"}; partition ${partition}`;
   });
   terminal.next(["watch", `${functionName}/${key}`, ...givenNode(invocation)]);
 };

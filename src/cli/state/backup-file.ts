@@ -170,8 +170,7 @@ async function check(
   } catch (error) {
     throw new UsageError(`${file} cannot be read: ${(error as Error).message}`);
   }
-  if (tally.bytes < bytes)
-    throw damaged(file, `it has ${String(tally.bytes)} of ${String(bytes)} bytes`);
+  if (tally.bytes < bytes) throw damaged(file, `it has ${tally.bytes} of ${bytes} bytes`);
   if (tally.sha256() !== sha256) throw damaged(file, "its SHA-256 does not match the manifest");
 }
 

@@ -62,7 +62,8 @@ async function copy({ cluster, terminal, write }: Omit<Copying, "wanted">): Prom
   const tally = new Tally();
   const read = (): Promise<number> =>
     copyOut({
-      ...{ cluster, terminal },
+      cluster,
+      terminal,
       wanted: { form: "images", functions: [], partition: 0, after: "", ...(cut && { cut }) },
       write: (lines) => {
         tally.add(lines);
@@ -75,8 +76,13 @@ async function copy({ cluster, terminal, write }: Omit<Copying, "wanted">): Prom
   return {
     ...(cut === undefined ? { format: keysFormat } : { format: cutFormat, at: cut.at }),
     ...(absent.length > 0 && { absent }),
-    ...{ cluster: cluster.name, begunAt, endedAt: new Date().toISOString() },
-    ...{ keys, pendingSends, bytes, sha256: tally.sha256() },
+    cluster: cluster.name,
+    begunAt,
+    endedAt: new Date().toISOString(),
+    keys,
+    pendingSends,
+    bytes,
+    sha256: tally.sha256(),
   };
 }
 

@@ -59,7 +59,7 @@ export class Cluster {
     // The version that reports boots is the one that forwards.
     if (forwarder !== undefined) return { operator: forwarder.operator, forwards: true };
     const message =
-      `partition ${String(partition)} has no reachable primary: run latticework status, ` +
+      `partition ${partition} has no reachable primary: run latticework status, ` +
       "and run this command on a machine that can reach all nodes";
     throw new LatticeError("unavailable", message);
   }

@@ -52,7 +52,7 @@ function cleaned(text: string): string {
 
 function spreadOut(path: string, line: number): UsageError {
   const way = "put each record on one line, as jq -c does";
-  return new UsageError(`${path}, line ${String(line)}: this record spans several lines; ${way}`);
+  return new UsageError(`${path}, line ${line}: this record spans several lines; ${way}`);
 }
 
 async function sizeOf(path: string): Promise<number | undefined> {

@@ -29,7 +29,8 @@ export const run: RunVerb = async (invocation, terminal) => {
     },
   });
   await copyOut({
-    ...{ cluster, terminal },
+    cluster,
+    terminal,
     wanted: { form: "images", functions: [name], partition: 0, after: "" },
     write: (lines) => writer.write(keysIn(lines)),
   });

@@ -28,12 +28,15 @@ export const run: RunVerb = async (invocation, terminal) => {
   const reject = rejectsTo(options["rejects"]);
   if (!isDryRun && (await cluster.isEmpty())) await beginGeneration(cluster);
   const { written, same } = await copyIn({
-    ...{ path, terminal, cluster, page: `import?${query.toString()}` },
+    path,
+    terminal,
+    cluster,
+    page: `import?${query.toString()}`,
     refused: (line, problem) => {
       refusals.add(line, problem);
       reject(line.text);
       if (problem === undefined || options["strict"] !== true) return;
-      throw new UsageError(`line ${String(line.number)}: ${problem.message}`);
+      throw new UsageError(`line ${line.number}: ${problem.message}`);
     },
   });
   const { laterCount, failedCount, causes } = refusals;

@@ -79,7 +79,7 @@ async function* readPartition(
       const { operator, forwards } = sourceOf(cluster, partition, holder);
       if (forwards) query.set("forward", holder ?? "");
       for await (const lines of wholeLines(
-        operator.read(`export/${String(partition)}?${query.toString()}`),
+        operator.read(`export/${partition}?${query.toString()}`),
       )) {
         last = lines;
         patience.renew();

@@ -44,7 +44,7 @@ export class Refusals {
     let untold = this.failedCount;
     for (const { line, count, message } of this.causes) {
       const more = count === 1 ? "" : ` and ${(count - 1).toLocaleString("en-US")} more`;
-      terminal.comment(`${terminal.paint("red", "✖")} line ${String(line)}${more}: ${message}`);
+      terminal.comment(`${terminal.paint("red", "✖")} line ${line}${more}: ${message}`);
       untold -= count;
     }
     if (untold > 0)

@@ -25,7 +25,7 @@ export const run: RunVerb = async (invocation, terminal) => {
     );
   }
   const backup = await openBackup(from, (share) => {
-    terminal.progress(`checking ${String(Math.floor(share * 100))} %`);
+    terminal.progress(`checking ${Math.floor(share * 100)} %`);
   });
   try {
     const { file, manifest } = backup;
@@ -62,7 +62,11 @@ export const run: RunVerb = async (invocation, terminal) => {
 async function restoreKeys({ backup, cluster, terminal, refusals }: Restoring): Promise<Restored> {
   await beginGeneration(cluster);
   const { written } = await copyIn({
-    ...{ cluster, terminal, path: backup.file, bytes: backup.manifest.bytes, page: "import" },
+    cluster,
+    terminal,
+    path: backup.file,
+    bytes: backup.manifest.bytes,
+    page: "import",
     refused: (line, problem) => {
       refusals.add(line, problem);
     },

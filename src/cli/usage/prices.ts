@@ -15,8 +15,11 @@ const rules = {
     accepts: (value: unknown): value is string =>
       typeof value === "string" && /^[A-Z]{3}$/.test(value),
   },
-  ...{ perMillionCalls: price, perCpuHour: price },
-  ...{ perGbIn: price, perGbOut: price, perGbMonth: price },
+  perMillionCalls: price,
+  perCpuHour: price,
+  perGbIn: price,
+  perGbOut: price,
+  perGbMonth: price,
 };
 const gigabyte = 1e9;
 const hoursPerMonth = 730;

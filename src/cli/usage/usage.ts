@@ -38,7 +38,9 @@ export const run: RunVerb = async (invocation, terminal) => {
   const ledger = new Ledger(by, period);
   const unreadable = await read(invocation.words, ledger, terminal);
   const rows = ledger.entries.map((entry): Line => ({
-    ...{ ...entry, cpuMs: exact(entry.cpuMs), byteHours: exact(entry.byteHours) },
+    ...entry,
+    cpuMs: exact(entry.cpuMs),
+    byteHours: exact(entry.byteHours),
     ...(prices && { cost: exact(costOf(entry, prices)) }),
   }));
   const total = prices && {

@@ -43,8 +43,8 @@ export const run: RunVerb = async (invocation, terminal) => {
     const startedAt = performance.now();
     const passed = (): number => (performance.now() - startedAt) / 1_000;
     const timer = setInterval(() => {
-      const time = `${String(Math.round(passed()))} of ${String(load.seconds)} s`;
-      terminal.progress(`${time}, ${String(tally.latencies.count)} calls`);
+      const time = `${Math.round(passed())} of ${load.seconds} s`;
+      terminal.progress(`${time}, ${tally.latencies.count} calls`);
     }, 1_000);
     await apply(client, invocation.words, load, tally).finally(() => {
       clearInterval(timer);
@@ -61,10 +61,10 @@ export const run: RunVerb = async (invocation, terminal) => {
   };
   terminal.result(result, () => {
     const { callsPerSecond, p50Ms, p99Ms, maxMs } = result;
-    const failed = [...failures].map(([code, count]) => `\n  failed: ${String(count)} ${code}`);
+    const failed = [...failures].map(([code, count]) => `\n  failed: ${count} ${code}`);
     return (
-      `${callsPerSecond.toLocaleString("en-US")} calls/s  half within ${String(p50Ms)} ms, ` +
-      `99 % within ${String(p99Ms)} ms, all within ${String(maxMs)} ms${failed.join("")}`
+      `${callsPerSecond.toLocaleString("en-US")} calls/s  half within ${p50Ms} ms, ` +
+      `99 % within ${p99Ms} ms, all within ${maxMs} ms${failed.join("")}`
     );
   });
   terminal.next(["top", functionName, ...givenNode(invocation)]);
@@ -83,7 +83,7 @@ async function apply(
   const loop = async (): Promise<void> => {
     while (performance.now() < until) {
       turn += 1;
-      const call = operationOf(client.get(functionName, `bench-${String(turn % keys)}`), operation);
+      const call = operationOf(client.get(functionName, `bench-${turn % keys}`), operation);
       const sentAt = performance.now();
       try {
         await call(value);
@@ -101,5 +101,5 @@ async function apply(
 function numberOf({ options }: Invocation, name: string, max: number): number {
   const number = Number(options[name]);
   if (Number.isInteger(number) && number >= 1 && number <= max) return number;
-  throw new UsageError(`--${name} takes a whole number from 1 to ${String(max)}`);
+  throw new UsageError(`--${name} takes a whole number from 1 to ${max}`);
 }

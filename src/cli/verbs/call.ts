@@ -22,8 +22,7 @@ export const run: RunVerb = async (invocation, terminal) => {
     terminal.result({ value: jsonOf(value), node, copies, degraded, ms }, () => textOf(value));
     const warning = degraded ? ", without a majority: it may be lost" : "";
     terminal.comment(
-      `${terminal.paint("green", "●")} ${String(ms)} ms on ${node}, ` +
-        `copies: ${String(copies)}${warning}`,
+      `${terminal.paint("green", "●")} ${ms} ms on ${node}, ` + `copies: ${copies}${warning}`,
     );
   });
   terminal.next(["watch", `${functionName}/${key}`, ...givenNode(invocation)]);

@@ -4,12 +4,14 @@
  * `client.open` and the nodes' `y-websocket` endpoint both use it.
  */
 import { fullJitterMs, type BackOff } from "../../model/back-off.ts";
-import { editorLimits, rejection, rejectionOf } from "../../model/documents.ts";
-import type {
-  AwarenessEntry,
-  DocumentNews,
-  DocumentRequest,
-  Joined,
+import {
+  editorLimits,
+  rejection,
+  rejectionOf,
+  type AwarenessEntry,
+  type DocumentNews,
+  type DocumentRequest,
+  type Joined,
 } from "../../model/documents.ts";
 import type { LatticeError } from "../../model/error.ts";
 import { maxValueDepth } from "../../model/value.ts";
@@ -209,7 +211,7 @@ export class DocumentLink {
       await this.#ask({ type: "awareness", entry }).catch((error: unknown) => {
         if ((error as LatticeError).code !== "invalid_argument") return;
         this.#owner.refused(
-          `an awareness state is an object of at most ${String(editorLimits.awarenessBytesMax)} bytes and ${String(maxValueDepth)} levels`,
+          `an awareness state is an object of at most ${editorLimits.awarenessBytesMax} bytes and ${maxValueDepth} levels`,
         );
       });
     }

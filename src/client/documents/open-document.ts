@@ -2,8 +2,15 @@
 import { applyAwarenessUpdate, Awareness, encodeAwarenessUpdate } from "y-protocols/awareness";
 import * as Y from "yjs";
 import type { HandleCallee } from "../../definition/calling/handle.ts";
-import { editorIdsEnd, rejectionOf, restoringIdsEnd, sharedTypes } from "../../model/documents.ts";
-import type { AwarenessEntry, DocumentNews, Joined } from "../../model/documents.ts";
+import {
+  editorIdsEnd,
+  rejectionOf,
+  restoringIdsEnd,
+  sharedTypes,
+  type AwarenessEntry,
+  type DocumentNews,
+  type Joined,
+} from "../../model/documents.ts";
 import { LatticeError } from "../../model/error.ts";
 import { documentOperation } from "../../model/readings.ts";
 import { asyncDisposable } from "../../platform/async-disposable.ts";
@@ -103,7 +110,7 @@ class OpenDocument {
     if (await this.#until(() => !isClosing && (isUsable || this.#isSending), openMsMax)) return;
     const error = new LatticeError(
       "unavailable",
-      `${this.#name}: no node has sent it in ${String(openMsMax)} ms`,
+      `${this.#name}: no node has sent it in ${openMsMax} ms`,
     );
     await this.#finish(error);
     throw error;

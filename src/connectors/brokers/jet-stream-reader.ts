@@ -18,8 +18,11 @@ import {
   isSameStream,
   lossAtEnds,
   lossInside,
+  positionAt,
+  positionFrom,
+  textOf,
+  type Position,
 } from "./jet-stream-position.ts";
-import { positionAt, positionFrom, textOf, type Position } from "./jet-stream-position.ts";
 
 interface ReaderOptions {
   readonly stream: string;
@@ -185,7 +188,9 @@ export class JetStreamReader {
     return {
       ...position,
       consumer: this.#manager.jetstream().consumers.getConsumerFromInfo(made),
-      ...{ deliveredCount: 0, pendingCount: made.num_pending, lastSequence: info.state.last_seq },
+      deliveredCount: 0,
+      pendingCount: made.num_pending,
+      lastSequence: info.state.last_seq,
     };
   }
 
@@ -236,7 +241,9 @@ function withoutGaps(
 function entryOf(given: JsMsg, from: Position): BatchEntry<JetStreamMessage> {
   const { subject, seq: sequence, data, headers } = given;
   const message: JetStreamMessage = {
-    ...{ subject, sequence, data },
+    subject,
+    sequence,
+    data,
     headers: Object.fromEntries(headers?.keys().map((name) => [name, headers.get(name)]) ?? []),
     text: () => given.string(),
     json: () => given.json(),

@@ -36,7 +36,8 @@ type Link = Awaited<ReturnType<typeof open>>;
 const where = "jetStream";
 const rules = {
   servers: {
-    ...{ default: null, got: hidden },
+    default: null,
+    got: hidden,
     wanted: 'an address such as "nats://127.0.0.1:4222", or a list of them',
     accepts: (value: unknown): value is JetStreamOptions["servers"] =>
       [value].flat().length > 0 && [value].flat().every(isText),

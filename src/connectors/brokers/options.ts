@@ -15,7 +15,8 @@ export const nameByKey = {
 /** It is required, and never shown, because it may hold a password. */
 export function urlRule(...schemes: readonly string[]) {
   return {
-    ...{ default: null, got: hidden },
+    default: null,
+    got: hidden,
     wanted: `a URL that begins with ${schemes.map((scheme) => `${scheme}://`).join(" or ")}`,
     accepts: (value: unknown): value is string =>
       isText(value) &&

@@ -22,7 +22,8 @@ const secretForm = /^(?:whsec_)?([A-Za-z0-9+/]{32,}={0,2})$/;
 const rules = {
   url: urlRule("https", "http"),
   secret: {
-    ...{ default: null, got: hidden },
+    default: null,
+    got: hidden,
     wanted: "whsec_ and at least 24 bytes in base64, as from: openssl rand -base64 32",
     accepts: (value: unknown): value is WebhookOptions["secret"] =>
       [value].flat().length > 0 &&

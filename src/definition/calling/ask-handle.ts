@@ -2,8 +2,7 @@
  * What `ctx.get(definition, key)` returns inside a turn: a handle without `watch`, because a turn
  * ends, and with the options that make sense there.
  */
-import type { AskOptions } from "./call-options.ts";
-import { mergeAskOptions, noCallOptions } from "./call-options.ts";
+import { mergeAskOptions, noCallOptions, type AskOptions } from "./call-options.ts";
 import type { AnyFunction, FunctionDefinition } from "../function-definition.ts";
 import { operationNotFound } from "./handle.ts";
 import { lazyObjects } from "./lazy-objects.ts";

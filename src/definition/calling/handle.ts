@@ -11,8 +11,7 @@
 import { LatticeError } from "../../model/error.ts";
 import { broadcastsOperation } from "../../model/readings.ts";
 import type { Value } from "../../model/value.ts";
-import type { CallOptions } from "./call-options.ts";
-import { mergeCallOptions, noCallOptions } from "./call-options.ts";
+import { mergeCallOptions, noCallOptions, type CallOptions } from "./call-options.ts";
 import type { EventOf, EventsOptions } from "../events.ts";
 import type { AnyFunction, FunctionDefinition, IsStateless } from "../function-definition.ts";
 import type { InternalMark } from "../internal.ts";

@@ -43,7 +43,7 @@ export function pipe<F extends Stage, S extends readonly [Stage, ...Stage[]]>(
 ): (...args: Parameters<F>) => LastOf<S> {
   const [head, ...stages] = [first, ...(rest as readonly Stage[])].map(describe);
   if (head === undefined || stages.length === 0 || stages.length >= limits.callDepthMax) {
-    throw invalid(`it takes 2 … ${String(limits.callDepthMax)} stages`);
+    throw invalid(`it takes 2 … ${limits.callDepthMax} stages`);
   }
   const { source, functionName, key, operation, options } = head;
   if (options.reply === "full") throw invalid('it has no `reply: "full"`');

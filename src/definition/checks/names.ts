@@ -42,7 +42,7 @@ export function checkFieldName(name: string, what = "state field"): void {
     refuse(what, name, "every object has a property of that name");
   }
   if (name.length >= 1 && name.length <= limits.nameLengthMax && !unprintable.test(name)) return;
-  refuse(what, name, `it needs 1 … ${String(limits.nameLengthMax)} printable characters`);
+  refuse(what, name, `it needs 1 … ${limits.nameLengthMax} printable characters`);
 }
 
 function refuse(what: string, name: string, why: string): never {

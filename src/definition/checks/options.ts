@@ -83,7 +83,7 @@ export const boolean = {
 
 export function integer(min: number, max = Infinity) {
   return {
-    wanted: `an integer from ${String(min)}${max === Infinity ? "" : ` to ${String(max)}`}`,
+    wanted: `an integer from ${min}${max === Infinity ? "" : ` to ${max}`}`,
     accepts: (value: unknown): value is number =>
       Number.isSafeInteger(value) && (value as number) >= min && (value as number) <= max,
     got: shownForNumber,
@@ -92,7 +92,7 @@ export function integer(min: number, max = Infinity) {
 
 export function milliseconds(max: number) {
   return {
-    wanted: `a number of milliseconds, 1 … ${String(max)}`,
+    wanted: `a number of milliseconds, 1 … ${max}`,
     accepts: (value: unknown): value is number =>
       typeof value === "number" && value >= 1 && value <= max,
     got: shownForNumber,

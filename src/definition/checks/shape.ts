@@ -20,7 +20,7 @@ export function checkShape(state: unknown): void {
   }
   const names = Object.keys(state);
   if (names.length > fieldsMax) {
-    throw invalid(`state has at most ${String(fieldsMax)} fields, got ${String(names.length)}`);
+    throw invalid(`state has at most ${fieldsMax} fields, got ${names.length}`);
   }
   for (const name of names) {
     checkFieldName(name);
@@ -54,7 +54,7 @@ function checkParts(path: string, value: object, kind: string, depth: number): v
   if (isSharedKind(kind) && depth > 1) throw invalid(`state.${path}: ${notInMaps(kind)}`);
   if (kind !== "map") return;
   if (depth > kindDepthMax) {
-    throw invalid(`state.${path}: at most ${String(kindDepthMax)} maps may be nested`);
+    throw invalid(`state.${path}: at most ${kindDepthMax} maps may be nested`);
   }
   checkKind(`${path}.of`, parts.of, depth + 1);
 }

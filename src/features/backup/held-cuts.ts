@@ -96,7 +96,7 @@ export class HeldCuts {
     const cut = this.#cuts.get(id);
     const part = cut?.parts.get(partition);
     if (part !== undefined) return part;
-    const lost = `${this.#runtime.self} no longer holds partition ${String(partition)} of this backup`;
+    const lost = `${this.#runtime.self} no longer holds partition ${partition} of this backup`;
     throw cut?.problem ?? new LatticeError("not_found", lost);
   }
 
@@ -120,7 +120,7 @@ export class HeldCuts {
   #freeze(id: string, pauseMs: number): readonly PartitionId[] {
     const { self, platform, scheduler, turns } = this.#runtime;
     if (this.#cuts.size >= cutsMax) {
-      const message = `${self} takes part in ${String(cutsMax)} backups already: wait until one has ended`;
+      const message = `${self} takes part in ${cutsMax} backups already: wait until one has ended`;
       throw new LatticeError("overloaded", message);
     }
     const keptAt = platform.clock.now();

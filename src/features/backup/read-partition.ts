@@ -130,7 +130,7 @@ async function committed(reading: Reading, partition: PartitionId): Promise<void
   const { position = 0 } = leader(reading, partition).progress ?? {};
   while ((leader(reading, partition).progress?.committed ?? 0) <= position) {
     if (clock.now() > until) {
-      const message = `partition ${String(partition)} cannot be read: too few of its owners answer`;
+      const message = `partition ${partition} cannot be read: too few of its owners answer`;
       throw new LatticeError("unavailable", message);
     }
     await new Promise<void>((resolve) => {
@@ -142,7 +142,7 @@ async function committed(reading: Reading, partition: PartitionId): Promise<void
 function leader({ partitions }: Reading, partition: PartitionId) {
   const replica = partitions.replica(partition);
   if (replica?.serving === "primary") return replica;
-  const message = `partition ${String(partition)} is not led here: ask the node that leads it`;
+  const message = `partition ${partition} is not led here: ask the node that leads it`;
   throw new LatticeError("not_owner", message);
 }
 
@@ -172,7 +172,9 @@ function entryOf(entity: Entity, { registry, now }: Reading): StateEntry | undef
 
 function timerOf({ id, operation, at, every, input, principal, lease }: EntityTimer): StateTimer {
   return {
-    ...{ id, handler: operation, at },
+    id,
+    handler: operation,
+    at,
     ...(every === undefined ? {} : { every }),
     ...(input.length === 0 ? {} : { input: decodeValue(input) }),
     ...(principal === undefined ? {} : { principal }),

@@ -149,8 +149,14 @@ function keptOf(record: EndedCall, { receipts, now }: Restoring): EndedCall[] {
 /** As a record it outlasts a delete of its key, and ends by itself. */
 function noteOf({ backup, now }: Restoring): EndedCall {
   return {
-    ...{ caller: `${restoreOperation} ${backup}`, number: 1, path: "", received: 0, settled: 0 },
-    ...{ until: untilOf(now), digest: 0, outcome: okOutcome(new Uint8Array(0)) },
+    caller: `${restoreOperation} ${backup}`,
+    number: 1,
+    path: "",
+    received: 0,
+    settled: 0,
+    until: untilOf(now),
+    digest: 0,
+    outcome: okOutcome(new Uint8Array(0)),
   };
 }
 

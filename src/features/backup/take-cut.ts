@@ -93,7 +93,7 @@ function holdersOf({ routes }: Runtime, all: readonly LedPartitions[]): readonly
   }
   const missing = holders.indexOf("");
   if (missing < 0) return holders;
-  const message = `partition ${String(missing)} has no primary with a majority, or is moving`;
+  const message = `partition ${missing} has no primary with a majority, or is moving`;
   throw new LatticeError("unavailable", `${message}: run latticework doctor`);
 }
 

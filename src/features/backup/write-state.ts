@@ -9,6 +9,7 @@ import { isRecord } from "../../definition/checks/options.ts";
 import { checkTimerId, graceOf, timerPeriodMsMin } from "../../definition/timers.ts";
 import { adoptOperation, type AdoptInput } from "./adopt-operation.ts";
 import type { RegisteredFunction, Registry } from "../../runtime/registry/registry.ts";
+import { noBytes } from "../../model/empty.ts";
 import { DataError } from "../../model/data-error.ts";
 import { LatticeError } from "../../model/error.ts";
 import { entityName } from "../../model/ids.ts";
@@ -157,7 +158,7 @@ function timersFrom(definition: RegisteredFunction, timers: readonly StateTimer[
   }
   checkTimerRoom(timers.length - leaseCount, inputBytes);
   if (leaseCount > leasesMax) {
-    throw new DataError("too_large", "timers", `more than ${String(leasesMax)} wait for clients`);
+    throw new DataError("too_large", "timers", `more than ${leasesMax} wait for clients`);
   }
   return all;
 }
@@ -176,11 +177,7 @@ function leaseOf(
   if (every !== undefined)
     throw refusal(what, "with whileConnected it fires once: leave out every");
   if (input.length > timerInputBytesMax) {
-    throw new DataError(
-      "too_large",
-      what,
-      `its input is above ${String(timerInputBytesMax)} bytes`,
-    );
+    throw new DataError("too_large", what, `its input is above ${timerInputBytesMax} bytes`);
   }
   const { client, ...options } = whileConnected;
   return [client, graceOf(options)];
@@ -188,12 +185,10 @@ function leaseOf(
 
 function demand(what: string, value: unknown, least: number): void {
   if (typeof value === "number" && value >= least) return;
-  const wanted = `it must be a number of milliseconds from ${String(least)}`;
+  const wanted = `it must be a number of milliseconds from ${least}`;
   throw refusal(what, `${wanted}, got ${shownForNumber(value)}`);
 }
 
 function refusal(what: string, problem: string): DataError {
   return new DataError("invalid_argument", what, problem);
 }
-
-const noBytes = new Uint8Array(0);

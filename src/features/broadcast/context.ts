@@ -29,7 +29,7 @@ export function broadcastMember(values: ValueCodec, listeners: Listeners): Conte
       if (broadcasts.length >= limits.broadcastsPerRunMax) throw turn.letPass(tooMany(turn));
       const bytes = values.encode(checkValue(data, "data"));
       if (bytes.length > limits.broadcastBytesMax) {
-        const problem = `its data is above ${String(limits.broadcastBytesMax)} bytes; send it in parts`;
+        const problem = `its data is above ${limits.broadcastBytesMax} bytes; send it in parts`;
         throw new DataError("too_large", "ctx.broadcast", problem);
       }
       // A copy: the encoded bytes are a view into a larger buffer.
@@ -38,6 +38,6 @@ export function broadcastMember(values: ValueCodec, listeners: Listeners): Conte
 }
 
 function tooMany({ label }: Turn): LatticeError {
-  const most = `at most ${String(limits.broadcastsPerRunMax)} calls of ctx.broadcast in one run`;
+  const most = `at most ${limits.broadcastsPerRunMax} calls of ctx.broadcast in one run`;
   return new LatticeError("too_large", `${label}: ${most}; broadcast one array instead`);
 }

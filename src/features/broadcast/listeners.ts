@@ -6,13 +6,13 @@
  */
 import { encodeValue } from "../../codec/value-bytes.ts";
 import { noCallOptions } from "../../definition/calling/call-options.ts";
+import { noBytes } from "../../model/empty.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { EntityName, PartitionId } from "../../model/ids.ts";
 import { checkKey } from "../../model/names.ts";
 import { denial, isGranted } from "../../model/principal.ts";
 import { broadcastsOperation } from "../../model/readings.ts";
 import type { Value } from "../../model/value.ts";
-import { noBytes } from "../../runtime/calls/served-call.ts";
 import type { ConnectedClient } from "../../runtime/clients/connected-client.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { EntityAddress } from "../../runtime/turns/entity-address.ts";

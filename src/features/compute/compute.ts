@@ -1,7 +1,7 @@
 /** `ctx.compute`: runs a function of a module beside the event loop; it ends with the turn. */
-import type { ComputeOptions } from "../../definition/compute-options.ts";
-import { checkComputeOptions } from "../../definition/compute-options.ts";
+import { checkComputeOptions, type ComputeOptions } from "../../definition/compute-options.ts";
 import { quote } from "../../definition/checks/known-names.ts";
+import { noBytes } from "../../model/empty.ts";
 import { LatticeError } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
 import { parseUrl } from "../../model/parse-url.ts";
@@ -100,13 +100,11 @@ function encoded({ values }: ComputeServices, input: unknown): Uint8Array {
   if (value === undefined) return noBytes;
   const bytes = values.encode(value);
   if (bytes.length <= limits.clientPayloadBytesMax) return bytes;
-  const most = `${String(limits.clientPayloadBytesMax)} bytes`;
+  const most = `${limits.clientPayloadBytesMax} bytes`;
   throw new LatticeError("too_large", `ctx.compute: its input is above ${most}`);
 }
 
 function tooLate(url: string, timeoutMs: number): LatticeError {
-  const what = `${url} did not end in ${String(timeoutMs)} ms and was terminated`;
+  const what = `${url} did not end in ${timeoutMs} ms and was terminated`;
   return new LatticeError("deadline_exceeded", `ctx.compute: ${what}`);
 }
-
-const noBytes = new Uint8Array(0);

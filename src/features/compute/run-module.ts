@@ -4,8 +4,7 @@
  */
 import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
 import { isError } from "../../model/any-realm.ts";
-import { LatticeError } from "../../model/error.ts";
-import type { ErrorCode } from "../../model/error.ts";
+import { LatticeError, type ErrorCode } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
 import { checkOptionalValue } from "../../model/value-check.ts";
 
@@ -65,7 +64,7 @@ function encoded(result: unknown): ModuleEnd {
     if (!(error instanceof LatticeError)) return threw(error);
     return refused(error.code, error.message);
   }
-  const most = `${String(limits.clientPayloadBytesMax)} bytes`;
+  const most = `${limits.clientPayloadBytesMax} bytes`;
   return refused("too_large", `its result is above ${most}`);
 }
 

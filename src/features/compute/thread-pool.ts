@@ -141,7 +141,7 @@ function runModuleFile(): string {
 }
 
 function overloaded(threads: number): LatticeError {
-  const waiting = `${String(computeQueueMax)} computations wait for ${String(threads)} threads`;
+  const waiting = `${computeQueueMax} computations wait for ${threads} threads`;
   return new LatticeError(
     "overloaded",
     `ctx.compute: ${waiting} of this node; nothing took effect`,

@@ -2,8 +2,11 @@
  * How the connectors stand on this node. It is kept in memory only: a key with work or a problem
  * runs, and so reports, at least every half minute.
  */
-import { connectorKindOf } from "../../definition/connector.ts";
-import type { ConnectorKind, ConnectorNews } from "../../definition/connector.ts";
+import {
+  connectorKindOf,
+  type ConnectorKind,
+  type ConnectorNews,
+} from "../../definition/connector.ts";
 import type { EntityName, PartitionId } from "../../model/ids.ts";
 import type { Registry } from "../../runtime/registry/registry.ts";
 import type { EntityAddress } from "../../runtime/turns/entity-address.ts";

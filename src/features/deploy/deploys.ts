@@ -9,8 +9,16 @@ import { LatticeError } from "../../model/error.ts";
 import type { NodeId } from "../../model/ids.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { CodeStore } from "./code-store.ts";
-import { newerOf, numberOf, withDeploy, withRollback } from "./releases.ts";
-import type { Bundle, History, Order, Release } from "./releases.ts";
+import {
+  newerOf,
+  numberOf,
+  withDeploy,
+  withRollback,
+  type Bundle,
+  type History,
+  type Order,
+  type Release,
+} from "./releases.ts";
 import { ask } from "./requests.ts";
 import type { CodeWorld, RunningCode } from "./running-code.ts";
 import { defaultTrialMs, problemInTrial } from "./trial.ts";

@@ -1,4 +1,5 @@
 /** Deploys. Every node stores and guards code; only those with `acceptingDeploys` run it. */
+import { noop } from "../../model/empty.ts";
 import type { Feature } from "../../runtime/feature.ts";
 import type { Admission, Hooks } from "../../runtime/hooks.ts";
 import { turnError } from "../../runtime/turns/turn-failures.ts";
@@ -40,8 +41,8 @@ export const deployFeature: Feature<DeployHooks> = (runtime) => {
     onCommit: (_, { name }, cause) => {
       if (name !== historyName || cause === "fork") return;
       // Whoever has moved it may be dead by now. What fails here is made up for later.
-      for (const node of [self, ...requests.peers]) ask(runtime, node, "look", null).catch(nothing);
-      store.sweep().catch(nothing);
+      for (const node of [self, ...requests.peers]) ask(runtime, node, "look", null).catch(noop);
+      store.sweep().catch(noop);
     },
   };
   return hooks;
@@ -75,8 +76,4 @@ function withoutCode(turn: Turn, { phase }: RunningCode): Admission {
       ? "this node cannot load the deployed code: run latticework status"
       : "this node is fetching the deployed code";
   return { type: "refused", error: turnError(turn, "unavailable", why, { retryAfterMs }) };
-}
-
-function nothing(): void {
-  return;
 }

@@ -31,7 +31,9 @@ export async function ask<N extends keyof Requests>(
   input: Requests[N][0],
 ): Promise<Requests[N][1] | null> {
   const answer = await requests.ask<string | Uint8Array>(node, {
-    ...{ operation: deployOperation, functionName: "", input: JSON.stringify([name, input]) },
+    operation: deployOperation,
+    functionName: "",
+    input: JSON.stringify([name, input]),
     timeoutMs: timeoutsMs[name],
     isWanted: () => cluster.members.get(node)?.status !== "dead",
   });

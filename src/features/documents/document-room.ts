@@ -12,12 +12,13 @@ import {
 import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import { DocumentLog } from "./document-log.ts";
-import { editorLimits, rejection } from "../../model/documents.ts";
-import type {
-  AwarenessEntry,
-  DocumentNews,
-  DocumentRequest,
-  Joined,
+import {
+  editorLimits,
+  rejection,
+  type AwarenessEntry,
+  type DocumentNews,
+  type DocumentRequest,
+  type Joined,
 } from "../../model/documents.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { Platform } from "../../platform/platform.ts";
@@ -100,7 +101,9 @@ export class DocumentRoom {
     editor.canWrite = canWrite;
     this.editors.set(editor.name, editor);
     return {
-      ...{ log: log.id, position: log.end, canWrite },
+      log: log.id,
+      position: log.end,
+      canWrite,
       // Until something is written, the id may change.
       document: this.#section === undefined ? known : id,
       vector: yjs.encodeStateVector(document),

@@ -7,11 +7,10 @@ import type { Runtime } from "../../runtime/feature.ts";
 import { documentsOf, editOperation } from "./editing.ts";
 import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
 import { plainMetadata } from "../../model/call-metadata.ts";
-import type { EditRequest, Joined } from "../../model/documents.ts";
+import { editorLimits, type EditRequest, type Joined } from "../../model/documents.ts";
 import { isFinal, isLive } from "../../membership/member.ts";
 import { LatticeError } from "../../model/error.ts";
 import { splitEntityName, type EntityName, type PartitionId } from "../../model/ids.ts";
-import { editorLimits } from "../../model/documents.ts";
 import type { Value } from "../../model/value.ts";
 import { Entity } from "../../state/entity.ts";
 import type { CallMessage } from "../../wire/messages.ts";
@@ -282,10 +281,7 @@ function addPart(editor: Editor, { index, bytes }: RequestOf<"part">): void {
   if (index > editor.parts.length) return;
   const earlier = editor.parts.slice(0, index);
   if (bytesOf(earlier) >= editorLimits.updateBytesMax) {
-    throw new LatticeError(
-      "too_large",
-      `an edit has at most ${String(editorLimits.updateBytesMax)} bytes`,
-    );
+    throw new LatticeError("too_large", `an edit has at most ${editorLimits.updateBytesMax} bytes`);
   }
   editor.parts = [...earlier, bytes.slice()];
 }

@@ -88,7 +88,10 @@ export function editingOperation(registry: Registry): TurnOperation {
     runsOn: "turn",
     resolve: ({ address }) => ({
       function: registry.find(address.functionName),
-      ...{ name: "<edit>", isQuery: false, isInternal: false, isForClients: false },
+      name: "<edit>",
+      isQuery: false,
+      isInternal: false,
+      isForClients: false,
       mayCreate: true,
       run: (context, input) => edit(context as TurnContext, input as EditRequest),
       schema: undefined,

@@ -2,9 +2,8 @@
 import { utf8Length } from "../../codec/utf8.ts";
 import { decodeValue } from "../../codec/value-bytes.ts";
 import { isRecord } from "../../definition/checks/options.ts";
-import type { DocumentRequest } from "../../model/documents.ts";
+import { editorLimits, type DocumentRequest } from "../../model/documents.ts";
 import { LatticeError } from "../../model/error.ts";
-import { editorLimits } from "../../model/documents.ts";
 import { maxValueDepth } from "../../model/value.ts";
 
 /** With the id that the editor has given itself. */

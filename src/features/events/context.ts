@@ -3,6 +3,7 @@ import type { AnyFunction } from "../../definition/function-definition.ts";
 import { applySchema } from "../../definition/handler.ts";
 import { didYouMean, quote } from "../../definition/checks/known-names.ts";
 import type { StandardSchema } from "../../definition/checks/standard-schema.ts";
+import { noop } from "../../model/empty.ts";
 import { isThenable } from "../../model/any-realm.ts";
 import { DataError } from "../../model/data-error.ts";
 import { LatticeError } from "../../model/error.ts";
@@ -66,7 +67,7 @@ export function encodeEvent(
   // A copy: the encoded bytes are a view into a larger buffer.
   const data = value === undefined ? new Uint8Array(0) : values.encode(value).slice();
   if (data.length <= limits.eventBytesMax) return data;
-  const problem = `its data is above ${String(limits.eventBytesMax)} bytes; emit it in parts`;
+  const problem = `its data is above ${limits.eventBytesMax} bytes; emit it in parts`;
   throw new DataError("too_large", `the event ${type}`, problem);
 }
 
@@ -79,7 +80,7 @@ function checked(schema: StandardSchema, type: string, data: unknown): unknown {
     throw new DataError("invalid_argument", error.message, "the schema of the event refuses this");
   }
   if (!isThenable(result)) return result;
-  result.then(undefined, ignore);
+  result.then(undefined, noop);
   throw new DataError("invalid_argument", `the event ${type}`, "its schema must be synchronous");
 }
 
@@ -131,8 +132,4 @@ function send(turn: Turn, { values }: TurnServices, source: EntityName, input: F
   } catch (error) {
     throw turn.passOnRefusedWrite(error);
   }
-}
-
-function ignore(): void {
-  return;
 }

@@ -62,7 +62,7 @@ export function splitMember(member: string): { readonly token: string; readonly 
 }
 
 export function relayKeyOf(follower: string, feedId: string, relay: number): string {
-  return `${follower} ${feedId} ${String(relay)}`;
+  return `${follower} ${feedId} ${relay}`;
 }
 
 /** The function whose keys a relay serves. */

@@ -192,7 +192,7 @@ class Delivery {
     const waiting = tables.enrolments(follower);
     for (const [index, member] of feed.keys(waiting, this.#window.room).entries()) {
       const [key, from] = feed.get(waiting, member) as readonly [string, number];
-      const id = `${String(hybridTime)}.${String(index)}`;
+      const id = `${hybridTime}.${index}`;
       const input = this.#services.values.encode([
         this.#turn.name,
         member,

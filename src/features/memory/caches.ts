@@ -9,6 +9,7 @@
 import type { Runtime } from "../../runtime/feature.ts";
 import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
 import type { Registry } from "../../runtime/registry/registry.ts";
+import { noop } from "../../model/empty.ts";
 import {
   nodeOf,
   splitEntityName,
@@ -116,7 +117,7 @@ export class Caches {
       if (names.size <= most) return;
       names.delete(name);
       this.#evictedCount += 1;
-      turns.runInternal(addresses.ofName(name), evict, ignore);
+      turns.runInternal(addresses.ofName(name), evict, noop);
     }
   }
 }
@@ -130,6 +131,3 @@ function evict(draft: Draft): void {
 }
 
 /** What fails is led by another node now. */
-function ignore(): void {
-  return;
-}

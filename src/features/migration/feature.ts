@@ -45,7 +45,7 @@ function migrationFailed(
   exposeErrors: boolean,
 ): LatticeError {
   const { version } = turn.operation.function.settings;
-  const steps = `from version ${String(from)} to ${String(version)}`;
+  const steps = `from version ${from} to ${version}`;
   const why = DataError.is(thrown) ? thrown.problem : messageOf(thrown);
   const what =
     exposeErrors || DataError.is(thrown)

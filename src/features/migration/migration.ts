@@ -8,6 +8,7 @@
  */
 import type { MapKind, Shape } from "../../definition/kinds.ts";
 import { notAtOnce } from "../../definition/migration.ts";
+import { noop } from "../../model/empty.ts";
 import { isThenable } from "../../model/any-realm.ts";
 import { DataError } from "../../model/data-error.ts";
 import { isSharedKind } from "../../model/documents.ts";
@@ -44,7 +45,7 @@ export function migrate(
   const runOnce = (): ReadonlyMap<string, Value | undefined> => {
     const result = run(state as never, from);
     if (!isThenable(result)) return draft.plainOfUsed();
-    result.then(undefined, ignore);
+    result.then(undefined, noop);
     throw refused("state", notAtOnce);
   };
   const [once, twice] = userCode.run(migrationSite(entity), () => [runOnce(), runOnce()] as const);
@@ -131,8 +132,4 @@ function isAddedTo(kind: AnyKind, before: Value | undefined, after: Value | unde
 
 function refused(place: string, problem: string): DataError {
   return new DataError("invalid_argument", place, problem);
-}
-
-function ignore(): void {
-  return;
 }

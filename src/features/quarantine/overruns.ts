@@ -50,7 +50,10 @@ export class Overruns {
     const { deadlineMs } = operation.function.settings;
     const before = this.#known.get(label);
     const overrun: Overrun = {
-      ...{ functionName, key, operation: operation.name, deadlineMs },
+      functionName,
+      key,
+      operation: operation.name,
+      deadlineMs,
       kind: request.metadata.outbox ? "send" : "timer",
       missCount: before !== undefined && before.staleAt > now ? before.overrun.missCount + 1 : 1,
     };

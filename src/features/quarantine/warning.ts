@@ -76,9 +76,22 @@ function warn(address: string, warning: Warning, { transport, timers }: World): 
 
 function requestOf(news: string): CallMessage {
   return {
-    ...{ type: "call", id: 1, partition: 0, tableId: 0, hop: 1, functionName: "", key: "" },
-    ...{ operation: quarantineOperation, input: encodeValue(news), metadata: plainMetadata },
-    ...{ timeoutMs: answerTimeoutMs, received: 0, settled: 0, seen: undefined },
-    ...{ retry: false, degradedAllowed: false, piped: false },
+    type: "call",
+    id: 1,
+    partition: 0,
+    tableId: 0,
+    hop: 1,
+    functionName: "",
+    key: "",
+    operation: quarantineOperation,
+    input: encodeValue(news),
+    metadata: plainMetadata,
+    timeoutMs: answerTimeoutMs,
+    received: 0,
+    settled: 0,
+    seen: undefined,
+    retry: false,
+    degradedAllowed: false,
+    piped: false,
   };
 }

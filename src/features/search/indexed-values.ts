@@ -28,7 +28,7 @@ export function indexedValues(
   for (const name of Object.keys(index)) {
     const value = checkValue(index[name]!(draft.view as never) ?? null, name);
     if (!fits(value)) {
-      const texts = `texts of up to ${String(limits.indexTextLengthMax)} characters`;
+      const texts = `texts of up to ${limits.indexTextLengthMax} characters`;
       throw new DataError(
         "invalid_argument",
         name,

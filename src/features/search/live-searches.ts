@@ -60,7 +60,10 @@ export class LiveSearches {
     this.#watchedOf(functionName).searches.set(selection, search);
     const ask = (input: SearchInput): Promise<unknown> =>
       this.#runtime.requests.ask(this.#runtime.self, {
-        ...{ operation: searchOperation, functionName, input, timeoutMs: limits.deadlineMsDefault },
+        operation: searchOperation,
+        functionName,
+        input,
+        timeoutMs: limits.deadlineMsDefault,
         isWanted: () => selection.watchers.size > 0,
       });
     try {
@@ -147,6 +150,6 @@ async function allMatches(
     options = { ...options, after: items.at(-1) };
   }
   if (found.size <= most) return [...found.values()];
-  const message = `a watched search has at most ${String(most)} matches: narrow it, or give a limit`;
+  const message = `a watched search has at most ${most} matches: narrow it, or give a limit`;
   throw new LatticeError("too_large", message);
 }

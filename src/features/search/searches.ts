@@ -179,7 +179,7 @@ function checkFit(query: Query, { types, missing }: Gathering): void {
 function unanswered({ request: { functionName }, missing, problem }: Gathering): LatticeError {
   const more = missing.length - partitionsNamedMax;
   const named = missing.slice(0, partitionsNamedMax).join(", ");
-  const which = more > 0 ? `${named} and ${String(more)} more` : named;
+  const which = more > 0 ? `${named} and ${more} more` : named;
   const message = `partitions ${which} of ${functionName} cannot be searched now: ${problem}`;
   return new LatticeError("unavailable", message, { retryAfterMs, data: { missing } });
 }

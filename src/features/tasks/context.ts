@@ -14,8 +14,15 @@ import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import { messageOf } from "../../runtime/turns/turn-failures.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import type { Draft } from "../../state/draft.ts";
-import { checkName, decoded, encoded, hasRoom } from "./stored-task.ts";
-import { taskRecordsAreFull, StoredTask, viewsOf } from "./stored-task.ts";
+import {
+  checkName,
+  decoded,
+  encoded,
+  hasRoom,
+  taskRecordsAreFull,
+  StoredTask,
+  viewsOf,
+} from "./stored-task.ts";
 
 /** For operators. Its input is the id of a task, and its result whether there was one. */
 export const cancelTaskOperation = "(cancel-task)";
@@ -84,7 +91,7 @@ function start(turn: Turn, runtime: Runtime, request: StartRequest): string {
     tokens.length >= limits.tasksMax &&
     StoredTask.all(draft.taskRecords).length >= limits.tasksMax
   )
-    throw overloaded(turn, `a key may have ${String(limits.tasksMax)} tasks`);
+    throw overloaded(turn, `a key may have ${limits.tasksMax} tasks`);
   reserve(turn, input);
   const { principal } = turn.request.metadata;
   const at = Math.floor(runtime.clusterNow());

@@ -18,8 +18,16 @@ import { logThrown, messageOf } from "../../runtime/turns/turn-failures.ts";
 import { encodeEvent } from "../events/context.ts";
 import { requestTimeoutMs } from "./messages.ts";
 import type { Run } from "./run.ts";
-import { checkName, decoded, encoded, isOutcome } from "./stored-task.ts";
-import type { OpenStep, Outcome, Start, StepRecord } from "./stored-task.ts";
+import {
+  checkName,
+  decoded,
+  encoded,
+  isOutcome,
+  type OpenStep,
+  type Outcome,
+  type Start,
+  type StepRecord,
+} from "./stored-task.ts";
 import { TaskMeter } from "./task-meter.ts";
 import { errorOf } from "./task-turns.ts";
 

@@ -8,6 +8,7 @@
  * Requests and records have different names, so no merge overwrites a record.
  */
 import type { TaskError, TaskView } from "../../definition/task-view.ts";
+import { noBytes } from "../../model/empty.ts";
 import { DataError } from "../../model/data-error.ts";
 import type { BootId, NodeId } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
@@ -177,7 +178,11 @@ function viewOf(task: StoredTask): TaskView {
   }
   const [step, { state: status, attempt, error, until }] = first;
   return {
-    ...{ id, name, startedAt, status, step },
+    id,
+    name,
+    startedAt,
+    status,
+    step,
     ...(attempt === undefined ? {} : { attempt }),
     ...(error === undefined ? {} : { lastError: { code: error.code, message: error.message } }),
     ...(until === undefined ? {} : { wakeAt: until }),
@@ -190,9 +195,7 @@ export function hasRoom({ contents }: Entity, bytes: number): boolean {
   return contents.bytes <= left || taskRecordsBytes(contents) <= left;
 }
 
-export const taskRecordsAreFull = `the tasks of one key may record ${String(limits.taskRecordsBytesMax)} bytes`;
-
-const noBytes = new Uint8Array(0);
+export const taskRecordsAreFull = `the tasks of one key may record ${limits.taskRecordsBytesMax} bytes`;
 
 /** An input or a result as it is stored. @throws LatticeError `invalid_argument`, `too_large` */
 export function encoded(given: unknown, what: string): Uint8Array {
@@ -215,9 +218,5 @@ const printable = /^[^\p{Cc}\p{Cs}]+$/u;
 export function checkName(name: unknown, what: string): asserts name is string {
   const most = limits.nameLengthMax;
   if (typeof name === "string" && name.length <= most && printable.test(name)) return;
-  throw new DataError(
-    "invalid_argument",
-    what,
-    `it needs 1 … ${String(most)} printable characters`,
-  );
+  throw new DataError("invalid_argument", what, `it needs 1 … ${most} printable characters`);
 }

@@ -243,7 +243,7 @@ export class TaskDriver {
       if (task === undefined || task.isEnding || before?.id !== lost) return undefined;
       const lostCount = before === undefined ? 0 : before.lostCount + 1;
       if (lostCount >= lostClaimsMax) {
-        const message = `task ${task.start.name}: its node was lost ${String(lostCount)} times in a row before it recorded anything`;
+        const message = `task ${task.start.name}: its node was lost ${lostCount} times in a row before it recorded anything`;
         task.end({ state: "failed", error: { code: "aborted", message } });
         return undefined;
       }

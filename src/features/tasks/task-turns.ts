@@ -2,6 +2,7 @@
 import type { Caller } from "../../definition/contexts.ts";
 import type { TaskError } from "../../definition/task-view.ts";
 import type { TaskEnd } from "../../definition/tasks.ts";
+import { noBytes } from "../../model/empty.ts";
 import type { Acks } from "../../model/acks.ts";
 import { plainMetadata } from "../../model/call-metadata.ts";
 import { LatticeError } from "../../model/error.ts";
@@ -23,12 +24,10 @@ import {
   isOutcome,
   taskRecordsAreFull,
   StoredTask,
+  type Outcome,
 } from "./stored-task.ts";
-import type { Outcome } from "./stored-task.ts";
 
 export const taskRecordsOperation = "(journal)";
-
-const noBytes = new Uint8Array(0);
 
 /** Starts a turn for a task, and says what that turn does to the journal. */
 export class TaskTrigger implements Trigger {
@@ -157,7 +156,10 @@ export class TaskTurns {
       const times = { arrivedAt: platform.clock.now(), deadlineAt: Infinity };
       turns.submit(
         ownTurn({
-          ...{ ...call, ...times, address, metadata },
+          ...call,
+          ...times,
+          address,
+          metadata,
           settle: (outcome) => {
             if (outcome.type === "ok") resolve(outcome.value);
             else if (outcome.type === "failed") reject(outcome.error);

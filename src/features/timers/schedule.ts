@@ -1,7 +1,14 @@
 /** The members of `ctx` for the timers of the entity that a turn runs on. */
 import { operationNotFound } from "../../definition/calling/handle.ts";
-import { checkTimerId, dueOf, graceOf } from "../../definition/timers.ts";
-import type { PresenceOptions, ScheduleOptions, TimerView } from "../../definition/timers.ts";
+import {
+  checkTimerId,
+  dueOf,
+  graceOf,
+  type PresenceOptions,
+  type ScheduleOptions,
+  type TimerView,
+} from "../../definition/timers.ts";
+import { noBytes } from "../../model/empty.ts";
 import { DataError } from "../../model/data-error.ts";
 import { LatticeError } from "../../model/error.ts";
 import { hybridTimeToMs } from "../../model/time.ts";
@@ -10,8 +17,7 @@ import { unconnectedSuffix } from "../../runtime/calls/node-call-request.ts";
 import { active, checkEnd, writing } from "../../runtime/context/member-checks.ts";
 import type { ContextMember } from "../../runtime/context/turn-context.ts";
 import { callDigest } from "../../state/envelope/outcome.ts";
-import type { TimerSetting } from "../../state/envelope/timers.ts";
-import { timerInputBytesMax } from "../../state/envelope/timers.ts";
+import { timerInputBytesMax, type TimerSetting } from "../../state/envelope/timers.ts";
 import { isInternalName } from "../../runtime/registry/internal-name.ts";
 import { outboxSender } from "../../runtime/outbox/outbox-caller.ts";
 import { turnError } from "../../runtime/turns/turn-failures.ts";
@@ -89,7 +95,10 @@ function whileConnected(
   const input = inputOf(request.input, services.values);
   return set(turn, {
     id: `connected:${callDigest(handler, input, caller).toString(36)}`,
-    ...{ operation: handler, input, at: Math.floor(clusterMs(services)), every: undefined },
+    operation: handler,
+    input,
+    at: Math.floor(clusterMs(services)),
+    every: undefined,
     lease: [caller, graceOf(request.options)],
   });
 }
@@ -100,7 +109,7 @@ function inputOf(given: unknown, values: ValueCodec): Uint8Array {
   // years.
   const input = value === undefined ? noBytes : values.encode(value).slice();
   if (input.length > timerInputBytesMax) {
-    const most = `${String(timerInputBytesMax)} bytes`;
+    const most = `${timerInputBytesMax} bytes`;
     throw new DataError("too_large", "a timer", `its input is above ${most}`);
   }
   return input;
@@ -137,5 +146,3 @@ function checkHandler(turn: Turn, handler: unknown): asserts handler is string {
   if (operations.get(handler)?.isQuery === false && !isInternalName(handler)) return;
   throw operationNotFound(name, handler, { handlers, queries: [] });
 }
-
-const noBytes = new Uint8Array(0);

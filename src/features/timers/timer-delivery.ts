@@ -15,8 +15,7 @@ import type { EntityName } from "../../model/ids.ts";
 import type { Random } from "../../model/random.ts";
 import type { Job, Scheduler } from "../../runtime/scheduler/scheduler.ts";
 import { WorkQueue } from "../../runtime/scheduler/work-queue.ts";
-import { isSameTimer } from "../../state/envelope/timers.ts";
-import type { EntityTimer } from "../../state/envelope/timers.ts";
+import { isSameTimer, type EntityTimer } from "../../state/envelope/timers.ts";
 import { notQueued } from "../../runtime/scheduler/due-queue.ts";
 import { isFinal, retryDelayMs } from "../../runtime/outbox/redelivery.ts";
 

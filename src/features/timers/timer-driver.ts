@@ -38,7 +38,9 @@ export class TimerDriver {
     this.#runtime = runtime;
     const { scheduler, clusterNow, platform, events } = runtime;
     this.delivery = new TimerDelivery({
-      ...{ scheduler, clusterNow, random: platform.random },
+      scheduler,
+      clusterNow,
+      random: platform.random,
       perform: (task, done) => {
         const hasBegun = runtime.defects.run(() => this.#perform(task, done));
         if (!hasBegun) done(new LatticeError("unavailable", "it did not begin"));

@@ -28,8 +28,14 @@ export class Tally {
 
   #add(functionName: string, principal: string): Counters {
     const row = {
-      ...{ function: functionName, principal, calls: 0, failures: 0, cpuMs: 0 },
-      ...{ bytesIn: 0, bytesOut: 0, storedBytes: 0 },
+      function: functionName,
+      principal,
+      calls: 0,
+      failures: 0,
+      cpuMs: 0,
+      bytesIn: 0,
+      bytesOut: 0,
+      storedBytes: 0,
     };
     const principals = this.#byFunction.get(functionName) ?? new Map<string, Counters>();
     this.#byFunction.set(functionName, principals.set(principal, row));

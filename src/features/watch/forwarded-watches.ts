@@ -57,7 +57,11 @@ export class ForwardedWatches {
     const options = { maxUpdatesPerSecond: message.maxUpdatesPerSecond };
     const name = JSON.stringify([functionName, key, options, ...asked]);
     const request = {
-      ...{ functionName, key, query: query ? field : undefined, principal, options },
+      functionName,
+      key,
+      query: query ? field : undefined,
+      principal,
+      options,
       input: input.length === 0 ? undefined : decodeValue(input),
     };
     on.watches.set(id, follower);

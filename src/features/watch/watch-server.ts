@@ -4,6 +4,7 @@
  * slowly skips intermediate values.
  */
 import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
+import { noBytes } from "../../model/empty.ts";
 import { isSharedKind } from "../../model/documents.ts";
 import { limits } from "../../model/limits.ts";
 import type { Shape } from "../../definition/kinds.ts";
@@ -33,7 +34,6 @@ import type {
   WatchMessage,
 } from "../../wire/messages.ts";
 import { ofNodes } from "../../runtime/clients/access.ts";
-import { noBytes } from "../../runtime/calls/served-call.ts";
 import { ForwardedWatches } from "./forwarded-watches.ts";
 import { WatchedExpiry } from "./watched-expiry.ts";
 import { watcherMetadata } from "./watcher-metadata.ts";
@@ -238,7 +238,7 @@ export class WatchServer {
         throw new LatticeError("invalid_argument", `${functionName}.${field} is not a query`);
       }
       if (input.length <= limits.watchInputBytesMax) return;
-      const most = `${String(limits.watchInputBytesMax)} bytes`;
+      const most = `${limits.watchInputBytesMax} bytes`;
       throw new LatticeError("too_large", `the input of a watched query has at most ${most}`);
     }
     if (field === "" || Object.hasOwn(shape, field)) return;

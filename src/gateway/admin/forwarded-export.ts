@@ -47,7 +47,7 @@ export async function* forwardedLines(
 ): AsyncGenerator<string, void> {
   const leader = holder === "" ? parts.routes.primaryOf(partition) : holder;
   if (leader === "") {
-    throw new LatticeError("unavailable", `partition ${String(partition)} has no leader`);
+    throw new LatticeError("unavailable", `partition ${partition} has no leader`);
   }
   const id = parts.foundation.platform.ids.unique();
   const decoder = new TextDecoder();

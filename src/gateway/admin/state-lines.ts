@@ -24,7 +24,8 @@ export function lineOf(entry: AnyEntry): string {
     key: entry.key,
     state: valueToJson(state),
     timers: timers?.map(({ input, ...timer }) => ({
-      ...{ ...timer, at: isoTime(timer.at) },
+      ...timer,
+      at: isoTime(timer.at),
       ...(input === undefined ? {} : { input: valueToJson(input) }),
     })),
     ...(expiresAt === undefined

@@ -88,7 +88,7 @@ export async function exportPartition(
 function partitionOf(node: LatticeNode, text: string): PartitionId {
   const { partitionCount } = node.parts.settings;
   if (/^\d+$/.test(text) && Number(text) < partitionCount) return Number(text);
-  const wanted = `name one from 0 to ${String(partitionCount - 1)}: /admin/export/0`;
+  const wanted = `name one from 0 to ${partitionCount - 1}: /admin/export/0`;
   throw new LatticeError("not_found", `there is no partition '${text.slice(0, 64)}'; ${wanted}`);
 }
 

@@ -111,7 +111,7 @@ function verifier(key: JwtKey, rules: JWTVerifyOptions, library: typeof jose): V
 function checkNotEarly(acceptedFromS: number): void {
   const waitS = Math.max(1, Math.ceil(acceptedFromS - wallNow() / 1_000));
   if (!(waitS <= earlyRetrySMax)) return;
-  const message = `the token is not valid yet: try again in ${String(waitS)} s, and check the clocks`;
+  const message = `the token is not valid yet: try again in ${waitS} s, and check the clocks`;
   throw new LatticeError("unavailable", message, { retryAfterMs: waitS * 1_000 });
 }
 

@@ -32,7 +32,7 @@ function keyOfText(text: string): JwtKey {
   throw invalid(
     "jwtAuth",
     "as a string, key must be an http(s) URL, a public key in PEM format, or a random secret of " +
-      `at least ${String(secretBytesMin)} bytes; pass any other secret as new TextEncoder().encode(secret)`,
+      `at least ${secretBytesMin} bytes; pass any other secret as new TextEncoder().encode(secret)`,
   );
 }
 

@@ -4,8 +4,7 @@ import {
   type ConnectorFigures,
   type ConnectorProblem,
 } from "../../features/connectors/connector-board.ts";
-import type { Principal } from "../../model/principal.ts";
-import { isGranted } from "../../model/principal.ts";
+import { isGranted, type Principal } from "../../model/principal.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
 import { sum } from "../../views/sum.ts";
 import type { ConnectorView, Remark } from "../../views/views.ts";
@@ -43,8 +42,12 @@ function viewOf(figures: readonly ConnectorFigures[], seesData: boolean): Connec
   // If messages are merely set aside, the reason for that says more than their number.
   const isFlowing = failing === undefined || failing.kind === "setAside";
   return {
-    ...{ name, kind, lag: total("lag"), passed: total("passed") },
-    ...{ rejected: total("rejected"), dropped: total("dropped") },
+    name,
+    kind,
+    lag: total("lag"),
+    passed: total("passed"),
+    rejected: total("rejected"),
+    dropped: total("dropped"),
     state: states.join(", ") || (kind === "source" ? "not started" : "idle"),
     lastError: (isFlowing && seesData ? rejection : undefined) ?? failing?.problem ?? "",
   };

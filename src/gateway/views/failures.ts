@@ -53,7 +53,10 @@ function handlerOf(
       .map(({ at, node, code, key, message, thrown }) => {
         const entity = entityName(functionName, key);
         return {
-          ...{ at, node, kind, code },
+          at,
+          node,
+          kind,
+          code,
           key: visibility.seesName(entity) ? key : undefined,
           message: visibility.seesMessages(entity) ? message : undefined,
           // An exception may quote more than the key holds, such as a service's answer.

@@ -3,8 +3,11 @@ import { LatticeError } from "../../model/error.ts";
 import { splitEntityName } from "../../model/ids.ts";
 import { denial, type Principal } from "../../model/principal.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
-import { comparePlaces } from "../../node/reports/refused-sends.ts";
-import type { RefusedQuery, SendPlace } from "../../node/reports/refused-sends.ts";
+import {
+  comparePlaces,
+  type RefusedQuery,
+  type SendPlace,
+} from "../../node/reports/refused-sends.ts";
 import { Visibility } from "../../node/reports/visibility.ts";
 import { sum } from "../../views/sum.ts";
 import { refusedPageMax, type RefusedView } from "../../views/views.ts";
@@ -38,7 +41,9 @@ export async function refusedOf(
   }
   const limit = limitOf(limitText);
   const query: RefusedQuery = {
-    ...{ principal, sender, after: after === "" ? undefined : placeOf(after) },
+    principal,
+    sender,
+    after: after === "" ? undefined : placeOf(after),
     // One more tells whether another page follows.
     limit: limit + 1,
   };

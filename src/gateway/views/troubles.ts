@@ -54,7 +54,7 @@ function troublesOfNode(
   { status, lackingCount }: Report<"health">,
 ): readonly Remark[] {
   const awaited = status.awaited.map(({ node, partitions }) => ({
-    what: `${id} holds ${String(partitions)} partitions that are waiting for the disk of ${node}`,
+    what: `${id} holds ${partitions} partitions that are waiting for the disk of ${node}`,
     advice: `restart ${node} or, if its disk is permanently lost, run`,
     command: ["forget", node],
   }));
@@ -76,12 +76,12 @@ function troublesOfNode(
     ],
     [
       status.degraded.length > 0,
-      `serves ${String(status.degraded.length)} partitions without a majority`,
+      `serves ${status.degraded.length} partitions without a majority`,
       "restart the missing nodes, or forget those that will not return",
     ],
     [
       lackingCount > 0,
-      `leads ${String(lackingCount)} partitions that lack a copy`,
+      `leads ${lackingCount} partitions that lack a copy`,
       "wait a moment; if this persists, start another node",
     ],
     [
@@ -91,7 +91,7 @@ function troublesOfNode(
     ],
     [
       status.counters.defects > 0,
-      `had ${String(status.counters.defects)} internal failures`,
+      `had ${status.counters.defects} internal failures`,
       "please report them, with the node's log",
     ],
     [

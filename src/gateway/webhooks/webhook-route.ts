@@ -98,6 +98,6 @@ function joinedHeaders(headers: HttpHeaders): Delivery["headers"] {
 }
 
 function tooManyBodies(): LatticeError {
-  const held = `${String(limits.webhookBodiesBytesMax)} bytes of requests to webhooks`;
+  const held = `${limits.webhookBodiesBytesMax} bytes of requests to webhooks`;
   return new LatticeError("overloaded", `this node holds ${held} already: try again`);
 }

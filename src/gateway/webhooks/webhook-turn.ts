@@ -62,8 +62,14 @@ export function webhookTurn(node: LatticeNode): TurnOperation {
       // It may have been reloaded while the body arrived.
       if (webhook === undefined) throw new LatticeError("not_found", "the webhook was removed");
       return {
-        ...{ function: registered, name: webhookOperation, schema: undefined, quickRuns: 0 },
-        ...{ isQuery: false, isInternal: false, isForClients: false, mayCreate: false },
+        function: registered,
+        name: webhookOperation,
+        schema: undefined,
+        quickRuns: 0,
+        isQuery: false,
+        isInternal: false,
+        isForClients: false,
+        mayCreate: false,
         run: (context, input) =>
           run(webhook, context as TurnContext, input as Delivery).catch(rethrowAsBug),
       };

@@ -5,8 +5,14 @@ import {
   type LinkOwner,
 } from "../../client/documents/document-link.ts";
 import { MalformedBytes } from "../../codec/malformed.ts";
-import { editorLimits, rejection, rejectionOf } from "../../model/documents.ts";
-import type { AwarenessEntry, DocumentNews, Joined } from "../../model/documents.ts";
+import {
+  editorLimits,
+  rejection,
+  rejectionOf,
+  type AwarenessEntry,
+  type DocumentNews,
+  type Joined,
+} from "../../model/documents.ts";
 import type { ErrorCode, LatticeError } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
 import type { Platform, Timer } from "../../platform/platform.ts";

@@ -4,8 +4,7 @@
  * at a random place, so that nodes that join together are not visited together.
  */
 import type { NodeId } from "../../model/ids.ts";
-import type { Random } from "../../model/random.ts";
-import { randomBelow } from "../../model/random.ts";
+import { randomBelow, type Random } from "../../model/random.ts";
 
 export class ShuffledCycle {
   readonly #random: Random;

@@ -4,8 +4,7 @@
  * declare each other dead and never meet again (ringpop's healer). The number of dials does not
  * grow with the cluster.
  */
-import type { Random } from "../../model/random.ts";
-import { randomBelow } from "../../model/random.ts";
+import { randomBelow, type Random } from "../../model/random.ts";
 import type { EffectSink } from "../effects.ts";
 import { isLive } from "../member.ts";
 import type { MemberTable } from "../member-table.ts";

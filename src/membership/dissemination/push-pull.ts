@@ -11,8 +11,7 @@
 import type { NodeId } from "../../model/ids.ts";
 import type { MemberUpdate } from "../../wire/membership-messages.ts";
 import type { EffectSink } from "../effects.ts";
-import type { Member } from "../member.ts";
-import { isLive, statementOf } from "../member.ts";
+import { isLive, statementOf, type Member } from "../member.ts";
 import type { MemberTable } from "../member-table.ts";
 import { splitStatements } from "./statement-size.ts";
 import type { Statements } from "../statements.ts";

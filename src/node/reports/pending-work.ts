@@ -30,7 +30,11 @@ export function pendingWorkOf(parts: NodeParts, name: EntityName): PendingWork {
     expireAt: hasExpired || expireAt === Infinity ? undefined : expireAt,
     timerCount: timers.length,
     timers: timers.slice(0, listedMax).map(({ id, operation, at, every, lease, input }) => ({
-      ...{ id, operation, at, everyMs: every, whileConnected: lease !== undefined },
+      id,
+      operation,
+      at,
+      everyMs: every,
+      whileConnected: lease !== undefined,
       input: withInput ? inputText(input) : undefined,
     })),
     sendCount: outbox.entries.length,

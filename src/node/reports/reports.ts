@@ -77,7 +77,10 @@ export async function reportOf<T extends Topic>(
   const operation = firstTopics.has(topic) ? firstOperation : laterOperation;
   try {
     const json = await parts.requests.ask<string>(node, {
-      ...{ operation, functionName: "", input: [topic, ...words], isWanted },
+      operation,
+      functionName: "",
+      input: [topic, ...words],
+      isWanted,
       timeoutMs: topic === "ping" || topic === "demand" ? shortTimeoutMs : timeoutMs,
     });
     return JSON.parse(json) as Report<T>;

@@ -29,7 +29,7 @@ export class ClusterSecret {
 
   /** @param secrets the present one first; while it is being changed, the previous one too */
   constructor(secrets: readonly string[], cluster: string) {
-    const purpose = `latticework node link ${String(proofVersion)} ${cluster}`;
+    const purpose = `latticework node link ${proofVersion} ${cluster}`;
     this.#keys = secrets.map(
       (secret) => new Uint8Array(hkdfSync(hash, secret, "", purpose, keyBytes)),
     );

@@ -98,7 +98,7 @@ function holdOf(descriptor: number, file: string): FolderHold {
 async function holdBySocket(folder: string): Promise<FolderHold> {
   const descriptor = await open(folder, "r");
   // The address of a socket is short, and a path may be long.
-  const short = `/proc/self/fd/${String(descriptor)}`;
+  const short = `/proc/self/fd/${descriptor}`;
   const own = socketStart + randomUUID();
   const server = createServer((socket) => socket.destroy());
   const end = async (): Promise<void> => {

@@ -24,7 +24,7 @@ export interface HeapSettings {
 /** Of this thread, in bytes. */
 export function ownOldSpaceMax(): number {
   const { maxOldGenerationSizeMb: ofWorker = 0 } = resourceLimits;
-  const flags = [`--max-old-space-size=${String(ofWorker)}`, process.env["NODE_OPTIONS"] ?? ""];
+  const flags = [`--max-old-space-size=${ofWorker}`, process.env["NODE_OPTIONS"] ?? ""];
   return oldSpaceMax({
     heapMax: getHeapStatistics().heap_size_limit,
     flags: [...flags, ...process.execArgv].join(" "),

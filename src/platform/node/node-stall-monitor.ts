@@ -48,16 +48,16 @@ parentPort.on("message", async (input) => {
 let seen, ticks, session, isAsking, results = [];
 setInterval(() => {
   const count = Atomics.load(counter, 0);
-  if (count === ${String(dying)}) process.kill(process.pid, "SIGKILL");
-  ticks = count === seen && count !== ${String(resting)} ? ticks + 1 : 0;
+  if (count === ${dying}) process.kill(process.pid, "SIGKILL");
+  ticks = count === seen && count !== ${resting} ? ticks + 1 : 0;
   seen = count;
   if (isAsking) return;
-  if (ticks < ${String(quietTicks)}) {
+  if (ticks < ${quietTicks}) {
     session = session?.disconnect();
-    Atomics.store(counter, ${String(connected)}, 0);
+    Atomics.store(counter, ${connected}, 0);
     return;
   }
-  Atomics.store(counter, ${String(connected)}, 1);
+  Atomics.store(counter, ${connected}, 1);
   if (!session) (session = new Session()).connectToMainThread();
   const probe = "process[Symbol.for(" + JSON.stringify(probeName) + ")]";
   const expression = probe + "(" + JSON.stringify([count, ticks, results.splice(0)]) + ")";
@@ -68,7 +68,7 @@ setInterval(() => {
       run(input).then((result) => results.push([id, result]), () => results.push([id]));
     }
   });
-}, ${String(tickMs)});
+}, ${tickMs});
 `;
 
 type Numbered = readonly [id: number, value?: unknown];

@@ -4,8 +4,7 @@
  * them down. A line that cannot be written throws: see `../steady-logger.ts`.
  */
 import { writeSync } from "node:fs";
-import { pino } from "pino";
-import type { DestinationStream, Logger as Pino } from "pino";
+import { pino, type DestinationStream, type Logger as Pino } from "pino";
 import type { Logger, LogLevel } from "../platform.ts";
 import { readableFields, readableText } from "../readable-fields.ts";
 

@@ -9,8 +9,16 @@
  * A slow node takes time for every callback; whatever arrives meanwhile has to wait.
  */
 import type { Random } from "../../model/random.ts";
-import type { Clock, Ids, Logger, LoopDelay, NodePlatform, Timer, Timers } from "../platform.ts";
-import type { TraceIds } from "../platform.ts";
+import type {
+  Clock,
+  Ids,
+  Logger,
+  LoopDelay,
+  NodePlatform,
+  Timer,
+  Timers,
+  TraceIds,
+} from "../platform.ts";
 import { SteadyLogger } from "../steady-logger.ts";
 import { traceIdsFrom } from "../trace-ids.ts";
 import { VirtualMemory } from "./virtual-memory.ts";

@@ -129,7 +129,7 @@ export class VirtualTime {
    * depend on the seed, the name and the number of earlier nodes.
    */
   node(name: string, logger: Logger = silentLogger): VirtualNode {
-    const label = `${name}#${String(this.#nodeCount++)}`;
+    const label = `${name}#${this.#nodeCount++}`;
     const random = seededRandom(this.seed, label);
     const traceRandom = seededRandom(this.seed, `${label} traces`);
     const originMs = Math.floor(random() * originMsMax);
@@ -179,9 +179,9 @@ export class VirtualTime {
     throw new LatticeError(
       "failed_precondition",
       outcome === "idle"
-        ? `seed ${String(this.seed)}: a promise waits for something outside the simulation ` +
+        ? `seed ${this.seed}: a promise waits for something outside the simulation ` +
             "(no event is left): take time and random numbers from ctx or the platform"
-        : `seed ${String(this.seed)}: a promise has not settled in ${String(limitMs)} virtual ms`,
+        : `seed ${this.seed}: a promise has not settled in ${limitMs} virtual ms`,
     );
   }
 
@@ -352,8 +352,8 @@ export class VirtualTime {
     if (++this.#instantCount <= stepsPerInstantMax) return;
     throw new LatticeError(
       "internal",
-      `seed ${String(this.seed)}: time stands still at ${String(this.#now)} ms after ` +
-        `${String(stepsPerInstantMax)} callbacks: something re-arms itself without a delay`,
+      `seed ${this.seed}: time stands still at ${this.#now} ms after ` +
+        `${stepsPerInstantMax} callbacks: something re-arms itself without a delay`,
     );
   }
 

@@ -10,8 +10,7 @@
  */
 import { hashText } from "../../model/hash-text.ts";
 import type { EntityName, ProcessId } from "../../model/ids.ts";
-import { sameTerm } from "../../model/term.ts";
-import type { Term } from "../../model/term.ts";
+import { sameTerm, type Term } from "../../model/term.ts";
 import type {
   Commit,
   CopyImage,
@@ -24,7 +23,7 @@ import { addModulo, digestPart } from "./copy-digest.ts";
 import { FrozenCopy } from "./frozen-copy.ts";
 import { Lineage } from "./lineage.ts";
 import type { Journal, JournalEntry, LazyImage } from "./journal.ts";
-import { withoutCommittedSets, settledUpTo } from "../owner-sets.ts";
+import { withoutCommittedSets, withoutSetsUpTo } from "../owner-sets.ts";
 import { CallMemory } from "../primary/call-memory.ts";
 import type { AnyEntity, EntityFactory, ReplicatedEntity } from "../replicated-entity.ts";
 import { Slot, touchedAfter, type Touched } from "./slot.ts";
@@ -200,7 +199,9 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     const latest = this.#latest;
     const touchedAt = latest?.touchedAt;
     const frozen = new FrozenCopy<E>({
-      ...{ factory: this.#factory, slots: this.#slots, grew },
+      factory: this.#factory,
+      slots: this.#slots,
+      grew,
       isCurrent: () => this.#latest === latest && latest?.touchedAt === touchedAt,
       released: () => {
         const others = this.#frozen?.filter((other) => other !== frozen) ?? [];

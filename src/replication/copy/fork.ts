@@ -4,8 +4,7 @@
  */
 import type { EntityName, WriterId } from "../../model/ids.ts";
 import type { Commit } from "../../wire/replication-messages.ts";
-import type { Copy } from "./copy.ts";
-import { addCommit, refitCommit } from "./copy.ts";
+import { addCommit, refitCommit, type Copy } from "./copy.ts";
 import type { EntityFactory, ReplicatedEntity } from "../replicated-entity.ts";
 import { limits } from "../timing.ts";
 
@@ -148,5 +147,5 @@ function beginning({ entity, writer, sequence, delta }: Commit): Commit {
 }
 
 function commitKey({ entity, writer, sequence }: CommitId): string {
-  return `${String(writer)}:${String(sequence)}:${entity}`;
+  return `${writer}:${sequence}:${entity}`;
 }

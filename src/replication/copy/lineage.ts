@@ -2,8 +2,7 @@
  * The streams through which a copy's history ran, newest last, so that a process whose copy ends in
  * an older one can be sent the difference instead of everything.
  */
-import { sameTerm } from "../../model/term.ts";
-import type { Term } from "../../model/term.ts";
+import { sameTerm, type Term } from "../../model/term.ts";
 import type { ImageBasis, StreamPosition } from "../../wire/replication-messages.ts";
 import { limits } from "../timing.ts";
 

@@ -1,6 +1,5 @@
 /** The replay of any beginning of a journal is a copy that this process once had (rule 22). */
-import { compareTerms } from "../../model/term.ts";
-import type { Term } from "../../model/term.ts";
+import { compareTerms, type Term } from "../../model/term.ts";
 import { Copy } from "./copy.ts";
 import type { JournalEntry } from "./journal.ts";
 import type { EntityFactory, ReplicatedEntity } from "../replicated-entity.ts";

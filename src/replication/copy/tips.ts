@@ -10,8 +10,7 @@
  */
 import type { EntityName } from "../../model/ids.ts";
 import type { Commit } from "../../wire/replication-messages.ts";
-import type { Copy } from "./copy.ts";
-import { addCommit, refitCommit } from "./copy.ts";
+import { addCommit, refitCommit, type Copy } from "./copy.ts";
 import type { EntityFactory, ReplicatedEntity } from "../replicated-entity.ts";
 import type { Slot } from "./slot.ts";
 import { limits } from "../timing.ts";

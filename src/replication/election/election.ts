@@ -1,7 +1,6 @@
 /** One election (rules 6–8, and 28 for a leap): whom the candidate asked, and what they promised. */
 import type { ProcessId } from "../../model/ids.ts";
-import type { Term } from "../../model/term.ts";
-import { compareTerms } from "../../model/term.ts";
+import { compareTerms, type Term } from "../../model/term.ts";
 import type { Owners, PartitionMessage, StreamPosition } from "../../wire/replication-messages.ts";
 import { mayLeap, mayTakeOver } from "../owner-sets.ts";
 import type { Peers } from "../peers.ts";

@@ -2,13 +2,10 @@
  * Rules 6–9, 11 and 12: elections. Who becomes primary when there is none, and who promises or
  * refuses.
  */
-import { nodeOf } from "../../model/ids.ts";
-import type { NodeId, ProcessId } from "../../model/ids.ts";
-import { compareTerms, eraOf, nextEra, sameTerm } from "../../model/term.ts";
-import type { Term } from "../../model/term.ts";
+import { nodeOf, type NodeId, type ProcessId } from "../../model/ids.ts";
+import { compareTerms, eraOf, nextEra, sameTerm, type Term } from "../../model/term.ts";
 import type { Owners, PartitionMessage } from "../../wire/replication-messages.ts";
-import { Election } from "./election.ts";
-import type { Offer } from "./election.ts";
+import { Election, type Offer } from "./election.ts";
 import type { Copy } from "../copy/copy.ts";
 import { awaitDismissal, answersStale } from "../following.ts";
 import { askPrimary } from "../forking.ts";
@@ -87,7 +84,9 @@ function patienceWith({ copy }: PartitionState, leap: Term): number {
 
 /** What a process without a copy promises. */
 const nothing = {
-  ...{ synced: undefined, position: 0, committed: 0 },
+  synced: undefined,
+  position: 0,
+  committed: 0,
   owners: { processes: [], position: 0, previous: [] },
 } as const;
 

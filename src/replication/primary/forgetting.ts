@@ -2,14 +2,13 @@
  * How a primary forgets calls that can no longer be retried, and entities that were deleted long
  * ago.
  */
+import { noBytes } from "../../model/empty.ts";
 import type { EntityName } from "../../model/ids.ts";
 import type { HybridTime } from "../../model/time.ts";
 import type { PartitionState } from "../partition-state.ts";
 import type { AnyEntity } from "../replicated-entity.ts";
 import type { Slot } from "../copy/slot.ts";
 import { limits } from "../timing.ts";
-
-const noBytes = new Uint8Array(0);
 
 /** What a primary is to forget. */
 export interface Forgetting {

@@ -6,8 +6,7 @@
  *     ▲              │ wait is over                   │ wait is over
  *     └──────────────┴────────────────────────────────┘  nothing changed
  */
-import type { NodeId, ProcessId } from "../../model/ids.ts";
-import { nodeOf } from "../../model/ids.ts";
+import { nodeOf, type NodeId, type ProcessId } from "../../model/ids.ts";
 import type { Copy } from "../copy/copy.ts";
 import { presentProcesses } from "./owner-changes.ts";
 import type { Flow } from "../options.ts";

@@ -6,8 +6,7 @@
 import { majority } from "../../model/acks.ts";
 import type { EntityName, ProcessId, WriterId } from "../../model/ids.ts";
 import { noEffects } from "../../model/effect-list.ts";
-import { sameTerm } from "../../model/term.ts";
-import type { Term } from "../../model/term.ts";
+import { sameTerm, type Term } from "../../model/term.ts";
 import type {
   Commit,
   Watermark,
@@ -40,8 +39,7 @@ import type { AnyEntity, EntityFactory, ReplicatedEntity } from "../replicated-e
 import type { Service, Slot } from "../copy/slot.ts";
 import { limits, timing } from "../timing.ts";
 import { Tips } from "../copy/tips.ts";
-import { Waiters } from "./waiters.ts";
-import type { Progress, Waiter } from "./waiters.ts";
+import { Waiters, type Progress, type Waiter } from "./waiters.ts";
 
 interface Merge {
   readonly to: ProcessId;

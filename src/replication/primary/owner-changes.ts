@@ -1,6 +1,5 @@
 /** Rule 13: the way from the present owner set to the one of the table, one step at a time. */
-import type { NodeId, ProcessId } from "../../model/ids.ts";
-import { nodeOf } from "../../model/ids.ts";
+import { nodeOf, type NodeId, type ProcessId } from "../../model/ids.ts";
 import type { Copy } from "../copy/copy.ts";
 import { agrees, diskFails, hasDisks, hasMajority } from "../owner-sets.ts";
 import type { Peers } from "../peers.ts";

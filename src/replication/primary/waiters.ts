@@ -3,8 +3,7 @@
  * case, a majority, releases from the front; those that asked for more copies wait in a second list,
  * and those that wait for disks (rule 23) in a third.
  */
-import type { Acks } from "../../model/acks.ts";
-import { majority } from "../../model/acks.ts";
+import { majority, type Acks } from "../../model/acks.ts";
 import type { Outlet } from "../outlet.ts";
 import { timing } from "../timing.ts";
 

@@ -73,7 +73,7 @@ export function notOwner(call: Named, self: NodeId): LatticeError {
 export function tooManyForwarded(call: Named, self: NodeId): LatticeError {
   return new LatticeError(
     "overloaded",
-    `${nameOf(call)}: ${String(limits.callsPerNodeMax)} calls of ${self} are under way at other ` +
+    `${nameOf(call)}: ${limits.callsPerNodeMax} calls of ${self} are under way at other ` +
       "nodes; nothing took effect",
     { node: self, retryAfterMs: overloadRetryMs },
   );

@@ -4,6 +4,7 @@
  */
 import type { InternalOperation, Operations } from "../operations.ts";
 import { isInternalName } from "../registry/internal-name.ts";
+import { noBytes } from "../../model/empty.ts";
 import { denial, isGranted, type Principal } from "../../model/principal.ts";
 import type { NodeId, PartitionId } from "../../model/ids.ts";
 import { LatticeError } from "../../model/error.ts";
@@ -21,7 +22,7 @@ import type { Addresses } from "./addresses.ts";
 import type { Attempt, Attempts } from "./attempts.ts";
 import { noCopy, notOwner, notServed, tooManyForwarded, type Named } from "./call-refusals.ts";
 import type { NodeRequests } from "./node-requests.ts";
-import { failureOf, noBytes, ServedCall, type CallUnderWay, type Origin } from "./served-call.ts";
+import { failureOf, ServedCall, type CallUnderWay, type Origin } from "./served-call.ts";
 import { catchUp, emptyReply, NewestReads, withReadFrom, type Copies } from "./newest-read.ts";
 import { checkStagesForClients, Pipes, stagesOf, type StageCaller } from "./piped-call.ts";
 import { Prefetch } from "./prefetch.ts";

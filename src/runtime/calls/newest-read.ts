@@ -13,6 +13,7 @@
  * confirmed term.
  */
 import { sameBytes } from "../../codec/same-bytes.ts";
+import { noBytes, noop } from "../../model/empty.ts";
 import { majority, type OwnReadFrom } from "../../model/acks.ts";
 import { LatticeError } from "../../model/error.ts";
 import { nodeOf, type NodeId, type PartitionId } from "../../model/ids.ts";
@@ -31,7 +32,7 @@ import {
 } from "../../wire/messages.ts";
 import type { Attempt, Attempts } from "./attempts.ts";
 import type { Entity } from "../../state/entity.ts";
-import { failureOf, noBytes, type CallUnderWay, type Origin } from "./served-call.ts";
+import { failureOf, type CallUnderWay, type Origin } from "./served-call.ts";
 
 /** If the owners that were asked have not answered after this, all others are asked too. */
 const spareAfterMs = 100;
@@ -173,7 +174,7 @@ class NewestRead implements CallUnderWay {
         ? askHere(call, {
             node: self,
             answer: (message) => this.#answered(node, message),
-            done: nothing,
+            done: noop,
           })
         : stopOf(attempts, attempts.send(node, call, this.#attempt(node)));
     if (stop !== undefined && this.#underWay.has(node))
@@ -265,7 +266,7 @@ class NewestRead implements CallUnderWay {
     const newest = newestOf(this.#answers);
     if (newest !== undefined) this.#tell(newest.shown, newest.reply);
     if (seen !== undefined) this.#tell(seen, undefined);
-    const answered = `${String(this.#countedCount)} of ${String(this.#needed)} owners answered`;
+    const answered = `${this.#countedCount} of ${this.#needed} owners answered`;
     const last = this.#lastFailure === "" ? "" : `; last: ${this.#lastFailure}`;
     const error = new LatticeError(
       "unavailable",
@@ -335,7 +336,7 @@ export function emptyReply(id: number, node: NodeId): ReplyMessage {
 const refusals: ReadonlySet<string> = new Set([...refusalCodes, "handler_error", "too_large"]);
 
 /** Nobody waits for the answer to a repair. */
-const unheard: Attempt = { answered: nothing, linkLost: nothing };
+const unheard: Attempt = { answered: noop, linkLost: noop };
 
 function stopOf(attempts: Attempts, id: number | undefined): CallUnderWay | undefined {
   return id === undefined ? undefined : { cancel: () => attempts.cancel(id) };
@@ -353,8 +354,4 @@ function newestOf(answers: readonly OwnerAnswer[]): OwnerAnswer | undefined {
     if (newest === undefined || isNewerPosition(answer.shown, newest.shown)) newest = answer;
   }
   return newest;
-}
-
-function nothing(): void {
-  return;
 }

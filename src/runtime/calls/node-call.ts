@@ -251,7 +251,7 @@ export class NodeCall implements Call<NodeCall, NodeId>, Attempt, WheelEntry, Tu
     this.cancel(
       new LatticeError(
         "deadline_exceeded",
-        `${this.#name}: no answer in ${String(this.#request.timeoutMs)} ms${last}`,
+        `${this.#name}: no answer in ${this.#request.timeoutMs} ms${last}`,
         {
           indeterminate: isIndeterminate(this.attemptsSoFar(), sent),
           function: this.functionName,

@@ -4,8 +4,12 @@
  */
 import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
 import { checkStatelessCall } from "../../definition/calling/call-options.ts";
-import type { Handle, HandleCall, HandleCallee } from "../../definition/calling/handle.ts";
-import { createHandle } from "../../definition/calling/handle.ts";
+import {
+  createHandle,
+  type Handle,
+  type HandleCall,
+  type HandleCallee,
+} from "../../definition/calling/handle.ts";
 import { chainDeadlineMs } from "../../definition/calling/pipe.ts";
 import type { Reply } from "../../definition/calling/reply.ts";
 import type { AnyFunction } from "../../definition/function-definition.ts";
@@ -16,6 +20,7 @@ import type { Registry, RegisteredOperation } from "../registry/registry.ts";
 import type { SubmittedTurn, TurnRequest } from "../turns/turn-request.ts";
 import type { Turns } from "../turns/turns.ts";
 import type { ClusterClock } from "../../membership/clock/cluster-clock.ts";
+import { noBytes, noop } from "../../model/empty.ts";
 import type { WhenSplit } from "../../model/acks.ts";
 import { metadataOfCall, type CallName } from "../../model/call-metadata.ts";
 import { LatticeError, withDetails } from "../../model/error.ts";
@@ -45,7 +50,7 @@ import {
   type Numbers,
   type StageName,
 } from "./node-call-request.ts";
-import { noBytes, type CallUnderWay } from "./served-call.ts";
+import { type CallUnderWay } from "./served-call.ts";
 
 /** Timeout of internal changes, for which no function states one. */
 const changeTimeoutMs = 10_000;
@@ -107,7 +112,7 @@ export class NodeCaller implements Calls, NodeCallOwner {
     call.metadata = {
       ...call.metadata,
       ageTime: clusterClock.reading(call.startedAt),
-      ageId: caller === "" ? platform.ids.unique() : `${caller}:${String(number)}`,
+      ageId: caller === "" ? platform.ids.unique() : `${caller}:${number}`,
     };
   }
 
@@ -160,7 +165,7 @@ export class NodeCaller implements Calls, NodeCallOwner {
     const { functionName, key, input, metadata, timeoutMs, signal, noteSeen } = request;
     const { registry } = this.#options;
     const operation = isInternalName(request.operation)
-      ? internalOperation(registry, functionName, nothing, request.operation)
+      ? internalOperation(registry, functionName, noop, request.operation)
       : registry.operation(functionName, request.operation);
     const { isQuery } = operation;
     const isNamed = metadata.caller !== "" || isQuery || operation.function.isStateless;
@@ -194,7 +199,7 @@ export class NodeCaller implements Calls, NodeCallOwner {
       checkKey(key);
       const { registry } = this.#options;
       const call = { functionName, key, operation, input, options: { timeoutMs } };
-      const internal = internalOperation(registry, functionName, nothing, operation);
+      const internal = internalOperation(registry, functionName, noop, operation);
       this.#make(call, internal, { input, isProtected }, (end) => {
         if (end.type === "failed") reject(end.error);
         else resolve(valueOf(end.value));
@@ -250,7 +255,7 @@ export class NodeCaller implements Calls, NodeCallOwner {
 
   serve(message: CallMessage, call: NodeCall): CallUnderWay | undefined {
     const answer = (end: ReplyMessage | FailureMessage): void => call.answered(end);
-    const origin = { node: this.self, answer, done: nothing };
+    const origin = { node: this.self, answer, done: noop };
     return this.#options.server().serve(message, origin, call.address, this.now());
   }
 
@@ -422,7 +427,9 @@ function aborted(
   const message = `${functionName}/${key} ${operation}: its signal was aborted`;
   const cause: unknown = signal.reason;
   return new LatticeError("cancelled", message, {
-    ...{ indeterminate, function: functionName, key },
+    indeterminate,
+    function: functionName,
+    key,
     ...(cause === undefined ? {} : { cause }),
   });
 }
@@ -430,10 +437,6 @@ function aborted(
 /** Whatever a call made by a session's turn sees, the session has seen. */
 function unseen(): undefined {
   return undefined;
-}
-
-function nothing(): void {
-  return;
 }
 
 function valueOf(bytes: Uint8Array): Value | undefined {

@@ -121,14 +121,23 @@ export class NodeRequests {
 
 function callOf({ operation, functionName, input, timeoutMs }: NodeRequest): CallMessage {
   return {
-    ...{ type: "call", id: 0, partition: 0, tableId: 0, hop: 1, functionName, key: "", operation },
-    ...{
-      metadata: plainMetadata,
-      timeoutMs: Math.max(1, Math.ceil(timeoutMs)),
-      received: 0,
-      settled: 0,
-    },
-    ...{ retry: false, degradedAllowed: false, piped: false, seen: undefined },
+    type: "call",
+    id: 0,
+    partition: 0,
+    tableId: 0,
+    hop: 1,
+    functionName,
+    key: "",
+    operation,
+
+    metadata: plainMetadata,
+    timeoutMs: Math.max(1, Math.ceil(timeoutMs)),
+    received: 0,
+    settled: 0,
+    retry: false,
+    degradedAllowed: false,
+    piped: false,
+    seen: undefined,
     input: encodeValue(input as Value),
   };
 }

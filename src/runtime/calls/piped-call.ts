@@ -13,6 +13,7 @@
 import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
 import type { EntityAddress } from "../turns/entity-address.ts";
 import type { Registry, RegisteredOperation } from "../registry/registry.ts";
+import { noBytes, noop } from "../../model/empty.ts";
 import { metadataOfStage } from "../../model/call-metadata.ts";
 import { afterEffects, LatticeError } from "../../model/error.ts";
 import type { NodeId } from "../../model/ids.ts";
@@ -28,7 +29,7 @@ import {
 } from "../../wire/messages.ts";
 import type { Addresses } from "./addresses.ts";
 import type { NodeCallEnd, NodeCallRequest, StageName } from "./node-call-request.ts";
-import { failureOf, noBytes, type CallUnderWay, type Origin } from "./served-call.ts";
+import { failureOf, type CallUnderWay, type Origin } from "./served-call.ts";
 
 /** Makes the calls of the remaining stages. */
 export interface StageCaller {
@@ -137,7 +138,7 @@ class PipedCall implements CallUnderWay {
     const answer = (end: ReplyMessage | FailureMessage): void => {
       this.#stageEnded(end);
     };
-    const running = this.#options.run(stage, { node: origin.node, answer, done: nothing });
+    const running = this.#options.run(stage, { node: origin.node, answer, done: noop });
     if (running !== undefined && !this.isOver && this.#underWay === undefined) {
       this.#underWay = () => {
         running.cancel();
@@ -228,7 +229,7 @@ class PipedCall implements CallUnderWay {
   }
 }
 
-const unseenSession = { seenOf: (): undefined => undefined, note: nothing };
+const unseenSession = { seenOf: (): undefined => undefined, note: noop };
 
 /**
  * Checks the later stages of a client's chain before it is passed on: the node that runs it trusts
@@ -279,7 +280,7 @@ function pipedInput(value: Uint8Array, rest: readonly KnownStage[], at: number):
 /** A failure's message, with the stage that failed. */
 function titled(stage: KnownStage, at: number, count: number, message: string): string {
   const name = `${stage.functionName}/${stage.key} ${stage.operation.name}`;
-  return `stage ${String(at)} of ${String(count)} (${name}): ${message}`;
+  return `stage ${at} of ${count} (${name}): ${message}`;
 }
 
 function firstOf({ functionName, key, operation }: CallMessage): Stage {
@@ -291,7 +292,7 @@ function bytesOf(input: Value | undefined): Uint8Array {
 }
 
 function malformed(): LatticeError {
-  const stages = `2 … ${String(limits.callDepthMax)} stages`;
+  const stages = `2 … ${limits.callDepthMax} stages`;
   return new LatticeError("invalid_argument", `a chain of calls is made of ${stages} by pipe()`);
 }
 
@@ -302,8 +303,4 @@ function noStage({ functionName, key, operation }: Stage): LatticeError {
       "nothing took effect",
     { function: functionName, key },
   );
-}
-
-function nothing(): void {
-  return;
 }

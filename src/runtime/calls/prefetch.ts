@@ -14,13 +14,13 @@ import type { Addresses } from "./addresses.ts";
 
 export class Prefetch {
   readonly #addresses: Addresses;
-  readonly #metering: Pick<Metering, "fetch">;
+  readonly #metering: Pick<Metering, "prefetch">;
   readonly #found: (EntityAddress | undefined)[] = [];
   readonly #served: ServedEntity[] = [];
   /** Meaningless: the compiler might drop reads whose result is never used. */
   sum = 0;
 
-  constructor(addresses: Addresses, metering: Pick<Metering, "fetch">) {
+  constructor(addresses: Addresses, metering: Pick<Metering, "prefetch">) {
     this.#addresses = addresses;
     this.#metering = metering;
   }

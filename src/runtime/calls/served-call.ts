@@ -2,6 +2,7 @@
  * A call that arrived over a connection, as turns see it. One class for all senders, so that
  * the hot path stays monomorphic.
  */
+import { noBytes } from "../../model/empty.ts";
 import type { CallMetadata } from "../../model/call-metadata.ts";
 import type { NodeId } from "../../model/ids.ts";
 import type { LogPosition } from "../../model/log-position.ts";
@@ -17,8 +18,6 @@ import {
   type FailureMessage,
   type ReplyMessage,
 } from "../../wire/messages.ts";
-
-export const noBytes = new Uint8Array(0);
 
 /** Where a call came from, and where its answer goes. */
 export interface Origin {
@@ -121,7 +120,9 @@ export class ServedCall implements TurnRequest {
       case "degraded_offered":
         this.#origin.answer(
           notRun({
-            ...{ id: this.#call.id, code: outcome.type, node: this.#self },
+            id: this.#call.id,
+            code: outcome.type,
+            node: this.#self,
             message: "no majority of the owners is reachable",
           }),
         );

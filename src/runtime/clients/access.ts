@@ -107,7 +107,7 @@ export class Access {
   #ask(authenticate: Authenticate, credentials: Credentials): ReturnType<Authenticate> {
     return new Promise((resolve, reject) => {
       const timer = this.#platform.timers.after(patienceMs, () => {
-        const message = `who you are was not found out in ${String(patienceMs)} ms: try again`;
+        const message = `who you are was not found out in ${patienceMs} ms: try again`;
         reject(new LatticeError("unavailable", message, { retryAfterMs: patienceMs }));
       });
       Promise.resolve()

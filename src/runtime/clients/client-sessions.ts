@@ -11,8 +11,15 @@ import type { Platform, Timer } from "../../platform/platform.ts";
 import type { MessageChannel, MessageHandlers } from "../../transport/message-channel.ts";
 import { closeCodes } from "../../wire/close-codes.ts";
 import { encodeTable, type EncodedTable } from "../../wire/codecs/encoded-table.ts";
-import type { HelloMessage, Message, TableMessage, WelcomeMessage } from "../../wire/messages.ts";
-import { callerFeature, credentialsFeature, stayingFeature } from "../../wire/messages.ts";
+import {
+  callerFeature,
+  credentialsFeature,
+  stayingFeature,
+  type HelloMessage,
+  type Message,
+  type TableMessage,
+  type WelcomeMessage,
+} from "../../wire/messages.ts";
 import type { HookLists } from "../hooks.ts";
 import { anybody, type Access } from "./access.ts";
 import { ClientLogin } from "./client-login.ts";
@@ -113,7 +120,9 @@ export class ClientSessions {
     let session: Session | undefined;
     return new ClientLogin(
       {
-        ...{ access, platform, channel },
+        access,
+        platform,
+        channel,
         admitted: (principal) => {
           known();
           return this.#admit(channel, hello, principal, (made) => (session = made));
@@ -134,7 +143,7 @@ export class ClientSessions {
   ): MessageHandlers | undefined {
     const { self, calls } = this.#options;
     if (this.#sessions.size >= limits.connectionsMax) {
-      const message = `${self} has ${String(limits.connectionsMax)} connections: try another node`;
+      const message = `${self} has ${limits.connectionsMax} connections: try another node`;
       channel.send({ type: "refused", code: "overloaded", message });
       channel.close(closeCodes.refused, "overloaded");
       return undefined;

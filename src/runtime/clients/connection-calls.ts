@@ -4,6 +4,7 @@
  * answers it has, further calls wait: a slow reader is served at its own pace, and one that has
  * stopped reading costs little.
  */
+import { noBytes } from "../../model/empty.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { NodeId } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
@@ -17,13 +18,7 @@ import type { Principal } from "../../model/principal.ts";
 import { anybody } from "./access.ts";
 import type { CallServer } from "../calls/call-server.ts";
 import { checkClientCall } from "./client-call-check.ts";
-import {
-  failureOf,
-  lateFailure,
-  noBytes,
-  type CallUnderWay,
-  type Origin,
-} from "../calls/served-call.ts";
+import { failureOf, lateFailure, type CallUnderWay, type Origin } from "../calls/served-call.ts";
 
 const retryAfterMs = 20;
 /**
@@ -200,7 +195,7 @@ export class ConnectionCalls implements Origin {
   #tooMany(): LatticeError {
     return new LatticeError(
       "overloaded",
-      `${String(this.#bound)} calls are in flight on this connection: wait for answers`,
+      `${this.#bound} calls are in flight on this connection: wait for answers`,
       { node: this.#self, retryAfterMs },
     );
   }
@@ -211,7 +206,7 @@ export class ConnectionCalls implements Origin {
  * up.
  */
 function idInUse(id: number): LatticeError {
-  const message = `call ${String(id)} of this connection is not answered yet: ids must differ`;
+  const message = `call ${id} of this connection is not answered yet: ids must differ`;
   return new LatticeError("invalid_argument", message);
 }
 

@@ -4,6 +4,7 @@
  * possible deadlocks. It ends when this turn is aborted.
  */
 import type { AskOptions } from "../../definition/calling/call-options.ts";
+import { noBytes } from "../../model/empty.ts";
 import { plainMetadata, metadataOfAsk, type CallName } from "../../model/call-metadata.ts";
 import { LatticeError } from "../../model/error.ts";
 import { entityName } from "../../model/ids.ts";
@@ -138,7 +139,7 @@ export function reentry(name: string, chain: readonly string[]): LatticeError {
 export function tooDeep(label: string): LatticeError {
   return new LatticeError(
     "invalid_argument",
-    `${label}: calls may ask calls ${String(limits.callDepthMax)} deep; use ctx.send instead`,
+    `${label}: calls may ask calls ${limits.callDepthMax} deep; use ctx.send instead`,
   );
 }
 
@@ -147,7 +148,5 @@ function giveAge(turn: Turn, services: TurnServices): void {
   if (turn.ageTime !== 0) return;
   const { caller, number } = turn.request.metadata;
   turn.ageTime = services.store.timeAt(services.platform.clock.now());
-  turn.ageId = caller === "" ? services.platform.ids.unique() : `${caller}:${String(number)}`;
+  turn.ageId = caller === "" ? services.platform.ids.unique() : `${caller}:${number}`;
 }
-
-const noBytes = new Uint8Array(0);

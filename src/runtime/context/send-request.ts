@@ -1,11 +1,10 @@
+import { noBytes } from "../../model/empty.ts";
 import { DataError } from "../../model/data-error.ts";
 import { limits } from "../../model/limits.ts";
 import { checkOptionalValue } from "../../model/value-check.ts";
 import type { SendRequest } from "../../state/envelope/send.ts";
 import type { Turn } from "../turns/turn.ts";
 import type { ValueCodec } from "../turns/turn-services.ts";
-
-const noBytes = new Uint8Array(0);
 
 /** A call that a turn sends, with its trace and principal. @throws DataError for an unusable input */
 export function sendRequestOf(
@@ -17,7 +16,7 @@ export function sendRequestOf(
   const value = checkOptionalValue(input, "input");
   const bytes = value === undefined ? noBytes : values.encode(value);
   if (bytes.length > limits.clientPayloadBytesMax) {
-    const most = `${String(limits.clientPayloadBytesMax)} bytes`;
+    const most = `${limits.clientPayloadBytesMax} bytes`;
     throw new DataError("too_large", "ctx.send", `its input is above ${most}`);
   }
   const sent = { functionName, key, operation, input: bytes, trace: turn.trace.traceparent };

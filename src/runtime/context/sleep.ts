@@ -15,7 +15,7 @@ export function sleep(turn: Turn, platform: TurnServices["platform"], ms: number
     throw new DataError(
       "invalid_argument",
       `ctx.sleep (got ${shown(ms)})`,
-      `it takes milliseconds, 0 … ${String(limits.deadlineMsMax)}`,
+      `it takes milliseconds, 0 … ${limits.deadlineMsMax}`,
     );
   }
   return new TurnPromise<undefined>({ turn, platform, what: "ctx.sleep" }, (resolve, reject) => {

@@ -4,14 +4,12 @@
  * are accessors that return functions, so `const { state, send } = ctx` works, and nothing is
  * allocated for members that a handler does not use. Features add theirs through `contextClass`.
  */
-import type { AskHandle } from "../../definition/calling/ask-handle.ts";
-import { createAskHandle } from "../../definition/calling/ask-handle.ts";
+import { createAskHandle, type AskHandle } from "../../definition/calling/ask-handle.ts";
 import type { AskOptions } from "../../definition/calling/call-options.ts";
 import type { Caller, Fail, HandlerContext, Log, Trace } from "../../definition/contexts.ts";
 import type { AnyFunction } from "../../definition/function-definition.ts";
 import type { Live, Shape } from "../../definition/kinds.ts";
-import type { Sender } from "../../definition/calling/sender.ts";
-import { createSender } from "../../definition/calling/sender.ts";
+import { createSender, type Sender } from "../../definition/calling/sender.ts";
 import { assert } from "../../model/assert.ts";
 import { DataError } from "../../model/data-error.ts";
 import { LatticeError } from "../../model/error.ts";

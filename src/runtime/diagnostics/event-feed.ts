@@ -26,7 +26,7 @@ export class EventFeed {
     if (this.#readers.size >= limits.eventReadersMax) {
       throw new LatticeError(
         "overloaded",
-        `events: this node has ${String(limits.eventReadersMax)} readers already: leave the loop ` +
+        `events: this node has ${limits.eventReadersMax} readers already: leave the loop ` +
           "of some, or call return() on what events() gave",
       );
     }

@@ -93,9 +93,7 @@ export function decodeEntries(from: Uint8Array, take: (entry: JournalEntry) => v
   while (reader.remaining > 0) {
     const version = reader.u8();
     if (version !== format) {
-      throw new MalformedBytes(
-        `is in format ${String(version)}, and this version reads ${String(format)}`,
-      );
+      throw new MalformedBytes(`is in format ${version}, and this version reads ${format}`);
     }
     take(entry.read(incoming));
   }

@@ -297,7 +297,7 @@ export class NodeDisk {
       throw new LatticeError(
         "failed_precondition",
         `the data folder ${path} holds state that this version cannot read (partition ` +
-          `${String(partition)}): start the version that wrote it, or use another folder`,
+          `${partition}): start the version that wrote it, or use another folder`,
         { cause },
       );
     }
@@ -309,7 +309,7 @@ export class NodeDisk {
       throw new LatticeError(
         "failed_precondition",
         `the data folder ${folder.path} was written by a later version of latticework ` +
-          `(format ${String(outcome.version)}, this one knows ${String(outcome.known)}): upgrade this node`,
+          `(format ${outcome.version}, this one knows ${outcome.known}): upgrade this node`,
       );
     }
     if (outcome.type !== "damaged") return;

@@ -8,6 +8,7 @@
  *                                              └▶ wait: is the earlier life still there?
  */
 import type { HelloJudgement } from "../../membership/id-holders.ts";
+import { noop } from "../../model/empty.ts";
 import type { NodeId } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
 import type { Platform, Timer, Timers } from "../../platform/platform.ts";
@@ -249,8 +250,4 @@ export class Acceptor {
   }
 }
 
-const noTimer: Timer = Object.freeze({ cancel: nothing });
-
-function nothing(): void {
-  return;
-}
+const noTimer: Timer = Object.freeze({ cancel: noop });

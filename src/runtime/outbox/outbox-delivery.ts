@@ -9,8 +9,7 @@
  * nothing here has to survive, and a new primary starts from what the outboxes hold.
  */
 import type { LatticeError } from "../../model/error.ts";
-import { entityName } from "../../model/ids.ts";
-import type { EntityName, PartitionId } from "../../model/ids.ts";
+import { entityName, type EntityName, type PartitionId } from "../../model/ids.ts";
 import type { Platform } from "../../platform/platform.ts";
 import { TransientMap } from "../../platform/transient-map.ts";
 import type { OutboxEntry } from "../../state/envelope/outbox.ts";

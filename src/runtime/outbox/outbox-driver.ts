@@ -27,8 +27,7 @@ import type { Platform, Timers } from "../../platform/platform.ts";
 import type { Replica } from "../../replication/replica.ts";
 import type { Entity } from "../../state/entity.ts";
 import type { OutboxEntry } from "../../state/envelope/outbox.ts";
-import { isSameSend } from "../../state/envelope/send.ts";
-import type { SendId } from "../../state/envelope/send.ts";
+import { isSameSend, type SendId } from "../../state/envelope/send.ts";
 import type { Buggify } from "../buggify.ts";
 import type { Defects } from "../diagnostics/defects.ts";
 import type { Announcer } from "../diagnostics/announcer.ts";
@@ -82,7 +81,9 @@ export class OutboxDriver {
     const { timers } = options;
     const { logger, random } = options.platform;
     this.#settled = new SettledSends({
-      ...{ calls: options.caller, timers, logger },
+      calls: options.caller,
+      timers,
+      logger,
       atOnce: options.buggify?.settledMin,
     });
     this.#delivery = new OutboxDelivery(

@@ -22,7 +22,11 @@ import type { Partitions } from "./partitions.ts";
 
 /** For a copy that is only read. */
 const readOnly = Object.freeze({
-  ...{ writer: 0, usedUp: 0, degraded: false, watermark: 0, copiesMax: 0 },
+  writer: 0,
+  usedUp: 0,
+  degraded: false,
+  watermark: 0,
+  copiesMax: 0,
   leadership: {},
 });
 const alone: Confirmation = { type: "ok", copies: 1, synced: false, degraded: false };
@@ -159,10 +163,7 @@ export class EntityStore implements Store {
   #replica({ name, partition }: EntityAddress): Replica<Entity> {
     const replica = this.#partitions.replica(partition);
     if (replica !== undefined) return replica;
-    throw new LatticeError(
-      "internal",
-      `${name}: no replica of partition ${String(partition)} here`,
-    );
+    throw new LatticeError("internal", `${name}: no replica of partition ${partition} here`);
   }
 }
 

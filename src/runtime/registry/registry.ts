@@ -9,13 +9,13 @@ import type { Acks, WhenSplit } from "../../model/acks.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { NodeId } from "../../model/ids.ts";
 import type { Permission } from "../../model/principal.ts";
-import type {
-  AnyFunction,
-  Functions,
-  Operation,
-  Operations,
+import {
+  isFunctionDefinition,
+  type AnyFunction,
+  type Functions,
+  type Operation,
+  type Operations,
 } from "../../definition/function-definition.ts";
-import { isFunctionDefinition } from "../../definition/function-definition.ts";
 import type { FunctionSettings } from "../../definition/function-options.ts";
 import { operationNotFound, type OperationNames } from "../../definition/calling/handle.ts";
 import { schemaOf } from "../../definition/handler.ts";
@@ -377,7 +377,10 @@ function register(
   };
   const add = (name: string, isQuery: boolean, run: Operation): void => {
     operations.set(name, {
-      ...{ function: registered, name, isQuery, isInternal: false },
+      function: registered,
+      name,
+      isQuery,
+      isInternal: false,
       isForClients: !isMarkedInternal(run) && !isInternalName(name),
       permission: isQuery ? "query" : permissionToCall(run),
       mayCreate: !isQuery && !isInternalName(name),

@@ -5,8 +5,13 @@
 import { refusalCodes } from "../../definition/contexts.ts";
 import { isError } from "../../model/any-realm.ts";
 import { DataError } from "../../model/data-error.ts";
-import { afterEffects, LatticeError, ofCall } from "../../model/error.ts";
-import type { ErrorCode, ErrorDetails } from "../../model/error.ts";
+import {
+  afterEffects,
+  LatticeError,
+  ofCall,
+  type ErrorCode,
+  type ErrorDetails,
+} from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
 import type { Logger } from "../../platform/platform.ts";
 import type { TurnOutcome } from "./ports.ts";
@@ -77,7 +82,7 @@ export function unconfirmable(turn: Turn): LatticeError {
 }
 
 export function tooFewCopies(turn: Turn, possible: number, wanted: number): LatticeError {
-  const copies = `${String(wanted)} copies are required, but only ${String(possible)} are possible`;
+  const copies = `${wanted} copies are required, but only ${possible} are possible`;
   const advice = "start more nodes, or leave strictAcks out";
   return turnError(turn, "unavailable", `${copies}; ${nothing}: ${advice}`);
 }
@@ -119,12 +124,12 @@ export function cannotRemember(turn: Turn): LatticeError {
 }
 
 export function entityOverloaded(turn: Turn): LatticeError {
-  const why = `${String(limits.entityQueueMax)} calls already wait for this key`;
+  const why = `${limits.entityQueueMax} calls already wait for this key`;
   return turnError(turn, "overloaded", `${why}; ${nothing}`, { retryAfterMs: overloadRetryMs });
 }
 
 export function nodeOverloaded(turn: Turn): LatticeError {
-  const why = `${String(limits.callsPerNodeMax)} calls are in flight on this node`;
+  const why = `${limits.callsPerNodeMax} calls are in flight on this node`;
   return turnError(turn, "overloaded", `${why}; ${nothing}`, { retryAfterMs: overloadRetryMs });
 }
 
@@ -145,7 +150,7 @@ export function awaitsWhileJoined(turn: Turn): LatticeError {
 }
 
 export function transactionTooLarge(turn: Turn): LatticeError {
-  const why = `a transaction can write ${String(limits.transactionBytesMax)} bytes`;
+  const why = `a transaction can write ${limits.transactionBytesMax} bytes`;
   return turnError(turn, "too_large", `${why}; ${nothing}: change less at once`);
 }
 

@@ -6,6 +6,7 @@
  * before `begin` returns, without a promise or a timer.
  */
 import { applySchema } from "../../definition/handler.ts";
+import { noBytes } from "../../model/empty.ts";
 import type { Acks } from "../../model/acks.ts";
 import { isThenable } from "../../model/any-realm.ts";
 import { whenSplitFor } from "../../model/call-metadata.ts";
@@ -19,8 +20,7 @@ import type { Logger } from "../../platform/platform.ts";
 import type { StateCommit } from "../../state/commit.ts";
 import { Draft } from "../../state/draft.ts";
 import type { Entity } from "../../state/entity.ts";
-import { callDigest, okOutcome } from "../../state/envelope/outcome.ts";
-import type { Outcome } from "../../state/envelope/outcome.ts";
+import { callDigest, okOutcome, type Outcome } from "../../state/envelope/outcome.ts";
 import type { Admission, HookLists, Prelude } from "../hooks.ts";
 import type { OpenEntity } from "./entity-address.ts";
 import type { Confirmation, TurnOutcome } from "./ports.ts";
@@ -313,7 +313,7 @@ export class TurnRunner {
     } catch (error) {
       throw refusalOf(turn, error);
     }
-    const most = `${String(limits.clientPayloadBytesMax)} bytes`;
+    const most = `${limits.clientPayloadBytesMax} bytes`;
     throw turn.refuse(failures.turnError(turn, "too_large", `its result is above ${most}`));
   }
 
@@ -477,7 +477,6 @@ export class TurnRunner {
   }
 }
 
-const noBytes = new Uint8Array(0);
 const unconfirmed =
   "it ran, but too few copies confirmed it in time: its outcome is unknown; a protected retry is safe";
 

@@ -3,8 +3,7 @@ import type { Acks } from "../../model/acks.ts";
 import { hybridTimeToMs } from "../../model/time.ts";
 import type { Value } from "../../model/value.ts";
 import type { NodePlatform } from "../../platform/platform.ts";
-import { upkeepDefault } from "../../state/draft.ts";
-import type { Upkeep } from "../../state/draft.ts";
+import { upkeepDefault, type Upkeep } from "../../state/draft.ts";
 import type { Calls, Moves, Store } from "./ports.ts";
 import type { Registry } from "../registry/registry.ts";
 

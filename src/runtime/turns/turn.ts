@@ -15,8 +15,7 @@ import { LatticeError } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
 import { newestPositions, type SeenPosition } from "../../model/log-position.ts";
 import { traceIdOf } from "../../model/traceparent.ts";
-import { notInWheel } from "../../platform/deadline-wheel.ts";
-import type { WheelEntry } from "../../platform/deadline-wheel.ts";
+import { notInWheel, type WheelEntry } from "../../platform/deadline-wheel.ts";
 import type { Draft } from "../../state/draft.ts";
 import type { Age } from "./age.ts";
 import { isHeld } from "../context/call-chain.ts";
@@ -305,7 +304,7 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
     if (extras.afterCommit.length >= afterCommitMax) {
       throw new LatticeError(
         "overloaded",
-        `${this.label}: at most ${String(afterCommitMax)} calls of ctx.afterCommit in one run`,
+        `${this.label}: at most ${afterCommitMax} calls of ctx.afterCommit in one run`,
       );
     }
     extras.afterCommit.push(run);

@@ -11,6 +11,7 @@
  * A call that is sent twice waits behind its first attempt and is then answered from the dedupe
  * table.
  */
+import { noBytes } from "../../model/empty.ts";
 import { assert } from "../../model/assert.ts";
 import { callId, type EntityName } from "../../model/ids.ts";
 import { acksFor } from "../../model/call-metadata.ts";
@@ -30,15 +31,13 @@ import { isInternalName } from "../registry/internal-name.ts";
 import { internalOperation } from "../registry/internal-operation.ts";
 import { Latencies } from "../metering/latencies.ts";
 import { StatelessStore } from "./stateless-store.ts";
-import { Turn } from "./turn.ts";
-import type { TurnWatcher } from "./turn.ts";
+import { Turn, type TurnWatcher } from "./turn.ts";
 import * as failures from "./turn-failures.ts";
 import { failed, named } from "./turn-failures.ts";
 import { largeResultBytes, TurnMeter } from "../metering/turn-meter.ts";
 import { isUnattended, ownTurn, type SubmittedTurn, type TurnRequest } from "./turn-request.ts";
 import { RecordedSpan, spanBelow } from "./turn-span.ts";
-import { TurnRunner } from "./turn-runner.ts";
-import type { TurnEnds } from "./turn-runner.ts";
+import { TurnRunner, type TurnEnds } from "./turn-runner.ts";
 import type { TurnServices } from "./turn-services.ts";
 
 export class Turns implements TurnWatcher, TurnEnds {
@@ -545,5 +544,3 @@ const alreadyOver: SubmittedTurn = Object.freeze({
 function neverSettled(): void {
   assert(false, "a stand-in ends with the turn that it has joined");
 }
-
-const noBytes = new Uint8Array(0);

@@ -11,7 +11,7 @@ export function canonicalKey(value: Value): string {
       return `s${value}`;
     case "number":
       // Like JavaScript's own sets, 0 and -0 are one element.
-      return `n${String(value === 0 ? 0 : value)}`;
+      return `n${value === 0 ? 0 : value}`;
     case "boolean":
       return value ? "t" : "f";
     default:

@@ -11,8 +11,7 @@
 import type { WriterId } from "../../model/ids.ts";
 import { isTermWriter } from "../../model/writer.ts";
 import { highHalf, joinHalves, lowHalf } from "../encoding/halves.ts";
-import { joinedPast, noPast, pastAfter } from "./past-writers.ts";
-import type { PastWriters } from "./past-writers.ts";
+import { joinedPast, noPast, pastAfter, type PastWriters } from "./past-writers.ts";
 
 export class CausalVector {
   /** The only writer, as two halves, and its sequence; 0 for none. */

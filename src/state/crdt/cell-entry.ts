@@ -14,8 +14,7 @@ import type { WriterId } from "../../model/ids.ts";
 import type { HybridTime } from "../../model/time.ts";
 import type { Value } from "../../model/value.ts";
 import type { CausalVector } from "./causal-vector.ts";
-import { isSeen } from "./seen.ts";
-import type { Removal, Seen } from "./seen.ts";
+import { isSeen, type Removal, type Seen } from "./seen.ts";
 
 export class CellEntry {
   readonly type = "cell";

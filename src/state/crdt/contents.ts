@@ -2,11 +2,9 @@
  * The scalar fields of one generation of an entity: a short list of (field key, node). It needs no
  * function definition, because a field's key contains its type.
  */
-import { cellBytes, writeToCell } from "./cell-entry.ts";
-import type { EntryFields } from "./cell-entry.ts";
+import { cellBytes, writeToCell, type EntryFields } from "./cell-entry.ts";
 import type { CausalVector } from "./causal-vector.ts";
-import { addToCounter, addToOwnCounter, counterBytes } from "./counter-run.ts";
-import type { Folding } from "./counter-run.ts";
+import { addToCounter, addToOwnCounter, counterBytes, type Folding } from "./counter-run.ts";
 import {
   asCell,
   asCounter,
@@ -16,12 +14,11 @@ import {
   mergeNodes,
   nodeBytes,
   removeFromNode,
+  type StateNode,
 } from "./dict-node.ts";
-import type { StateNode } from "./dict-node.ts";
 import { leafOf } from "./field-tag.ts";
 import type { AddOperation, Path } from "../operation.ts";
-import { newToken, noToken } from "./copy-on-write.ts";
-import type { CopyOnWriteToken } from "./copy-on-write.ts";
+import { newToken, noToken, type CopyOnWriteToken } from "./copy-on-write.ts";
 import { foldNode } from "./retirement.ts";
 import type { Removal } from "./seen.ts";
 

@@ -15,10 +15,8 @@
 import type { WriterId } from "../../model/ids.ts";
 import type { CausalVector } from "./causal-vector.ts";
 import { highHalf, joinHalves, lowHalf } from "../encoding/halves.ts";
-import { noToken } from "./copy-on-write.ts";
-import type { CopyOnWriteToken } from "./copy-on-write.ts";
-import { floorKey, isSeen, seenUpTo } from "./seen.ts";
-import type { Removal } from "./seen.ts";
+import { noToken, type CopyOnWriteToken } from "./copy-on-write.ts";
+import { floorKey, isSeen, seenUpTo, type Removal } from "./seen.ts";
 
 export class CounterRun implements RunFields {
   readonly type = "counter";

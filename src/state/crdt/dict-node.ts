@@ -7,11 +7,15 @@
  * it.
  */
 import { LatticeError } from "../../model/error.ts";
-import { cellBytes, mergeCells, removeFromCell } from "./cell-entry.ts";
-import type { CellEntry } from "./cell-entry.ts";
+import { cellBytes, mergeCells, removeFromCell, type CellEntry } from "./cell-entry.ts";
 import type { CausalVector } from "./causal-vector.ts";
-import { counterBytes, isCounterPresent, mergeCounters, removeFromCounter } from "./counter-run.ts";
-import type { CounterRun } from "./counter-run.ts";
+import {
+  counterBytes,
+  isCounterPresent,
+  mergeCounters,
+  removeFromCounter,
+  type CounterRun,
+} from "./counter-run.ts";
 import { LayeredMap } from "./layered-map.ts";
 import type { CopyOnWriteToken } from "./copy-on-write.ts";
 import type { Removal } from "./seen.ts";

@@ -4,8 +4,13 @@
  * `mmc` is a map of maps of counters. A field is identified by tag and name (`mmc/lines`), so that
  * after a change of its kind, commits of the old and the new definition do not mix.
  */
-import { kindNames } from "../../definition/kinds.ts";
-import type { Kind, KindName, MapKind, RegisterKind } from "../../definition/kinds.ts";
+import {
+  kindNames,
+  type Kind,
+  type KindName,
+  type MapKind,
+  type RegisterKind,
+} from "../../definition/kinds.ts";
 import { kindDepthMax, notInMaps } from "../../definition/checks/shape.ts";
 import { isSharedKind } from "../../model/documents.ts";
 import { LatticeError } from "../../model/error.ts";
@@ -49,7 +54,7 @@ const letters: Readonly<Record<KindName, string>> = {
 
 const innermost = kindNames.filter((kind) => kind !== "map" && !isSharedKind(kind));
 const tagPattern = new RegExp(
-  `^m{0,${String(kindDepthMax)}}[${innermost.map((kind) => letters[kind]).join("")}]$`,
+  `^m{0,${kindDepthMax}}[${innermost.map((kind) => letters[kind]).join("")}]$`,
 );
 
 /** The tag of a kind. @throws LatticeError `invalid_argument` */

@@ -2,11 +2,9 @@
 import type { FlagKind, MapKind, RegisterKind } from "../../definition/kinds.ts";
 import { setProperty, type Value } from "../../model/value.ts";
 import { compareKeys } from "./canonical-key.ts";
-import { winner } from "./cell-entry.ts";
-import type { CellEntry } from "./cell-entry.ts";
+import { winner, type CellEntry } from "./cell-entry.ts";
 import { counterValue } from "./counter-run.ts";
-import { asCell, asCounter, asDict, isPresent } from "./dict-node.ts";
-import type { StateNode } from "./dict-node.ts";
+import { asCell, asCounter, asDict, isPresent, type StateNode } from "./dict-node.ts";
 import type { AnyKind } from "../drafts/draft-node.ts";
 import { showValue, storeValue } from "./stored-value.ts";
 

@@ -6,10 +6,8 @@
 import type { WriterId } from "../../model/ids.ts";
 import { isTermWriter } from "../../model/writer.ts";
 import type { CausalVector } from "./causal-vector.ts";
-import { foldRuns } from "./counter-run.ts";
-import type { Folding } from "./counter-run.ts";
-import { DictNode } from "./dict-node.ts";
-import type { StateNode } from "./dict-node.ts";
+import { foldRuns, type Folding } from "./counter-run.ts";
+import { DictNode, type StateNode } from "./dict-node.ts";
 import { LayeredMap } from "./layered-map.ts";
 import type { RetireOperation } from "../operation.ts";
 import type { CopyOnWriteToken } from "./copy-on-write.ts";

@@ -5,11 +5,30 @@
 import type { Array as SharedArray, Doc, Text, Transaction } from "yjs";
 import { hashText } from "../../model/hash-text.ts";
 import { requireYjs } from "../yjs.ts";
-import { cellsOf, isElement, jsonOf } from "./patch.ts";
-import type { Cell, ElementPlace, ListEdit, Patch, Patches, Place, RichEdit } from "./patch.ts";
+import {
+  cellsOf,
+  isElement,
+  jsonOf,
+  type Cell,
+  type ElementPlace,
+  type ListEdit,
+  type Patch,
+  type Patches,
+  type Place,
+  type RichEdit,
+} from "./patch.ts";
 import { cutsPair, placeEdit } from "./text-edit.ts";
-import { entryOf, isTree, nestedIn, rootOf, shellOf, TreeWriter, typeNameOf } from "./tree.ts";
-import type { Part, SharedType } from "./tree.ts";
+import {
+  entryOf,
+  isTree,
+  nestedIn,
+  rootOf,
+  shellOf,
+  TreeWriter,
+  typeNameOf,
+  type Part,
+  type SharedType,
+} from "./tree.ts";
 import { charactersOf, stringOf } from "./values.ts";
 
 export function applyPatches(document: Doc, patches: Patches): void {

@@ -271,5 +271,5 @@ function applyUpdate(document: Doc, update: Uint8Array): void {
 }
 
 function fingerprint(update: Uint8Array): string {
-  return `${String(update.length)}:${String(hash53(update))}`;
+  return `${update.length}:${hash53(update)}`;
 }

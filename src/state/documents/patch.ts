@@ -16,8 +16,11 @@ import {
   treeOf,
   typeNameOf,
   valueOf,
+  type Part,
+  type Past,
+  type SharedType,
+  type TypeName,
 } from "./tree.ts";
-import type { Part, Past, SharedType, TypeName } from "./tree.ts";
 import { charactersOf, embedCharacter, plainOfPart, stringOf } from "./values.ts";
 
 /** By the name of the root, to be applied in order. */

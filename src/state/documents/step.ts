@@ -4,8 +4,16 @@
  */
 import type { Doc, Item, Transaction } from "yjs";
 import { requireYjs } from "../yjs.ts";
-import { entryOf, lengthOf, nestedIn, partsOf, TreeWriter, valueOf } from "./tree.ts";
-import type { Past, SharedType } from "./tree.ts";
+import {
+  entryOf,
+  lengthOf,
+  nestedIn,
+  partsOf,
+  TreeWriter,
+  valueOf,
+  type Past,
+  type SharedType,
+} from "./tree.ts";
 
 export class Step {
   readonly document: Doc;

@@ -5,8 +5,17 @@ import { maxValueDepth, setProperty, type Value } from "../../model/value.ts";
 import { valueBytes } from "../crdt/stored-value.ts";
 import { requireYjs } from "../yjs.ts";
 import { insertText } from "./text.ts";
-import { isText, isTree, lengthOf, treeOf } from "./tree.ts";
-import type { Part, Past, SharedType, Tree, TypeName } from "./tree.ts";
+import {
+  isText,
+  isTree,
+  lengthOf,
+  treeOf,
+  type Part,
+  type Past,
+  type SharedType,
+  type Tree,
+  type TypeName,
+} from "./tree.ts";
 
 /** Stands for an embed, so that positions in the string are those in the text. */
 export const embedCharacter = "\u{fffc}";

@@ -3,16 +3,14 @@ import type { Extreme, Flag, Register } from "../../definition/kinds.ts";
 import { losesArguments, tooManyArguments } from "../../definition/calling/one-input.ts";
 import { typeOf } from "../../model/shown.ts";
 import type { Value } from "../../model/value.ts";
-import { seenInCell } from "../crdt/cell-entry.ts";
-import type { CellEntry } from "../crdt/cell-entry.ts";
+import { seenInCell, type CellEntry } from "../crdt/cell-entry.ts";
 import { copyOf } from "./copies.ts";
 import { asCell } from "../crdt/dict-node.ts";
 import type { DraftNode, Place } from "./draft-node.ts";
 import { guardHandles } from "./field-handle.ts";
 import type { OperationList } from "./operation-list.ts";
 import { plainOfCell, storedInRegister } from "../crdt/plain-node.ts";
-import { nothingSeen } from "../crdt/seen.ts";
-import type { Seen } from "../crdt/seen.ts";
+import { nothingSeen, type Seen } from "../crdt/seen.ts";
 import { showValue, storeValue, valueBytes } from "../crdt/stored-value.ts";
 
 /** Estimated bytes of an entry without key and value. */

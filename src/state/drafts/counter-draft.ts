@@ -2,8 +2,7 @@
 import type { Counter } from "../../definition/kinds.ts";
 import { typeOf } from "../../model/shown.ts";
 import type { Value } from "../../model/value.ts";
-import { counterValue, isCounterPresent, openRun } from "../crdt/counter-run.ts";
-import type { CounterRun } from "../crdt/counter-run.ts";
+import { counterValue, isCounterPresent, openRun, type CounterRun } from "../crdt/counter-run.ts";
 import { asCounter } from "../crdt/dict-node.ts";
 import type { DraftNode, Place } from "./draft-node.ts";
 import { guardHandles } from "./field-handle.ts";
@@ -36,7 +35,7 @@ export class CounterDraft implements DraftNode {
   add(by: number): void {
     const added = this.#added + by;
     if (!Number.isFinite(by)) {
-      throw this.place.refusal(`a counter cannot add ${String(by)}; add finite numbers`);
+      throw this.place.refusal(`a counter cannot add ${by}; add finite numbers`);
     }
     if (!Number.isFinite(added) || !Number.isFinite(counterValue(this.#committed()) + added)) {
       throw this.place.refusal("the sum of a counter would not be finite");

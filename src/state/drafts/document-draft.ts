@@ -9,8 +9,11 @@ import { restoringIdsEnd } from "../../model/documents.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { WriterId } from "../../model/ids.ts";
 import { isTermWriter } from "../../model/writer.ts";
-import { documentBytesMax } from "../documents/document-section.ts";
-import type { DocumentSection, WorkingDocument } from "../documents/document-section.ts";
+import {
+  documentBytesMax,
+  type DocumentSection,
+  type WorkingDocument,
+} from "../documents/document-section.ts";
 import { applyChecked, checkUpdate, newItemsOf, type Author } from "../documents/editor-update.ts";
 import { patchesOf, type Patches } from "../documents/patch.ts";
 import { deleteRestored } from "../documents/restored-keys.ts";

@@ -81,9 +81,9 @@ export class Place {
   checkKey(key: unknown): asserts key is string {
     if (typeof key !== "string") throw this.refusal(`a key must be a string, not ${typeOf(key)}`);
     const half = unpairedSurrogateAt(key);
-    if (half >= 0) throw this.refusal(`a key has an unpaired surrogate at index ${String(half)}`);
+    if (half >= 0) throw this.refusal(`a key has an unpaired surrogate at index ${half}`);
     if (key.length * 3 <= limits.keyBytesMax || utf8Length(key) <= limits.keyBytesMax) return;
-    const most = `${String(limits.keyBytesMax)} bytes of UTF-8`;
+    const most = `${limits.keyBytesMax} bytes of UTF-8`;
     throw this.refusal(`a key must not be longer than ${most}`);
   }
 }

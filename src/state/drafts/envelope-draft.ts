@@ -8,8 +8,7 @@ import type { FailedSend } from "../envelope/failed-sends.ts";
 import { checkOutboxRoom, outboxBytesMax, sendBytes, sendsMax } from "../envelope/outbox.ts";
 import { collectFields, type WholeEnvelope } from "../whole-state.ts";
 import type { Scope } from "./scope.ts";
-import { isSameSend, requestOf } from "../envelope/send.ts";
-import type { SendId, SendRequest } from "../envelope/send.ts";
+import { isSameSend, requestOf, type SendId, type SendRequest } from "../envelope/send.ts";
 
 export class EnvelopeDraft {
   readonly emitted: StoredEvent[] = [];
@@ -38,7 +37,7 @@ export class EnvelopeDraft {
   emit(event: StoredEvent): void {
     const bytes = this.#emittedBytes + eventBytes(event);
     if (bytes > limits.emittedBytesMax) {
-      const most = `${String(limits.emittedBytesMax)} bytes of events`;
+      const most = `${limits.emittedBytesMax} bytes of events`;
       throw new DataError("too_large", "ctx.emit", `one run emits at most ${most}: use several`);
     }
     this.#emittedBytes = bytes;

@@ -2,10 +2,8 @@
 import type { MapKind, MapOf, RegisterView } from "../../definition/kinds.ts";
 import type { Value } from "../../model/value.ts";
 import { copyOf } from "./copies.ts";
-import { asDict, isPresent } from "../crdt/dict-node.ts";
-import type { DictNode, StateNode } from "../crdt/dict-node.ts";
-import { Place } from "./draft-node.ts";
-import type { AnyKind, Container, DraftNode } from "./draft-node.ts";
+import { asDict, isPresent, type DictNode, type StateNode } from "../crdt/dict-node.ts";
+import { Place, type AnyKind, type Container, type DraftNode } from "./draft-node.ts";
 import { guardHandles } from "./field-handle.ts";
 import type { RemoveOperation } from "../operation.ts";
 import type { OperationList } from "./operation-list.ts";

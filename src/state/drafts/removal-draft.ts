@@ -2,13 +2,11 @@
 import { entriesOf } from "../crdt/cell-entry.ts";
 import { runsOf } from "../crdt/counter-run.ts";
 import type { CausalVector } from "../crdt/causal-vector.ts";
-import { isPresent } from "../crdt/dict-node.ts";
-import type { StateNode } from "../crdt/dict-node.ts";
+import { isPresent, type StateNode } from "../crdt/dict-node.ts";
 import type { Floor, Path, RemoveOperation } from "../operation.ts";
 import type { WriterId } from "../../model/ids.ts";
 import type { Scope } from "./scope.ts";
-import { seenByAll } from "../crdt/seen.ts";
-import type { Seen } from "../crdt/seen.ts";
+import { seenByAll, type Seen } from "../crdt/seen.ts";
 
 /**
  * `undefined` if there is nothing to remove, such as the remains of a deleted counter whose term

@@ -170,9 +170,9 @@ class Location {
     const most = this.sequence(kind).length;
     const isRange = Number.isInteger(index) && Number.isInteger(length) && index >= 0;
     if (isRange && length >= 0 && index + length <= most) return;
-    const range = `${String(index)} … ${String(index + length)}`;
+    const range = `${index} … ${index + length}`;
     const parts = kind === "text" ? "characters" : "items";
-    throw this.refusal(`${range} is outside the ${kind}, which has ${String(most)} ${parts}`);
+    throw this.refusal(`${range} is outside the ${kind}, which has ${most} ${parts}`);
   }
 
   refusal(problem: string): Error {

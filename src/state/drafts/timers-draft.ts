@@ -17,8 +17,9 @@ import {
   readTimer,
   timerIn,
   timerValue,
+  type EntityTimer,
+  type TimerSetting,
 } from "../envelope/timers.ts";
-import type { EntityTimer, TimerSetting } from "../envelope/timers.ts";
 
 const kind = crdt.map();
 const path = [timersField];
@@ -75,7 +76,7 @@ export class TimersDraft {
     const { size } = this.#elements;
     const isFull = size >= leasesMax && size - this.#count().count >= leasesMax;
     if (isFull && !this.#elements.has(timer.id)) {
-      const full = `this entity waits for ${String(leasesMax)} clients to leave already`;
+      const full = `this entity waits for ${leasesMax} clients to leave already`;
       throw new LatticeError("overloaded", `${full}: spread them over more keys`);
     }
     this.#write(timer);

@@ -17,8 +17,7 @@ import { isUpdate } from "../documents/document-section.ts";
 import type { CommitBody, CommitLike } from "../commit-like.ts";
 import { decoding, malformed } from "./damage.ts";
 import { isEdits, readEdits, writeEdits } from "./edits-bytes.ts";
-import { leafOf, pathLengthOf } from "../crdt/field-tag.ts";
-import type { LeafType } from "../crdt/field-tag.ts";
+import { leafOf, pathLengthOf, type LeafType } from "../crdt/field-tag.ts";
 import type {
   FailOperation,
   Floor,
@@ -207,7 +206,7 @@ export function readOperation(reader: ByteReader, sequence: number): Operation {
     case codes.outbox:
       return readOutbox(reader);
     default:
-      return malformed(`has an unknown operation ${String(code)}`);
+      return malformed(`has an unknown operation ${code}`);
   }
 }
 

@@ -12,8 +12,7 @@ import { DocumentSection } from "../documents/document-section.ts";
 import type { StoredParts } from "../entity-parts.ts";
 import { FailedSends, failedSendsMax } from "../envelope/failed-sends.ts";
 import { Outbox } from "../envelope/outbox.ts";
-import { Postponed } from "../postponed.ts";
-import type { DeferredOperation } from "../postponed.ts";
+import { Postponed, type DeferredOperation } from "../postponed.ts";
 import * as scalars from "./scalar-bytes.ts";
 import { readSends, readTimedSend, writeSends, writeTimedSend, type Sends } from "./send-bytes.ts";
 

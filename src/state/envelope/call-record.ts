@@ -1,7 +1,6 @@
 /** What is remembered of a call, so that it does not run again: its name and its outcome. */
 import type { HybridTime } from "../../model/time.ts";
-import { outcomeBytes, ownOutcome } from "./outcome.ts";
-import type { Outcome } from "./outcome.ts";
+import { outcomeBytes, ownOutcome, type Outcome } from "./outcome.ts";
 
 /**
  * Identifies a call, in all its attempts. All calls caused by one root call share its caller and

@@ -2,8 +2,15 @@
  * The recorded calls of one caller, in order. Settled records are ignored, and removed once they
  * outnumber the others, so that the cost of a record does not depend on their number.
  */
-import { bytesOfCall, compareCalls, firstOf, isSettled } from "./call-record.ts";
-import type { CallName, CallRecord, Settled } from "./call-record.ts";
+import {
+  bytesOfCall,
+  compareCalls,
+  firstOf,
+  isSettled,
+  type CallName,
+  type CallRecord,
+  type Settled,
+} from "./call-record.ts";
 import type { CopyOnWriteToken } from "../crdt/copy-on-write.ts";
 
 /** Up to so many records are checked every time. */

@@ -11,15 +11,21 @@
  * table object itself and overwritten by the next one, so that calls create no garbage.
  */
 import type { HybridTime } from "../../model/time.ts";
-import { bytesOfCall, compareCalls, isSettled, recordOf } from "./call-record.ts";
-import type { CallName, CallRecord, EndedCall, Settled } from "./call-record.ts";
+import {
+  bytesOfCall,
+  compareCalls,
+  isSettled,
+  recordOf,
+  type CallName,
+  type CallRecord,
+  type EndedCall,
+  type Settled,
+} from "./call-record.ts";
 import { CallerRecords } from "./caller-records.ts";
 import { highHalf, joinHalves, lowHalf } from "../encoding/halves.ts";
 import { LayeredMap } from "../crdt/layered-map.ts";
-import { ownOutcome } from "./outcome.ts";
-import type { Outcome } from "./outcome.ts";
-import { newToken, noToken } from "../crdt/copy-on-write.ts";
-import type { CopyOnWriteToken } from "../crdt/copy-on-write.ts";
+import { ownOutcome, type Outcome } from "./outcome.ts";
+import { newToken, noToken, type CopyOnWriteToken } from "../crdt/copy-on-write.ts";
 import { bytesOfShort, shortBytesMax, shortHead, shortTail } from "../encoding/short-bytes.ts";
 
 export type DedupeLookup =

@@ -6,8 +6,7 @@
  * The same call may have been refused on both sides of a network partition. Dropping one refusal
  * drops the call: the other is not shown either, even if it arrives later.
  */
-import { compareSends, isSameSend } from "./send.ts";
-import type { SendId, SendRequest, TimedSend } from "./send.ts";
+import { compareSends, isSameSend, type SendId, type SendRequest, type TimedSend } from "./send.ts";
 
 /** Refusals that are kept, including dropped ones; the oldest go first. */
 export const failedSendsMax = 128;

@@ -8,10 +8,8 @@ import { traceparentBytes } from "../../codec/traceparent-bytes.ts";
 import { DataError } from "../../model/data-error.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { CausalVector } from "../crdt/causal-vector.ts";
-import { FailedSends } from "./failed-sends.ts";
-import type { FailedSend } from "./failed-sends.ts";
-import { compareSends, isSameSend } from "./send.ts";
-import type { SendId, SendRequest, TimedSend } from "./send.ts";
+import { FailedSends, type FailedSend } from "./failed-sends.ts";
+import { compareSends, isSameSend, type SendId, type SendRequest, type TimedSend } from "./send.ts";
 
 export const sendsMax = 1_024;
 /** Half of the largest message between nodes, so that any commit fits. */
@@ -156,7 +154,7 @@ export function checkOutboxRoom(sent: SendLoad, waiting: SendLoad): void {
   const isTooMuch = (count: number, bytes: number): boolean =>
     count > sendsMax || bytes > outboxBytesMax;
   if (!isTooMuch(sent.count + waiting.count, sent.bytes + waiting.bytes)) return;
-  const room = `${String(sendsMax)} calls of ${String(outboxBytesMax)} bytes together`;
+  const room = `${sendsMax} calls of ${outboxBytesMax} bytes together`;
   if (isTooMuch(sent.count, sent.bytes)) {
     const problem = `one turn can send ${room}: send less, or the rest in a later turn`;
     throw new DataError("too_large", "ctx.send", problem);

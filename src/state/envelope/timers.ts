@@ -6,8 +6,7 @@ import { LatticeError } from "../../model/error.ts";
 import type { WriterId } from "../../model/ids.ts";
 import type { Value } from "../../model/value.ts";
 import { winner } from "../crdt/cell-entry.ts";
-import { asCell, asDict } from "../crdt/dict-node.ts";
-import type { StateNode } from "../crdt/dict-node.ts";
+import { asCell, asDict, type StateNode } from "../crdt/dict-node.ts";
 
 export const timersMax = 256;
 /** Timers with a lease, which do not count among the others. */
@@ -83,7 +82,9 @@ export function nextDueAt(at: number, every: number, now: number): number {
 /** The stored form of a timer. */
 export function timerValue({ operation, at, every, input, principal, lease }: TimerSetting): Value {
   return {
-    ...{ operation, at, input },
+    operation,
+    at,
+    input,
     ...(every === undefined ? {} : { every }),
     ...(principal === undefined ? {} : { principal }),
     ...(lease === undefined ? {} : { lease }),
@@ -114,9 +115,7 @@ export function readTimer(id: string, value: Value): TimerSetting | undefined {
 export function checkTimerRoom(count: number, inputBytes: number): void {
   if (count <= timersMax && inputBytes <= timerInputBytesMax) return;
   const full =
-    count > timersMax
-      ? `${String(timersMax)} timers`
-      : `timers with ${String(timerInputBytesMax)} bytes of inputs`;
+    count > timersMax ? `${timersMax} timers` : `timers with ${timerInputBytesMax} bytes of inputs`;
   throw new LatticeError(
     "overloaded",
     `${full} are already set on this entity: cancel some, or spread them over more keys`,

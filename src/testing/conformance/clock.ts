@@ -57,7 +57,7 @@ const timerCases: readonly ClockCase[] = [
         dueAt += platform.random() * 2;
         const delayMs = dueAt - clock.now();
         await wait(new Promise<void>((resolve) => void timers.after(delayMs, resolve)));
-        assert.ok(clock.now() >= dueAt, `${String(clock.now())} < ${String(dueAt)}`);
+        assert.ok(clock.now() >= dueAt, `${clock.now()} < ${dueAt}`);
       }
     },
   },

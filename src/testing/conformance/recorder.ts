@@ -44,7 +44,7 @@ export class Recorder implements ConnectionHandlers {
   close(code: number, reason: CloseReason): void {
     this.ended = { code, reason };
     this.endCount += 1;
-    this.#record(`close ${String(code)} ${reason.type}`);
+    this.#record(`close ${code} ${reason.type}`);
   }
 
   /** Resolves when `condition` holds after an event. */

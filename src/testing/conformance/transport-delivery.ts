@@ -78,7 +78,7 @@ export const deliveryCases: readonly StagedCase[] = [
   },
 
   ...[1001, 300_000].map((length) => ({
-    name: `a first frame of ${String(length)} bytes above its limit closes both ends with 1009`,
+    name: `a first frame of ${length} bytes above its limit closes both ends with 1009`,
     async run(stage: TransportStage) {
       const { dialled, accepted } = await stage.pair({ maxFirstFrameBytes: 1000 });
       dialled.connection.send(bytes(length, 1));
@@ -124,7 +124,7 @@ export const deliveryCases: readonly StagedCase[] = [
       while (connection.bufferedBytes <= highWaterBytes && sentCount < 512) {
         connection.send(bytes(128 * 1024, sentCount++));
       }
-      assert.ok(connection.bufferedBytes > highWaterBytes, `${String(sentCount)} frames sent`);
+      assert.ok(connection.bufferedBytes > highWaterBytes, `${sentCount} frames sent`);
       await stage.wait(dialled.until(() => dialled.events.includes("drain")));
       assert.ok(connection.bufferedBytes < lowWaterBytes);
       await stage.wait(accepted.until(() => accepted.frames.length === sentCount));

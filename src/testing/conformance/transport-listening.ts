@@ -19,7 +19,7 @@ export const listeningCases: readonly StagedCase[] = [
       const port = Number(new URL(listener.address).port);
       await assert.rejects(
         stage.wait(stage.subject.listener.listen({ port }, nobody)),
-        refusal("failed_precondition", new RegExp(`port ${String(port)} .*in use.*--port`)),
+        refusal("failed_precondition", new RegExp(`port ${port} .*in use.*--port`)),
       );
     },
   },

@@ -8,15 +8,16 @@ import { LatticeError } from "../../model/error.ts";
 import type { Timer, Timers } from "../../platform/platform.ts";
 import { abnormalCode, checkClose, isApplicationCode, tooLargeCode } from "../close-code.ts";
 import { dialTimeoutMsDefault, maxFrameBytesDefault } from "../limits.ts";
-import type {
-  CloseReason,
-  Connection,
-  ConnectionHandlers,
-  DialOptions,
-  Listener,
-  Transport,
+import {
+  highWaterBytes,
+  lowWaterBytes,
+  type CloseReason,
+  type Connection,
+  type ConnectionHandlers,
+  type DialOptions,
+  type Listener,
+  type Transport,
 } from "../transport.ts";
-import { highWaterBytes, lowWaterBytes } from "../transport.ts";
 
 /** The part of the browser's WebSocket that is used here; `ws` has the same. */
 export interface BrowserSocket {
@@ -99,7 +100,7 @@ class BrowserConnection implements Connection {
     this.#listenTo(this.#socket);
     const timeoutMs = options.timeoutMs ?? dialTimeoutMsDefault;
     this.#dialTimer = timers.after(timeoutMs, () => {
-      const message = `${address}: no answer in ${String(timeoutMs)} ms`;
+      const message = `${address}: no answer in ${timeoutMs} ms`;
       this.#drop(abnormalCode, { type: "unreachable", message });
     });
   }

@@ -55,7 +55,7 @@ export function connectionFailure(error: Error): Ending {
 /** The error for a listener that could not bind, with advice on what to do. */
 export function listenFailure(host: string, port: number, error: Error): LatticeError {
   const [code = ""] = errorCodes(error);
-  const where = `port ${String(port)} on ${host}`;
+  const where = `port ${port} on ${host}`;
   const details = { cause: error };
   switch (code) {
     case "EADDRINUSE":

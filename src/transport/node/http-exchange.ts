@@ -73,7 +73,7 @@ class IncomingRequest implements HttpRequest {
 
   get remoteAddress(): string {
     const { remoteAddress = "?", remotePort = 0 } = this.#request.socket;
-    return `${remoteAddress}:${String(remotePort)}`;
+    return `${remoteAddress}:${remotePort}`;
   }
 
   readBody(bytesMax: number, onChunk?: (byteCount: number) => void): Promise<Uint8Array> {

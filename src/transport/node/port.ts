@@ -90,7 +90,8 @@ function portOf(server: PortServer, speakers: readonly Server[], closed?: () => 
   });
   for (const speaker of speakers) ignoreUpgrades(speaker, (request) => !isWebSocket(request));
   return {
-    ...{ server, speakers },
+    server,
+    speakers,
     close() {
       closed?.();
       for (const one of new Set([server, ...speakers])) one.close();
@@ -159,5 +160,5 @@ function limitUnfinished(
 
 /** Tells a connection from others, also through TLS. */
 export function peerOf({ remoteAddress = "", remotePort = 0 }: Socket): string {
-  return `${remoteAddress} ${String(remotePort)}`;
+  return `${remoteAddress} ${remotePort}`;
 }

@@ -13,10 +13,14 @@ import type { Buffer } from "node:buffer";
 import type { WebSocket } from "ws";
 import { checkClose, noStatusCode, abnormalCode, unsupportedDataCode } from "../close-code.ts";
 import type { HttpHeaders } from "../http.ts";
-import type { CloseReason, Connection, ConnectionHandlers } from "../transport.ts";
-import { highWaterBytes, lowWaterBytes } from "../transport.ts";
-import type { Ending } from "./failure.ts";
-import { connectionFailure, dialFailure, ending } from "./failure.ts";
+import {
+  highWaterBytes,
+  lowWaterBytes,
+  type CloseReason,
+  type Connection,
+  type ConnectionHandlers,
+} from "../transport.ts";
+import { connectionFailure, dialFailure, ending, type Ending } from "./failure.ts";
 
 export interface ConnectionLimits {
   readonly maxBufferedBytes: number;
@@ -170,11 +174,9 @@ export class WebSocketConnection implements Connection {
     const { maxBufferedBytes, stuckRounds } = this.#limits;
     const all = this.bufferedBytes;
     if (all > maxBufferedBytes && this.#stuckRounds >= crowdedRounds) {
-      this.abandon(
-        ending("lost", `dropped: ${String(all)} bytes are waiting and the peer does not read`),
-      );
+      this.abandon(ending("lost", `dropped: ${all} bytes are waiting and the peer does not read`));
     } else if (this.#stuckRounds >= stuckRounds + waiting / bytesPerRound) {
-      this.abandon(ending("lost", `dropped: stuck with ${String(all)} bytes waiting`));
+      this.abandon(ending("lost", `dropped: stuck with ${all} bytes waiting`));
     }
   }
 

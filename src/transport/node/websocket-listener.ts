@@ -173,7 +173,7 @@ function register<T>(handlers: T[], handler: T): () => void {
 function addressOf({ address, family, port }: AddressInfo, hasTls: boolean): string {
   const here = anywhere.get(address);
   const host = here ?? (family === "IPv6" ? `[${address}]` : address);
-  return `${hasTls && here === undefined ? "wss" : "ws"}://${host}:${String(port)}`;
+  return `${hasTls && here === undefined ? "wss" : "ws"}://${host}:${port}`;
 }
 
 const anywhere: ReadonlyMap<string, string> = new Map([

@@ -36,14 +36,15 @@ import { addressesBehind, lookupReachable } from "./name-lookup.ts";
 import type { PortPolicy } from "./port-policy.ts";
 import { WebSocketConnection } from "./websocket-connection.ts";
 import { shareServer, type HttpServer } from "./shared-server.ts";
-import type {
-  LinkHandler,
-  PortOptions,
-  RequestHandler,
-  UpgradeHandler,
-  WebSocketListener,
+import {
+  listenHttp,
+  refuseUpgrade,
+  type LinkHandler,
+  type PortOptions,
+  type RequestHandler,
+  type UpgradeHandler,
+  type WebSocketListener,
 } from "./websocket-listener.ts";
-import { listenHttp, refuseUpgrade } from "./websocket-listener.ts";
 
 const clientFrameBytesMax = linkRules["from-client"].frameBytesMax;
 
@@ -133,7 +134,7 @@ export class WebSocketTransport implements Transport {
     }
     const { limits, remove } = this.#connections;
     const timer = this.#timers.after(timeoutMs, () => {
-      connection.abandon(ending("unreachable", `${address}: no answer in ${String(timeoutMs)} ms`));
+      connection.abandon(ending("unreachable", `${address}: no answer in ${timeoutMs} ms`));
     });
     const connection = new WebSocketConnection(socket, address, limits, (ended) => {
       timer.cancel();
@@ -182,7 +183,8 @@ export class WebSocketTransport implements Transport {
       else {
         const { socket: stream } = request;
         attachGuarded(connection, handlers, {
-          ...{ socket: stream, proof },
+          socket: stream,
+          proof,
           bytesMax: maxFirstFrameBytes ?? maxFrameBytes,
         });
       }
@@ -284,7 +286,7 @@ export class WebSocketTransport implements Transport {
 }
 
 function peerOf({ socket: { remoteAddress = "", remotePort = 0 } }: IncomingMessage): string {
-  return `${remoteAddress}:${String(remotePort)}`;
+  return `${remoteAddress}:${remotePort}`;
 }
 
 /** `ws` has no option for this. It closes by itself, and is the only one to give no reason. */

@@ -13,11 +13,27 @@ import { plainMetadata, type CallName, type CallMetadata } from "../../model/cal
 import { errorCodes, LatticeError } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
 import type { LogPosition, SeenPosition } from "../../model/log-position.ts";
-import { list, milliseconds, oneOf, prose, struct, text, varint } from "./field.ts";
-import type { CallKeys, Field, Incoming, Outgoing } from "./field.ts";
+import {
+  list,
+  milliseconds,
+  oneOf,
+  prose,
+  struct,
+  text,
+  varint,
+  type CallKeys,
+  type Field,
+  type Incoming,
+  type Outgoing,
+} from "./field.ts";
 import { acksByte, acksOf, callFlags, flagsOf, readFromOf, whenSplitOf } from "../call-flags.ts";
-import { replyFlags } from "../messages.ts";
-import type { CallMessage, FailureCode, FailureMessage, ReplyMessage } from "../messages.ts";
+import {
+  replyFlags,
+  type CallMessage,
+  type FailureCode,
+  type FailureMessage,
+  type ReplyMessage,
+} from "../messages.ts";
 
 /**
  * Well above what `checkKey` allows, so that a key that is slightly too long gets a helpful error
@@ -195,7 +211,10 @@ function readProtection({ agreed, bytes, names }: Incoming, isProtected: boolean
 type Rare = Pick<CallMetadata, "chain" | "trace" | "principal"> & Pick<CallMessage, "seen">;
 
 const nothingRare: Rare = Object.freeze({
-  ...{ chain: plainMetadata.chain, seen: undefined, trace: "", principal: "" },
+  chain: plainMetadata.chain,
+  seen: undefined,
+  trace: "",
+  principal: "",
 });
 
 function readRare(from: Incoming, present: number): Rare {

@@ -126,7 +126,7 @@ export function text(bytesMax: number): Field<string> {
     write(to, value) {
       if (value.length * 3 > bytesMax && utf8Length(value) > bytesMax) {
         const start = JSON.stringify(value.slice(0, 32));
-        const problem = `the string ${start}… is longer than ${String(bytesMax)} bytes`;
+        const problem = `the string ${start}… is longer than ${bytesMax} bytes`;
         throw new LatticeError("invalid_argument", problem);
       }
       to.bytes.string(value);
@@ -174,7 +174,7 @@ export function list<T>(item: Field<T>, countMax: number): Field<readonly T[]> {
     bytesMin: 1,
     write(to, values) {
       if (values.length > countMax) {
-        const problem = `a list of ${String(values.length)} items, at most ${String(countMax)}`;
+        const problem = `a list of ${values.length} items, at most ${countMax}`;
         throw new LatticeError("too_large", problem);
       }
       to.bytes.varint(values.length);
@@ -267,7 +267,7 @@ export function union<M extends { readonly type: string }>(variants: Variants<M>
   );
   for (const [type, variant] of entries) {
     const { code } = variant;
-    assert(byCode[code] === undefined, `two members of a union have the number ${String(code)}`);
+    assert(byCode[code] === undefined, `two members of a union have the number ${code}`);
     const field = "field" in variant ? variant.field : compile<M>(variant.fields, type);
     byCode[code] = field;
     byType.set(type, { code, field });
@@ -283,7 +283,7 @@ export function union<M extends { readonly type: string }>(variants: Variants<M>
     read(from) {
       const code = from.bytes.u8();
       const field = byCode[code];
-      if (field === undefined) throw new MalformedBytes(`has the unknown kind ${String(code)}`);
+      if (field === undefined) throw new MalformedBytes(`has the unknown kind ${code}`);
       return field.read(from);
     },
   };

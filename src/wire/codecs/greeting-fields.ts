@@ -1,8 +1,18 @@
 /**
  * The handshake on the wire. Its layout is the same in all protocol versions: see `link-codec.ts`.
  */
-import { absent, float, list, oneOf, prose, struct, text, varint } from "./field.ts";
-import type { Field, FieldsOf } from "./field.ts";
+import {
+  absent,
+  float,
+  list,
+  oneOf,
+  prose,
+  struct,
+  text,
+  varint,
+  type Field,
+  type FieldsOf,
+} from "./field.ts";
 import type {
   GoodbyeMessage,
   HelloMessage,

@@ -10,13 +10,13 @@
 import { ByteReader } from "../../codec/byte-reader.ts";
 import { ByteWriter } from "../../codec/byte-writer.ts";
 import { MalformedBytes } from "../../codec/malformed.ts";
+import { noBytes } from "../../model/empty.ts";
 import { assert } from "../../model/assert.ts";
 import { LatticeError } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
 import { protocolMax } from "../agreement.ts";
 import { oversizedInput, readReply, writeCall } from "./call-codec.ts";
-import { closeCodes } from "../close-codes.ts";
-import type { CloseAdvice } from "../close-codes.ts";
+import { closeCodes, type CloseAdvice } from "../close-codes.ts";
 import type { EncodedTable } from "./encoded-table.ts";
 import type { Agreed, CallKeys, Incoming, Outgoing } from "./field.ts";
 import {
@@ -27,8 +27,7 @@ import {
   isFragment,
 } from "./fragments.ts";
 import { ReceiverNames, SenderNames } from "./link-names.ts";
-import { linkRules } from "../link-rules.ts";
-import type { LinkKind, LinkRules } from "../link-rules.ts";
+import { linkRules, type LinkKind, type LinkRules } from "../link-rules.ts";
 import type { Codecs, MessageCodec } from "./message-codecs.ts";
 import { messageCodes } from "../message-codes.ts";
 import type { HelloMessage, Message } from "../messages.ts";
@@ -259,7 +258,7 @@ export class LinkDecoder {
     if (bytes.remaining === 0) return malformed("an empty frame");
     const version = bytes.u8();
     if (version !== frameVersion) {
-      const reason = `frame version ${String(version)}, this node reads ${String(frameVersion)}`;
+      const reason = `frame version ${version}, this node reads ${frameVersion}`;
       return { code: closeCodes.protocol, reason };
     }
     this.#isDecoding = true;
@@ -273,7 +272,7 @@ export class LinkDecoder {
     } finally {
       this.#isDecoding = false;
       // Do not keep the frame alive.
-      bytes.reset(nothing);
+      bytes.reset(noBytes);
     }
     return undefined;
   }
@@ -334,8 +333,6 @@ export class LinkDecoder {
   }
 }
 
-const nothing = new Uint8Array(0);
-
 function hasFragments({ kind }: LinkRules, { protocol }: Agreed): boolean {
   return kind === "data" && protocol >= fragmentsSince;
 }
@@ -352,7 +349,7 @@ function kindAfterHello(hello: HelloMessage): LinkKind {
 
 function nameOf(code: number): string {
   const entry = Object.entries(messageCodes).find(([, known]) => known === code);
-  return entry === undefined ? `message ${String(code)}` : entry[0];
+  return entry === undefined ? `message ${code}` : entry[0];
 }
 
 function malformed(reason: string): CloseAdvice {
@@ -360,5 +357,5 @@ function malformed(reason: string): CloseAdvice {
 }
 
 function tooLarge(what: string, length: number): CloseAdvice {
-  return { code: closeCodes.tooLarge, reason: `a ${what} of ${String(length)} bytes is too large` };
+  return { code: closeCodes.tooLarge, reason: `a ${what} of ${length} bytes is too large` };
 }

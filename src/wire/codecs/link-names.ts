@@ -111,12 +111,12 @@ export class ReceiverNames {
     const slot = Math.floor((code - firstSlot) / 2);
     if (code % 2 === 0) {
       const name = this.#names[slot];
-      if (name === undefined) throw new MalformedBytes(`uses the unknown name ${String(slot)}`);
+      if (name === undefined) throw new MalformedBytes(`uses the unknown name ${slot}`);
       return name;
     }
     // Slots are filled in order, so a gap is an error too.
     if (slot >= this.#limits.namesMax || slot > this.#names.length) {
-      throw new MalformedBytes(`puts a name into slot ${String(slot)}`);
+      throw new MalformedBytes(`puts a name into slot ${slot}`);
     }
     const name = from.string(this.#limits.nameBytesMax);
     this.#names[slot] = name;

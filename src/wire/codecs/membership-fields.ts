@@ -1,7 +1,17 @@
 /** Membership on the wire. Node ids and zones repeat, so they are interned. */
 import { limits } from "../../model/limits.ts";
-import { bool, float, list, name, oneOf, struct, text, union, varint } from "./field.ts";
-import type { Field } from "./field.ts";
+import {
+  bool,
+  float,
+  list,
+  name,
+  oneOf,
+  struct,
+  text,
+  union,
+  varint,
+  type Field,
+} from "./field.ts";
 import { addressBytesMax } from "./greeting-fields.ts";
 import type { MembershipMessage, MemberUpdate } from "../membership-messages.ts";
 

@@ -3,11 +3,17 @@
  * `node-codecs.ts`, so that clients carry no unnecessary code.
  */
 import { limits } from "../../model/limits.ts";
-import { bool, compile, text, varint } from "./field.ts";
-import type { FieldsOf, Incoming, Outgoing } from "./field.ts";
+import {
+  bool,
+  compile,
+  text,
+  varint,
+  type FieldsOf,
+  type Incoming,
+  type Outgoing,
+} from "./field.ts";
 import { goodbyeFields, helloFields, refusedFields, welcomeFields } from "./greeting-fields.ts";
-import { messageCodes } from "../message-codes.ts";
-import type { MessageType } from "../message-codes.ts";
+import { messageCodes, type MessageType } from "../message-codes.ts";
 import type { Message } from "../messages.ts";
 import {
   cancelFields,

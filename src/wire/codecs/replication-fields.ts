@@ -14,8 +14,8 @@ import {
   union,
   varint,
   view,
+  type Field,
 } from "./field.ts";
-import type { Field } from "./field.ts";
 import type {
   Commit,
   CommitKind,

@@ -13,8 +13,8 @@ import {
   text,
   varint,
   view,
+  type FieldsOf,
 } from "./field.ts";
-import type { FieldsOf } from "./field.ts";
 import { errorCodes } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
 import { keyBytesMax } from "./call-codec.ts";

@@ -5,8 +5,15 @@ import { readFileSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { describe, test, type TestContext } from "node:test";
 import express from "express";
-import { jetStream, redisStream, sinkChecks, sourceChecks, webhook } from "latticework/connectors";
-import type { Checks, SourceAdapter } from "latticework/connectors";
+import {
+  jetStream,
+  redisStream,
+  sinkChecks,
+  sourceChecks,
+  webhook,
+  type Checks,
+  type SourceAdapter,
+} from "latticework/connectors";
 import { Webhook } from "standardwebhooks";
 import { patienceMs } from "../../../scripts/cluster/patience.ts";
 import { until } from "../../../scripts/cluster/until.ts";

@@ -86,7 +86,7 @@ const order = defineFunction({
 });
 const functions = { account, auditor, order };
 const partitionCount = 8;
-const keys = Array.from({ length: 24 }, (_, at) => `k${String(at)}`);
+const keys = Array.from({ length: 24 }, (_, at) => `k${at}`);
 
 class Bank {
   readonly cluster: SimulatedCluster;

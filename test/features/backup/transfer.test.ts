@@ -102,7 +102,7 @@ test("what one cluster holds is written into another, by values and by images", 
   const source = await started(1);
   const { time } = source;
   const client = await time.settled(source.connect<typeof functions>(["a"]));
-  const keys = Array.from({ length: 300 }, (_, index) => `key-${String(index)}`);
+  const keys = Array.from({ length: 300 }, (_, index) => `key-${index}`);
   await time.settled(
     Promise.all(keys.map((key, index) => client.get("tally", key).add(index + 1))),
   );
@@ -234,7 +234,7 @@ test("timers of imported keys wait until the keys that they reach are there, too
   while (time.now < begunAt + 30_000) {
     await time.sleep(5_000);
     for (let index = 0; index < 20; index += 1)
-      await write(cluster, { ...others, key: `other-${String(index)}-${String(time.now)}` });
+      await write(cluster, { ...others, key: `other-${index}-${time.now}` });
   }
   const reached = { function: "tally", key: "later", state: { count: 5 }, changedAt: 2 };
   assert.equal(await write(cluster, reached), "written");

@@ -59,5 +59,5 @@ test("a connection that takes nothing is skipped, holds up nobody, and is served
     await nextOfQuick();
   }
   await reading;
-  assert.ok(proxy.forwardedBytes < (total * 60_000) / 2, `${String(proxy.forwardedBytes)} bytes`);
+  assert.ok(proxy.forwardedBytes < (total * 60_000) / 2, `${proxy.forwardedBytes} bytes`);
 });

@@ -231,7 +231,9 @@ test("a send cannot change code, whatever a restore has put into an outbox", asy
   )!;
   const history = JSON.stringify([{ number: 9, id: "forged", at: 1, by: "" }]);
   const send = {
-    ...{ functionName: codeFunction, key: "{code}history", operation: "(code-move)" },
+    functionName: codeFunction,
+    key: "{code}history",
+    operation: "(code-move)",
     input: parts.turnServices.values.encode(["", history]),
   };
   parts.turns.runInternal(

@@ -55,7 +55,10 @@ async function stage(nodes = 3) {
     });
   };
   return {
-    ...{ cluster, ids, run, open },
+    cluster,
+    ids,
+    run,
+    open,
     body: () => run(({ body }) => body.toString()),
     /** Leaves a long history at the end of the text, and nothing else. */
     churn: () =>

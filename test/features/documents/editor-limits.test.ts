@@ -31,7 +31,9 @@ async function stage() {
     const ask = (request: DocumentRequest) =>
       time.settled(
         host.call({
-          ...{ functionName: "note", key, operation: documentOperation },
+          functionName: "note",
+          key,
+          operation: documentOperation,
           input: { ...request, editor: String(name) },
           options: { timeoutMs: 10_000 },
         }),

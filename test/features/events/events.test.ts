@@ -169,7 +169,9 @@ describe("a reader of events", () => {
 
   it("finds none of a key that only emits, some time after that has expired", async () => {
     const bell = defineFunction({
-      ...{ state: {}, ttlMs: 1_000, events: { rang: event() } },
+      state: {},
+      ttlMs: 1_000,
+      events: { rang: event() },
       handlers: { ring: (ctx) => ctx.emit("rang") },
     });
     const buggify = { lapsedKeptMs: 1_000, tombstoneMs: 1_000 };

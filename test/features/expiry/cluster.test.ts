@@ -72,7 +72,7 @@ const reservation = defineFunction({
       return;
     }
     const caller = ctx.caller.type === "timer" ? ctx.caller.id : ctx.caller.type;
-    ctx.send(shop, "main").take(`${ctx.key}:${String(pieces.value)}:${caller}`);
+    ctx.send(shop, "main").take(`${ctx.key}:${pieces.value}:${caller}`);
   },
 });
 const functions = { cart, shop, reservation };
@@ -273,7 +273,7 @@ test("a clock that is a year ahead for some hours ends nothing for good", async 
   const setClock = (byMs: number): void => {
     const now = clock.now();
     const readMs = parts.clusterClock.read(now) + byMs;
-    const reading = { readMs, isSettled: true, askedAt: now, answeredAt: now };
+    const reading = { readMs, isSynchronized: true, askedAt: now, answeredAt: now };
     parts.clusterClock.sample("b", reading);
     clusterEvents(parts).clockSet(parts.clusterClock.sample("c", reading));
   };

@@ -8,8 +8,7 @@ import {
   discardOperation,
   redeliverOperation,
 } from "../../../src/features/failed-sends/failed-send-operations.ts";
-import { LatticeError } from "../../../src/model/error.ts";
-import type { ErrorCode } from "../../../src/model/error.ts";
+import { LatticeError, type ErrorCode } from "../../../src/model/error.ts";
 import type { FailedSend } from "../../../src/features/failed-sends/failed-send.ts";
 import type { NodeEvent } from "../../../src/runtime/diagnostics/node-event.ts";
 import { createTestCluster } from "../../../src/testing/test-cluster.ts";
@@ -145,8 +144,8 @@ test("a redelivery whose primary dies under it happens or does not, and never tw
     await cluster.settled();
     const sold = await cluster.client.get("shop", "main").sold();
     const left = allFailed(cluster).length;
-    assert.deepEqual([sold, left], left === 0 ? [2, 0] : [0, 1], `seed ${String(seed)}`);
-    if (isTold !== undefined) assert.equal(sold === 2, isTold, `seed ${String(seed)}`);
+    assert.deepEqual([sold, left], left === 0 ? [2, 0] : [0, 1], `seed ${seed}`);
+    if (isTold !== undefined) assert.equal(sold === 2, isTold, `seed ${seed}`);
     if (sold === 2) happened += 1;
   }
   assert.ok(happened > 0);

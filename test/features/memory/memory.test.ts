@@ -65,7 +65,7 @@ test("while any owner is full, new keys are refused on all nodes, and the others
 
 test("caches make room: the least recently used keys go, from all copies", async () => {
   const { cluster, time, write, read, use } = await start(2);
-  const keys = Array.from({ length: 200 }, (_, n) => `k${String(n)}`);
+  const keys = Array.from({ length: 200 }, (_, n) => `k${n}`);
   for (const key of keys) await write("page", key);
   for (const key of keys.slice(0, 100)) assert.equal(await read("page", key), key);
   await use("c", 0.8);
@@ -98,7 +98,7 @@ test("caches make room: the least recently used keys go, from all copies", async
 
 test("a new primary evicts first what nobody has called since", async () => {
   const { cluster, time, write, read, parts, use } = await start(3);
-  const keys = Array.from({ length: 40 }, (_, n) => `k${String(n)}`);
+  const keys = Array.from({ length: 40 }, (_, n) => `k${n}`);
   for (const key of keys) await write("page", key);
   const [led] = [...cluster.lives.keys()].filter((id) => id !== "a");
   cluster.crash("a");

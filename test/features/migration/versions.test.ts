@@ -73,7 +73,7 @@ const audit = defineFunction({
 });
 const second = { note, account, audit };
 
-const keys = Array.from({ length: 12 }, (_, n) => `key-${String(n)}`);
+const keys = Array.from({ length: 12 }, (_, n) => `key-${n}`);
 
 function start(functions: Functions, nodes = 3, seed = 1): Promise<TestCluster<typeof second>> {
   return createTestCluster({ functions: functions as typeof second, nodes, seed });
@@ -199,7 +199,7 @@ for (let seed = 1; seed <= seedCount; seed += 1) {
       const [cents = 0, sum] = (await cluster.client.get("account", key).read()) as number[];
       assert.equal(sum, cents, key);
       // Calls that were served on both sides of a split may count on both.
-      assert.ok(cents >= paid, `${key}: ${String(cents)} of ${String(paid)}`);
+      assert.ok(cents >= paid, `${key}: ${cents} of ${paid}`);
     }
   });
 }

@@ -196,8 +196,11 @@ test("a warning counts only with a node's token and in the right form", async ()
   const stage = await Stage.form(three);
   const { cluster } = stage;
   const warning = {
-    ...{ cluster: "default", secrets: [], addresses: [cluster.address("b")] },
-    ...{ token: cluster.node("a").access.ownToken, news: '{"stalls":[],"ended":["x"]}' },
+    cluster: "default",
+    secrets: [],
+    addresses: [cluster.address("b")],
+    token: cluster.node("a").access.ownToken,
+    news: '{"stalls":[],"ended":["x"]}',
   };
   assert.equal(await cluster.settled(stage.send(warning)), 1);
   assert.equal(await cluster.settled(stage.send({ ...warning, token: "of-a-client" })), 0);

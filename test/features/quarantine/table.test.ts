@@ -15,8 +15,17 @@ import {
 
 function stall(number: number, changes: Partial<StallRecord> = {}): StallRecord {
   return {
-    ...{ id: `a#1.${number}`, node: "a", boot: 1, functionName: "report", key: `${number}` },
-    ...{ operation: "run", code: "x", stack: [], at: number % 3, overdueAt: 30_000, ...changes },
+    id: `a#1.${number}`,
+    node: "a",
+    boot: 1,
+    functionName: "report",
+    key: `${number}`,
+    operation: "run",
+    code: "x",
+    stack: [],
+    at: number % 3,
+    overdueAt: 30_000,
+    ...changes,
   };
 }
 

@@ -156,7 +156,10 @@ describe("total", () => {
     });
     const { at, ...rest } = await total;
     assert.deepEqual(rest, {
-      ...{ count: 4, sum: 14, missing: [], versions: [2] },
+      count: 4,
+      sum: 14,
+      missing: [],
+      versions: [2],
       groups: [
         { value: "ann", count: 1, sum: 3 },
         { value: "bob", count: 1, sum: 4 },

@@ -46,7 +46,9 @@ function world(seed: number) {
     .map((name) => [name, pick(random, conditions)] as const);
   const prefix = pick(random, ["", "", "1"]);
   return {
-    ...{ random, tables, prefix },
+    random,
+    tables,
+    prefix,
     where: Object.fromEntries(drawn.map(([name, [condition]]) => [name, condition])),
     wanted: () =>
       [...rows.values()].filter(

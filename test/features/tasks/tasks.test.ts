@@ -1,8 +1,17 @@
 /** Tasks in whole clusters. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { crdt, defineFunction, event, internal } from "../../../src/entry/main.ts";
-import type { LatticeError, StartOptions, Task, TaskEnd, Value } from "../../../src/entry/main.ts";
+import {
+  crdt,
+  defineFunction,
+  event,
+  internal,
+  type LatticeError,
+  type StartOptions,
+  type Task,
+  type TaskEnd,
+  type Value,
+} from "../../../src/entry/main.ts";
 import { createTestCluster } from "../../../src/entry/testing.ts";
 import { cancelTaskOperation } from "../../../src/features/tasks/context.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";

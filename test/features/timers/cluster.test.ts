@@ -86,7 +86,7 @@ test("a timer fires when it is due, and once", async () => {
 
 test("timers of a thousand keys fire on time", async () => {
   await using cluster = await start(2);
-  const keys = Array.from({ length: 1_000 }, (_, n) => `k${String(n)}`);
+  const keys = Array.from({ length: 1_000 }, (_, n) => `k${n}`);
   await Promise.all(
     keys.map((key, n) => cluster.client.get("alarm", key).set({ id: "x", inMs: 5_000 + (n % 7) })),
   );
@@ -149,7 +149,7 @@ test("what nobody could run is due as soon as somebody can, and once for all per
   await cluster.settled();
   const { x = 0, y } = await a.rung();
   assert.equal(y, 1);
-  assert.ok(x >= 3 && x <= 6, `x rang ${String(x)} times`);
+  assert.ok(x >= 3 && x <= 6, `x rang ${x} times`);
   await cluster.advance(3_000);
   const { x: later = 0 } = await a.rung();
   assert.equal(later, x + 3);
@@ -230,7 +230,7 @@ test("a handler that schedules itself at once leaves time for everything else", 
   await a.spin("x");
   await cluster.advance(200);
   const { x = 0 } = await a.rung();
-  assert.ok(x > 20 && x <= 210, `it ran ${String(x)} times`);
+  assert.ok(x > 20 && x <= 210, `it ran ${x} times`);
   await cluster.client.get("alarm", "b").set({ id: "y", inMs: 0 });
   await cluster.advance(10);
   assert.deepEqual(await cluster.client.get("alarm", "b").rung(), { y: 1 });
@@ -248,7 +248,7 @@ test("a clock that is set to a later time makes due what it has passed", async (
   // Two others agree that it is ten minutes later: with these three the clock is set.
   const now = parts.foundation.platform.clock.now();
   const readMs = parts.clusterClock.read(now) + 599_000;
-  const reading = { readMs, isSettled: true, askedAt: now, answeredAt: now };
+  const reading = { readMs, isSynchronized: true, askedAt: now, answeredAt: now };
   parts.clusterClock.sample("b", reading);
   const aheadMs = parts.clusterClock.sample("c", reading);
   assert.ok(aheadMs < -500_000);

@@ -1,8 +1,11 @@
 /** Timers fire when they are due, one at a time of each entity, until they are known to be over. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { firingsMax, TimerDelivery } from "../../../src/features/timers/timer-delivery.ts";
-import type { TimerTask } from "../../../src/features/timers/timer-delivery.ts";
+import {
+  firingsMax,
+  TimerDelivery,
+  type TimerTask,
+} from "../../../src/features/timers/timer-delivery.ts";
 import { LatticeError } from "../../../src/model/error.ts";
 import { VirtualTime } from "../../../src/platform/virtual/virtual-time.ts";
 import { Scheduler } from "../../../src/runtime/scheduler/scheduler.ts";
@@ -24,7 +27,9 @@ function stage() {
     [];
   const refused: string[] = [];
   const d = new TimerDelivery({
-    ...{ scheduler: new Scheduler(time.timers, clusterNow), clusterNow, random: () => 0.5 },
+    scheduler: new Scheduler(time.timers, clusterNow),
+    clusterNow,
+    random: () => 0.5,
     perform: (task, end) => {
       const name = `${task.entity} ${task.timer.id}${task.isRefused ? " refused" : ""}`;
       begun.push({ name, task, at: time.now, end });
@@ -151,7 +156,7 @@ test("what was dropped ends without a trace, and is begun anew with the entity",
 
 test("a node has so many under way at once, and goes on with the others as they end", async () => {
   const { d, after } = stage();
-  for (let n = 0; n < firingsMax + 2; n += 1) d.update(`f/${String(n)}`, [timer("x", 1)]);
+  for (let n = 0; n < firingsMax + 2; n += 1) d.update(`f/${n}`, [timer("x", 1)]);
   const begun = await after(100);
   assert.equal(begun.length, firingsMax);
   begun[0]!.end();

@@ -32,7 +32,7 @@ test("a timer waits a day for a handler that does not exist, and is given up the
   ] as const) {
     aheadMs = hours * 3_600_000;
     await stage.pass(20_000);
-    assert.deepEqual([entity.timers.length, told.length], [left, 1 - left], `${String(hours)} h`);
+    assert.deepEqual([entity.timers.length, told.length], [left, 1 - left], `${hours} h`);
   }
   assert.deepEqual(told, ["timer.failed"]);
   assert.ok(aheadMs > dayMs);

@@ -8,8 +8,9 @@ import {
   timerDelayMsMax,
   timerIdLengthMax,
   timerPeriodMsMin,
+  type ScheduleOptions,
+  type TimerView,
 } from "../../../src/definition/timers.ts";
-import type { ScheduleOptions, TimerView } from "../../../src/definition/timers.ts";
 import { callOfTimer } from "../../../src/features/timers/timer-turn.ts";
 import type { LatticeError } from "../../../src/model/error.ts";
 import type { Value } from "../../../src/model/value.ts";
@@ -18,8 +19,7 @@ import {
   timersMax,
   type EntityTimer,
 } from "../../../src/state/envelope/timers.ts";
-import { TurnStage } from "../../support/turn-stage.ts";
-import type { StagedCall } from "../../support/turn-stage.ts";
+import { TurnStage, type StagedCall } from "../../support/turn-stage.ts";
 
 const seen: { caller?: Caller; timers?: readonly TimerView[] } = {};
 
@@ -100,7 +100,7 @@ function fire(s: TurnStage, at = 0): StagedCall {
 }
 
 function due(s: TurnStage): string[] {
-  return s.store.entity("alarm/a").timers.map(({ id, at }) => `${id} ${String(at - started)}`);
+  return s.store.entity("alarm/a").timers.map(({ id, at }) => `${id} ${at - started}`);
 }
 
 const started = new TurnStage({ alarm }).node.clock.wallNow();

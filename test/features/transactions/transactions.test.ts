@@ -63,7 +63,9 @@ const audit = defineFunction({
   queries: { sum: (ctx) => ctx.state.sum.value },
 });
 const seat = defineFunction({
-  ...{ whenSplit: "refuse", acks: "all", ttlMs: 10_000 },
+  whenSplit: "refuse",
+  acks: "all",
+  ttlMs: 10_000,
   state: { count: crdt.counter() },
   handlers: {},
   onExpire: (ctx) => ctx.send(audit, "expired").add(ctx.state.count.value),
@@ -125,7 +127,8 @@ test("the other key keeps its function's acks, ttlMs and onExpire", async () => 
 test("the other key is migrated in the same commit", async () => {
   const partsOf = (version: number) => {
     const box = defineFunction({
-      ...{ whenSplit: "refuse", version },
+      whenSplit: "refuse",
+      version,
       state: { old: crdt.counter(), fresh: crdt.counter() },
       ...(version > 1 && {
         migrate: ({

@@ -72,7 +72,7 @@ test("a query that looks at who asks shows each principal its own result", async
   assert.deepEqual(await Promise.all([mine[0]!(), mine[1]!()]), [["ace"], ["ace"]]);
   await ben.get("table", "a").draw("two");
   assert.deepEqual(await mine[2]!(), ["two"]);
-  assert.ok(runs.mine <= 4, `${String(runs.mine)} runs for 2 changes and 2 principals`);
+  assert.ok(runs.mine <= 4, `${runs.mine} runs for 2 changes and 2 principals`);
   for (const client of [ann, ben]) {
     const asked = nextOf(client.get("table", "a").watch("asked"));
     assert.equal(await asked(), client === ann ? "ann" : "ben", "also in what it asks");
@@ -117,7 +117,7 @@ test("a node that forwards a watch says for whom", async () => {
   for (const auth of ["ann", "ben"]) {
     await using client = await connect<Functions>({ nodes: [second.address], auth, direct: false });
     for (let key = 0; ; key += 1) {
-      const table = client.get("table", `far-${String(key)}`);
+      const table = client.get("table", `far-${key}`);
       const { hops } = await table.with({ reply: "full" }).draw(auth);
       if (hops !== 2) continue;
       assert.deepEqual(await nextOf(table.watch("mine"))(), [auth]);
@@ -138,10 +138,10 @@ test("nodes watch what they keep from clients on each other, also where everybod
   await using client = await connect<{ kept: typeof kept }>({ nodes: [second.address] });
   const hops = new Set<number>();
   for (let key = 0; hops.size < 2; key += 1) {
-    const watched = first.get("kept", `key-${String(key)}`);
+    const watched = first.get("kept", `key-${key}`);
     hops.add((await watched.with({ reply: "full" }).inc()).hops);
     assert.deepEqual(await nextOf(watched.watch())(), { n: 1 });
-    await assert.rejects(nextOf(client.get("kept", `key-${String(key)}`).watch()), {
+    await assert.rejects(nextOf(client.get("kept", `key-${key}`).watch()), {
       code: "permission_denied",
     });
   }

@@ -48,7 +48,7 @@ async function start(hops: 1 | 2) {
 
 for (const hops of [1, 2] as const) {
   for (const what of ["state", "query"]) {
-    test(`a watcher of a ${what}, ${String(hops)} hops away, gets as many updates as it asks for, and the last`, async () => {
+    test(`a watcher of a ${what}, ${hops} hops away, gets as many updates as it asks for, and the last`, async () => {
       const { time, handle, record, play } = await start(hops);
       const [slow, medium, all] = [5, 20, undefined].map((maxUpdatesPerSecond) => {
         const limited = handle.with({ maxUpdatesPerSecond });

@@ -135,7 +135,7 @@ void test("of a crowd of watches that come at once, those that end again leave n
   await cluster.form(["a"]);
   const peer = await dialClient(cluster, "client", "a");
   const count = 1_000;
-  for (let id = 0; id < count; id += 1) peer.channel.send(watch({ id, key: `k${String(id)}` }));
+  for (let id = 0; id < count; id += 1) peer.channel.send(watch({ id, key: `k${id}` }));
   for (let id = 0; id < count; id += 2) peer.channel.send({ type: "unwatch", id });
   await cluster.sleep(200);
   assert.equal(cluster.node("a").status().watches, count / 2);

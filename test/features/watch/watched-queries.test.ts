@@ -40,7 +40,7 @@ const poll = defineFunction({
     },
     async signed(ctx) {
       const name = await ctx.get(names, ctx.key).name();
-      return `${String(ctx.state.votes.get("tea") ?? 0)} for tea, says ${name}`;
+      return `${ctx.state.votes.get("tea") ?? 0} for tea, says ${name}`;
     },
     ballots: internal((ctx) => [...ctx.state.votes.keys()]),
   },
@@ -113,7 +113,7 @@ test("a query runs once a change and input, however many watch it", async () => 
   runs = 0;
   await Promise.all(choices.map((choice) => cluster.client.get("poll", "main").vote(choice)));
   for (const reader of readers) assert.equal(await next(reader), 1);
-  assert.ok(runs <= 4, `${String(runs)} runs for 2 changes and 2 inputs`);
+  assert.ok(runs <= 4, `${runs} runs for 2 changes and 2 inputs`);
 });
 
 test("a query that refuses ends its watches with its error", async () => {

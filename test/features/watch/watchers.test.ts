@@ -88,7 +88,7 @@ class Views {
     for (const effect of effects) {
       if (effect.type !== "send") assert.fail("a query in the way");
       const { link, message } = effect;
-      const who = `${String(link)}:${String(message.id)}`;
+      const who = `${link}:${message.id}`;
       this.log.push(`${message.type} ${who}`);
       if (message.type === "snapshot") {
         this.values.set(who, decode(message.value));
@@ -244,7 +244,7 @@ test("text is sent at most every 100 ms, and the last edit is not forgotten", ()
   watchers.subscribe(request(1, 1, { target: text }));
   const views = new Views().take(watchers.flush(0));
   for (let now = 10; now < textIntervalMs; now += 10) {
-    set("cart/alice", { body: `a${String(now)}` });
+    set("cart/alice", { body: `a${now}` });
     assert.deepEqual(watchers.flush(now), []);
     assert.equal(watchers.nextFlushAt(), textIntervalMs);
   }
@@ -400,8 +400,8 @@ test("a query that nobody waits for any more is cancelled, and its late answer i
 test("many snapshots leave a few at a time, and none is forgotten", () => {
   const { watchers, set } = node();
   for (let id = 0; id < 100; id++) {
-    set(`cart/${String(id)}`, { id });
-    watchers.subscribe(request(1, id, { target: target({ entity: `cart/${String(id)}` }) }));
+    set(`cart/${id}`, { id });
+    watchers.subscribe(request(1, id, { target: target({ entity: `cart/${id}` }) }));
   }
   const sizes: number[] = [];
   while (watchers.nextFlushAt() <= 0) sizes.push(watchers.flush(0, 30).length);
@@ -515,7 +515,7 @@ test("whatever happens, every watcher holds the newest state once links have dra
         else if (!("field" in s)) watchers.drained(s.link);
         else {
           const id = s.field === "" ? 1 : 2;
-          const who = `${String(s.link)}:${String(id)}`;
+          const who = `${s.link}:${id}`;
           if (s.do === "unwatch") {
             watchers.unsubscribe(s.link, id, now);
             live.delete(who);

@@ -8,7 +8,7 @@ export async function listen(server: Server): Promise<{ port: number; url: strin
   const { port } = server.address() as AddressInfo;
   return {
     port,
-    url: `http://127.0.0.1:${String(port)}`,
+    url: `http://127.0.0.1:${port}`,
     [Symbol.dispose]() {
       server.closeAllConnections();
       server.close();

@@ -1,7 +1,6 @@
 import { ClusterClock } from "../../../src/membership/clock/cluster-clock.ts";
 import type { MembershipEffect } from "../../../src/membership/effects.ts";
-import type { MembershipOptions } from "../../../src/membership/membership.ts";
-import { Membership } from "../../../src/membership/membership.ts";
+import { Membership, type MembershipOptions } from "../../../src/membership/membership.ts";
 import type {
   MemberIdentity,
   MembershipMessage,

@@ -3,8 +3,7 @@
  * stalls. Every run is a function of its seed. Only this layer is in it; whole nodes are simulated
  * elsewhere.
  */
-import type { Member } from "../../../src/membership/member.ts";
-import { statementOf } from "../../../src/membership/member.ts";
+import { statementOf, type Member } from "../../../src/membership/member.ts";
 import type { Random } from "../../../src/model/random.ts";
 import type {
   MemberIdentity,
@@ -13,8 +12,7 @@ import type {
 } from "../../../src/wire/membership-messages.ts";
 import { EventHeap } from "./event-heap.ts";
 import { seededRandom } from "./seeded-random.ts";
-import type { DialOutcome, VirtualWorld } from "./virtual-node.ts";
-import { VirtualNode } from "./virtual-node.ts";
+import { VirtualNode, type DialOutcome, type VirtualWorld } from "./virtual-node.ts";
 
 export interface Observation {
   readonly at: number;

@@ -3,8 +3,7 @@ import type { Chance } from "../exploration/chance.ts";
 import { apply } from "./events.ts";
 import { speaksFor } from "./lives.ts";
 import { heal, leaderOf, settle } from "./settle.ts";
-import type { World } from "./world.ts";
-import { nodeOf } from "./world.ts";
+import { nodeOf, type World } from "./world.ts";
 
 /** Ends the faults, lets everything come to rest, and says which promise is broken, if any. */
 export function judge(world: World, chance: Chance): string | null {

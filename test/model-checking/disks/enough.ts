@@ -10,8 +10,7 @@ import {
   type OwnerSet,
   type Test,
 } from "./owner-sets.ts";
-import type { Node, ProcessId, ReplacedOwners, World } from "./world.ts";
-import { nodeOf } from "./world.ts";
+import { nodeOf, type Node, type ProcessId, type ReplacedOwners, type World } from "./world.ts";
 
 /** Up to where a process holds the stream of this primary; -1 for nothing. */
 export function heldBy(primary: Node, process: ProcessId): number {

@@ -15,8 +15,7 @@ import { changeOwners, laggards, nextOwnerStep } from "./owner-changes.ts";
 import { receive } from "./receive.ts";
 import { advance, run, sendSnapshot, sync } from "./stream.ts";
 import { beginTakeover, mayTakeOver } from "./takeover.ts";
-import type { Call, Node, World } from "./world.ts";
-import { nodeOf } from "./world.ts";
+import { nodeOf, type Call, type Node, type World } from "./world.ts";
 
 export function isOpen({ status }: Call): boolean {
   return status === "new" || status === "open";

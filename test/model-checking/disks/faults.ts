@@ -4,8 +4,16 @@ import { keepsLog } from "./lives.ts";
 import { greet } from "./messages.ts";
 import { allSets, countOf, isSettled } from "./owner-sets.ts";
 import { sync } from "./stream.ts";
-import type { Copy, Node, ProcessId, World } from "./world.ts";
-import { bootOf, emptyDisk, newProcess, nodeOf } from "./world.ts";
+import {
+  bootOf,
+  emptyDisk,
+  newProcess,
+  nodeOf,
+  type Copy,
+  type Node,
+  type ProcessId,
+  type World,
+} from "./world.ts";
 
 /** Of what was appended and not synced, the first `kept` records have reached the disk. */
 export function crash(world: World, node: Node, kept: number): void {

@@ -1,6 +1,5 @@
 /** Rules 24, 25, 29 and 30: which processes are dead, and whose disk speaks for them. */
-import type { Node, ProcessId, World } from "./world.ts";
-import { nodeOf } from "./world.ts";
+import { nodeOf, type Node, type ProcessId, type World } from "./world.ts";
 
 /** The newest process on a node, as far as this one has heard. */
 export function newestOn(node: Node, other: number): ProcessId {

@@ -1,7 +1,6 @@
 /** How processes tell each other something. */
 import { newestOn } from "./lives.ts";
-import type { Content, Node, ProcessId, World } from "./world.ts";
-import { nodeOf } from "./world.ts";
+import { nodeOf, type Content, type Node, type ProcessId, type World } from "./world.ts";
 
 /** Puts a message on the link to the node of `to`, if there is a link. */
 export function tell(world: World, from: Node, to: ProcessId, content: Content): void {

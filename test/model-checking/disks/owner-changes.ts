@@ -3,10 +3,9 @@ import { committedPosition, heldBy, leadsFromMemory } from "./enough.ts";
 import { diskFails, isDead, isLost, keepsLog, newestOn } from "./lives.ts";
 import { syncedPosition } from "./log.ts";
 import { isLinked } from "./messages.ts";
-import { countOf, hasStableOwners, majority, type OwnerSet } from "./owner-sets.ts";
+import { countOf, isSettled, majority, type OwnerSet } from "./owner-sets.ts";
 import { advance, audienceOf, commit, sendSnapshot } from "./stream.ts";
-import type { Node, ProcessId, World } from "./world.ts";
-import { nodeOf } from "./world.ts";
+import { nodeOf, type Node, type ProcessId, type World } from "./world.ts";
 
 /** Rule 27: planned changes wait while so many replaced owner sets are not settled. */
 const openSetsMax = 2;
@@ -146,7 +145,7 @@ export function laggards(world: World, node: Node): ProcessId[] {
     const other = nodeOf(process);
     if (!isLinked(world, node, other) || isBusy(world, node, other)) return false;
     if (heldBy(node, process) < node.copy.position) return true;
-    const isOpen = !hasStableOwners(node.copy.owners);
+    const isOpen = !isSettled(node.copy.owners);
     const isQuiet = world.nodes[other]!.unsynced.length === 0;
     return isOpen && isQuiet && node.acked[process]!.synced < syncedPosition(node);
   });

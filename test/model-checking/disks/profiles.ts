@@ -7,8 +7,7 @@ import { apply } from "./events.ts";
 import type { Rules } from "./rules.ts";
 import { tell } from "./story.ts";
 import { steer, type Mix, type Phases } from "./walk.ts";
-import type { Bounds, World } from "./world.ts";
-import { newWorld, nodeOf } from "./world.ts";
+import { newWorld, nodeOf, type Bounds, type World } from "./world.ts";
 
 interface Plan {
   readonly bounds?: Partial<Bounds>;
@@ -84,8 +83,15 @@ const profiles = {
     length: 150,
     mix: {
       weights: {
-        ...{ losePower: 0, loseDisk: 0, crash: 2, cut: 2, link: 0.15, restart: 2, takeOver: 1 },
-        ...{ sync: 0.1, setTable: seed % 2 > 0 ? 0.5 : 0 },
+        losePower: 0,
+        loseDisk: 0,
+        crash: 2,
+        cut: 2,
+        link: 0.15,
+        restart: 2,
+        takeOver: 1,
+        sync: 0.1,
+        setTable: seed % 2 > 0 ? 0.5 : 0,
       },
       isGentle: true,
     },

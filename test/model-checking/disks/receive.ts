@@ -10,8 +10,7 @@ import {
   stepDown,
 } from "./stream.ts";
 import { learnOwners, onPrepare, onPromise } from "./takeover.ts";
-import type { Message, Node, World } from "./world.ts";
-import { nodeOf } from "./world.ts";
+import { nodeOf, type Message, type Node, type World } from "./world.ts";
 
 export function receive(world: World, node: Node, message: Message): void {
   const { from, to, term } = message;

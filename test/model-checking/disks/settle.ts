@@ -6,8 +6,7 @@ import { apply } from "./events.ts";
 import { greet } from "./messages.ts";
 import { isSettled } from "./owner-sets.ts";
 import { mayTakeOver } from "./takeover.ts";
-import type { Node, World } from "./world.ts";
-import { nodeOf } from "./world.ts";
+import { nodeOf, type Node, type World } from "./world.ts";
 
 const stepsMax = 3_000;
 

@@ -2,8 +2,19 @@
 import type { Event } from "../exploration/machine.ts";
 import { apply } from "./events.ts";
 import { allSets } from "./owner-sets.ts";
-import type { Copy, Node, Owners, ProcessId, Term, World } from "./world.ts";
-import { bootOf, eraOf, leaderOf, nodeOf, numberOf } from "./world.ts";
+import {
+  bootOf,
+  eraOf,
+  leaderOf,
+  nodeOf,
+  numberOf,
+  type Copy,
+  type Node,
+  type Owners,
+  type ProcessId,
+  type Term,
+  type World,
+} from "./world.ts";
 
 const letters = "ABCDEFGH";
 const withoutNode = new Set(["call", "answer", "lose", "setTable", "losePower"]);

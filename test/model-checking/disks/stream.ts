@@ -12,8 +12,16 @@ import { isDead, newestOn } from "./lives.ts";
 import { append, syncedPosition, write } from "./log.ts";
 import { tell } from "./messages.ts";
 import { countOf, everyOwner, isSettled, majority, withoutSay } from "./owner-sets.ts";
-import type { Copy, Node, Outcome, ProcessId, Request, Waiting, World } from "./world.ts";
-import { nodeOf } from "./world.ts";
+import {
+  nodeOf,
+  type Copy,
+  type Node,
+  type Outcome,
+  type ProcessId,
+  type Request,
+  type Waiting,
+  type World,
+} from "./world.ts";
 
 /** What has been appended is on disk, and whoever leads is told. */
 export function sync(world: World, node: Node): void {

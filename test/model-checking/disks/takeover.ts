@@ -5,8 +5,20 @@ import { append } from "./log.ts";
 import { isLinked, tell } from "./messages.ts";
 import { agrees, allSets, everyOwner, livingSets, type OwnerSet } from "./owner-sets.ts";
 import { advance, audienceOf, sendSnapshot, stepDown, sync } from "./stream.ts";
-import type { Copy, Election, Message, Node, Owners, ProcessId, Term, World } from "./world.ts";
-import { eraOf, nodeOf, numberOf, termOf } from "./world.ts";
+import {
+  eraOf,
+  nodeOf,
+  numberOf,
+  termOf,
+  type Copy,
+  type Election,
+  type Message,
+  type Node,
+  type Owners,
+  type ProcessId,
+  type Term,
+  type World,
+} from "./world.ts";
 
 /** Whether it is an owner, or speaks for one, as far as it knows. */
 export function mayTakeOver(world: World, node: Node): boolean {

@@ -5,8 +5,7 @@ import type { Event } from "../exploration/machine.ts";
 import { isOpen } from "./events.ts";
 import { laggards, nextOwnerStep } from "./owner-changes.ts";
 import { mayTakeOver } from "./takeover.ts";
-import type { Node, World } from "./world.ts";
-import { nodeOf } from "./world.ts";
+import { nodeOf, type Node, type World } from "./world.ts";
 
 const faults = [
   ...(["crash", "losePower", "loseDisk", "restart", "cut", "link", "setTable"] as const),

@@ -68,12 +68,12 @@ each breaks a promise. A violation is told as its shortest trace.
 
 ${names.join("\n")}
 
-  --runs N        so many random runs (default ${String(runsDefault)})
+  --runs N        so many random runs (default ${runsDefault})
   --from S        beginning with this seed (default 1)
   --profile NAME  only runs of this kind: ${Object.keys(profiles).join(", ")} (default: in turn)
   --break RULE    only runs with this rule broken, until one of them breaks a promise${variantNames.length > 0 ? vary : ""}
   --search NAME   all states within tiny bounds instead: ${Object.keys(searches).join(", ")}
-  --states N      with --search: so many at most (default ${String(statesDefault)})
+  --states N      with --search: so many at most (default ${statesDefault})
   --list          name the rules that can be broken, and what is wrong then
   --help          this text
 
@@ -153,9 +153,9 @@ function switchesOf({ broken, variants }: Options): Switches {
 /** Random runs by the rules as they stand. Returns whether every promise was kept. */
 function explore(options: Options): boolean {
   const { runs, from } = options;
-  console.log(`exploring ${String(runs)} random runs from seed ${String(from)}`);
+  console.log(`exploring ${runs} random runs from seed ${from}`);
   const { count: stepCount, story } = walkAll(options);
-  if (story === null) console.log(`no violation in ${String(stepCount)} steps`);
+  if (story === null) console.log(`no violation in ${stepCount} steps`);
   return story === null;
 }
 
@@ -167,7 +167,7 @@ function breakRules({ mutants, promiseOf, prove }: Model): boolean {
     console.log(`${isCaught ? "✔" : "✖"} ${promiseOf(name)} breaks when ${mutants[name]!}`);
     return isCaught;
   });
-  console.log(`${String(caught.length)} of ${String(names.length)} broken rules caught`);
+  console.log(`${caught.length} of ${names.length} broken rules caught`);
   return caught.length === names.length;
 }
 
@@ -175,7 +175,7 @@ function breakRules({ mutants, promiseOf, prove }: Model): boolean {
 function hunt(broken: string, options: Options): number {
   console.log(`hunting: ${options.model.mutants[broken]!}`);
   const { story } = walkAll(options);
-  if (story === null) console.log(`not found in ${String(options.runs)} runs`);
+  if (story === null) console.log(`not found in ${options.runs} runs`);
   return story === null ? exits.fails : exits.holds;
 }
 
@@ -205,7 +205,7 @@ function searchAll(name: string, options: Options): number {
   const { model, states, broken } = options;
   const report = model.searches[name]!(states, switchesOf(options));
   const extent = report.isComplete ? "all there are" : "not all";
-  console.log(`searched ${String(report.count)} states of ${name}, ${extent}`);
+  console.log(`searched ${report.count} states of ${name}, ${extent}`);
   console.log(report.story === null ? "no violation" : report.story());
   const isAsHoped = (report.story === null) === (broken === undefined);
   return isAsHoped ? exits.holds : exits.fails;

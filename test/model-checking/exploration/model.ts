@@ -56,7 +56,7 @@ function reportOf(
 function storyOf<World>(plan: Walk<World>, violation: Violation): string {
   const shortest = shrink(plan, violation);
   return [
-    `seed ${String(violation.seed)}, ${JSON.stringify(plan.bounds)}`,
+    `seed ${violation.seed}, ${JSON.stringify(plan.bounds)}`,
     tellStory(plan, shortest),
     textOf(shortest.events),
   ].join("\n");

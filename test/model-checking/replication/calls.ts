@@ -18,8 +18,17 @@ import {
 import type { Place } from "./messages.ts";
 import { copyAt, selfOf } from "./owner-sets.ts";
 import { advance, answer, commit, cutOff, hasPrimary, timeAt } from "./stream.ts";
-import type { Answer, Copy, Maker, Request } from "./world.ts";
-import { callTicks, watermarkTicks, nodeOf, deliveryTicks, termAfter } from "./world.ts";
+import {
+  callTicks,
+  watermarkTicks,
+  nodeOf,
+  deliveryTicks,
+  termAfter,
+  type Answer,
+  type Copy,
+  type Maker,
+  type Request,
+} from "./world.ts";
 
 /** How much longer a record is kept where ends come from clocks: the longest pause that is believed in. */
 const inheritedTicks = 8;

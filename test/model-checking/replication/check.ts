@@ -6,8 +6,7 @@ import { sendOf, type RunEntry } from "./copies.ts";
 import { apply } from "./events.ts";
 import { copyAt, ownersOf } from "./owner-sets.ts";
 import { heal, leaderOf, places, settle } from "./settle.ts";
-import type { World } from "./world.ts";
-import { newCall, nodeOf } from "./world.ts";
+import { newCall, nodeOf, type World } from "./world.ts";
 
 /** Ends the faults, lets everything come to rest, and says which promise is broken, if any. */
 export function judge(world: World, chance: Chance): string | null {

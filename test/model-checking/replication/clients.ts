@@ -1,6 +1,5 @@
 /** What clients do: they call, try again, fix new ends where nothing can have run, and give up. */
-import type { Answer, Call, Request, World } from "./world.ts";
-import { callTicks } from "./world.ts";
+import { callTicks, type Answer, type Call, type Request, type World } from "./world.ts";
 
 export function nameOf(call: number): string {
   return `call ${call}`;

@@ -9,8 +9,7 @@ import { committedLength, copyAt, ownersOf, peersOf, selfOf } from "./owner-sets
 import { receive } from "./receive.ts";
 import { advance, cutOff, hasPrimary, merge, sendSnapshot, standingOf } from "./stream.ts";
 import { beginTakeover, mayHandOver, mayTakeOver } from "./takeover.ts";
-import type { World } from "./world.ts";
-import { newCopy, nodeOf, processOn } from "./world.ts";
+import { newCopy, nodeOf, processOn, type World } from "./world.ts";
 
 /** Of the network and the clocks: arguments are nodes. */
 const worldEvents: Record<string, (world: World, a: number, b: number) => boolean> = {

@@ -1,6 +1,5 @@
 /** How processes tell each other something, and whom they reach. */
-import type { Content, ProcessId, World } from "./world.ts";
-import { nodeOf, processOn } from "./world.ts";
+import { nodeOf, processOn, type Content, type ProcessId, type World } from "./world.ts";
 
 /** A replica: one partition on one node of a world. */
 export interface Place {

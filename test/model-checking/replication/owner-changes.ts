@@ -11,8 +11,7 @@ import {
   selfOf,
 } from "./owner-sets.ts";
 import { advance, commit, sendSnapshot } from "./stream.ts";
-import type { ProcessId } from "./world.ts";
-import { nodeOf, processOn } from "./world.ts";
+import { nodeOf, processOn, type ProcessId } from "./world.ts";
 
 /** What the primary would do next for it. */
 export type OwnerStep =

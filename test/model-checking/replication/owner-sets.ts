@@ -1,8 +1,15 @@
 /** Majorities of the owner set and of those it has replaced, and what they have acknowledged. */
 import { isLinked, type Place } from "./messages.ts";
 import type { Rules } from "./rules.ts";
-import type { Copy, Image, ProcessId, World } from "./world.ts";
-import { bootOf, nodeOf, processOn } from "./world.ts";
+import {
+  bootOf,
+  nodeOf,
+  processOn,
+  type Copy,
+  type Image,
+  type ProcessId,
+  type World,
+} from "./world.ts";
 
 export function copyAt({ world, partition, node }: Place): Copy {
   return world.partitions[partition]!.copies[node]!;

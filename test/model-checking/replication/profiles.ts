@@ -8,8 +8,7 @@ import type { Rules } from "./rules.ts";
 import { possible } from "./search.ts";
 import { tell } from "./story.ts";
 import { steer, type GivenWeights } from "./walk.ts";
-import type { Bounds, CallKind, World } from "./world.ts";
-import { newWorld } from "./world.ts";
+import { newWorld, type Bounds, type CallKind, type World } from "./world.ts";
 
 type Size = Omit<Bounds, "rules">;
 

@@ -8,8 +8,7 @@ import type { Place } from "./messages.ts";
 import { copyAt, ownersOf } from "./owner-sets.ts";
 import { hasPrimary } from "./stream.ts";
 import { goOn, mayTakeOver } from "./takeover.ts";
-import type { World } from "./world.ts";
-import { processOn } from "./world.ts";
+import { processOn, type World } from "./world.ts";
 
 const stepsMax = 4_000;
 

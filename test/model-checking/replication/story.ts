@@ -3,8 +3,7 @@ import type { Event } from "../exploration/machine.ts";
 import { committedWatermark, watermarkOf } from "./copies.ts";
 import { apply } from "./events.ts";
 import { ownersOf } from "./owner-sets.ts";
-import type { Copy, Entry, Term, World } from "./world.ts";
-import { bootOf, nodeOf } from "./world.ts";
+import { bootOf, nodeOf, type Copy, type Entry, type Term, type World } from "./world.ts";
 
 const letters = "ABCDEFGH";
 

@@ -2,18 +2,19 @@
 import { append, hasEntry, watermarkOf, imageOf } from "./copies.ts";
 import { isReachable, tell, type Place } from "./messages.ts";
 import { committedLength, copyAt, ownersOf, peersOf, previousSets, selfOf } from "./owner-sets.ts";
-import type {
-  Answer,
-  Copy,
-  Entry,
-  Outcome,
-  ProcessId,
-  Request,
-  Standing,
-  Turn,
-  Waiting,
+import {
+  watermarkTicks,
+  nodeOf,
+  type Answer,
+  type Copy,
+  type Entry,
+  type Outcome,
+  type ProcessId,
+  type Request,
+  type Standing,
+  type Turn,
+  type Waiting,
 } from "./world.ts";
-import { watermarkTicks, nodeOf } from "./world.ts";
 
 /** The primary gives an entry the next position. */
 export function commit(place: Place, entry: Entry): void {

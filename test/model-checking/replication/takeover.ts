@@ -13,8 +13,15 @@ import {
   selfOf,
 } from "./owner-sets.ts";
 import { advance, hasPrimary, merge, sendSnapshot, standingOf, stepDown } from "./stream.ts";
-import type { Image, Message, ProcessId, Standing } from "./world.ts";
-import { nodeOf, processOn, termAfter } from "./world.ts";
+import {
+  nodeOf,
+  processOn,
+  termAfter,
+  type Image,
+  type Message,
+  type ProcessId,
+  type Standing,
+} from "./world.ts";
 
 export function mayTakeOver(place: Place): boolean {
   const copy = copyAt(place);

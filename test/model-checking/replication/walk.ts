@@ -10,8 +10,7 @@ import { nextOwnerStep } from "./owner-changes.ts";
 import { copyAt, ownersOf } from "./owner-sets.ts";
 import { hasPrimary } from "./stream.ts";
 import { mayHandOver, mayTakeOver } from "./takeover.ts";
-import type { World } from "./world.ts";
-import { nodeOf } from "./world.ts";
+import { nodeOf, type World } from "./world.ts";
 
 const faults = [
   ...(["suspect", "trust", "cut", "cutOneWay", "link", "crash", "restart", "pause"] as const),

@@ -40,10 +40,16 @@ for (const format of [...kindFormats, "image-parts/format-3"]) {
     assert.deepEqual(keys.get("box/one"), { letters: 1 });
     assert.deepEqual(keys.get("sender/of-one"), { sent: 1 });
     for (const number of [1, 2, 3]) {
-      assert.deepEqual(keys.get(`thing/key-${String(number)}`), {
-        ...{ counter: number + 0.5, most: number, least: -number, register: "größer", flag: true },
-        ...{ tags: [`tag-${String(number)}`], settings: { shelf: { size: number } } },
-        ...{ lines: { a: { b: number } }, text: "reader" },
+      assert.deepEqual(keys.get(`thing/key-${number}`), {
+        counter: number + 0.5,
+        most: number,
+        least: -number,
+        register: "größer",
+        flag: true,
+        tags: [`tag-${number}`],
+        settings: { shelf: { size: number } },
+        lines: { a: { b: number } },
+        text: "reader",
       });
     }
     const timers = nodes.reduce((sum, node) => sum + node.status().timers, 0);
@@ -93,8 +99,12 @@ for (const format of taskFormats) {
     for (const id of tasks.ids)
       await until(`${id} ends`, patienceMs, async () => (ends[id] = await job(id).end()) !== "");
     assert.deepEqual(ends, {
-      ...{ cancelled: "cancelled", ended: "größer once 1", notified: "größer once 2 go" },
-      ...{ retrying: "größer once 2", running: "größer once 2", sleeping: "größer once 1" },
+      cancelled: "cancelled",
+      ended: "größer once 1",
+      notified: "größer once 2 go",
+      retrying: "größer once 2",
+      running: "größer once 2",
+      sleeping: "größer once 1",
       waiting: "größer once 1 go",
     });
   });
@@ -135,7 +145,7 @@ async function keysOf(
   count: number,
 ): Promise<Map<string, StateEntry["state"]>> {
   const keys = new Map<string, StateEntry["state"]>();
-  await until(`there are ${String(count)} keys`, patienceMs, async () => {
+  await until(`there are ${count} keys`, patienceMs, async () => {
     try {
       const entries = await Promise.all(nodes.map((node) => collect(node.exportState())));
       for (const entry of entries.flat()) keys.set(`${entry.function}/${entry.key}`, entry.state);

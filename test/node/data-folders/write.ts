@@ -36,7 +36,7 @@ const folder = mkdtempSync(path.join(tmpdir(), "data-folders-"));
 const ids = ["a", "b"];
 const ports = await freePorts(ids.length, 20_000);
 // Nobody listens at the addresses that the nodes note, so that they find nobody when they are started again.
-const addresses = ids.map((_, index) => `ws://127.0.0.1:${String(index + 1)}`);
+const addresses = ids.map((_, index) => `ws://127.0.0.1:${index + 1}`);
 const ways = new Map(addresses.map((own, at) => [own, `ws://127.0.0.1:${String(ports[at])}`]));
 
 const nodes: LatticeNode[] = [];
@@ -66,7 +66,7 @@ rmSync(folder, { recursive: true });
 async function fillKinds(all: readonly LatticeNode[]): Promise<void> {
   const node = all[0]!;
   for (const number of [1, 2, 3]) {
-    await node.get<Known["thing"]>("thing", `key-${String(number)}`).fill(number);
+    await node.get<Known["thing"]>("thing", `key-${number}`).fill(number);
   }
   await node.get<Known["sender"]>("sender", "of-one").post("one");
 }

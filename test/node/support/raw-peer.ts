@@ -66,7 +66,7 @@ export async function dialNode(
   host: string,
   channel: ChannelName,
 ): Promise<RawPeer> {
-  const name = `${node.id}-${channel}-${String(cluster.time.now)}`.replaceAll(".", "-");
+  const name = `${node.id}-${channel}-${cluster.time.now}`.replaceAll(".", "-");
   const peer = await dialRaw(cluster, name, host, true);
   peer.channel.send({
     type: "hello",

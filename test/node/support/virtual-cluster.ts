@@ -60,7 +60,7 @@ export class VirtualCluster {
 
   /** The address of the node on a host. */
   address(host: string): string {
-    return `ws://${host}:${String(port)}`;
+    return `ws://${host}:${port}`;
   }
 
   /** Starts a node on a host of this name and returns at once. */
@@ -82,7 +82,10 @@ export class VirtualCluster {
     };
     const features = typeof this.features === "function" ? this.features(host) : this.features;
     const world = {
-      ...{ platform, transport, compute: this.compute, features },
+      platform,
+      transport,
+      compute: this.compute,
+      features,
       connectToWatch: (address: string, auth: string) =>
         connectToWatch(address, auth, { platform, transport }),
     };
@@ -172,7 +175,7 @@ export class VirtualCluster {
     const from = this.time.now;
     const outcome = await this.time.run({ untilAt: from + limitMs, condition: holds });
     if (outcome === "condition") return this.time.now - from;
-    throw new Error(`not within ${String(limitMs)} virtual ms: ${what}`);
+    throw new Error(`not within ${limitMs} virtual ms: ${what}`);
   }
 
   settled<T>(promise: Promise<T>): Promise<T> {
@@ -187,7 +190,7 @@ export class VirtualCluster {
   keyLedBy(host: string, but: readonly string[] = []): string {
     const { parts } = this.node(host);
     for (let i = 0; i < 10_000; i++) {
-      const key = `key-${String(i)}`;
+      const key = `key-${i}`;
       if (but.includes(key)) continue;
       if (parts.partitions.isPrimary(parts.partitions.partitionOf(`ledger/${key}`))) return key;
     }

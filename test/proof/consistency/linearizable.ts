@@ -75,7 +75,11 @@ async function run({ control, smoke: isSmoke, say }: ProofOptions): Promise<Verd
   const { nodes, partitions, flags } = scale;
   say(`starting ${nodes} node processes with ${nodes * (nodes - 1)} proxies between them`);
   const cluster = await RealCluster.start({
-    ...{ nodes, partitions, flags, functionsFile, proxied: true },
+    nodes,
+    partitions,
+    flags,
+    functionsFile,
+    proxied: true,
   });
   try {
     await cluster.balanced();

@@ -42,7 +42,12 @@ interface Scale extends Omit<AskPlan, "addresses"> {
 const timeoutMs = 30_000;
 const full: Scale = { ...targets.noDeadlock, timeoutMs };
 const smoke: Scale = {
-  ...{ nodes: 3, entities: 16, inFlight: 48, asksMax: 4, lengthMs: 1_000, timeoutMs },
+  nodes: 3,
+  entities: 16,
+  inFlight: 48,
+  asksMax: 4,
+  lengthMs: 1_000,
+  timeoutMs,
   ...smokeCluster,
 };
 /** Chains that wait for each other do so for as long as they may. */

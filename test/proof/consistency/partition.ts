@@ -54,20 +54,39 @@ const full: Scale = {
   sides: fullSides,
   episodes: [
     {
-      ...{ name: "split", sides: fullSides, standing: "apart", keys },
-      ...{ lengthMs: splitMs, keepWriting: true, break: blackHole(fullSides) },
+      name: "split",
+      sides: fullSides,
+      standing: "apart",
+      keys,
+      lengthMs: splitMs,
+      keepWriting: true,
+      break: blackHole(fullSides),
     },
     {
-      ...{ name: "one-way", sides: fullSides, standing: "apart", keys },
-      ...{ lengthMs: splitMs, keepWriting: true, break: oneWay(fullSides) },
+      name: "one-way",
+      sides: fullSides,
+      standing: "apart",
+      keys,
+      lengthMs: splitMs,
+      keepWriting: true,
+      break: oneWay(fullSides),
     },
     {
-      ...{ name: "bridge", sides: bridgeNodes, standing: "indirect", keys },
-      ...{ lengthMs: splitMs, keepWriting: true, break: blackHole(bridgeNodes) },
+      name: "bridge",
+      sides: bridgeNodes,
+      standing: "indirect",
+      keys,
+      lengthMs: splitMs,
+      keepWriting: true,
+      break: blackHole(bridgeNodes),
     },
     {
-      ...{ name: "flapping", sides: fullSides, standing: "flapping", keys },
-      ...{ lengthMs: 2 * flaps * flapMs, keepWriting: true },
+      name: "flapping",
+      sides: fullSides,
+      standing: "flapping",
+      keys,
+      lengthMs: 2 * flaps * flapMs,
+      keepWriting: true,
       break: new FlappingBreak(fullSides, flapMs),
     },
   ],
@@ -78,8 +97,13 @@ const smoke: Scale = {
   sides: smokeSides,
   episodes: [
     {
-      ...{ name: "one-way", sides: smokeSides, standing: "apart", keys: 5 },
-      ...{ lengthMs: 3_000, keepWriting: true, break: oneWay(smokeSides, "reset") },
+      name: "one-way",
+      sides: smokeSides,
+      standing: "apart",
+      keys: 5,
+      lengthMs: 3_000,
+      keepWriting: true,
+      break: oneWay(smokeSides, "reset"),
     },
   ],
 };
@@ -121,7 +145,10 @@ async function run({ control, smoke: isSmoke, say }: ProofOptions): Promise<Verd
   say(`starting ${nodes} node processes with ${nodes * (nodes - 1)} proxies between them`);
   const root = plant?.root;
   const cluster = await RealCluster.start({
-    ...{ nodes, functionsFile, root, proxied: true },
+    nodes,
+    functionsFile,
+    root,
+    proxied: true,
     ...(isSmoke ? smokeCluster : {}),
   });
   try {

@@ -38,7 +38,7 @@ async function run({ control, smoke, say }: ProofOptions): Promise<Verdict> {
   const runs: Run[] = [];
   for (let seed = 1; seed <= count; seed++) {
     runs.push(await runOnce(seed, control));
-    if (seed % 20 === 0) say(`${String(seed)} of ${String(count)} seeds`);
+    if (seed % 20 === 0) say(`${seed} of ${count} seeds`);
   }
   const total = (of: (one: Run) => number): number => runs.reduce((sum, one) => sum + of(one), 0);
   const lost = total((one) => one.lost);
@@ -86,7 +86,7 @@ async function runOnce(seed: number, control: boolean): Promise<Run> {
     buggify: { losesBatch: loses },
   });
   const { time } = cluster;
-  const ids = Array.from({ length: nodeCount }, (_, index) => `n${String(index + 1)}`);
+  const ids = Array.from({ length: nodeCount }, (_, index) => `n${index + 1}`);
   for (const id of ids) cluster.start(id, { join: id === "n1" ? [] : ["n1"] });
   const isAtRest = (): boolean => whyBusy(cluster.running()) === undefined;
   await time.run({ untilAt: bootstrapLimitMs, condition: isAtRest });
@@ -96,7 +96,7 @@ async function runOnce(seed: number, control: boolean): Promise<Run> {
     await new Promise<void>((resolve) => {
       time.timers.after(random() * callsMs, resolve);
     });
-    const tally = client.get("strictTally", `k${String(index % keyCount)}`);
+    const tally = client.get("strictTally", `k${index % keyCount}`);
     await tally.with({ timeoutMs: callTimeoutMs }).add(1);
   });
   const ends = await time.settled(Promise.allSettled(calls));

@@ -76,9 +76,13 @@ type Load = ForkedGenerator<SessionOrder, SessionReport>;
 async function run({ control, smoke: isSmoke, say }: ProofOptions): Promise<Verdict> {
   const scale = isSmoke ? smoke : full;
   const { nodes, partitions, flags, chains, ownKeys, sharedKeys, holdMs } = scale;
-  say(`starting ${String(nodes)} node processes with ${String(nodes * (nodes - 1))} proxies`);
+  say(`starting ${nodes} node processes with ${nodes * (nodes - 1)} proxies`);
   const cluster = await RealCluster.start({
-    ...{ nodes, partitions, flags, functionsFile, proxied: true },
+    nodes,
+    partitions,
+    flags,
+    functionsFile,
+    proxied: true,
   });
   try {
     await cluster.balanced();

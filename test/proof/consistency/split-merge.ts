@@ -38,14 +38,21 @@ async function run({ control, smoke: isSmoke, say }: ProofOptions): Promise<Verd
   const nodes = sides.flat().length;
   say(`starting ${nodes} node processes with ${nodes * (nodes - 1)} proxies between them`);
   const cluster = await RealCluster.start({
-    ...{ nodes, functionsFile, proxied: true },
+    nodes,
+    functionsFile,
+    proxied: true,
     ...(isSmoke ? smokeCluster : {}),
   });
   try {
     await cluster.balanced();
     say(`pids ${cluster.nodes.map(({ pid }) => pid).join(", ")}: all copies in place`);
     const episode: Episode = {
-      ...{ name: "split-merge", sides, keys, lengthMs, standing: "apart", keepWriting: false },
+      name: "split-merge",
+      sides,
+      keys,
+      lengthMs,
+      standing: "apart",
+      keepWriting: false,
       break: {
         begin: (network) => network.split(sides, how),
         end: (network) => {

@@ -90,7 +90,7 @@ async function run({ control, smoke: isSmoke, say }: ProofOptions): Promise<Verd
   const restarts: TallyRestart[] = [];
   const perform = async (changes: readonly Change[]): Promise<void> => {
     for (const [index, version] of changes) {
-      say(`to version ${String(version)}:`);
+      say(`to version ${version}:`);
       restarts.push(await tallies.restart(index, patienceMs, files[version]));
     }
   };
@@ -133,7 +133,7 @@ async function findAll(
 }
 
 function labelOf(n: number): string {
-  return `the ${String(n)}th`;
+  return `the ${n}th`;
 }
 
 async function forAll(

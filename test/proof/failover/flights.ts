@@ -15,8 +15,15 @@ import { fileURLToPath } from "node:url";
 import { bundle } from "../../../scripts/programs/bundle.ts";
 import { smokeCluster } from "../../support/real-cluster.ts";
 import { runProgram } from "../../support/run-program.ts";
-import { atLeast, atMost, exactly, none } from "../proof.ts";
-import type { Proof, ProofOptions, Verdict } from "../proof.ts";
+import {
+  atLeast,
+  atMost,
+  exactly,
+  none,
+  type Proof,
+  type ProofOptions,
+  type Verdict,
+} from "../proof.ts";
 import { targets } from "../targets.ts";
 
 const root = fileURLToPath(new URL("../../..", import.meta.url));
@@ -59,14 +66,9 @@ async function run(options: ProofOptions): Promise<Verdict> {
   const records: string[] = [];
   try {
     for (let n = 1; n <= options.runs; n++) {
-      const record = path.join(folder, `calls-${String(n)}.jsonl`);
+      const record = path.join(folder, `calls-${n}.jsonl`);
       records.push(record);
-      const one = await start(
-        checkout,
-        path.join(folder, `run-${String(n)}.json`),
-        record,
-        options,
-      );
+      const one = await start(checkout, path.join(folder, `run-${n}.json`), record, options);
       options.say(
         `run ${n}: exit ${one.exit} after ${one.seconds.toFixed(1)} s, ` +
           `lost ${one.lost}, double ${one.double}, in flight at the kill ${one.callsInFlight}`,

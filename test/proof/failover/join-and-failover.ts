@@ -143,7 +143,9 @@ async function runRound(
 ): Promise<Round> {
   const replicas = control ? 1 : undefined;
   const cluster = await RealCluster.start({
-    ...{ nodes: 2, functionsFile, replicas },
+    nodes: 2,
+    functionsFile,
+    replicas,
     ...(smoke ? { partitions: smokeCluster.partitions } : {}),
   });
   const record = await RecordFile.create("join-and-failover");
@@ -306,7 +308,7 @@ class CartLoad {
     const cart = this.#client.get("cart", key).with({ timeoutMs: callTimeoutMs, reply: "full" });
     while (!this.#isStopped) {
       this.#calls += 1;
-      const name = `call-${String(this.#calls)}`;
+      const name = `call-${this.#calls}`;
       const line = { sku: name, quantity: 1 };
       const call = {
         call: name,

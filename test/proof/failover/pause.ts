@@ -194,7 +194,7 @@ async function leadersOf(nodes: readonly NodeProcess[]): Promise<Map<number, str
   const all = await Promise.all(nodes.map((node) => node.status()));
   return new Map(
     all.flatMap(({ node, primaries }) =>
-      primaries.map(({ partition, term }) => [partition, `${node} ${String(term)}`] as const),
+      primaries.map(({ partition, term }) => [partition, `${node} ${term}`] as const),
     ),
   );
 }

@@ -43,12 +43,21 @@ interface Scale extends Pick<DeedPlan, "entities" | "durableCallsPerS" | "memory
 
 const { nodes, cutsMin, entities, callsPerS, servedMsMax } = targets.powerCut;
 const full: Scale = {
-  ...{ nodes, entities, cuts: cutsMin, burst: 512 },
-  ...{ durableCallsPerS: callsPerS, memoryCallsPerS: callsPerS / 5 },
+  nodes,
+  entities,
+  cuts: cutsMin,
+  burst: 512,
+  durableCallsPerS: callsPerS,
+  memoryCallsPerS: callsPerS / 5,
 };
 const smoke: Scale = {
-  ...{ nodes: 3, ...smokeCluster, entities: 300, cuts: 3, burst: 64 },
-  ...{ durableCallsPerS: 20, memoryCallsPerS: 5 },
+  nodes: 3,
+  ...smokeCluster,
+  entities: 300,
+  cuts: 3,
+  burst: 64,
+  durableCallsPerS: 20,
+  memoryCallsPerS: 5,
 };
 
 type Round = RestartRecovery & {
@@ -63,7 +72,8 @@ type Round = RestartRecovery & {
 const rounds: readonly Round[] = [
   {
     says: "all at once, each at another's address, and gone again at the first answers",
-    ...{ elsewhere: true, servedShare: 0.05 },
+    elsewhere: true,
+    servedShare: 0.05,
   },
   { says: "one by one, one without its disk", oneByOne: true, disk: "lost" },
   { says: "all at once, one with a damaged disk", disk: "damaged", isFromWhole: true },
@@ -99,8 +109,12 @@ async function run({ control, smoke: isSmoke, say }: ProofOptions): Promise<Verd
   const random = control ? () => 0 : seededRandom(1, "power");
   const { partitions, flags } = scale;
   const powered = await PoweredCluster.start({
-    ...{ nodes: scale.nodes, partitions, flags, functionsFile },
-    ...{ random, lateSyncMs: control ? lateSyncMs : undefined },
+    nodes: scale.nodes,
+    partitions,
+    flags,
+    functionsFile,
+    random,
+    lateSyncMs: control ? lateSyncMs : undefined,
   });
   const { cluster } = powered;
   let load: Load | undefined;
@@ -114,7 +128,7 @@ async function run({ control, smoke: isSmoke, say }: ProofOptions): Promise<Verd
     });
     const { record } = await load.reported("connected");
     await load.order({ type: "fill" }, "filled");
-    say(`${String(scale.entities)} entities are filled`);
+    say(`${scale.entities} entities are filled`);
     await load.order({ type: "start" }, "started");
     const cuts: Cut[] = [];
     while (cuts.length < scale.cuts && cuts.every(({ silent }) => silent === 0)) {
@@ -165,8 +179,8 @@ async function cutOnce(options: CutOptions): Promise<Cut> {
   const { at, failed: silent } = await load.order({ type: "visit", share }, "visited");
   const servedMs = at - startedAt;
   say(
-    `${round.says}: answers after ${servedMs.toFixed(0)} ms; ${String(inFlight)} calls in flight, ` +
-      `${String(lost.bytes)} bytes and ${String(lost.names)} names lost`,
+    `${round.says}: answers after ${servedMs.toFixed(0)} ms; ${inFlight} calls in flight, ` +
+      `${lost.bytes} bytes and ${lost.names} names lost`,
   );
   if (silent > 0) for (const node of powered.cluster.nodes) say(await standingOf(node));
   return { inFlight, lost, silent, ...(share === 1 ? { servedMs } : {}) };
@@ -180,8 +194,8 @@ async function standingOf(node: NodeProcess): Promise<string> {
   const { members, primaries, copies, degraded, awaited } = status;
   const seen = members.map(({ id, status: how, linked }) => `${id} ${how} ${linked ? "+" : "-"}`);
   return (
-    `${node.id}: leads ${String(primaries.length)}, holds ${String(copies)}, degraded ` +
-    `${String(degraded.length)}, awaits ${JSON.stringify(awaited)}, sees ${seen.join(", ")}\n${printed}`
+    `${node.id}: leads ${primaries.length}, holds ${copies}, degraded ` +
+    `${degraded.length}, awaits ${JSON.stringify(awaited)}, sees ${seen.join(", ")}\n${printed}`
   );
 }
 

@@ -19,7 +19,7 @@ async function run(shipping: Shipping) {
   const count = smoke ? 3_000 : keys;
   const depots = count / matches;
   await forEach(count, (n) => client.get("parcel", keyOf(n)).pack([n % depots, 1]));
-  say(`${String(count)} keys are written`);
+  say(`${count} keys are written`);
   const own = new LoadMeter();
   const liveMiB = async (): Promise<number[]> => {
     const reports = [own.take()];
@@ -49,7 +49,7 @@ async function run(shipping: Shipping) {
   await churn;
   const timed = [
     atLeast("keys a second, the first time", first.perS, keysPerSMin),
-    atMost(`find of ${String(found)} among ${String(matches)}, median`, medianMs, findMsMax, "ms"),
+    atMost(`find of ${found} among ${matches}, median`, medianMs, findMsMax, "ms"),
   ];
   return {
     counts: {

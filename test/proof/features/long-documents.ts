@@ -117,7 +117,8 @@ async function compare({ client, smoke }: Stage<Functions>) {
     }
   }
   const [long, fresh] = both.map(({ times, update }) => ({
-    ...{ bytes: update.length, openMs: median(times) },
+    bytes: update.length,
+    openMs: median(times),
     memory: smoke ? 0 : parsedBytes(update),
   }));
   const ratio = (name: "bytes" | "memory" | "openMs") =>

@@ -7,18 +7,15 @@
  *
  * Control: no fresh document is ever begun.
  */
-import { crdt } from "../../../src/definition/kinds.ts";
-import type { Text } from "../../../src/definition/kinds.ts";
+import { crdt, type Text } from "../../../src/definition/kinds.ts";
 import { LatticeError } from "../../../src/model/error.ts";
-import type { Random } from "../../../src/model/random.ts";
-import { randomBelow } from "../../../src/model/random.ts";
+import { randomBelow, type Random } from "../../../src/model/random.ts";
 import { seededRandom } from "../../../src/platform/seeded-random.ts";
 import { Draft, upkeepDefault } from "../../../src/state/draft.ts";
 import { Entity } from "../../../src/state/entity.ts";
 import { plainOf } from "../../../src/state/plain.ts";
 import { loadYjs } from "../../../src/state/yjs.ts";
-import { atMost, exactly, none } from "../proof.ts";
-import type { Proof, ProofOptions, Verdict } from "../proof.ts";
+import { atMost, exactly, none, type Proof, type ProofOptions, type Verdict } from "../proof.ts";
 import { targets } from "../targets.ts";
 
 const shape = { body: crdt.text() };
@@ -118,11 +115,11 @@ async function run({ control, smoke, say }: ProofOptions): Promise<Verdict> {
     Owners,
     Owners,
   ];
-  say(`${String(count)} edits at random places`);
+  say(`${count} edits at random places`);
   editMany(typed, count, (body) => {
     typeAnywhere(body, random);
   });
-  say(`${String(rewrites)} rewrites`);
+  say(`${rewrites} rewrites`);
   editMany(rewritten, rewrites, (body, index) => {
     rewrite(body, index, textLength);
   });
@@ -133,7 +130,7 @@ async function run({ control, smoke, say }: ProofOptions): Promise<Verdict> {
     figures: [
       atMost("bytes of a text of 1 KB, edited", typed.mostBytes, bytesMax),
       atMost("bytes of a text of 1 KB, rewritten", rewritten.mostBytes, bytesMax),
-      none(`refused replacements of ${String(replacedLength)} characters`, refused),
+      none(`refused replacements of ${replacedLength} characters`, refused),
       exactly("texts that differ between owners", differing, 0),
     ],
     records: [],

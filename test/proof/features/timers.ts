@@ -79,7 +79,7 @@ async function run({ control, smoke: isSmoke, say }: ProofOptions): Promise<Verd
   try {
     await cluster.balanced();
     const plans = await setAll(cluster, scale);
-    say(`${String(scale.timers)} timers are set`);
+    say(`${scale.timers} timers are set`);
     const dueAt = plans.flatMap(({ wishes }) => wishes.map(({ at }) => at));
     const lastAt = Math.max(...dueAt);
     const gone: NodeStatus[] = [];
@@ -126,9 +126,9 @@ async function setAll(cluster: RealCluster, scale: Scale): Promise<AlarmPlan[]> 
       const wishes: AlarmWish[] = [];
       for (let timer = n; timer < timers; timer += entities) {
         const at = firstAt + Math.floor((timer * withinMs) / timers);
-        wishes.push({ id: `t${String(timer)}`, at });
+        wishes.push({ id: `t${timer}`, at });
       }
-      const key = `key-${String(n)}`;
+      const key = `key-${n}`;
       await client.get("alarm", key).set(wishes);
       plans.push({ key, wishes, setAt: Date.now() });
     }
@@ -156,7 +156,7 @@ async function killOne(
   await cluster.restart(index);
   await until("no partition is under-replicated", patienceMs, () => cluster.isWhole());
   const wholeMs = String(Date.now() - at);
-  say(`SIGKILL of ${victim.id} (led ${String(ledCount)}): all copies after ${wholeMs} ms`);
+  say(`SIGKILL of ${victim.id} (led ${ledCount}): all copies after ${wholeMs} ms`);
   const takeover = { from: at - underWayMs, until: at + targets.kills.firstSuccessMsMax };
   return { takeover, ledCount };
 }

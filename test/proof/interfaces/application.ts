@@ -98,9 +98,7 @@ async function take(context: BrowserContext, url: string, voters: number): Promi
   const page = await context.newPage();
   await page.goto(url);
   await page.waitForFunction("typeof take === 'function'");
-  const told: unknown = await page.evaluate(
-    `take(${JSON.stringify(address)}, "tea", ${String(voters)})`,
-  );
+  const told: unknown = await page.evaluate(`take(${JSON.stringify(address)}, "tea", ${voters})`);
   return JSON.stringify(told);
 }
 

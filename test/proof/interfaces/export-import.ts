@@ -58,7 +58,7 @@ const smoke: Scale = { ...smokeCluster, keys: 3_000, restMs: 0 };
 type StockClient = Client<Functions>;
 
 function keyOf(number: number): string {
-  return `stock-${String(number)}`;
+  return `stock-${number}`;
 }
 
 /** Does something with every number below `count`, many at the same time. */
@@ -169,7 +169,7 @@ async function exported(file: string, scale: Scale, say: ProofOptions["say"]): P
   const client = await connect<Functions>({ nodes: cluster.addresses });
   try {
     await forEach(scale.keys, (number) => begin(client, number));
-    say(`${String(scale.keys)} keys are there`);
+    say(`${scale.keys} keys are there`);
     await wait(scale.restMs);
     const before = await loadsOf(cluster);
     const callers = new Callers(client, scale.keys);
@@ -178,7 +178,9 @@ async function exported(file: string, scale: Scale, say: ProofOptions["say"]): P
     const after = await loadsOf(cluster);
     const grown = after.map(({ liveBytes }, index) => liveBytes - before[index]!.liveBytes);
     return {
-      ...{ command: done, calls: callers.begun, callCount },
+      command: done,
+      calls: callers.begun,
+      callCount,
       grownMiB: Math.max(0, ...grown) / mebibyte,
       loopDelayMaxMs: Math.max(...after.map(({ loopDelayMaxMs }) => loopDelayMaxMs)),
     };
@@ -217,7 +219,7 @@ class Judgement {
     const isPossible = calledCount >= calls.least && calledCount <= calls.most;
     if (calls.most > 0) this.called += 1;
     if (sold === 0) this.missing += 1;
-    else if (!isPossible || tags.join() !== `shelf-${String(number % 7)}`) this.changed += 1;
+    else if (!isPossible || tags.join() !== `shelf-${number % 7}`) this.changed += 1;
     if (sold !== seen) this.half += 1;
     const isDue = hasTimer(number) ? due > 0 && timers.join() === String(due) : timers.length === 0;
     if (!isDue) this.wrongTimers += 1;
@@ -257,7 +259,7 @@ async function run({ control, smoke: isSmoke, say }: ProofOptions): Promise<Verd
   let client: StockClient | undefined;
   try {
     const out = await exported(file, scale, say);
-    say(`exported while ${String(out.callCount)} calls were answered`);
+    say(`exported while ${out.callCount} calls were answered`);
     target = await start(scale, plant?.root);
     client = await connect<Functions>({ nodes: target.addresses });
     const callers = new Callers(client, scale.keys);

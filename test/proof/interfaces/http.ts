@@ -61,13 +61,13 @@ async function run({ control, smoke, say }: ProofOptions): Promise<Verdict> {
     const origins = nodes.map(({ address }) => address.replace("ws:", "http:"));
     const at = (call: number): string => origins[call % origins.length]!;
     for (let call = 0; call < 2 * callCount; call += 1) {
-      const key = `idempotency-key: ${String(call % callCount)}`;
+      const key = `idempotency-key: ${call % callCount}`;
       await curl("-X", "POST", "-H", key, `${at(call)}${path}/vote`);
     }
     const votes = Number(await curl(`${at(0)}${path}/votes`));
-    say(`${String(2 * callCount)} calls were made by curl`);
+    say(`${2 * callCount} calls were made by curl`);
     const followed = (count: number): Promise<void> =>
-      until(`${String(count)} readers`, patienceMs, async () => {
+      until(`${count} readers`, patienceMs, async () => {
         const all = await Promise.all(nodes.map((node) => node.status()));
         return all.reduce((sum, { watches }) => sum + watches, 0) === count;
       });

@@ -42,10 +42,10 @@ async function run({ control, smoke, say }: ProofOptions): Promise<Verdict> {
     say("trying the doors");
     const doors = [...(await clientsOf(address)), await pageOf(address), await nodeOf(address)];
     const connections = smoke ? targets.locked.smokeConnections : targets.locked.connections;
-    say(`opening ${String(connections)} connections that say nothing`);
+    say(`opening ${connections} connections that say nothing`);
     const flood = await floodOf(address, child, connections);
     return {
-      figures: [...callsByPeer, ...(smoke ? flood.slice(0, 1) : flood)],
+      figures: [...doors, ...(smoke ? flood.slice(0, 1) : flood)],
       counts: { doors: doors.length, connections },
       records: [],
     };
@@ -123,8 +123,11 @@ async function pageOf(address: string): Promise<Figure> {
 
 async function nodeOf(address: string): Promise<Figure> {
   const told = await startNode({
-    ...{ functions: {}, secret: "o".repeat(43), join: [address] },
-    ...{ listen: { port: 0 }, logger: "silent" },
+    functions: {},
+    secret: "o".repeat(43),
+    join: [address],
+    listen: { port: 0 },
+    logger: "silent",
   }).then(
     async (node) => {
       await node.leave();

@@ -78,7 +78,7 @@ async function judge(project: Project, { control, smoke, say }: ProofOptions): P
   const bundled = await bundlePage(project);
   const { bundle } = bundled;
   const executable = chromiumPath();
-  say(`calling a node ${String(callCount)} times from ${executable ?? "no browser: none is here"}`);
+  say(`calling a node ${callCount} times from ${executable ?? "no browser: none is here"}`);
   const called =
     bundle === undefined || executable === undefined
       ? { answered: 0, complaints: 0 }
@@ -199,7 +199,7 @@ async function callFrom(script: string): Promise<Called> {
     const told = JSON.stringify([node.address, callCount]);
     await open.page.evaluate(`stories.many(...${told})`);
     let answered = 0;
-    for (let n = 0; n < 8; n++) answered += await node.get("room", `room-${String(n)}`).count();
+    for (let n = 0; n < 8; n++) answered += await node.get("room", `room-${n}`).count();
     for (const complaint of open.complaints) console.error(complaint);
     return { answered, complaints: open.complaints.length };
   } finally {

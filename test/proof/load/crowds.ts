@@ -44,9 +44,9 @@ async function run({ control, smoke: isSmoke, say }: ProofOptions): Promise<Verd
     const startedAt = performance.now();
     const ends = await calls();
     const votes = await client.get("poll", key).votes();
-    say(`${what}: ${String(votes)} in ${((performance.now() - startedAt) / 1_000).toFixed(1)} s`);
+    say(`${what}: ${votes} in ${((performance.now() - startedAt) / 1_000).toFixed(1)} s`);
     const refusal = ends.find((end) => end.status === "rejected");
-    const seen = refusal === undefined ? votes : `${String(votes)}, ${codeOf(refusal.reason)}`;
+    const seen = refusal === undefined ? votes : `${votes}, ${codeOf(refusal.reason)}`;
     figures.push(exactly(what, seen, count));
   };
   const all = (key: string, count: number, call: (handle: Handle, n: number) => unknown) => () => {
@@ -70,7 +70,7 @@ async function run({ control, smoke: isSmoke, say }: ProofOptions): Promise<Verd
     const slow = all("slow", atOnce, (poll) => poll.voteSlowly());
     await judge("calls at once of a handler that waits", "slow", atOnce, slow);
     const withKey = all("keyed", keyed, (poll, n) =>
-      poll.with({ idempotencyKey: `request-${String(n)}` }).vote(),
+      poll.with({ idempotencyKey: `request-${n}` }).vote(),
     );
     await judge("requests, each with its idempotency key", "keyed", keyed, withKey);
     await judge("the same requests again", "keyed", keyed, withKey);

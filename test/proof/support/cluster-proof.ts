@@ -26,7 +26,9 @@ export function clusterProof<F>(
       const plant = options.control ? Plant.create() : undefined;
       plant?.change(...fault);
       const cluster = await RealCluster.start({
-        ...{ nodes: 3, functionsFile, proxied },
+        nodes: 3,
+        functionsFile,
+        proxied,
         ...(options.smoke && smokeCluster),
         root: plant?.root,
       });

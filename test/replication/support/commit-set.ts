@@ -38,9 +38,7 @@ export class CommitSet implements ReplicatedEntity<CommitSet> {
 
   get digest(): number {
     let sum = this.incarnation;
-    const known = [...this.#known].map(
-      ([writer, sequence]) => `${String(writer)}:${String(sequence)}`,
-    );
+    const known = [...this.#known].map(([writer, sequence]) => `${writer}:${sequence}`);
     for (const text of [...known, ...this.commits.keys()]) {
       let hash = 7;
       for (const char of text) hash = (hash * 31 + char.charCodeAt(0)) % 1_000_000_007;
@@ -153,7 +151,7 @@ export function commitThat(
 }
 
 export function idOf({ writer, sequence }: Commit): string {
-  return `${String(writer)}.${String(sequence)}`;
+  return `${writer}.${sequence}`;
 }
 
 function told({ delta }: Commit): Told {

@@ -2,8 +2,7 @@
 import type { BootId } from "../../../src/model/ids.ts";
 import type { Journal, JournalEntry } from "../../../src/replication/copy/journal.ts";
 import { Replay } from "../../../src/replication/copy/replay.ts";
-import type { CommitSet } from "./commit-set.ts";
-import { commitSets } from "./commit-set.ts";
+import { commitSets, type CommitSet } from "./commit-set.ts";
 
 export class Disk implements Journal {
   /** The lives of the node that wrote it. */

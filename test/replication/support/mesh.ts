@@ -1,12 +1,10 @@
 /** A handful of replicas, a queue of what they sent, and full control over who hears whom. */
-import { nodeOf, processId } from "../../../src/model/ids.ts";
-import type { ProcessId } from "../../../src/model/ids.ts";
+import { nodeOf, processId, type ProcessId } from "../../../src/model/ids.ts";
 import type { Confirmation, ReplicationEffect } from "../../../src/replication/effect.ts";
 import { Replica } from "../../../src/replication/replica.ts";
 import type { Waiter } from "../../../src/replication/primary/waiters.ts";
 import type { PartitionMessage } from "../../../src/wire/replication-messages.ts";
-import type { CommitSet } from "./commit-set.ts";
-import { commitSets, commitThat } from "./commit-set.ts";
+import { commitSets, commitThat, type CommitSet } from "./commit-set.ts";
 import { nextId } from "./slates.ts";
 import { seeded } from "./world.ts";
 

@@ -6,8 +6,7 @@
 import type { ReplicationEffect } from "../../../src/replication/effect.ts";
 import type { Replica } from "../../../src/replication/replica.ts";
 import type { Commit } from "../../../src/wire/replication-messages.ts";
-import type { CommitSet } from "./commit-set.ts";
-import { commitThat, idOf } from "./commit-set.ts";
+import { commitThat, idOf, type CommitSet } from "./commit-set.ts";
 
 const names = ["g/0", "g/1"];
 export const isSlate = (name: string): boolean => names.includes(name);
@@ -63,7 +62,7 @@ export class Slates {
     const isDead = tip.incarnation % 2 === 1;
     if (wipes && (isDead || tip.commits.size === 0)) return false;
     const incarnation = tip.incarnation + (wipes || isDead ? 1 : 0);
-    const says = `${wipes ? "wipe" : "mark"} ${String(this.strokes.length)}`;
+    const says = `${wipes ? "wipe" : "mark"} ${this.strokes.length}`;
     if (replica.serving === "degraded" && !replica.committedEntity(entity)) this.#apart.add(entity);
     const stroke: Stroke = { entity, says, incarnation, isAcknowledged: false };
     this.strokes.push(stroke);
@@ -71,7 +70,7 @@ export class Slates {
     const id = `${entity} ${idOf(commit)}`;
     if (this.#ids.has(id)) this.#usedTwice ??= id;
     this.#ids.add(id);
-    world.log?.(`${world.process(i).id}: ${says} of ${entity}, ${String(incarnation)}`);
+    world.log?.(`${world.process(i).id}: ${says} of ${entity}, ${incarnation}`);
     world.commitAt(i, tip, commit, {
       acks: 2,
       token: { type: "stroke", stroke },

@@ -3,9 +3,8 @@
  * FIFO links, cuts that lose what is under way, one-way cuts, crashes, restarts as new processes,
  * pauses of any length after which timers fire before reads, wrong suspicion.
  */
-import { bootOf, nodeOf, processId } from "../../../src/model/ids.ts";
+import { bootOf, nodeOf, processId, type ProcessId } from "../../../src/model/ids.ts";
 import type { Acks } from "../../../src/model/acks.ts";
-import type { ProcessId } from "../../../src/model/ids.ts";
 import { compareTerms, sameTerm } from "../../../src/model/term.ts";
 import type { Peers } from "../../../src/replication/peers.ts";
 import { Replica } from "../../../src/replication/replica.ts";
@@ -13,8 +12,7 @@ import type { ReplicationEffect } from "../../../src/replication/effect.ts";
 import type { Slot } from "../../../src/replication/copy/slot.ts";
 import type { Waiter } from "../../../src/replication/primary/waiters.ts";
 import type { Commit, PartitionMessage } from "../../../src/wire/replication-messages.ts";
-import type { CommitSet } from "./commit-set.ts";
-import { commitSets, commitThat, idOf } from "./commit-set.ts";
+import { commitSets, commitThat, idOf, type CommitSet } from "./commit-set.ts";
 import { ComparedReads } from "./compared-reads.ts";
 import { Disk } from "./disk.ts";
 import { isSlate, nextId, Slates, type Stroke } from "./slates.ts";
@@ -147,14 +145,14 @@ export class World {
   readonly #slots = new Map<string, Slot<CommitSet> | undefined>();
 
   #start(i: number, boot: number): void {
-    const id = processId(`n${String(i)}`, boot);
+    const id = processId(`n${i}`, boot);
     const options = {
       partition: 0,
       self: id,
       peers: this.#peersOf(i),
       random: this.random,
       entities: commitSets,
-      table: this.table.map((j) => `n${String(j)}`),
+      table: this.table.map((j) => `n${j}`),
       shunsShortcut: this.#shunsShortcut,
       ...(this.disks[i] && { journal: this.disks[i] }),
     };
@@ -255,7 +253,7 @@ export class World {
     const isMinority = ({ processes }: { processes: readonly ProcessId[] }): boolean =>
       processes.length > 2 || !processes.some((process) => this.indexOf(process) === i);
     if (owners === undefined || ![owners, ...owners.previous].every(isMinority)) return false;
-    this.log?.(`the disk of ${String(i)} is lost`);
+    this.log?.(`the disk of ${i} is lost`);
     this.mayLoseDisk = false;
     this.lostDiskCount++;
     this.disks[i] = new Disk();
@@ -372,8 +370,8 @@ export class World {
     if (sender?.to !== there.id) return true;
     if (this.log !== undefined) {
       const { type } = message;
-      const term = "term" in message ? `${String(message.term.number)}${message.term.process}` : "";
-      const position = "position" in message ? `.${String(message.position)}` : "";
+      const term = "term" in message ? `${message.term.number}${message.term.process}` : "";
+      const position = "position" in message ? `.${message.position}` : "";
       this.log(`${there.id} receives ${type} ${term}${position} from ${sender.from}`);
     }
     this.perform(j, there.replica.receive(sender.from, message, this.now));
@@ -405,7 +403,7 @@ export class World {
     const { replica } = this.process(at);
     const { call, attempt } = request;
     const { entity, acks } = this.calls[call]!;
-    this.log?.(`call ${String(call)}#${String(attempt)} runs at ${this.process(at).id}`);
+    this.log?.(`call ${call}#${attempt} runs at ${this.process(at).id}`);
     if (replica.serving === undefined) {
       const j = replica.primary === "" ? -1 : this.indexOf(replica.primary);
       const known = j >= 0 && j !== at && this.process(j).id === replica.primary;
@@ -419,7 +417,7 @@ export class World {
       return;
     }
     const tip = replica.tip(entity, true)!;
-    const hit = tip.find((says) => says.startsWith(`${String(call)}#`));
+    const hit = tip.find((says) => says.startsWith(`${call}#`));
     const deadlineAt = this.random() < 0.2 ? this.now + 2000 : Infinity;
     if (hit !== undefined) {
       const token: Token = { type: "call", request, id: `${entity} ${hit}` };
@@ -427,7 +425,7 @@ export class World {
       this.perform(at, replica.confirm({ acks: asked, token, deadlineAt }, this.now));
       return;
     }
-    const says = `${String(call)}#${String(attempt)}`;
+    const says = `${call}#${attempt}`;
     const commit = commitThat(says, entity, nextId(replica, tip), tip.incarnation);
     const token: Token = { type: "call", request, id: `${entity} ${idOf(commit)}` };
     this.commitAt(at, tip, commit, { acks, token, deadlineAt });
@@ -491,8 +489,7 @@ export class World {
     const [answer] = this.answers.splice(index, 1);
     if (answer === undefined) return false;
     const call = this.calls[answer.call]!;
-    if (answer.says === "unavailable")
-      this.notRun.add(`${String(call.call)}#${String(answer.attempt)}`);
+    if (answer.says === "unavailable") this.notRun.add(`${call.call}#${answer.attempt}`);
     if (lost) return true;
     if (answer.says === "ok" || answer.says === "degraded") call.answer ??= answer.says;
     if (answer.says === "offered" && call.willing) call.consent = true;
@@ -503,14 +500,14 @@ export class World {
     const row = this.suspects[i]!;
     if (row[j] === value) return false;
     row[j] = value;
-    this.log?.(`${this.process(i).id} ${value ? "suspects" : "trusts"} ${String(j)}`);
+    this.log?.(`${this.process(i).id} ${value ? "suspects" : "trusts"} ${j}`);
     this.#touchPeers(i);
     return true;
   }
 
   cut(i: number, j: number, bothWays: boolean): boolean {
     if (this.links[i]?.[j] !== true) return false;
-    this.log?.(`cut ${String(i)} ${bothWays ? "-" : ">"} ${String(j)}`);
+    this.log?.(`cut ${i} ${bothWays ? "-" : ">"} ${j}`);
     this.#drop(i, j);
     if (bothWays) this.#drop(j, i);
     this.#touchPeers(i);
@@ -527,7 +524,7 @@ export class World {
   link(i: number, j: number): boolean {
     if (this.connected(i, j) && this.process(i).up) return false;
     if (!this.process(i).up || !this.process(j).up) return false;
-    this.log?.(`link ${String(i)} - ${String(j)}`);
+    this.log?.(`link ${i} - ${j}`);
     this.links[i]![j] = true;
     this.links[j]![i] = true;
     this.perform(i, this.process(i).replica.linkUp(this.process(j).id));
@@ -570,7 +567,7 @@ export class World {
   restart(i: number): boolean {
     const { up, boot } = this.process(i);
     if (up) return false;
-    this.log?.(`restart ${String(i)}`);
+    this.log?.(`restart ${i}`);
     this.#start(i, boot + 1);
     return true;
   }
@@ -589,7 +586,7 @@ export class World {
     if (!process.up || process.paused || process.table === this.table) return false;
     process.table = this.table;
     this.log?.(`${process.id} learns table ${this.table.join(" ")}`);
-    const nodes = this.table.map((j) => `n${String(j)}`);
+    const nodes = this.table.map((j) => `n${j}`);
     this.perform(i, process.replica.tableChanged(nodes, this.now));
     return true;
   }
@@ -674,7 +671,7 @@ export class World {
   show(i: number): string {
     const { id, up, paused, replica } = this.process(i);
     const { promised, synced, owners, primary } = replica.standing;
-    const term = (t: typeof promised): string => (t ? `${String(t.number)}${t.process}` : "-");
+    const term = (t: typeof promised): string => (t ? `${t.number}${t.process}` : "-");
     const { position, committed } = replica.progress ?? { position: -1, committed: -1 };
     const state = [...replica.entityNames()].map((name) => {
       const commits = [...(replica.committedEntity(name)?.commits.values() ?? [])].join(" ");
@@ -684,9 +681,9 @@ export class World {
     const at = `${id}${up ? "" : " DOWN"}${paused ? " PAUSED" : ""} ${replica.role}`;
     const serving = replica.serving ?? "-";
     return (
-      `${at}/${serving} promised ${term(promised)} synced ${term(synced)}.${String(position)}` +
-      `(${String(committed)}) owners ${owners.join(" ")} primary ${primary} ${state.join(" ")}` +
-      ` fork ${String(replica.forkCommits)} next ${replica.nextTickAt.toFixed(0)}`
+      `${at}/${serving} promised ${term(promised)} synced ${term(synced)}.${position}` +
+      `(${committed}) owners ${owners.join(" ")} primary ${primary} ${state.join(" ")}` +
+      ` fork ${replica.forkCommits} next ${replica.nextTickAt.toFixed(0)}`
     );
   }
 }

@@ -5,7 +5,8 @@ import { crdt, defineFunction } from "../../../src/entry/main.ts";
 import { createTestCluster } from "../../../src/entry/testing.ts";
 import { EntityAddress } from "../../../src/runtime/turns/entity-address.ts";
 import { NodeCall, type NodeCallOwner } from "../../../src/runtime/calls/node-call.ts";
-import { failureOf, lateFailure, noBytes } from "../../../src/runtime/calls/served-call.ts";
+import { noBytes } from "../../../src/model/empty.ts";
+import { failureOf, lateFailure } from "../../../src/runtime/calls/served-call.ts";
 import type { NodeCallEnd } from "../../../src/runtime/calls/node-call-request.ts";
 import { plainMetadata } from "../../../src/model/call-metadata.ts";
 import { LatticeError } from "../../../src/model/error.ts";
@@ -59,7 +60,7 @@ test("nor do those that handles of nodes call", async () => {
   await using cluster = await createTestCluster({ functions, nodes: 3, seed: 22 });
   const calls = crossing.map(({ from, to }, n) =>
     cluster
-      .node(`node-${String(1 + (n % 3))}`)
+      .node(`node-${1 + (n % 3)}`)
       .get("peer", from)
       .visit([to]),
   );
@@ -71,7 +72,7 @@ test("nor do those that outboxes call", async () => {
   const startedAt = cluster.time.now;
   const { client } = cluster;
   const tours = crossing.map(({ from, to }, n) =>
-    client.get("peer", `sender ${String(n)}`).tour([from, to]),
+    client.get("peer", `sender ${n}`).tour([from, to]),
   );
   await Promise.all(tours);
   await cluster.settled();
@@ -83,7 +84,7 @@ test("nor do those that outboxes call", async () => {
 
 test("calls ask calls as deep as they may, also those of a client that has made many", async () => {
   await using cluster = await createTestCluster({ functions, nodes: 3, seed: 25 });
-  const path = Array.from({ length: limits.callDepthMax }, (_, n) => `k${String(n)}`);
+  const path = Array.from({ length: limits.callDepthMax }, (_, n) => `k${n}`);
   const handle = cluster.client.get("peer", "first");
   assert.equal(await handle.visit(path), path.length + 1);
   for (let n = 0; n < 20; n++) await handle.visit([]);
@@ -98,10 +99,16 @@ test("a call of a node that was refused keeps the age of its start over all atte
   const call = new NodeCall(
     owner,
     {
-      ...{ functionName: "peer", key: "a", operation: "visit", isQuery: false },
-      ...{ input: noBytes, timeoutMs: 60_000 },
+      functionName: "peer",
+      key: "a",
+      operation: "visit",
+      isQuery: false,
+      input: noBytes,
+      timeoutMs: 60_000,
       metadata: { ...plainMetadata, caller: "n", number: 1, whenSplit: "refuse" },
-      ...{ numbers: { settled: 1 }, isRetry: false, session: undefined },
+      numbers: { settled: 1 },
+      isRetry: false,
+      session: undefined,
     },
     new EntityAddress("peer", "a", 7),
     () => undefined,
@@ -131,10 +138,16 @@ test("a stage that comes too late gets no later end, because an earlier attempt 
   const call = new NodeCall(
     owner,
     {
-      ...{ functionName: "peer", key: "a", operation: "visit", isQuery: false },
-      ...{ input: noBytes, timeoutMs: 60_000 },
+      functionName: "peer",
+      key: "a",
+      operation: "visit",
+      isQuery: false,
+      input: noBytes,
+      timeoutMs: 60_000,
       metadata: { ...plainMetadata, caller: "client", number: 1, path: ">", endsAt: 5_000 },
-      ...{ numbers: { settled: 1 }, isRetry: true, session: undefined },
+      numbers: { settled: 1 },
+      isRetry: true,
+      session: undefined,
     },
     new EntityAddress("peer", "a", 7),
     (end) => ends.push(end),

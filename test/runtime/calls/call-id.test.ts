@@ -52,7 +52,7 @@ const ways: Record<string, (client: Client, round: number) => Promise<unknown>> 
   "a call with an idempotency key": (client, round) =>
     client
       .get("target", "a")
-      .with({ idempotencyKey: `key ${String(round)}` })
+      .with({ idempotencyKey: `key ${round}` })
       .charge(),
   "a sent call": (client) => client.get("front", "f").send("a"),
   "a call by ctx.get": (client) => client.get("front", "f").ask("a"),

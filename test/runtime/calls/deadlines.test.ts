@@ -89,7 +89,7 @@ test("a call that aborts its own signal has taken effect", async () => {
 
 test("what a handler asks with one signal shares a listener", async () => {
   await using cluster = await createTestCluster({ functions, nodes: 1, seed: 3 });
-  const keys = Array.from({ length: 12 }, (_, n) => `bed ${String(n)}`);
+  const keys = Array.from({ length: 12 }, (_, n) => `bed ${n}`);
   assert.equal(await cluster.client.get("guest", "a").look(keys), 12);
   assert.deepEqual(listenerCounts, [1]);
 });

@@ -20,7 +20,7 @@ interface AnyMap {
   set(key: string, value: Value): void;
 }
 
-const mapNames = Array.from({ length: kindDepthMax }, (_, level) => `level ${String(level)}`);
+const mapNames = Array.from({ length: kindDepthMax }, (_, level) => `level ${level}`);
 const maps = mapNames.reduce<AnyKind>((of) => crdt.map(of), crdt.map<Value>());
 
 const tree = defineFunction({

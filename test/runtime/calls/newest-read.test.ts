@@ -71,7 +71,7 @@ test("the newest of the owners' copies is shown, and who lags has caught up at o
       const read = await cluster.settled(own.with({ readFrom, ...full }).total());
       assert.deepEqual([read.value, read.degraded], [total, false]);
       await cluster.sleep(10);
-      assert.equal(stage.isLevel(key), told() > toldSoFar, `${asked} asked ${String(readFrom)}`);
+      assert.equal(stage.isLevel(key), told() > toldSoFar, `${asked} asked ${readFrom}`);
       await cluster.sleep(2_000);
     }
     // Of three pairs of owners two have the one that lags.
@@ -165,8 +165,14 @@ test("handlers run on the primary, whatever a foreign caller asks for", async ()
   const answers: unknown[] = [];
   const call = (count: ReaderCount | 1, operation: string): CallMessage =>
     callMessage({
-      ...{ partition: partitions.partitionOf(`ledger/${key}`), key, operation, timeoutMs: 1_000 },
-      ...{ caller: "me", number: count, endsAt: calls.endAfter(5_000), readFrom: count },
+      partition: partitions.partitionOf(`ledger/${key}`),
+      key,
+      operation,
+      timeoutMs: 1_000,
+      caller: "me",
+      number: count,
+      endsAt: calls.endAfter(5_000),
+      readFrom: count,
       input: encodeValue(2),
     });
   const origin = { node: "", answer: (end: unknown) => answers.push(end), done: () => undefined };

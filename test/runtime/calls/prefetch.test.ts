@@ -6,7 +6,7 @@ import { Prefetch } from "../../../src/runtime/calls/prefetch.ts";
 import { Entity } from "../../../src/state/entity.ts";
 import { callMessage } from "../../support/call-message.ts";
 
-const unmetered = { fetch: () => 0 };
+const unmetered = { prefetch: () => 0 };
 
 void test("the addresses of a frame's calls are found in their order, where they are known", () => {
   const addresses = new Addresses(64);
@@ -37,7 +37,7 @@ void test("entities that are no longer served are let alone", () => {
       watermark: 0,
       copiesMax: 1,
       leadership: {},
-      fetch: () => 0,
+      prefetch: () => 0,
       commitAlone: () => false,
     };
     addresses.of("cart", key).opened = opened;

@@ -111,7 +111,7 @@ test("a session sees what the calls did that its calls asked for", async () => {
   await client.get("page", "a").hit();
   await cluster.advance(100);
   cut();
-  const keys = Array.from({ length: 100 }, (_unused, index) => `other-${String(index)}`);
+  const keys = Array.from({ length: 100 }, (_unused, index) => `other-${index}`);
   const other = keys.find((key) => cluster.primaryOf("page", key) === primary) ?? "";
   assert.equal(await client.get("page", other).hitOther("a"), 2);
   for (let read = 0; read < 20; read++) {
@@ -122,7 +122,7 @@ test("a session sees what the calls did that its calls asked for", async () => {
 test("so it does when a call is answered from the record of its first run, by another primary", async () => {
   const { cluster, primary, lagging, other } = await stage(4);
   await using _ = cluster;
-  const keys = Array.from({ length: 100 }, (_unused, index) => `other-${String(index)}`);
+  const keys = Array.from({ length: 100 }, (_unused, index) => `other-${index}`);
   const asking = keys.find((key) => cluster.primaryOf("page", key) === other) ?? "";
   const hitOnce = async () => {
     const client = await cluster.connect({ session: true });
@@ -145,7 +145,7 @@ test("a repeated call keeps its session from an owner that lags behind what it a
   await cluster.client.get("page", "a").hit();
   await cluster.advance(100);
   cut();
-  const keys = Array.from({ length: 100 }, (_unused, index) => `other-${String(index)}`);
+  const keys = Array.from({ length: 100 }, (_unused, index) => `other-${index}`);
   const other = keys.find((key) => cluster.primaryOf("page", key) === primary) ?? "";
   for (let run = 0; run < 2; run++) {
     const client = await cluster.connect({ session: true });
@@ -168,7 +168,7 @@ test("the token of a reply shows the call's own write, also if it asked a key of
   const client = await cluster.connect({ session: true });
   const { partitionCount } = cluster.nodes[0]!.status();
   const home = partitionOf("page", "a", partitionCount);
-  const keys = Array.from({ length: 10_000 }, (_unused, index) => `other-${String(index)}`);
+  const keys = Array.from({ length: 10_000 }, (_unused, index) => `other-${index}`);
   const neighbour = keys.find((key) => partitionOf("page", key, partitionCount) === home) ?? "";
   const { token } = await client.get("page", "a").with({ reply: "full" }).hitBoth(neighbour);
   assert.ok(logPositionOf("a", client.token()));

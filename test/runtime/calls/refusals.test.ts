@@ -83,7 +83,9 @@ test("a query refuses as a handler does, wherever it runs", async () => {
     for (const readFrom of ["primary", "any", "linearizable", 2, 3] as const) {
       const handle = source.get("page", "home").with({ readFrom, timeoutMs: 2_000 });
       await assert.rejects(handle.text(), {
-        ...{ code: "not_found", data: { page: "home" }, indeterminate: false },
+        code: "not_found",
+        data: { page: "home" },
+        indeterminate: false,
         message: /no page home$/,
       });
     }

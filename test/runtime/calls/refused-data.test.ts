@@ -58,7 +58,9 @@ const vault = defineFunction({
 
 test("a caller learns what was wrong, and no key or value of the state", async () => {
   await using node = await startNode({
-    ...{ functions: { vault }, listen: { port: 0 }, logger: "silent" },
+    functions: { vault },
+    listen: { port: 0 },
+    logger: "silent",
   });
   const handle = node.get("vault", "a");
   const refused: [Promise<unknown>, string, RegExp][] = [

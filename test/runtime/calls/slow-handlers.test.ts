@@ -65,7 +65,7 @@ function assertEachRanOnce(ids: readonly string[]): void {
   assert.deepEqual(finished.toSorted(), ids.toSorted());
 }
 
-const ids = Array.from({ length: 30 }, (_, n) => `job-${String(n)}`);
+const ids = Array.from({ length: 30 }, (_, n) => `job-${n}`);
 
 test("a handler has all of its deadline when it is sent, follows an event or is a timer", async () => {
   await using cluster = await start(3);
@@ -134,7 +134,7 @@ for (const [move, perform] of Object.entries(moves)) {
     let moved: Promise<unknown> | undefined;
     let slowestMs = 0;
     for (let n = 0; n < 900; n++) {
-      const id = `job-${String(n)}`;
+      const id = `job-${n}`;
       made.push(id);
       calls.push(client.get("worker", id).with({ timeoutMs: 30_000 }).work({ id, ms: 8_000 }));
       if (n === 100) moved = perform(cluster);
@@ -148,7 +148,7 @@ for (const [move, perform] of Object.entries(moves)) {
     for (const node of running) assert.notEqual(node.status().primaries.length, 0, node.id);
     await Promise.all([...calls, moved]);
     assertEachRanOnce(made);
-    assert.ok(slowestMs < 1_000, `${String(slowestMs)} virtual ms`);
+    assert.ok(slowestMs < 1_000, `${slowestMs} virtual ms`);
     for (const node of running) {
       assert.equal(node.stats({ function: "worker" }).functions[0]?.failures, 0, node.id);
     }

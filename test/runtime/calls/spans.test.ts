@@ -56,9 +56,9 @@ before(async () => {
   };
   while (!nodes.every(isWhole)) await sleep(10);
   for (let key = 0; near === "" || far === ""; key += 1) {
-    const called = client.get("cart", `key-${String(key)}`).with({ reply: "full" });
-    if ((await called.add()).hops === 1) near = `key-${String(key)}`;
-    else far = `key-${String(key)}`;
+    const called = client.get("cart", `key-${key}`).with({ reply: "full" });
+    if ((await called.add()).hops === 1) near = `key-${key}`;
+    else far = `key-${key}`;
   }
 });
 

@@ -80,8 +80,8 @@ test("every node that a client is linked with runs its calls, and none passes on
   const front = cluster.client.get("desk", "front").with({ reply: "full" });
   const nodes = new Set<string>();
   for (let n = 0; n < 12; n += 1) {
-    const reply = await front.greet(`caller ${String(n)}`);
-    assert.equal(reply.value, `caller ${String(n)}, this is front`);
+    const reply = await front.greet(`caller ${n}`);
+    assert.equal(reply.value, `caller ${n}, this is front`);
     assert.deepEqual([reply.copies, reply.degraded, reply.hops], [0, false, 1]);
     nodes.add(reply.node);
   }
@@ -115,7 +115,7 @@ test("what it asks takes effect once a run, also while nodes die", async () => {
         outcome.reason instanceof LatticeError &&
         outcome.reason.indeterminate,
     ).length;
-    assert.ok(taken >= done && taken <= done + unknown, `seed ${String(seed)}: ${String(taken)}`);
+    assert.ok(taken >= done && taken <= done + unknown, `seed ${seed}: ${taken}`);
     assert.ok(done > 10, String(done));
   }
 });

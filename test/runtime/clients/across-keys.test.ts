@@ -36,7 +36,9 @@ const as = (auth: string) => connect<typeof functions>({ nodes: [node.address], 
 
 before(async () => {
   node = await startNode({
-    ...{ functions, listen: { port: 0 }, logger: "silent" },
+    functions,
+    listen: { port: 0 },
+    logger: "silent",
     auth: ({ token = "" }) => ({ id: token, grants: grants[token] }),
   });
   await using ben = await as("ben");

@@ -89,7 +89,7 @@ void test("calls beyond the bound of a connection are refused, and the others an
   const input = encodeValue(1_000);
   const count = limits.callsPerConnectionMax + 10;
   for (let i = 0; i < count; i++) {
-    const key = `slow-${String(i)}`;
+    const key = `slow-${i}`;
     peer.channel.send(callMessage({ id: i, operation: "slowly", key, input }));
   }
   const answers = (): number => peer.received.length - 2;
@@ -110,7 +110,7 @@ void test("one id names one call at a time, and is free again when that is answe
   const input = encodeValue(1_000);
   const count = limits.callsPerConnectionMax + 10;
   for (let i = 0; i < count; i++) {
-    const key = `slow-${String(i)}`;
+    const key = `slow-${i}`;
     peer.channel.send(callMessage({ id: 1, operation: "slowly", key, input }));
   }
   const { node } = cluster.nodes.get("a")!;
@@ -176,7 +176,7 @@ void test("of too many strangers that say nothing the oldest has to go, wherever
   for (let i = 0; i <= limits.greetingConnectionsMax; i++) {
     links.accept({
       state: "open",
-      remoteAddress: `10.0.0.1:${String(50_000 + i)}`,
+      remoteAddress: `10.0.0.1:${50_000 + i}`,
       bufferedBytes: 0,
       send: () => undefined,
       close: () => undefined,

@@ -151,7 +151,7 @@ test("credentials are asked for anew before they expire, and calls go on meanwhi
   let asked = 0;
   await using client = await connectAs(() => {
     asked += 1;
-    return Promise.resolve(`short ${String(asked)}`);
+    return Promise.resolve(`short ${asked}`);
   });
   const links = asked;
   while (asked < links + 4) assert.ok((await client.get("room", "long").vote()) > 0);
@@ -201,7 +201,9 @@ test("a client that is not known yet cannot make the node keep what it sends", a
     admit = resolve;
   });
   const slow = await startNode({
-    ...{ functions: { lobby }, listen: { port: 0 }, logger: "silent" },
+    functions: { lobby },
+    listen: { port: 0 },
+    logger: "silent",
     auth: async () => {
       await asked;
       return { id: "ann" };
@@ -211,7 +213,12 @@ test("a client that is not known yet cannot make the node keep what it sends", a
   await once(socket, "open");
   const encoder = new LinkEncoder(clientFrameLimits);
   encoder.write({
-    ...{ type: "hello", protocolMin, protocolMax, features: [], channel: "data", cluster: "" },
+    type: "hello",
+    protocolMin,
+    protocolMax,
+    features: [],
+    channel: "data",
+    cluster: "",
   });
   socket.send(encoder.take()!);
   socket.send(new Uint8Array(1_000_000));

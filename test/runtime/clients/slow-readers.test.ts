@@ -15,14 +15,14 @@ void test("a client that does not read is served no further than the first few a
   const input = encodeValue(answerBytes);
   cluster.network.cutOneWay("a", "client");
   for (let id = 0; id < callCount; id++) {
-    peer.channel.send(callMessage({ id, operation: "blob", key: `k-${String(id)}`, input }));
+    peer.channel.send(callMessage({ id, operation: "blob", key: `k-${id}`, input }));
   }
   // Gone before its turn comes: it is not run for nobody.
   peer.channel.send({ type: "cancel", id: callCount - 1 });
   await cluster.sleep(1_000);
   const { node } = cluster.nodes.get("a")!;
   const early = node.status().counters.served;
-  assert.ok(early > 0 && early < 10, `${String(early)} were served`);
+  assert.ok(early > 0 && early < 10, `${early} were served`);
   assert.equal(node.parts.clients.callsInFlight, callCount - 1 - early);
   cluster.network.healOneWay("a", "client");
   const answers = (): number => peer.received.filter(({ type }) => type === "reply").length;
@@ -38,7 +38,7 @@ void test("a call whose time is over while it waits for its caller to read is no
   const input = encodeValue(answerBytes);
   cluster.network.cutOneWay("a", "client");
   for (let id = 0; id < 20; id++) {
-    const call = callMessage({ id, operation: "blob", key: `k-${String(id)}`, input });
+    const call = callMessage({ id, operation: "blob", key: `k-${id}`, input });
     peer.channel.send({ ...call, timeoutMs: 2_000 });
   }
   await cluster.sleep(3_000);
@@ -59,9 +59,7 @@ void test("many large answers at the same time reach a client, also through anot
   const events = client.events();
   const values = await cluster.settled(
     Promise.all(
-      Array.from({ length: 40 }, (_, n) =>
-        client.get("ledger", `k-${String(n)}`).blob(answerBytes),
-      ),
+      Array.from({ length: 40 }, (_, n) => client.get("ledger", `k-${n}`).blob(answerBytes)),
     ),
   );
   assert.ok(values.every((value) => value.length === answerBytes));

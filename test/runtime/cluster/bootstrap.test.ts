@@ -72,7 +72,7 @@ void test("two nodes that only join each other create one cluster", async () => 
     await cluster.begin("a", { join: [cluster.address("b")] });
     await cluster.begin("b", { join: [cluster.address("a")] });
     await cluster.until("whole", () => cluster.isWhole, 10_000);
-    assert.deepEqual(creators(cluster), ["a"], `seed ${String(seed)}`);
+    assert.deepEqual(creators(cluster), ["a"], `seed ${seed}`);
     await cluster.end();
   }
 });
@@ -108,7 +108,7 @@ void test("a cluster that is born when everybody is already here is shared at on
   const join = ["a", "b", "c"].map((host) => cluster.address(host));
   for (const host of ["a", "b", "c"]) await cluster.begin(host, { join, minNodes: 3 });
   const took = await cluster.until("whole", () => cluster.isWhole, 5_000);
-  assert.ok(took < 2_000, `took ${String(took)} ms`);
+  assert.ok(took < 2_000, `took ${took} ms`);
   await cluster.end();
 });
 

@@ -14,16 +14,16 @@ let greetingCount = 0;
 
 /** Says hello to `a` as the last release does, and waits for the answer. */
 async function greet(cluster: VirtualCluster, changes: Partial<HelloMessage> = {}) {
-  const peer = await dialRaw(cluster, `old-${String((greetingCount += 1))}`, "a", true);
+  const peer = await dialRaw(cluster, `old-${(greetingCount += 1)}`, "a", true);
   peer.channel.send({
-    ...{
-      type: "hello",
-      protocolMin: 8,
-      protocolMax: 9,
-      features: ["stage=native"],
-      channel: "control",
-    },
-    ...{ cluster: "default", node: old, ...changes },
+    type: "hello",
+    protocolMin: 8,
+    protocolMax: 9,
+    features: ["stage=native"],
+    channel: "control",
+    cluster: "default",
+    node: old,
+    ...changes,
   });
   await cluster.until("an answer comes", () => peer.received.length > 0);
   return peer;

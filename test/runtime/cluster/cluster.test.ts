@@ -41,7 +41,7 @@ function load(add: (amount: number) => Promise<unknown>, cluster: VirtualCluster
 void test("three nodes form a whole cluster within a second", async () => {
   const cluster = new VirtualCluster(1);
   await cluster.form(["a", "b", "c"]);
-  assert.ok(cluster.time.now < 1_000, `took ${String(cluster.time.now)} ms`);
+  assert.ok(cluster.time.now < 1_000, `took ${cluster.time.now} ms`);
   assert.equal(cluster.lines("warn").length + cluster.lines("error").length, 0);
   await cluster.end();
 });
@@ -55,10 +55,7 @@ void test("partitions are not passed to and fro while tables differ", async () =
       .status()
       .primaries.map(({ term }) => term),
   );
-  assert.ok(
-    Math.max(...metadata) <= 4,
-    `a partition had ${String(Math.max(...metadata))} metadata`,
-  );
+  assert.ok(Math.max(...metadata) <= 4, `a partition had ${Math.max(...metadata)} metadata`);
   await cluster.end();
 });
 
@@ -100,17 +97,14 @@ void test("each node of three leaves in turn under load, and no call fails", asy
   const cluster = new VirtualCluster(4);
   await cluster.form(["a", "b", "c"]);
   const client = await cluster.client("client", ["a", "b", "c"]);
-  const ledgers = Array.from({ length: 12 }, (_, i) => client.get("ledger", `k${String(i)}`));
+  const ledgers = Array.from({ length: 12 }, (_, i) => client.get("ledger", `k${i}`));
   let turn = 0;
   const { stop } = load((amount) => ledgers[turn++ % 12]!.add(amount), cluster, 8);
   for (const host of ["a", "b", "c"]) {
     const { node } = cluster.nodes.get(host)!;
     const from = cluster.time.now;
     await cluster.settled(node.leave());
-    assert.ok(
-      cluster.time.now - from < 5_000,
-      `leaving took ${String(cluster.time.now - from)} ms`,
-    );
+    assert.ok(cluster.time.now - from < 5_000, `leaving took ${cluster.time.now - from} ms`);
     cluster.crash(host);
     await cluster.start(host, { join: ["a", "b", "c"].map((each) => cluster.address(each)) });
     await cluster.until("whole again", () => cluster.isWhole, 60_000);

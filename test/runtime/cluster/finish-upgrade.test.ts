@@ -47,7 +47,7 @@ async function atRest(cluster: SimulatedCluster): Promise<void> {
       ? "a node starts"
       : whyBusy(cluster.running());
   for (let looks = 0; looks < 1_200 && why() !== undefined; looks++) await cluster.time.sleep(100);
-  assert.equal(why(), undefined, `seed ${String(cluster.time.seed)}`);
+  assert.equal(why(), undefined, `seed ${cluster.time.seed}`);
 }
 
 function finish(cluster: SimulatedCluster, id = "a") {
@@ -193,7 +193,7 @@ async function disturbFinish(cluster: SimulatedCluster, seed: number): Promise<s
   for (const id of ids) cluster.start(id, { join: [] });
   await time.sleep(1_000);
   const mayGoBack = ids.filter((id) => formatDemandedAt(partsOf(cluster, id).format.stages) < 10);
-  if (hasSwitched) assert.deepEqual(mayGoBack, [], `seed ${String(seed)}`);
+  if (hasSwitched) assert.deepEqual(mayGoBack, [], `seed ${seed}`);
   return hasSwitched ? "switched" : mayGoBack.length < ids.length ? "halfway" : "not begun";
 }
 
@@ -210,7 +210,7 @@ test("whatever strikes during a finish, no member can go back once one has switc
     cluster.network.heal();
     await atRest(cluster);
     await finish(cluster, "b");
-    assert.deepEqual(new Set(stagesOf(cluster)), new Set(["finished"]), `seed ${String(seed)}`);
+    assert.deepEqual(new Set(stagesOf(cluster)), new Set(["finished"]), `seed ${seed}`);
     assert.equal(await cluster.time.settled(count().count()), 1);
   }
   assert.deepEqual([...outcomes].sort(), ["halfway", "not begun", "switched"]);

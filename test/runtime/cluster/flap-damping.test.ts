@@ -21,7 +21,7 @@ async function started(
   const options = { functions, seed, partitionCount: 16, buggify: { damping } };
   const cluster = await SimulatedCluster.create(options);
   for (let n = 1; n <= nodeCount; n++) {
-    cluster.start(`n${String(n)}`, { join: n === 1 ? [] : ["n1"] });
+    cluster.start(`n${n}`, { join: n === 1 ? [] : ["n1"] });
   }
   await settled(cluster);
   return cluster;

@@ -18,7 +18,7 @@ const tally = defineFunction({
   queries: { sum: ({ state }) => state.sum.value },
 });
 const functions = { tally };
-const keys = Array.from({ length: 8 }, (_, index) => `k${String(index)}`);
+const keys = Array.from({ length: 8 }, (_, index) => `k${index}`);
 
 type Cluster = Awaited<ReturnType<typeof createTestCluster<typeof functions>>>;
 

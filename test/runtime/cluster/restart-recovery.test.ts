@@ -20,7 +20,9 @@ function start(partitionCount: number, { readMs = 0, isRestored = true, minNodes
   };
   const owner = { node: "a", cluster: "", partitionCount, lives: [], members: members.slice(1) };
   const recovery = new RestartRecovery({
-    ...{ clock: { now: () => world.now }, routes: world, bootstrap: world },
+    clock: { now: () => world.now },
+    routes: world,
+    bootstrap: world,
     peers: { hasSpoken: (node) => world.back.includes(node) },
     settings: { minNodes },
     disk: { readMs, isRestored, owner },

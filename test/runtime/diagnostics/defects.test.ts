@@ -25,7 +25,7 @@ test("each place tells of itself once a minute, with how often it has failed", a
   const { time, told, lines, defects } = stage();
   const timers = defects.timers(time.timers);
   const fail = (what: string): never => {
-    throw new Error(`${what} at ${String(time.now)}`);
+    throw new Error(`${what} at ${time.now}`);
   };
   const often = (): void => {
     timers.after(1_000, often);
@@ -133,7 +133,7 @@ test("a partition that fails keeps no other from its turn, and is not asked with
     }
     await cluster.sleep(500);
   }
-  assert.ok(askedCount < 100, `it was asked ${String(askedCount)} times`);
+  assert.ok(askedCount < 100, `it was asked ${askedCount} times`);
   assert.equal(cluster.node("b").status().counters.defects, askedCount);
   cluster.takeDefects();
   await cluster.end();

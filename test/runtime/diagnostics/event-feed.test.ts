@@ -89,7 +89,7 @@ void test("a slow reader loses the oldest events and is told how many, once", as
   const quick = feed.read();
   const total = limits.eventBacklogMax + 10;
   for (let at = 0; at < total; at++) {
-    feed.publish(dead(`n${String(at)}`, at));
+    feed.publish(dead(`n${at}`, at));
     assert.equal(((await quick.next()).value as NodeEvent).at, at);
   }
   feed.publish(dead("last", total));
@@ -294,7 +294,7 @@ void test("a burst is one line of the log per kind, with names up to a bound", a
     tell({ type: "primary.ended", partition, term: 1 });
     tell({ type: "primary.began", partition, term: 2 });
   }
-  for (let i = 0; i < 20; i++) tell({ type: "member.dead", node: `n${String(i)}` });
+  for (let i = 0; i < 20; i++) tell({ type: "member.dead", node: `n${i}` });
   tell(
     { type: "member.leaving", node: "x" },
     { type: "degraded.began", partition: 1 },
@@ -311,7 +311,7 @@ void test("a burst is one line of the log per kind, with names up to a bound", a
     },
     {
       message: "members: dead",
-      fields: { count: 20, nodes: Array.from({ length: 16 }, (_, i) => `n${String(i)}`) },
+      fields: { count: 20, nodes: Array.from({ length: 16 }, (_, i) => `n${i}`) },
     },
     { message: "members: leaving", fields: { count: 1, nodes: ["x"] } },
     { message: "partitions changed hands", fields: { taken: 300, given: 300 } },

@@ -23,7 +23,7 @@ const account = defineFunction({
   handlers: {
     deposit(ctx, cents: number) {
       ctx.state.cents.add(cents);
-      ctx.send(log, ctx.key).write(`deposit ${String(cents)}`);
+      ctx.send(log, ctx.key).write(`deposit ${cents}`);
       return ctx.state.cents.value;
     },
   },
@@ -90,10 +90,7 @@ test("what was answered durable is there after a power cut, and what it sent arr
   const { cluster, client } = await start();
   const { time } = cluster;
   for (let index = 1; index <= 20; index++) {
-    const call = client
-      .get("account", `k${String(index)}`)
-      .with({ reply: "full" })
-      .deposit(index);
+    const call = client.get("account", `k${index}`).with({ reply: "full" }).deposit(index);
     const { value, synced } = await time.settled(call);
     assert.deepEqual([value, synced], [index, true]);
   }
@@ -102,11 +99,9 @@ test("what was answered durable is there after a power cut, and what it sent arr
   for (const id of nodes) cluster.start(id, { join: [] });
   await isWhole(cluster, 3);
   for (let index = 1; index <= 20; index++) {
-    const key = `k${String(index)}`;
+    const key = `k${index}`;
     assert.equal(await time.settled(client.get("account", key).balance()), index);
-    assert.deepEqual(await time.settled(client.get("log", key).read()), [
-      `deposit ${String(index)}`,
-    ]);
+    assert.deepEqual(await time.settled(client.get("log", key).read()), [`deposit ${index}`]);
   }
   await time.settled(client.close());
 });
@@ -357,6 +352,6 @@ test("with one replica, a partition is served again when its new owner crashes r
     cluster.start("b", { join: ["a"] });
     await time.sleep(20_000);
     const primaries = ["a", "b"].flatMap(heldBy).filter(({ role }) => role === "primary");
-    assert.equal(primaries.length, partitionCount, `seed ${String(seed)}`);
+    assert.equal(primaries.length, partitionCount, `seed ${seed}`);
   }
 });

@@ -44,7 +44,7 @@ test("the replay of a journal is the copy that wrote it, whatever had happened",
         } else if (now.type === "owners") {
           const position = copy.position + 1;
           copy.appendOwners({
-            processes: ["a#1", `b#${String(position)}`],
+            processes: ["a#1", `b#${position}`],
             position,
             previous: [],
           });

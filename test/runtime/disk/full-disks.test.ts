@@ -37,7 +37,9 @@ async function started(ids: readonly string[], { seed = 1, replicas = 3 } = {}) 
   const ann = client.get("account", "ann");
   await time.settled(ann.deposit(500));
   return {
-    ...{ cluster, time, ann },
+    cluster,
+    time,
+    ann,
     cents: () => time.settled(ann.cents()),
     fill: (...full: readonly string[]): void => {
       for (const [id, disk] of disks) disk.bytesMax = full.includes(id) ? 0 : Infinity;
@@ -174,6 +176,6 @@ test("durable calls outlast any order of full disks and restarts", async () => {
     await restart(...ids);
     const found = await cents().catch((error: unknown) => String(error));
     const isRight = typeof found === "number" && found >= least && found <= most;
-    assert.ok(isRight, `seed ${String(seed)}: ${String(found)}, expected ${String([least, most])}`);
+    assert.ok(isRight, `seed ${seed}: ${String(found)}, expected ${String([least, most])}`);
   }
 });

@@ -65,7 +65,7 @@ test("where somebody hangs up again and again the back-off grows as everywhere",
   const { time, dialler, outcomes } = makeDialler(["lost"]);
   dialler.dial(address, "control");
   await time.sleep(60_000);
-  assert.ok(outcomes.length >= 10 && outcomes.length <= 40, `${String(outcomes.length)} dials`);
+  assert.ok(outcomes.length >= 10 && outcomes.length <= 40, `${outcomes.length} dials`);
   assert.ok(outcomes[1]!.at - outcomes[0]!.at <= 11);
   dialler.close();
 });

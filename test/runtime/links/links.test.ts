@@ -29,13 +29,13 @@ void test("nodes that dial each other at once end with one link that never broke
     const join = hosts.map((host) => cluster.address(host));
     for (const host of hosts) await cluster.begin(host, { join, minNodes: 4 });
     const ready = await cluster.until("whole", () => cluster.isWhole, 10_000);
-    assert.ok(ready < 3_000, `seed ${String(seed)}: whole after ${String(ready)} ms`);
+    assert.ok(ready < 3_000, `seed ${seed}: whole after ${ready} ms`);
     await cluster.sleep(5_000);
-    assert.equal(lostLinks(cluster), 0, `seed ${String(seed)}`);
+    assert.equal(lostLinks(cluster), 0, `seed ${seed}`);
     for (const host of hosts) {
       assert.equal([...cluster.node(host).parts.links.upLinks()].length, 3);
       // Two channels to each of three others, and those that lost have been closed.
-      assert.equal(cluster.network.connectionCount(host), 6, `seed ${String(seed)}, ${host}`);
+      assert.equal(cluster.network.connectionCount(host), 6, `seed ${seed}, ${host}`);
     }
     await cluster.end();
   }
@@ -79,7 +79,7 @@ void test("a node that dies while it is dialled anew is known to be lost at once
     assert.equal(peers.lost(lost), false);
     cluster.crash("b");
     const tookMs = await cluster.until("a knows", () => peers.lost(lost), 1_000);
-    assert.ok(tookMs < 50, `seed ${String(seed)}: after ${String(tookMs)} ms`);
+    assert.ok(tookMs < 50, `seed ${seed}: after ${tookMs} ms`);
     await cluster.end();
   }
 });
@@ -115,7 +115,7 @@ void test("a peer that dials anew has lost the link, and with it what was sent o
   const calledAt = cluster.time.now;
   await cluster.settled(client.get("ledger", key).with({ timeoutMs: 20_000 }).add(1));
   const tookMs = cluster.time.now - calledAt;
-  assert.ok(tookMs < 1_500, `answered after ${String(tookMs)} ms`);
+  assert.ok(tookMs < 1_500, `answered after ${tookMs} ms`);
   assert.equal(await cluster.settled(client.get("ledger", key).total()), 2);
   await cluster.settled(client.close());
   await cluster.end();
@@ -151,7 +151,7 @@ void test("an address that welcomes control and has no data channel is not hamme
   control.channel.terminate();
   data.channel.terminate();
   await cluster.sleep(10_000);
-  assert.ok(dials > 2 && dials < 40, `${String(dials)} dials in 10 s`);
+  assert.ok(dials > 2 && dials < 40, `${dials} dials in 10 s`);
   await cluster.end();
 });
 
@@ -230,7 +230,7 @@ void test("a new life of a node is let in as soon as the link of the old one bre
   for (const { channel } of old) channel.terminate();
   const peer = await cluster.settled(dialling);
   assert.equal(peer.received[0]?.type, "welcome");
-  assert.ok(welcomedAt - brokeAt < 500, `waited ${String(welcomedAt - brokeAt)} ms`);
+  assert.ok(welcomedAt - brokeAt < 500, `waited ${welcomedAt - brokeAt} ms`);
   await cluster.end();
 });
 
@@ -265,10 +265,10 @@ void test("a copy too large for one message holds up nobody, and arrives", async
   await cluster.form(["a"]);
   const client = await cluster.client("client", ["a"]);
   const key = cluster.keyLedBy("a");
-  const others = Array.from({ length: 200 }, (_, i) => `k${String(i)}`);
+  const others = Array.from({ length: 200 }, (_, i) => `k${i}`);
   // 18 MB in one partition, where a tag brings them together.
   for (let i = 0; i < 20; i++) {
-    const ledger = client.get("ledger", `${String(i)}{${tagOf(key)}}`);
+    const ledger = client.get("ledger", `${i}{${tagOf(key)}}`);
     await cluster.settled(ledger.keep("x".repeat(900_000)));
   }
   for (const other of others) await cluster.settled(client.get("ledger", other).add(1));

@@ -25,7 +25,7 @@ async function callDuring({ seed, entry, leader, hurt }: Story): Promise<Virtual
   const calledAt = cluster.time.now;
   await cluster.settled(client.get("ledger", key).with({ timeoutMs: 60_000 }).add(1));
   const tookMs = cluster.time.now - calledAt;
-  assert.ok(tookMs < noticedMs, `answered after ${String(tookMs)} ms`);
+  assert.ok(tookMs < noticedMs, `answered after ${tookMs} ms`);
   assert.equal(await cluster.settled(client.get("ledger", key).total()), 2);
   await cluster.settled(client.close());
   return cluster;

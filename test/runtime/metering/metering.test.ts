@@ -45,8 +45,14 @@ test("what is counted is told by function and by key", () => {
   const bob = { calls: 1, failures: 0, cpuMs: 4, bytesIn: 2, bytesOut: 20, stateBytes: 0 };
   const none = { calls: 0, failures: 0, cpuMs: 0, bytesIn: 0, bytesOut: 0, stateBytes: 0 };
   assert.deepEqual(cart, {
-    ...{ name: "cart", keys: 2 },
-    ...{ calls: 3, failures: 1, cpuMs: 6.5, bytesIn: 13, bytesOut: 120, stateBytes: 0 },
+    name: "cart",
+    keys: 2,
+    calls: 3,
+    failures: 1,
+    cpuMs: 6.5,
+    bytesIn: 13,
+    bytesOut: 120,
+    stateBytes: 0,
     top: [
       { key: "bob", ...bob },
       {
@@ -97,7 +103,7 @@ test("a key counts in one row, by whatever address it is called", () => {
 test("rows grow as keys come, and lose nothing", () => {
   const m = metering();
   for (let key = 0; key < 1_000; key += 1) {
-    end(m, at(`f/${String(key)}`), { inputBytes: key, failed: key % 2 === 0 });
+    end(m, at(`f/${key}`), { inputBytes: key, failed: key % 2 === 0 });
   }
   const [f] = read(m, ["f"], 1_000);
   assert.deepEqual([f?.keys, f?.calls, f?.failures], [1_000, 1_000, 500]);
@@ -160,7 +166,7 @@ test("no sum of a function changes by folding, whatever is called in whatever or
       const kept = new Map<string, EntityAddress>();
       const wanted = new Map<string, number[]>();
       for (const { fn, key, ms, isFailure } of uses) {
-        const name = `${fn}/${String(key)}`;
+        const name = `${fn}/${key}`;
         const address = kept.get(name) ?? at(name);
         kept.set(name, address);
         end(m, address, { ms, inputBytes: key, resultBytes: 2 * key, failed: isFailure });
@@ -192,10 +198,10 @@ test("no sum of a function changes by folding, whatever is called in whatever or
 
 test("a flood of new keys does not push out those that are used", () => {
   const m = metering(64);
-  const busy = Array.from({ length: 16 }, (_, key) => at(`f/busy-${String(key)}`));
+  const busy = Array.from({ length: 16 }, (_, key) => at(`f/busy-${key}`));
   for (let round = 0; round < 500; round += 1) {
     for (const address of busy) end(m, address);
-    end(m, at(`f/once-${String(round)}`));
+    end(m, at(`f/once-${round}`));
   }
   const [f] = read(m, ["f"], 16);
   assert.equal(f?.calls, 500 * 17);
@@ -204,7 +210,7 @@ test("a flood of new keys does not push out those that are used", () => {
 
 test("a node tells as many keys apart as the limit says, and no more", () => {
   const m = metering();
-  for (let key = 0; key <= meteredKeysMax; key += 1) end(m, at(`f/${String(key)}`));
+  for (let key = 0; key <= meteredKeysMax; key += 1) end(m, at(`f/${key}`));
   const [f] = read(m, ["f"], 0);
   assert.equal(f?.keys, meteredKeysMax / 2 + 1);
   assert.equal(f.calls, meteredKeysMax + 1);
@@ -216,7 +222,7 @@ test("the size of the state is asked for when it is told, key by key", () => {
   end(m, at("f/b", 2), { ms: 1 });
   const sizes: Readonly<Record<string, number>> = { "1 f/a": 500, "2 f/b": 70, "3 f/c": 7 };
   const told = (): unknown => {
-    const [f] = m.read(["f"], 5, (partition, name) => sizes[`${String(partition)} ${name}`] ?? 0);
+    const [f] = m.read(["f"], 5, (partition, name) => sizes[`${partition} ${name}`] ?? 0);
     return [f?.stateBytes, f?.top?.map(({ stateBytes }) => stateBytes), f?.otherKeys?.stateBytes];
   };
   assert.deepEqual(told(), [570, [70, 500], 0]);
@@ -237,7 +243,7 @@ test("the least used are picked in one pass, as many as are wanted", () => {
       assert.equal(picked.size, wanted);
       const most = Math.max(...uses.filter((_, item) => picked.has(item)));
       const least = Math.min(...uses.filter((_, item) => !picked.has(item)), Infinity);
-      assert.ok(most <= least * 1.01, `${String(most)} was picked before ${String(least)}`);
+      assert.ok(most <= least * 1.01, `${most} was picked before ${least}`);
     }),
   );
 });

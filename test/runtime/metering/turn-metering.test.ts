@@ -250,7 +250,7 @@ test("calls of one frame share its time, if their operations have been quick for
 test("at most eight share their time", () => {
   const s = beginQuick("look");
   const calls = Array.from({ length: 9 }, (_, index): FramedCall => {
-    return [`box/${String(index)} look`, index === 0 ? 16 * tick : 0];
+    return [`box/${index} look`, index === 0 ? 16 * tick : 0];
   });
   frame(s, calls);
   assert.deepEqual(ticksOf("0", "7", "8"), [2, 2, 0]);
@@ -329,12 +329,12 @@ test("whatever comes together, all of its time is charged, and none twice", () =
       for (const calls of drawn) {
         const framed = calls.map(({ operation, key, ms }): FramedCall => {
           wantedMs += operation === "nested" ? ms + 1 : ms;
-          return [`box/${String(key)} ${operation}`, ms];
+          return [`box/${key} ${operation}`, ms];
         });
         frame(s, framed);
       }
       const { cpuMs } = use();
-      assert.ok(Math.abs(cpuMs - wantedMs) < 1e-6, `${String(cpuMs)} of ${String(wantedMs)} ms`);
+      assert.ok(Math.abs(cpuMs - wantedMs) < 1e-6, `${cpuMs} of ${wantedMs} ms`);
     }),
   );
 });

@@ -32,7 +32,7 @@ const cartCount = 1_536;
 test("a shop sells to a crowd of carts at once, and to each once", async () => {
   await using cluster = await createTestCluster({ functions, nodes: 4, seed: 5 });
   const { client } = cluster;
-  const checkOut = (n: number): Promise<void> => client.get("cart", `c${String(n)}`).checkOut(1);
+  const checkOut = (n: number): Promise<void> => client.get("cart", `c${n}`).checkOut(1);
   const carts = Array.from({ length: cartCount }, (_, n) => n);
   await Promise.all(carts.map(checkOut));
   await cluster.advance(5_000);

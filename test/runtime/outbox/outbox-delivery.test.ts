@@ -3,13 +3,14 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { outboxCaller, outboxSender } from "../../../src/runtime/outbox/outbox-caller.ts";
-import type {
-  DeliveryEnd,
-  OutboxPort,
-  RefusedSend,
-  SendingEntity,
+import {
+  deliveriesMax,
+  OutboxDelivery,
+  type DeliveryEnd,
+  type OutboxPort,
+  type RefusedSend,
+  type SendingEntity,
 } from "../../../src/runtime/outbox/outbox-delivery.ts";
-import { deliveriesMax, OutboxDelivery } from "../../../src/runtime/outbox/outbox-delivery.ts";
 import { LatticeError } from "../../../src/model/error.ts";
 import { VirtualTime } from "../../../src/platform/virtual/virtual-time.ts";
 import type { OutboxEntry } from "../../../src/state/envelope/outbox.ts";
@@ -53,7 +54,7 @@ class Stage implements OutboxPort {
     attempt: number,
     done: (end: DeliveryEnd) => void,
   ): void {
-    const address = `${from} ${sent.key} ${String(sent.number)}`;
+    const address = `${from} ${sent.key} ${sent.number}`;
     this.attempts.push({ address, attempt, end: done });
   }
 
@@ -68,12 +69,12 @@ class Stage implements OutboxPort {
 
   settled({ name: from }: SendingEntity, over: readonly OutboxEntry[], copies: number): void {
     for (const { number } of over) {
-      this.settledOnes.push(`${from} ${String(number)}, ${String(copies)} copies`);
+      this.settledOnes.push(`${from} ${number}, ${copies} copies`);
     }
   }
 
   refused(_from: SendingEntity, { entry: sent, error }: RefusedSend): void {
-    this.refusals.push(`${String(sent.number)} ${error.code}`);
+    this.refusals.push(`${sent.number} ${error.code}`);
   }
 
   get open(): string[] {
@@ -202,7 +203,7 @@ test("an entity that is led by another node now is let go of, whatever still com
 
 test("no more than so many calls are under way at once", () => {
   const s = new Stage();
-  const entries = Array.from({ length: deliveriesMax + 50 }, (_, i) => entry(i, `k${String(i)}`));
+  const entries = Array.from({ length: deliveriesMax + 50 }, (_, i) => entry(i, `k${i}`));
   s.delivery.update(partition, sender, entries);
   assert.equal(s.attempts.length, deliveriesMax);
   s.end();
@@ -307,9 +308,7 @@ test("an outbox told anew while its calls go out sends each of them once, in ord
 
 test("an outbox told again is known by its calls, whichever objects they stand in", () => {
   const s = new Stage();
-  const entries = Array.from({ length: 1_000 }, (_, index) =>
-    entry(index, `k${String(index % 9)}`),
-  );
+  const entries = Array.from({ length: 1_000 }, (_, index) => entry(index, `k${index % 9}`));
   s.delivery.update(partition, sender, entries);
   assert.equal(s.delivery.depth, 1_000);
   s.delivery.update(partition, sender, entries.slice(3));

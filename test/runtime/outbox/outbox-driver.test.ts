@@ -43,7 +43,7 @@ function sent(writers: readonly number[], name = "cart/alice"): Entity {
     const hybridTime = entity.hybridTime + 1;
     const draft = new Draft({ entity, shape: {}, writer, hybridTime });
     const input = new Uint8Array(0);
-    draft.send({ functionName: "shop", key: `of-${String(writer)}`, operation: "sell", input });
+    draft.send({ functionName: "shop", key: `of-${writer}`, operation: "sell", input });
     entity.apply(draft.finish()!);
   }
   return entity;
@@ -193,7 +193,7 @@ test("a target is told that a send is over when a majority holds that, with the 
       ends[0]!({ type: "ok", ...released, synced: false, copies });
       const below = entity.outbox.entries[0]!.number + 1;
       const over = endInput([{ caller: outboxCaller("cart/alice", writer), below, until: endsAt }]);
-      assert.deepEqual(told, isTold ? [[`shop/of-${String(writer)}`, endOperation, over]] : []);
+      assert.deepEqual(told, isTold ? [[`shop/of-${writer}`, endOperation, over]] : []);
     }
   }
 });

@@ -32,8 +32,8 @@ test("pages that are closed without a word hold nothing", async () => {
   await cluster.form(["a", "b", "c"]);
   const pages = 40;
   for (let n = 0; n < pages; n += 1) {
-    const peer = await dialClient(cluster, `page-${String(n)}`, "a");
-    const call = { key: "poll", caller: `page-${String(n)}`, number: 1, received: 1, settled: 1 };
+    const peer = await dialClient(cluster, `page-${n}`, "a");
+    const call = { key: "poll", caller: `page-${n}`, number: 1, received: 1, settled: 1 };
     const endsAt = cluster.node("a").parts.caller.endAfter(5_000);
     const answer = await callRaw(cluster, peer, { ...call, endsAt, input: encodeValue(1) });
     assert.equal(answer.type, "reply");
@@ -156,7 +156,7 @@ test("whatever happens to nodes, calls of clients that come and go take effect o
     await Promise.all([comeAndGo(), comeAndGo(), comeAndGo(), disturb()]);
     await cluster.settled();
     const count = await cluster.client.get("hits", "page").count();
-    const what = `seed ${String(seed)}: ${String(count)} of ${String(doneCount)}`;
+    const what = `seed ${seed}: ${count} of ${doneCount}`;
     assert.ok(count >= doneCount && count <= doneCount + unknownCount, what);
     assert.ok(doneCount > 20, what);
   }
@@ -183,7 +183,7 @@ test("targets are told of many senders at once, of others after a while, and of 
   assert.deepEqual(told, [["shop/a", endInput(crowd)]]);
   await time.run();
   assert.deepEqual(told.slice(1), [["shop/b", endInput([ended("@1:cart/a", 2)])]]);
-  for (let n = 0; n < 100; n += 1) sends.note(`shop/${String(n)}`, ended("@1:cart/a", 2));
+  for (let n = 0; n < 100; n += 1) sends.note(`shop/${n}`, ended("@1:cart/a", 2));
   await time.run();
   assert.deepEqual([told.length, sends.waitingCount], [102, 0]);
   sends.note("shop/a", ended("@1:cart/a", 4));

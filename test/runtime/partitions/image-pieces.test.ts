@@ -28,7 +28,7 @@ function snapshot(entities: readonly number[], log: readonly number[]): ImageMes
     newIncarnation: 0,
     watermark: { time: 0, deliveryDeadline: 0, position: 0 },
     entities: entities.map((size, index) => ({
-      name: `ledger/${String(index)}`,
+      name: `ledger/${index}`,
       image: new Uint8Array(size),
     })),
     log: log.map((size, index) => ({
@@ -114,7 +114,7 @@ test("a partition larger than any message is copied to a node that joins", async
   await cluster.form(["a"], settings);
   const text = "x".repeat(500_000);
   // 20 MB; a message has at most 16 MiB.
-  const keys = Array.from({ length: 40 }, (_, index) => `big-${String(index)}`);
+  const keys = Array.from({ length: 40 }, (_, index) => `big-${index}`);
   const client = await cluster.client("client-1", ["a"]);
   for (const key of keys) await cluster.settled(client.get("ledger", key).keep(text));
   await cluster.start("b", settings);

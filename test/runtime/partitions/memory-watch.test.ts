@@ -22,7 +22,7 @@ function watch() {
     },
     ownersOf: (partition) => (partition === 0 ? ["a", "b"] : ["b", "c"]),
     broadcast: ({ level, percent }) => {
-      heard.push(`${level} ${String(percent)}`);
+      heard.push(`${level} ${percent}`);
     },
     roomMaker: {
       makeRoom: (node) => {

@@ -167,7 +167,7 @@ test("a sweep visits at once what calls wait for, and goes on with the others me
   }
   assert.ok(visited().indexOf(9) < visited().indexOf(45), visited().join(", "));
   for (let partition = 0; partition < 64; partition++) {
-    assert.ok(visited().includes(partition), `partition ${String(partition)}`);
+    assert.ok(visited().includes(partition), `partition ${partition}`);
   }
 });
 
@@ -183,7 +183,7 @@ test("what is left to do in partitions that a node begins to lead is taken up a 
     defects: new Defects(time.clock, silentLogger),
     partitions: { replica: () => replica } as unknown as Partitions,
     hooks: {
-      onCommit: [(partition, { name }) => taken.push(`${String(partition)} ${name}`)],
+      onCommit: [(partition, { name }) => taken.push(`${partition} ${name}`)],
       onPartition: [],
     },
   });

@@ -251,7 +251,7 @@ void test("the disk of a dead process is kept by whoever reads it, lost, or nobo
 test("it tells the lives of a node apart, however many it is asked about", () => {
   const { book } = makeStage();
   for (let boot = 1; boot < 10_000; boot++) {
-    assert.equal(book.provenDead(`a#${String(boot)}`), boot < bootOf(self));
+    assert.equal(book.provenDead(`a#${boot}`), boot < bootOf(self));
     assert.ok(book.provenDead("a#1"));
   }
 });

@@ -24,17 +24,19 @@ function stage() {
   const sent: ReplicationMessage[] = [];
   const batches = new OpenBatches();
   const replicas = [0, 1, 2, 3].map((partition) => ({
-    ...{ fetch: () => 0, peek: () => undefined },
+    fetch: () => 0,
+    peek: () => undefined,
     follow: () => (partition === 2 ? assert.fail("unreadable") : partition !== 1),
     acknowledged: (from: string, { position }: { position: number }) => {
-      log.push(`${from} holds ${String(position)}`);
+      log.push(`${from} holds ${position}`);
       return [];
     },
   }));
   const incoming = new Incoming({
-    ...{ replicas: replicas as unknown as Replica<Entity>[], batches },
-    deliver: (_from, partition, { type }) => log.push(`${type} ${String(partition)}`),
-    followed: (partition) => log.push(`followed ${String(partition)}`),
+    replicas: replicas as unknown as Replica<Entity>[],
+    batches,
+    deliver: (_from, partition, { type }) => log.push(`${type} ${partition}`),
+    followed: (partition) => log.push(`followed ${partition}`),
     send: (_to, message) => sent.push(message),
     perform: () => assert.fail("there are no effects"),
     failed: (_partition, error) => assert.ifError(error),

@@ -38,7 +38,7 @@ const ledger = defineFunction({
   },
   queries: {
     total: (ctx) => ctx.state.total.value,
-    audit: internal((ctx) => `total ${String(ctx.state.total.value)}`),
+    audit: internal((ctx) => `total ${ctx.state.total.value}`),
   },
 });
 
@@ -113,8 +113,15 @@ test("a node refuses it to any client, also where another node runs the call", a
     );
   }
   const watch: WatchMessage = {
-    ...{ type: "watch", id: 1, partition: 0, functionName: "ledger", key: cluster.keyLedBy("a") },
-    ...{ field: "audit", query: true, input: new Uint8Array(0), resume: "" },
+    type: "watch",
+    id: 1,
+    partition: 0,
+    functionName: "ledger",
+    key: cluster.keyLedBy("a"),
+    field: "audit",
+    query: true,
+    input: new Uint8Array(0),
+    resume: "",
   };
   peer.channel.send(watch);
   const isEnd = ({ type }: { readonly type: string }): boolean => type === "watch-end";

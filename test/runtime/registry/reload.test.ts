@@ -17,7 +17,7 @@ const hits = (label: string, wait = (): Promise<void> => Promise.resolve()) =>
       async hit(ctx) {
         await wait();
         ctx.state.count.add(1);
-        return `${label} ${String(ctx.state.count.value)}`;
+        return `${label} ${ctx.state.count.value}`;
       },
     },
   });

@@ -13,7 +13,7 @@ function stage() {
   const clock = { aheadMs: 0 };
   const scheduler = new Scheduler(time.timers, () => time.now + clock.aheadMs);
   const ran: string[] = [];
-  const job = (name: string) => newJob(() => ran.push(`${name} ${String(Math.round(time.now))}`));
+  const job = (name: string) => newJob(() => ran.push(`${name} ${Math.round(time.now)}`));
   return { time, clock, scheduler, ran, job };
 }
 
@@ -90,7 +90,7 @@ test("a scan gives each slice its budget, and an unfinished item waits behind th
   const scan = new PacedScan<string>(scheduler, { sliceSize: 10, pauseMs: 5 }, (name, budget) => {
     const done = Math.min(budget, left.get(name)!);
     left.set(name, left.get(name)! - done);
-    visits.push(`${name} ${String(done)} at ${String(Math.round(time.now))}`);
+    visits.push(`${name} ${done} at ${Math.round(time.now)}`);
     if (left.get(name)! > 0) scan.add(name);
     return done;
   });

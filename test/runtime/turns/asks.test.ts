@@ -5,8 +5,7 @@ import fc from "fast-check";
 import { defineFunction } from "../../../src/definition/define-function.ts";
 import { crdt } from "../../../src/definition/kinds.ts";
 import { isYounger } from "../../../src/runtime/turns/age.ts";
-import type { ErrorCode } from "../../../src/model/error.ts";
-import { LatticeError } from "../../../src/model/error.ts";
+import { LatticeError, type ErrorCode } from "../../../src/model/error.ts";
 import { TurnStage, type CallDetails } from "../../support/turn-stage.ts";
 
 const store = defineFunction({
@@ -86,7 +85,11 @@ const nested = (ageTime: number, chain: string[], ageId = "x"): CallDetails => (
 test("an ask carries its chain, age, protection and the time that is left", async () => {
   const s = new TurnStage(functions);
   const call = s.call("shop/a ask", "b", {
-    ...{ caller: "c", number: 4, path: "3", settled: 2, endsAt: 9 },
+    caller: "c",
+    number: 4,
+    path: "3",
+    settled: 2,
+    endsAt: 9,
   });
   await s.pass(20);
   assert.equal(call.end, "1");
@@ -122,7 +125,7 @@ test("a chain that reaches an entity that it holds is refused at once, here and 
   assert.match(self.outcome.error.message, /shop\/a is already held by this chain of calls/);
   const arriving = s.call("shop/a ask", "b", nested(1, ["store/x", "shop/a"]));
   assert.equal(arriving.end, "invalid_argument");
-  const chain = Array.from({ length: 17 }, (_, i) => `shop/k${String(i)}`);
+  const chain = Array.from({ length: 17 }, (_, i) => `shop/k${i}`);
   assert.equal(s.call("shop/a ask", "b", nested(1, chain)).end, "invalid_argument");
   const deep = s.call("shop/a ask", "b", nested(1, chain.slice(1)));
   await s.pass();

@@ -25,8 +25,18 @@ const state = {
   board: crdt.document(),
 };
 const empty = {
-  ...{ count: 0, open: false, profile: { tags: [] }, bytes: { 0: 1 }, members: [], items: {} },
-  ...{ rows: {}, groups: {}, sums: {}, body: "", todos: [], board: {} },
+  count: 0,
+  open: false,
+  profile: { tags: [] },
+  bytes: { 0: 1 },
+  members: [],
+  items: {},
+  rows: {},
+  groups: {},
+  sums: {},
+  body: "",
+  todos: [],
+  board: {},
 };
 
 /** Runs source text as a handler, in sloppy mode as CommonJS does. */

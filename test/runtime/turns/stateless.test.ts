@@ -46,7 +46,7 @@ const desk = defineFunction({
     },
     look: (ctx) => (ctx as unknown as { state: object }).state,
   },
-  queries: { name: (ctx) => `${ctx.key} ${String(ctx.now() > 0 && ctx.random() < 1)}` },
+  queries: { name: (ctx) => `${ctx.key} ${ctx.now() > 0 && ctx.random() < 1}` },
 });
 const functions = { stock, desk };
 
@@ -138,7 +138,7 @@ test("calls through it wait in line like root calls: nobody can wait for it", as
   const stage = new TurnStage(functions);
   // The older one is behind: of nested calls the younger would be refused.
   const calls = [900, 100, 500].map((ageTime) =>
-    stage.call(`desk/${String(ageTime)} ask`, "a", { ageTime, ageId: String(ageTime) }),
+    stage.call(`desk/${ageTime} ask`, "a", { ageTime, ageId: String(ageTime) }),
   );
   await stage.pass(35);
   assert.deepEqual(

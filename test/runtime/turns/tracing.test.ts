@@ -206,7 +206,7 @@ test("every error of a call names it, whoever makes the error", () => {
   for (const [index, [address, details]] of failures.entries()) {
     const number = index + 1;
     const { call, code } = errorOf(s.call(address, undefined, from(number, details)));
-    assert.equal(call, `c:${String(number)}`, `${address}: ${code}`);
+    assert.equal(call, `c:${number}`, `${address}: ${code}`);
   }
   // A retry of a failure that was recorded is about the same call.
   errorOf(s.call("box/b refuse", undefined, from(1, { retry: true })));

@@ -363,8 +363,7 @@ test("an entity takes so many waiting calls and refuses more, and so does a node
   assert.ok((refused.error.retryAfterMs ?? 0) > 0);
   assert.equal(s.call("box/b add", 1).end, "1");
   s.store.isImmediate = false;
-  for (let i = 0; s.turns.inFlightCount < limits.callsPerNodeMax; i++)
-    s.call(`box/k${String(i)} add`, 1);
+  for (let i = 0; s.turns.inFlightCount < limits.callsPerNodeMax; i++) s.call(`box/k${i} add`, 1);
   assert.equal(s.call("box/b add", 1).end, "overloaded");
   assert.equal(s.call("box/b total").end, "overloaded");
   s.store.release();

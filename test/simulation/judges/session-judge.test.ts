@@ -12,7 +12,7 @@ function call(order: number, seen: readonly string[], rest: Partial<CallRecord> 
   lastId += 1;
   const how = { type: "ok", degraded: false, copies: 2, hops: 1, node: "n1" } as const;
   return {
-    id: `c${String(lastId)}`,
+    id: `c${lastId}`,
     client: "session-first",
     functionName: "vault",
     key: "k",

@@ -2,8 +2,7 @@
  * Histories of a real atomic object: processes call it one operation after another, each takes effect
  * at one moment on its way, and some answers never come. By their making they are linearizable.
  */
-import { randomBelow } from "../../../src/model/random.ts";
-import type { Random } from "../../../src/model/random.ts";
+import { randomBelow, type Random } from "../../../src/model/random.ts";
 import type { Input, Operation } from "./operation.ts";
 import type { SequentialObject } from "./sequential-object.ts";
 

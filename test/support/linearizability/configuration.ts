@@ -148,7 +148,7 @@ export class Configuration {
     known.push(bits);
     const set = String.fromCharCode(...known.slice(0, last), ...this.#takenOfRow);
     // The one part that may hold anything comes last.
-    return `${String(this.#first)} ${String(set.length)} ${set} ${typeof this.state} ${String(this.state)}`;
+    return `${this.#first} ${set.length} ${set} ${typeof this.state} ${String(this.state)}`;
   }
 
   #count({ requires, effect, returnedAt }: Step, by: 1 | -1): void {

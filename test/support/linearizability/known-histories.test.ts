@@ -15,7 +15,12 @@ type Told = readonly [
 
 function history(...told: readonly Told[]): Operation[] {
   return told.map(([process, invokedAt, returnedAt, input, output], index) => ({
-    ...{ id: `c${index}`, process, key: "key", invokedAt, input, output },
+    id: `c${index}`,
+    process,
+    key: "key",
+    invokedAt,
+    input,
+    output,
     returnedAt: returnedAt === "never" ? undefined : returnedAt,
   }));
 }

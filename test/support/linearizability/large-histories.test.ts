@@ -54,7 +54,11 @@ const kinds: Readonly<Record<string, Kind>> = {
 
 function longHistory({ newObject, change, tells }: Kind, random: Random): Operation[] {
   const history = atomicHistory({
-    ...{ random, operations, object: newObject(), processes: 20, unknownShare: 0.1 },
+    random,
+    operations,
+    object: newObject(),
+    processes: 20,
+    unknownShare: 0.1,
     inputOf: (n) => (random() < 0.5 ? { type: "read" } : change(n)),
   });
   return history.map((operation) =>

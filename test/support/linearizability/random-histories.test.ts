@@ -67,7 +67,10 @@ const seeds = fc.integer({ min: 0, max: 2 ** 31 });
 
 function seen(kind: Kind, random: Random, operations: number): Operation[] {
   const history = atomicHistory({
-    ...{ random, object: kind.newObject(), operations, unknownShare: 0.15 },
+    random,
+    object: kind.newObject(),
+    operations,
+    unknownShare: 0.15,
     processes: 1 + randomBelow(random, 6),
     inputOf: (n) => kind.inputOf(random, n),
   });
@@ -98,7 +101,11 @@ function anyHistory(kind: Kind, random: Random): Operation[] {
     const input = kind.inputOf(random, n);
     const output = isTold(kind, random, input) ? kind.answer(random) : undefined;
     return {
-      ...{ id: `c${n}`, process: `p${n}`, key: "key", invokedAt, input },
+      id: `c${n}`,
+      process: `p${n}`,
+      key: "key",
+      invokedAt,
+      input,
       returnedAt: isUnknown ? undefined : invokedAt + randomBelow(random, 6),
       output: isUnknown ? undefined : output,
     };

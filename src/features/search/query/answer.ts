@@ -41,7 +41,7 @@ export class TotalMerger implements Answer {
   add(part: Iterable<Subtotal>): void {
     for (const [value, count, sum, rest] of part) this.sums.add(value, count, sum, rest);
     if (this.sums.size <= limits.groupsMax) return;
-    const what = `there are more than ${String(limits.groupsMax)} groups`;
+    const what = `there are more than ${limits.groupsMax} groups`;
     throw new LatticeError("too_large", `total: ${what}: ask for a range of them with \`where\``);
   }
 

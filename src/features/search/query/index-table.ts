@@ -7,8 +7,16 @@ import type { IndexValue } from "../../../definition/search.ts";
 import type { ValueType } from "./expected-types.ts";
 import { bisect, compareTexts, compareToPrefix, compareTypes, compareValues } from "./order.ts";
 import type { Page } from "./page.ts";
-import { matches, rowOrder, valueIn } from "./query.ts";
-import type { Condition, Filter, FindQuery, Row, TotalQuery } from "./query.ts";
+import {
+  matches,
+  rowOrder,
+  valueIn,
+  type Condition,
+  type Filter,
+  type FindQuery,
+  type Row,
+  type TotalQuery,
+} from "./query.ts";
 import { Sums } from "./sums.ts";
 
 /** The totals that were asked for last are kept up to date, if they have more than a few rows. */

@@ -9,10 +9,19 @@ import {
 } from "../../../definition/checks/options.ts";
 import type { IndexValue, Match } from "../../../definition/search.ts";
 import { shown } from "../../../model/shown.ts";
-import { expectedOfRange, expectedOfSum, expectedOfValue } from "./expected-types.ts";
-import type { ExpectedType } from "./expected-types.ts";
-import { compareTexts, compareToPrefix, compareTypes, compareValues } from "./order.ts";
-import type { Compare } from "./order.ts";
+import {
+  expectedOfRange,
+  expectedOfSum,
+  expectedOfValue,
+  type ExpectedType,
+} from "./expected-types.ts";
+import {
+  compareTexts,
+  compareToPrefix,
+  compareTypes,
+  compareValues,
+  type Compare,
+} from "./order.ts";
 
 /** A key with its indexed values. */
 export type Row = Match<Readonly<Record<string, IndexValue>>>;

@@ -17,7 +17,7 @@ export function crowding(
   ];
   const full = bounds.find(([count, max]) => count >= max);
   if (full === undefined) return undefined;
-  return `${full[2]} has ${String(full[1])} watches already: watch less, or use more nodes`;
+  return `${full[2]} has ${full[1]} watches already: watch less, or use more nodes`;
 }
 
 /**

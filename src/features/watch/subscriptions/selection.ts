@@ -35,7 +35,7 @@ export interface Reading {
  */
 export function selectionKey(target: SelectionTarget): string {
   const { field, query, input, principal, minIntervalMs } = target;
-  const paced = `${String(minIntervalMs)}:${field}`;
+  const paced = `${minIntervalMs}:${field}`;
   if (!query) return paced;
   const shared = `${paced}?${input.join()}`;
   return principal === undefined ? shared : `${shared}@${principal}`;

@@ -103,8 +103,8 @@ async function keysOwnedBy(
   }
   const keys: string[] = [];
   for (let n = 0; keys.length < count; n++) {
-    if (n >= keysTriedMax) throw new Error(`${node.id} owns none of ${String(n)} keys`);
-    const key = `${name}-${String(n)}`;
+    if (n >= keysTriedMax) throw new Error(`${node.id} owns none of ${n} keys`);
+    const key = `${name}-${n}`;
     if (owned.has(partitionOf("latest", key, partitions))) keys.push(key);
   }
   return keys;

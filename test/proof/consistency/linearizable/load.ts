@@ -146,7 +146,7 @@ class HistoryLoad {
   async #call({ name, client, timeoutMs }: Caller, n: number, operation: Operation): Promise<void> {
     this.#calls += 1;
     const { functionName, key } = objectOf(n);
-    const call = `c${String(this.#calls)}`;
+    const call = `c${this.#calls}`;
     const input = operation === "write" ? call : operation === "add" ? 1 : undefined;
     const options = operation === "read" && this.#plan.areReadsLinearizable ? linearizable : {};
     // The operations differ between the two functions; here they are named by data.
@@ -163,8 +163,16 @@ class HistoryLoad {
     });
     const answer = await answerOf(reply);
     const line: HistoryRecord = {
-      ...{ call, functionName, key, operation, input, from: name },
-      ...{ sentAt, answeredAt: monotonicMs(), answer, value },
+      call,
+      functionName,
+      key,
+      operation,
+      input,
+      from: name,
+      sentAt,
+      answeredAt: monotonicMs(),
+      answer,
+      value,
     };
     this.#record.add(line);
   }

@@ -49,7 +49,7 @@ export function objectOf(n: number): {
   readonly functionName: "register" | "counter";
   readonly key: string;
 } {
-  return { functionName: n % 2 === 0 ? "register" : "counter", key: `key-${String(n)}` };
+  return { functionName: n % 2 === 0 ? "register" : "counter", key: `key-${n}` };
 }
 
 /**

@@ -37,7 +37,7 @@ class AskLoad {
     this.#made += 1;
     const { timeoutMs } = this.#plan;
     const [key = "", ...path] = this.#path();
-    const call = { call: `c${String(this.#made)}`, functionName: "asker", key, input: path };
+    const call = { call: `c${this.#made}`, functionName: "asker", key, input: path };
     const handle = this.#client.get("asker", key).with({ timeoutMs, reply: "full" });
     await this.#recorder.make({ ...call, operation: way, from: way }, () => handle[way](path));
   }

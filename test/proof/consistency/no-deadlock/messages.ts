@@ -36,5 +36,5 @@ export type AskReport =
 
 /** The key of the entity with this number. */
 export function askerKey(n: number): string {
-  return `asker-${String(n)}`;
+  return `asker-${n}`;
 }

@@ -38,7 +38,7 @@ export async function disturb(type: LagType, options: LagOptions): Promise<Sessi
   );
   const { copies } = statuses[index]!;
   say(
-    `${type} of ${node} (pid ${String(pid)}, led ${String(led[index])} of ${String(copies)} copies) for ` +
+    `${type} of ${node} (pid ${pid}, led ${String(led[index])} of ${copies} copies) for ` +
       `${(backAt - at).toFixed(0)} ms; whole after ${(monotonicMs() - at).toFixed(0)} ms`,
   );
   return { type, node, pid, led: led[index]!, copies, at, backAt };

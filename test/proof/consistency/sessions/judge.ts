@@ -137,9 +137,9 @@ function explain(read: SessionRecord, value: number, { hits, by }: Known): strin
   const node = read.answer.type === "ok" ? read.answer.node : "";
   const agoMs = (read.sentAt - by.answeredAt).toFixed(1);
   return (
-    `${read.call}: client ${String(read.holder)} of chain ${String(read.chain)} read ${String(value)} hits of ` +
-    `${read.key} from ${node} (${String(read.readFrom)}); ${String(hits)} were known by ${by.call}, ` +
-    `a "${by.operation}" of client ${String(by.holder)} that was answered ${agoMs} ms before`
+    `${read.call}: client ${read.holder} of chain ${read.chain} read ${value} hits of ` +
+    `${read.key} from ${node} (${String(read.readFrom)}); ${hits} were known by ${by.call}, ` +
+    `a "${by.operation}" of client ${by.holder} that was answered ${agoMs} ms before`
   );
 }
 
@@ -183,7 +183,7 @@ async function judgeAll(storyFile: string, callsFile: string): Promise<SessionJu
   const byChainAndKey = new Map<string, SessionRecord[]>();
   for (const record of records) {
     count(record);
-    groupOf(byChainAndKey, `${String(record.chain)} ${record.key}`).push(record);
+    groupOf(byChainAndKey, `${record.chain} ${record.key}`).push(record);
   }
   countSurplus(records);
   const judged = [...byChainAndKey.values()]

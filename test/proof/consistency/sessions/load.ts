@@ -107,7 +107,9 @@ class Chain {
       const session = token === undefined ? { session: true } : { token };
       try {
         const client = await connect<Functions>({
-          ...{ nodes: direct ? addresses : [node], direct, timeoutMs: connectTimeoutMs },
+          nodes: direct ? addresses : [node],
+          direct,
+          timeoutMs: connectTimeoutMs,
           ...session,
         });
         return { client, direct, number };
@@ -173,7 +175,7 @@ class Chain {
   async #note(holder: Holder, told: Told, call: Promise<Reply<number>>): Promise<void> {
     const sentAt = monotonicMs();
     totals.calls += 1;
-    const name = `c${String(totals.calls)}`;
+    const name = `c${totals.calls}`;
     let value: number | undefined;
     const reply = call.then((full) => {
       value = full.value;
@@ -184,9 +186,17 @@ class Chain {
     if (told.operation === "hits" && answer.type === "ok") totals.reads += 1;
     const { direct, number } = holder;
     const line: SessionRecord = {
-      ...{ call: name, functionName: "page", from: direct ? "direct" : "staying" },
-      ...{ chain: this.#number, holder: number, direct, last: this.#isLast },
-      ...{ ...told, sentAt, answeredAt, answer },
+      call: name,
+      functionName: "page",
+      from: direct ? "direct" : "staying",
+      chain: this.#number,
+      holder: number,
+      direct,
+      last: this.#isLast,
+      ...told,
+      sentAt,
+      answeredAt,
+      answer,
       ...(value === undefined ? {} : { value }),
     };
     this.#record.add(line);

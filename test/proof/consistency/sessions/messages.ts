@@ -55,9 +55,9 @@ export type SessionReport =
     };
 
 export function ownKey(chain: number, n: number): string {
-  return `chain-${String(chain)}-${String(n)}`;
+  return `chain-${chain}-${n}`;
 }
 
 export function sharedKey(n: number): string {
-  return `shared-${String(n)}`;
+  return `shared-${n}`;
 }

@@ -124,12 +124,12 @@ class DeedLoad {
 
   async #call(from: DeedRecord["from"], key: string): Promise<boolean> {
     const count = ++this.#calls;
-    const name = `c${String(count)}`;
+    const name = `c${count}`;
     const isPlain = count % consequenceEvery > 0;
     const input: Deed = {
       name,
       consequence: isPlain ? "none" : consequences[(count / consequenceEvery) % 3]!,
-      at: `follower-${String(randomBelow(this.#random, followers))}`,
+      at: `follower-${randomBelow(this.#random, followers)}`,
     };
     const call = { call: name, functionName: "deed", key, operation: "act", input, from };
     const acks = from === "durable" ? from : undefined;
@@ -150,7 +150,7 @@ class DeedLoad {
 function keysOfAllPartitions(count: number): readonly string[] {
   const keys = new Map<number, string>();
   for (let n = 0; keys.size < count; n++) {
-    const key = `everywhere-${String(n)}`;
+    const key = `everywhere-${n}`;
     const partition = partitionOf("deed", key, count);
     if (!keys.has(partition)) keys.set(partition, key);
   }

@@ -52,5 +52,5 @@ export type DeedReport =
 
 /** The entity with this number, of those that are filled. */
 export function filledKey(n: number): string {
-  return `key-${String(n)}`;
+  return `key-${n}`;
 }

@@ -65,7 +65,7 @@ export class PoweredCluster {
       return [
         ...["--data-dir", data, "--cuttable", record, ...late],
         // A disk knows its node's id, if it is there and whole.
-        ...(existsSync(data) && index !== unlucky ? [] : ["--id", `node-${String(index)}`]),
+        ...(existsSync(data) && index !== unlucky ? [] : ["--id", `node-${index}`]),
         // Without it a node that has lost its disk and finds nobody would found a cluster of its own.
         ...(isFounded ? ["--min-nodes", String(majority(others.nodes))] : []),
       ];
@@ -127,7 +127,7 @@ export class PoweredCluster {
 }
 
 function disk(folder: string, index: number): { readonly data: string; readonly record: string } {
-  const data = path.join(folder, `node-${String(index)}`);
+  const data = path.join(folder, `node-${index}`);
   return { data, record: `${data}.record` };
 }
 

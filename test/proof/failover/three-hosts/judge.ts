@@ -22,8 +22,10 @@ function tellByEntity(calls: readonly CallRecord[]): Told[] {
   for (const { functionName, key, answer } of calls) {
     const name = `${functionName}/${key}`;
     const of = told.get(name) ?? {
-      ...{ functionName: functionName as Told["functionName"], key },
-      ...{ acknowledged: 0, indeterminate: 0 },
+      functionName: functionName as Told["functionName"],
+      key,
+      acknowledged: 0,
+      indeterminate: 0,
     };
     told.set(name, of);
     if (answer.type === "ok") of.acknowledged += 1;

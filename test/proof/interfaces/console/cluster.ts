@@ -52,7 +52,10 @@ export async function openShop(options: { nodes: number; customers: number; gran
     };
     const customers = Array.from({ length: options.customers }, shop);
     return {
-      ...{ origin: `http:${first}`, nodes, client, counts },
+      origin: `http:${first}`,
+      nodes,
+      client,
+      counts,
       async [Symbol.asyncDispose]() {
         isOpen = false;
         await Promise.all([client.close(), killAll(), ...customers]);

@@ -37,7 +37,7 @@ export const stock = defineFunction({
       const { sold, seen, tags, due } = ctx.state;
       sold.add(soldAtFirst(number));
       seen.set(sold.value);
-      tags.add(`shelf-${String(number % 7)}`);
+      tags.add(`shelf-${number % 7}`);
       if (hasTimer(number)) {
         ctx.schedule("sell", { inMs: dayMs, id: "restock" });
         due.set(ctx.timers()[0]!.at);
@@ -53,7 +53,9 @@ export const stock = defineFunction({
   },
   queries: {
     read: (ctx): Stock => ({
-      ...{ sold: ctx.state.sold.value, seen: ctx.state.seen.value, due: ctx.state.due.value },
+      sold: ctx.state.sold.value,
+      seen: ctx.state.seen.value,
+      due: ctx.state.due.value,
       tags: [...ctx.state.tags.values()],
       timers: ctx.timers().map(({ at }) => at),
     }),

@@ -39,8 +39,11 @@ const pollOnly = { may: ["call", "query", "watch"], functions: "poll" } as const
 
 if (secret !== undefined) {
   const node = await startNode({
-    ...{ functions, auth, secret },
-    ...{ listen: { port: 0 }, logger: "silent" },
+    functions,
+    auth,
+    secret,
+    listen: { port: 0 },
+    logger: "silent",
   });
   const tell = (report: LockedNodeReport): void => void process.send?.(report);
   const meter = new LoadMeter();

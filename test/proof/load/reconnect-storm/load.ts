@@ -25,9 +25,15 @@ async function main(plan: StormPlan): Promise<void> {
     const sentAt = monotonicMs();
     const answer = await answerOf(handle.with({ reply: "full" }).add(1));
     record.add({
-      ...{ call: `${key}#${String(++calls)}`, functionName: "strictTally", key },
-      ...{ operation: "add", input: 1, from: round },
-      ...{ sentAt, answeredAt: monotonicMs(), answer },
+      call: `${key}#${++calls}`,
+      functionName: "strictTally",
+      key,
+      operation: "add",
+      input: 1,
+      from: round,
+      sentAt,
+      answeredAt: monotonicMs(),
+      answer,
     });
   };
   const obey = async (order: StormOrder): Promise<void> => {

@@ -32,5 +32,5 @@ export type StormReport =
 
 /** Each client counts for itself: what it was told can be compared with its count. */
 export function keyOf(client: number): string {
-  return `client-${String(client)}`;
+  return `client-${client}`;
 }

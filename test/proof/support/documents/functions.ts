@@ -19,7 +19,9 @@ const note = defineFunction({
 
 /** With the usual patience, for editors that are away for a while. */
 const page = defineFunction({
-  ...{ state: note.state, handlers: note.handlers, queries: note.queries },
+  state: note.state,
+  handlers: note.handlers,
+  queries: note.queries,
   documents: { read: true, write: true },
 });
 

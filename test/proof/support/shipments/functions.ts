@@ -45,7 +45,8 @@ const queries = {
 };
 
 const sorter = defineFunction({
-  ...{ state, queries },
+  state,
+  queries,
   events: { sorted: event<Scan>() },
   follows: [on(scanner.events.scanned, ([from]) => String(Number(from) % 101), "sort")],
   handlers: {
@@ -57,7 +58,8 @@ const sorter = defineFunction({
 });
 
 const truck = defineFunction({
-  ...{ state, queries },
+  state,
+  queries,
   follows: [on(sorter.events.sorted, ([from]) => String(Number(from) % 37), "load")],
   handlers: { load: (ctx, scan: Scan) => take(ctx.state, scan) },
 });

@@ -168,7 +168,7 @@ function clientOf(cluster: RealCluster, side: readonly number[]): Promise<Client
 
 function entitiesOf({ name, keys }: Episode): Entity[] {
   return (["note", "ledger"] as const).flatMap((functionName) =>
-    Array.from({ length: keys }, (_, n) => ({ functionName, key: `${name}-${String(n)}` })),
+    Array.from({ length: keys }, (_, n) => ({ functionName, key: `${name}-${n}` })),
   );
 }
 

@@ -104,10 +104,10 @@ export class SplitLoad {
     const made: CallRecord[] = [];
     const edit = entity.functionName === "note" && side === "B" ? "prepend" : "append";
     const round = async (n: number): Promise<void> => {
-      made.push(await this.#make(side, entity, edit, `[${side}${String(n)}]`));
+      made.push(await this.#make(side, entity, edit, `[${side}${n}]`));
       made.push(await this.#make(side, entity, "add", 1));
       if (entity.functionName === "ledger") return;
-      const value = `${side}${String(n)}`;
+      const value = `${side}${n}`;
       made.push(await this.#make(side, entity, "put", { name: "shared", value }));
     };
     for (let n = 0; n < editsPerKind; n++) await round(n);
@@ -132,7 +132,7 @@ export class SplitLoad {
   ): Promise<CallRecord> {
     this.#calls += 1;
     const { functionName, key } = entity;
-    const call = { call: `c${String(this.#calls)}`, functionName, key, operation, input, from };
+    const call = { call: `c${this.#calls}`, functionName, key, operation, input, from };
     const isSure = from === "before" || (operation !== "touch" && this.#isServed(entity, from));
     const timeoutMs = isSure ? callTimeoutMs : refusedTimeoutMs;
     const handle = this.#handle(from === "before" ? "A" : from, entity, timeoutMs);

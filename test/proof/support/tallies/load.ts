@@ -115,7 +115,7 @@ class TallyLoad {
     const protectedEntity = (): number => (this.#ofLots.calls++ * stride) % carelessFrom;
     this.#toRepeat = Array.from({ length: lot.repeats }, () => {
       const n = protectedEntity();
-      return { n, idempotencyKey: `once-${String(this.#ofLots.calls)}` };
+      return { n, idempotencyKey: `once-${this.#ofLots.calls}` };
     });
     await this.#makeAll("load", this.#client);
     const carelessEntity = (): number =>
@@ -164,7 +164,7 @@ class TallyLoad {
     this.#calls += 1;
     const { functionName, key } = tallyEntity(n);
     const operation = from === "refusal" ? "addAndRefuse" : "add";
-    const call = { call: `c${String(this.#calls)}`, functionName, key, operation, input: 1 };
+    const call = { call: `c${this.#calls}`, functionName, key, operation, input: 1 };
     const { timeoutMs, entities, carelessFrom = entities } = this.#plan;
     const isCareless = from === "careless" || n >= carelessFrom;
     const ours = isCareless && from !== "preload" ? this.#careless : this.#client;

@@ -81,5 +81,5 @@ export function tallyEntity(n: number): {
   readonly functionName: "tally" | "strictTally";
   readonly key: string;
 } {
-  return { functionName: n % 2 === 0 ? "tally" : "strictTally", key: `key-${String(n)}` };
+  return { functionName: n % 2 === 0 ? "tally" : "strictTally", key: `key-${n}` };
 }

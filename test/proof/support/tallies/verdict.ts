@@ -6,7 +6,7 @@ import type { TallyEnd } from "./run.ts";
 export function tallyCounts({ judgement, counters, disturbances }: TallyEnd): Verdict["counts"] {
   const { latencyMs } = judgement;
   return {
-    signals: disturbances.map(({ signal, pid }) => `${signal} ${String(pid)}`).join(", "),
+    signals: disturbances.map(({ signal, pid }) => `${signal} ${pid}`).join(", "),
     "least partitions led by a disturbed node": least(disturbances.map(({ led }) => led.length)),
     "calls in flight to disturbed nodes": judgement.disturbances.reduce(
       (sum, { inFlight }) => sum + inFlight,
