@@ -1,41 +1,44 @@
 /**
- * Which test files share a process. To start one costs a second or two, of loading and compiling the
- * same modules again, more than most files take to run: the files of the folders below run together.
+ * Decides which test files share a process. Starting one costs a second or two of loading and compiling,
+ * which is more than most files take to run. So quick tests share by default, also in a new folder.
  */
+import { tiersOf } from "./tiers.ts";
 
-/**
- * Folders whose tests leave the process as they found it and do not mind what ran there before; a
- * row is a process. Rows take about as long as each other, a quarter minute or less, so that they
- * fill what the long files leave of two cores.
- */
-const shared = [
-  ["client", "platform", "transport"],
-  ["codec", "definition", "model", "ring", "routing", "simulation/judges", "testing", "wire"],
-  ["node", "replication", "runtime"],
-  ["docs", "membership", "storage"],
-  ["examples"],
+/** Each row of folders gets a process, the slowest first. All other folders share one more. */
+const rows = [
   ["features"],
+  ["runtime"],
+  ["gateway"],
+  ["connectors", "node", "replication", "storage"],
+  ["client", "platform", "transport"],
   ["state"],
 ];
 
-/** Files of these folders that need a process of their own. */
+/** Quick tests that need a process of their own. */
 const unshared = [
-  // Shows what happens before anything has loaded Yjs.
+  // This test shows what happens before anything has loaded Yjs.
   "test/state/document.test.ts",
 ];
 
-/** Folders whose tests run for long: they start first, so that two cores end at the same time. */
+/** Tests in these folders run for long. They start early, so that two cores finish together. */
 const longest = ["test/simulation/", "test/processes/", "test/proof/", "test/package/"];
 
-/** The test files of each process, in the order in which processes start. */
+/** Returns the test files of each process, in the order in which the processes start. */
 export function planProcesses(files: readonly string[]): string[][] {
-  const sharing = files.filter((file) => isIn(file, shared.flat()) && !unshared.includes(file));
-  const alone = files.filter((file) => !sharing.includes(file));
-  const rows = shared.map((folders) => sharing.filter((file) => isIn(file, folders)));
-  return [
-    ...alone.sort((a, b) => rank(a) - rank(b)).map((file) => [file]),
-    ...rows.filter((row) => row.length > 0),
+  const sharing = files.filter(mayShare);
+  const alone = files.filter((file) => !mayShare(file)).sort((a, b) => rank(a) - rank(b));
+  const shared = [
+    ...rows.map((folders) => sharing.filter((file) => isIn(file, folders))),
+    sharing.filter((file) => !isIn(file, rows.flat())),
   ];
+  return [...alone.map((file) => [file]), ...shared.filter((row) => row.length > 0)];
+}
+
+function mayShare(file: string): boolean {
+  if (file.startsWith("test/simulation/judges/")) return true;
+  const isInFolder = file.split("/").length > 2;
+  const isShort = tiersOf(file).includes("quick") && rank(file) === longest.length;
+  return isInFolder && isShort && !unshared.includes(file);
 }
 
 function isIn(file: string, folders: readonly string[]): boolean {

@@ -25,14 +25,16 @@ const rows: readonly (readonly [readonly Tier[], readonly string[]])[] = [
   [
     ["system"],
     [
-      ...["browser/", "cli/", "processes/", "deploy/", "package/", "released/", "tools/"],
-      ...["examples/pages.", "gateway/console.", "simulation/mutants.", "connectors/brokers/"],
+      ...["browser/", "cli/", "processes/", "deploy/", "package/", "released/", "examples/"],
+      ...["tools/repository.", "gateway/console.", "simulation/mutants.", "connectors/brokers/"],
     ],
   ],
   [
     ["verify"],
     [...["proof/", "simulation/", "bench/run.", "support/linearizability/"], "model-checking/"],
   ],
+  // These test the checks themselves, which `npm run check` applies to every change.
+  [["verify"], ["tools/", "types/"]],
 ];
 
 /** @param file its path from the root */
