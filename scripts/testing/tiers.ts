@@ -22,6 +22,7 @@ const rows: readonly (readonly [readonly Tier[], readonly string[]])[] = [
     // What only these proofs drive from outside: pages, commands, the package, foreign clients.
     ["proof/interfaces/"],
   ],
+  [["system", "verify"], ["cli/full-key."]],
   [
     ["system"],
     [

@@ -120,11 +120,22 @@ export class Cluster {
 export class Patience {
   readonly #cluster: Cluster;
   readonly #pauseMs: number;
+  readonly #limitMs: number;
   #since = performance.now();
 
-  constructor(cluster: Cluster, pauseMs = retryMs) {
+  /**
+   * Allows more time for a request of this many characters. The copies of a large key may confirm it too
+   * late for the first attempt, and sending it again at once would only slow them down.
+   */
+  static forLength(cluster: Cluster, length: number): Patience {
+    const millions = length / 1e6;
+    return new Patience(cluster, retryMs + 50 * millions, patienceMs + 5_000 * millions);
+  }
+
+  constructor(cluster: Cluster, pauseMs = retryMs, limitMs = patienceMs) {
     this.#cluster = cluster;
     this.#pauseMs = pauseMs;
+    this.#limitMs = limitMs;
   }
 
   /** Something was achieved: patience begins anew. */
@@ -135,7 +146,7 @@ export class Patience {
   /** Waits a moment after a failure, and finds out who is there now. @throws what has failed for good */
   async after(error: unknown): Promise<void> {
     const isPassing = error instanceof LatticeError && error.retryable;
-    if (!isPassing || performance.now() > this.#since + patienceMs) throw error;
+    if (!isPassing || performance.now() > this.#since + this.#limitMs) throw error;
     await pause(this.#pauseMs);
     await this.#cluster.look().catch((failure: unknown) => {
       if (failure instanceof LatticeError && failure.code === "incompatible") throw failure;

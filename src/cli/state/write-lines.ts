@@ -76,7 +76,8 @@ export class LineWriter {
 
   async #send(lines: readonly Line[]): Promise<void> {
     const { cluster, page, refused } = this.#options;
-    const patience = new Patience(cluster);
+    const length = lines.reduce((sum, { text }) => sum + text.length, 0);
+    const patience = Patience.forLength(cluster, length);
     for (let left = lines; left.length > 0;) {
       let answer: Answer;
       try {
