@@ -1,38 +1,42 @@
 /**
- * What a simulation changes inside a node, where faults of the network and crashes do not reach:
- * rare paths become common ("buggify": FoundationDB; Zhou et al., SIGMOD 2021). Unused outside
- * simulations.
+ * Settings with which a simulation makes a node's rare code paths common, where network faults and
+ * crashes cannot ("buggify": FoundationDB; Zhou et al., SIGMOD 2021). Unused outside simulations.
  */
 import type { DampingRules } from "../membership/flap-damping.ts";
 import type { ProcessId } from "../model/ids.ts";
 import type { ReplicationMessage } from "../wire/replication-messages.ts";
 
 export interface Buggify {
-  /** Nodes begin in this format, as if they had replaced those of an earlier release. */
+  /**
+   * The cluster format that nodes start in, as if they had replaced nodes of an earlier release.
+   */
   readonly format?: 8 | 9 | undefined;
-  /** After how many restarts nodes take no partitions, and for how long. */
+  /** The rules that keep partitions away from a node that restarts too often. */
   readonly damping?: DampingRules | undefined;
-  /** Copies of partitions are sent in pieces of so many bytes. */
+  /** The size of the pieces in which a copy of a partition is sent. */
   readonly imagePieceBytes?: number | undefined;
-  /** Most snapshots in flight to one process. */
+  /** The maximum number of snapshots in flight to one process. */
   readonly snapshotsUnderWayMax?: number | undefined;
-  /** Deleted entities are forgotten after so many milliseconds. */
+  /** How long a deleted entity is remembered. */
   readonly tombstoneMs?: number | undefined;
-  /** Expired entities are deleted after so many milliseconds. */
+  /** How long an expired entity is kept before it is deleted. */
   readonly lapsedKeptMs?: number | undefined;
-  /** Partitions forget calls that ended so many milliseconds ago, and look for them more often. */
+  /**
+   * How long a partition remembers a call after its deadline. A lower value also makes the cleanup
+   * more frequent.
+   */
   readonly watermarkLagMs?: number | undefined;
   /**
    * How long after its commit a sent call may be delivered without a majority extending the time.
    */
   readonly deliveryWindowMs?: number | undefined;
-  /** An entity retires ended terms once it names so many. */
+  /** An entity retires its ended terms once it refers to this many terms. */
   readonly retireAt?: number | undefined;
-  /** A short text with so much history starts a fresh document. */
+  /** A short text starts a fresh document once its history reaches this size. */
   readonly historyBytes?: number | undefined;
-  /** Targets are told once so many senders are done. */
+  /** Targets are notified of settled sends once this many senders have finished. */
   readonly settledMin?: number | undefined;
-  /** Events of an entity have so many calls in its outbox, for each function that follows. */
+  /** The maximum number of event deliveries in an entity's outbox, per subscribing function. */
   readonly eventWindow?: number | undefined;
   /** Whether to lose a batch of replication messages to one process although the link is up. */
   readonly losesBatch?: ((batch: ReplicationMessage, to: ProcessId) => boolean) | undefined;

@@ -12,12 +12,14 @@ import type { CallMessage } from "../../wire/messages.ts";
 
 type Generation = Map<string, Map<string, EntityAddress>>;
 
-/** Addresses in each of the two generations. */
+/** The maximum number of addresses in each of the cache's two generations. */
 const generationSize = 32_768;
 
 export class Addresses {
   readonly #partitionCount: number;
-  /** The younger ones with short keys, for calls that come in frames. */
+  /**
+   * The young generation's addresses with short keys, indexed for lookup while a frame is decoded.
+   */
   readonly keys = new KeyTable<EntityAddress>();
   #young: Generation = new Map();
   #old: Generation = new Map();
@@ -27,12 +29,15 @@ export class Addresses {
     this.#partitionCount = partitionCount;
   }
 
-  /** @throws LatticeError `invalid_argument` for a key that no entity may have. */
+  /**
+   * Returns an entity's address, and caches it.
+   * @throws LatticeError `invalid_argument` for an invalid key.
+   */
   of(functionName: string, key: string): EntityAddress {
     return this.#young.get(functionName)?.get(key) ?? this.#renew(functionName, key);
   }
 
-  /** The address of a call that came in a frame, if its entity was called lately. */
+  /** Returns the cached address of a call's entity, if that entity was called recently. */
   known(call: CallMessage): EntityAddress | undefined {
     const { functionName, key, keySlot = noSlot } = call;
     const found = keySlot === noSlot ? undefined : this.keys.at(keySlot);

@@ -11,7 +11,7 @@ import type { CallMessage, FailureMessage, ReplyMessage } from "../../wire/messa
 import type { Links } from "../links/links.ts";
 import { failureOf } from "./served-call.ts";
 
-/** Waits for the end of one attempt; called exactly once. */
+/** Receives the outcome of one attempt to call another node. Only one method is called, once. */
 export interface Attempt {
   answered(message: ReplyMessage | FailureMessage): void;
   /** The link broke after the call was sent. */
@@ -25,7 +25,7 @@ interface Pending {
   readonly runsHandler: boolean;
 }
 
-/** Ids wrap; no call lives long enough to meet its id again. */
+/** Attempt ids wrap around at this value. No call lives long enough for its id to be reused. */
 const idLimit = 2 ** 31;
 
 export class Attempts {
@@ -41,14 +41,17 @@ export class Attempts {
     return this.#pending.size;
   }
 
-  /** Those whose handlers the other nodes would abort if this one went; not searches and polls. */
+  /**
+   * The pending attempts that run handlers, which other nodes would abort if this node left.
+   * Searches and polls are excluded.
+   */
   get ofHandlers(): readonly object[] {
     return this.#pending.values().filter(({ runsHandler }) => runsHandler);
   }
 
   /**
-   * Sends a call to a linked node; its `id` is chosen here. Returns it for `cancel`, or `undefined`
-   * if the attempt is over already, because the call cannot be sent as it is.
+   * Sends a call to a linked node under a new id. Returns the id, for `cancel`, or `undefined` if
+   * the call could not be sent and `attempt` has already received the failure.
    */
   send(node: NodeId, call: CallMessage, attempt: Attempt): number | undefined {
     this.#lastId = (this.#lastId + 1) % idLimit;
@@ -77,7 +80,7 @@ export class Attempts {
 
   answered(message: ReplyMessage | FailureMessage): void {
     const pending = this.#pending.get(message.id);
-    // Cancelled or given up meanwhile: nobody waits.
+    // The call was cancelled or abandoned in the meantime.
     if (pending === undefined) return;
     this.#pending.delete(message.id);
     pending.attempt.answered(message);
@@ -85,7 +88,7 @@ export class Attempts {
 
   linkLost(node: NodeId): void {
     for (const { id, node: asked, attempt } of this.#pending.values()) {
-      // One that is lost may end others.
+      // Failing one attempt may end others in this list.
       if (asked !== node || this.#pending.get(id) === undefined) continue;
       this.#pending.delete(id);
       attempt.linkLost(node);

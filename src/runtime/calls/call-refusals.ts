@@ -4,11 +4,13 @@ import type { EntityName, NodeId } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
 import type { CallMessage } from "../../wire/messages.ts";
 
-/** About as long as a queue takes to move. */
+/**
+ * The retry delay for an `overloaded` error: roughly the time that a queue needs to make progress.
+ */
 const overloadRetryMs = 100;
 /**
- * When all owners have crashed, their callers are many and patient. Without a pause they would keep the
- * nodes from finding each other.
+ * The retry delay while a partition's owners restart. Without it, the many waiting callers would
+ * keep the nodes too busy to find each other.
  */
 const restartRetryMs = 500;
 
@@ -16,11 +18,11 @@ export type Named = Pick<CallMessage, "functionName" | "key" | "operation">;
 
 interface NotServed {
   readonly self: NodeId;
-  /** By the table. */
+  /** The partition's owners according to the routing table. */
   readonly owners: readonly NodeId[];
-  /** Nodes whose disks are missing. */
+  /** The nodes whose disks the partition needs before it can elect a primary. */
   readonly awaited: readonly NodeId[];
-  /** Too many calls wait here. */
+  /** Whether too many calls are already waiting on this node. */
   readonly isCrowded: boolean;
 }
 
@@ -49,9 +51,9 @@ export function notServed(
 }
 
 /**
- * Neither this node nor one that it could pass the call to has a copy, and nobody begins with an empty
- * one (rule 19).
- * @param holders where the key was last, as far as is known
+ * The error for a call to a key of which no reachable node has a copy. No node may start over with
+ * an empty copy (rule 19).
+ * @param holders the nodes last known to hold the key
  */
 export function noCopy(call: Named, self: NodeId, holders: readonly NodeId[]): LatticeError {
   const nodes = holders.length === 0 ? "a node that is down" : holders.join(" or ");

@@ -30,13 +30,13 @@ import { WaitingCalls, type WaitingCall } from "./waiting-calls.ts";
 
 /** The node's role for a partition, as far as calls depend on it. */
 export interface Serving extends Copies {
-  /** Whether calls can run here: as its primary, or degraded. */
+  /** Whether this node can run the partition's calls, as its primary or in degraded mode. */
   isServing(partition: PartitionId): boolean;
   isOwner(partition: PartitionId): boolean;
   isPrimary(partition: PartitionId): boolean;
-  /** Nodes without whose disks nobody can lead it (`Replica.awaitedNodes`). */
+  /** The nodes whose disks the partition needs before it can elect a primary. */
   awaitedNodes(partition: PartitionId): readonly NodeId[];
-  /** A call waits until somebody serves this partition. */
+  /** Gives the partition priority in a failover, because a call is waiting for it. */
   hurry(partition: PartitionId): void;
 }
 
@@ -49,20 +49,20 @@ export interface CallServerOptions {
   readonly registry: Registry;
   readonly turns: Turns;
   readonly serving: Serving;
-  /** A node that is known to reach the primary where this one does not, or "". */
+  /** Returns a node that can reach the partition's primary when this node cannot, or "". */
   wayTo(partition: PartitionId): NodeId;
   readonly routes: Routes;
   readonly links: Links;
   readonly attempts: Attempts;
   readonly operations: Operations;
   readonly requests: Pick<NodeRequests, "serve">;
-  /** Owners of a partition when there are enough nodes. */
+  /** The number of owners per partition, when the cluster has enough nodes. */
   readonly replicas: number;
   readonly caller: StageCaller & {
     readonly knowsTime: boolean;
     endAfter(remainingMs: number): number;
   };
-  /** The sender of a call uses another table. */
+  /** Called when a call shows that `node` uses a different routing table. */
   otherTable(node: NodeId): void;
 }
 
@@ -71,15 +71,15 @@ export class CallServer {
   readonly #isLinked = (node: NodeId): boolean => this.#options.links.link(node) !== undefined;
   readonly #waiting: WaitingCalls;
   readonly #prefetch: Prefetch;
-  /** Queries of several owners. */
+  /** Serves queries that read from several owners (`readFrom: n`). */
   readonly newestReads: NewestReads;
-  /** Chains of calls. */
+  /** Serves chains of calls (`pipe`). */
   readonly pipes: Pipes;
-  /** Calls passed on to other nodes since the start. */
+  /** The number of calls that this node has forwarded since it started. */
   forwardCount = 0;
-  /** Calls run here since the start. */
+  /** The number of calls that this node has run since it started. */
   servedCount = 0;
-  /** How many of them their caller had sent before. */
+  /** The number of served calls that were retries. */
   retriedCount = 0;
 
   constructor(options: CallServerOptions) {
@@ -103,7 +103,7 @@ export class CallServer {
     });
   }
 
-  /** Calls that wait until somebody serves their partition. */
+  /** The number of calls that are waiting for their partition to get a primary. */
   get waitingCount(): number {
     return this.#waiting.count;
   }
@@ -117,7 +117,7 @@ export class CallServer {
     this.#waiting.changed(partition);
   }
 
-  /** A link came up: waiting calls may now go there. */
+  /** Retries all waiting calls, because a new link may lead to their primary. */
   linksChanged(): void {
     this.#waiting.changedAll();
   }
@@ -126,37 +126,40 @@ export class CallServer {
     this.#waiting.close();
   }
 
-  /** To be called with calls that came together, before they are served (`prefetch.ts`). */
+  /**
+   * Prefetches the data of calls that arrived in one frame, and returns their cached addresses.
+   * Call this before serving them.
+   */
   beginFrame(calls: readonly CallMessage[]): readonly (EntityAddress | undefined)[] {
     this.#options.turns.meter.beginFrame();
     return this.#prefetch.run(calls);
   }
 
-  /** They have been served. */
+  /** Ends the metering of a frame, after all its calls have been served. */
   endFrame(): void {
     this.#options.turns.meter.endFrame();
   }
 
-  /** Milliseconds of the monotonic clock. */
+  /** The time of the monotonic clock, in milliseconds. */
   now(): number {
     return this.#options.clock.now();
   }
 
-  /** See `NodeCaller`. */
+  /** Whether this node's clock is synchronized with the cluster's. */
   get knowsTime(): boolean {
     return this.#options.caller.knowsTime;
   }
 
-  /** See `NodeCallOwner`. */
+  /** Converts a call's remaining time into a deadline in cluster time. */
   endAfter(remainingMs: number): number {
     return this.#options.caller.endAfter(remainingMs);
   }
 
   /**
-   * Serves one call and reports its end to `origin`, once. Returns the call if it has not ended
-   * yet.
-   * @param known the address of the entity, where it was looked up already
-   * @param arrivedAt as `now`: calls that arrive together share one reading of the clock
+   * Serves one call and reports its outcome to `origin`, once. Returns the call if it is still
+   * running.
+   * @param known the entity's address, if it was already looked up
+   * @param arrivedAt the monotonic time of arrival, shared by calls that arrive together
    */
   serve(
     call: CallMessage,
@@ -178,7 +181,7 @@ export class CallServer {
   }
 
   /**
-   * Whether a client may make this call, and each stage of a chain.
+   * Checks that the principal may make this call, including every stage of a chain.
    * @throws LatticeError `permission_denied`, `not_found`, `invalid_argument`
    */
   checkGrants(call: CallMessage, principal: Principal): void {
@@ -187,12 +190,12 @@ export class CallServer {
     for (const stage of stagesOf(call).stages) this.#checkGrant(stage, principal);
   }
 
-  /** The same for an internal operation, which has a rule of its own. */
+  /** Checks that the principal may call an internal operation, by that operation's own rule. */
   checkInternal(call: CallMessage, principal: Principal): void {
     this.#options.operations.authorize(call, principal);
   }
 
-  /** Whether a call of a key that is served here can go to the turns without passing `serve`. */
+  /** Whether the call runs as an ordinary turn, so that a local caller can bypass `serve`. */
   isTurn(call: Named): boolean {
     return this.#internal(call)?.runsOn !== "key";
   }
@@ -217,12 +220,12 @@ export class CallServer {
     return this.#route(call, address, origin, undefined);
   }
 
-  /** Its function keeps no state. */
+  /** Whether any node can run the call, because its function is stateless. */
   #runsAnywhere({ functionName, operation }: CallMessage): boolean {
     return this.#options.registry.runsAnywhere(functionName, operation);
   }
 
-  /** Whether it is a query that may run here while somebody else leads. */
+  /** Whether the call is a query that this node can answer without being the primary. */
   #canRead({ metadata, seen }: CallMessage, partition: PartitionId): boolean {
     const isCompared = metadata.readFrom === 1;
     if (metadata.readFrom !== "any" && !isCompared) return false;
@@ -232,7 +235,10 @@ export class CallServer {
     return false;
   }
 
-  /** A query of several owners, or of this one while others are asked the same. */
+  /**
+   * Serves a query with a numeric `readFrom`, either by asking several owners or as one of the
+   * owners asked.
+   */
   #read(
     call: CallMessage,
     address: EntityAddress,
@@ -391,7 +397,10 @@ export class CallServer {
     };
   }
 
-  /** The partition that a caller states is not trusted, nor are the names that clients send. */
+  /**
+   * Validates a call's names and returns its address, or fails the call. The partition that the
+   * caller states is not trusted.
+   */
   #addressOf(
     call: CallMessage,
     origin: Origin,
@@ -401,14 +410,14 @@ export class CallServer {
     const { functionName, key, operation } = call;
     try {
       const address = known ?? addresses.of(functionName, key);
-      // The turn of a call served here looks it up by itself; forwarded calls must not push others
-      // out of the cache.
+      // If the call is served here, its turn looks up the operation. Forwarded calls must not evict
+      // others from the registry's cache.
       const isServed = address.opened?.isServed === true;
       const isClients = origin.node === "";
       if (isClients) registry.checkForClients(functionName, operation);
       const isForeign = isClients && !isServed && !isInternalName(operation);
       if (typeof call.metadata.readFrom === "number") registry.operation(functionName, operation);
-      // Throws for what nobody has.
+      // This throws if no node has the operation.
       else if (isForeign) registry.isQuery(functionName, operation);
       if (isForeign && call.piped) checkStagesForClients(call, registry);
       return address;
@@ -419,7 +428,10 @@ export class CallServer {
     }
   }
 
-  /** Why nobody that this node reaches can run a call. @param isCrowded too many calls wait here */
+  /**
+   * Builds the error that explains why no reachable node can run the call.
+   * @param isCrowded whether too many calls are already waiting on this node
+   */
   unavailable(call: Named, { partition }: EntityAddress, isCrowded = false): LatticeError {
     const { routes, self, serving } = this.#options;
     const owners = routes.ownersOf(partition);

@@ -34,9 +34,15 @@ import type { Attempt, Attempts } from "./attempts.ts";
 import type { Entity } from "../../state/entity.ts";
 import { failureOf, type CallUnderWay, type Origin } from "./served-call.ts";
 
-/** If the owners that were asked have not answered after this, all others are asked too. */
+/**
+ * If the first owners have not answered a query within this time, the remaining owners are asked
+ * too.
+ */
 const spareAfterMs = 100;
-/** Share of the remaining time after which it fails, so that the caller can still be told why. */
+/**
+ * A query fails after this fraction of its timeout, so that the reason still reaches the caller in
+ * time.
+ */
 const patienceShare = 0.9;
 
 /** What this node knows of the copies of its partitions. */
@@ -53,7 +59,7 @@ export interface NewestReadsOptions {
   readonly timers: Timers;
   readonly serving: Copies;
   readonly attempts: Attempts;
-  /** Owners of a partition when there are enough nodes. */
+  /** The number of owners per partition, when the cluster has enough nodes. */
   readonly replicas: number;
   /** Serves a call on this node. */
   readonly askHere: (call: CallMessage, origin: Origin) => CallUnderWay | undefined;
@@ -61,9 +67,9 @@ export interface NewestReadsOptions {
 
 export class NewestReads {
   readonly #options: NewestReadOptions;
-  /** Queries of several owners since the start. */
+  /** The number of queries with `readFrom: n` that this node has coordinated. */
   count = 0;
-  /** Owners that were told that they are behind. */
+  /** The number of read repairs: notices sent to owners that were behind. */
   toldCount = 0;
 
   constructor(options: NewestReadsOptions) {
@@ -85,7 +91,7 @@ export class NewestReads {
 interface OwnerAnswer {
   readonly node: NodeId;
   readonly reply: ReplyMessage;
-  /** The answer shows everything up to here. */
+  /** The log position up to which the answer includes every commit. */
   readonly shown: LogPosition;
   readonly isCounted: boolean;
 }
@@ -99,7 +105,7 @@ class NewestRead implements CallUnderWay {
   readonly #address: EntityAddress;
   readonly #origin: Origin;
   readonly #options: NewestReadOptions;
-  /** Whom to ask, this node first; those in front are asked already. */
+  /** The owners in the order in which they are asked, starting with this node. */
   readonly #owners: readonly NodeId[];
   readonly #needed: number;
   readonly #ownersSetAt: LogPosition | undefined;
@@ -110,7 +116,7 @@ class NewestRead implements CallUnderWay {
   #lastFailure = "";
   #timers: readonly Timer[] = [];
   isOver = false;
-  /** The call to the primary, if that has taken over. */
+  /** The call to the primary, if the query has fallen back to a linearizable read. */
   atPrimary: CallUnderWay | undefined;
 
   constructor(
@@ -188,7 +194,9 @@ class NewestRead implements CallUnderWay {
     };
   }
 
-  /** The owner must not forward it: the question is about its own copy. */
+  /**
+   * Builds the query for one owner. It cannot be forwarded, because it must read that owner's copy.
+   */
   #question(): CallMessage {
     const { clock } = this.#options;
     const passedMs = clock.now() - this.#arrivedAt;
@@ -240,7 +248,7 @@ class NewestRead implements CallUnderWay {
     return this.#answers.filter(({ isCounted }) => isCounted).length;
   }
 
-  /** Nobody is left who could answer. */
+  /** Fails the query if every owner was asked and no answer is outstanding. */
   #failIfOut(): void {
     const isOut = this.#underWay.size === 0 && this.#askedCount >= this.#owners.length;
     if (isOut && !this.isOver) this.#fail();
@@ -278,7 +286,7 @@ class NewestRead implements CallUnderWay {
     this.#origin.answer(failureOf(id, error, self));
   }
 
-  /** Read repair: an owner that showed something older is told of `mark`. */
+  /** Performs read repair: asks each owner whose answer was outdated to catch up to `mark`. */
   #tell(mark: LogPosition, shown: ReplyMessage | undefined): void {
     const { self, serving, clock, attempts, told } = this.#options;
     for (const { node, reply, shown: before, isCounted } of this.#answers) {
@@ -312,7 +320,7 @@ class NewestRead implements CallUnderWay {
   }
 }
 
-/** Makes an owner that lacks what a caller has seen ask for it now. */
+/** Makes this node's replica request the commits up to `seen`, if it lacks any. */
 export function catchUp(
   serving: Copies,
   partition: PartitionId,
@@ -327,22 +335,22 @@ export function withReadFrom(call: CallMessage, readFrom: OwnReadFrom): CallMess
   return { ...call, metadata: { ...call.metadata, readFrom } };
 }
 
-/** Answers a message that asked nothing. */
+/** Builds a reply without a value, which acknowledges a read repair. */
 export function emptyReply(id: number, node: NodeId): ReplyMessage {
   return { type: "reply", id, flags: 0, copies: 0, hops: 1, node, seen: undefined, value: noBytes };
 }
 
-/** Codes of the query itself, not of its node. */
+/** The error codes that come from the query itself rather than from the node that ran it. */
 const refusals: ReadonlySet<string> = new Set([...refusalCodes, "handler_error", "too_large"]);
 
-/** Nobody waits for the answer to a repair. */
+/** Ignores the answer to a read repair. */
 const unheard: Attempt = { answered: noop, linkLost: noop };
 
 function stopOf(attempts: Attempts, id: number | undefined): CallUnderWay | undefined {
   return id === undefined ? undefined : { cancel: () => attempts.cancel(id) };
 }
 
-/** Each owner begins with itself, so that all are asked equally often. */
+/** Rotates the owners so that `self` comes first, which spreads reads evenly over them. */
 function startingAt(self: NodeId, owners: readonly NodeId[]): readonly NodeId[] {
   const at = Math.max(0, owners.indexOf(self));
   return [...owners.slice(at), ...owners.slice(0, at)];

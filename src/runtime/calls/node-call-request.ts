@@ -4,12 +4,12 @@ import type { CallName, CallMetadata } from "../../model/call-metadata.ts";
 import type { NodeId, PartitionId } from "../../model/ids.ts";
 import type { LogPosition, SeenPosition } from "../../model/log-position.ts";
 
-/** Knows the number below which a caller has the answers to all its calls. */
+/** A source of call numbers. Every call with a number below `settled` has its outcome. */
 export interface Numbers {
   readonly settled: number;
 }
 
-/** The name under which a stage of a chain is called, and who knows which calls are over. */
+/** The identity of the call for one stage of a chain, with the source of its call number. */
 export type StageName = CallName & { readonly numbers: Numbers };
 
 export interface NodeCallRequest {
@@ -17,22 +17,22 @@ export interface NodeCallRequest {
   readonly key: string;
   readonly operation: string;
   readonly isQuery: boolean;
-  /** The first call of a chain: its input holds the remaining stages. */
+  /** Whether the call starts a chain, in which case its input holds the remaining stages. */
   readonly isPiped?: boolean | undefined;
   readonly isOrdered?: boolean | undefined;
-  /** Encoded. */
+  /** The call's encoded input. */
   readonly input: Uint8Array;
   readonly metadata: CallMetadata;
   readonly timeoutMs: number;
-  /** Of whoever gave it its number: the engine of this node, an asking call, or an outbox. */
+  /** The source of the call's number: this node's call engine, an asking call, or an outbox. */
   readonly numbers: Numbers;
-  /** An earlier call under the same name may have run. */
+  /** Whether an earlier attempt of this call may already have run. */
   readonly isRetry: boolean;
-  /** The session that it belongs to, if any. */
+  /** The session that the call belongs to, if any. */
   readonly session: CallSession | undefined;
 }
 
-/** A session as one of its calls needs it. */
+/** Lets a call read and advance the log positions that its session has seen. */
 export interface CallSession {
   seenOf(partition: PartitionId): LogPosition | undefined;
   readonly note: (seen: readonly SeenPosition[]) => void;
@@ -46,7 +46,7 @@ export interface NodeCallSuccess {
   readonly synced: boolean;
   readonly hops: number;
   readonly node: NodeId;
-  /** What the session has seen now, for a call in a session. */
+  /** The log positions that the call has seen, if it belongs to a session. */
   readonly seen: readonly SeenPosition[] | undefined;
 }
 
@@ -56,11 +56,13 @@ export type NodeCallEnd =
       readonly type: "failed";
       readonly error: LatticeError;
       /**
-       * The call had already ended, according to a clock that showed this: in milliseconds of the
-       * cluster's time.
+       * If a node refused the call as past its deadline, that node's cluster time in milliseconds.
        */
       readonly lateAt?: number | undefined;
     };
 
-/** Ends the caller id under which a node calls for those who name no client, as by HTTP. */
+/**
+ * The suffix of the caller id that a node uses on behalf of callers without an id, such as HTTP
+ * requests.
+ */
 export const unconnectedSuffix = ".http";

@@ -32,28 +32,32 @@ import type { Attempt } from "./attempts.ts";
 import type { NodeCallEnd, NodeCallRequest } from "./node-call-request.ts";
 import { timeToldBy, type CallUnderWay } from "./served-call.ts";
 
-/** What a call needs from its caller. */
+/** The services that a `NodeCall` needs from the node that makes it. */
 export interface NodeCallOwner {
   readonly self: NodeId;
   readonly tableId: number;
   readonly engine: CallEngine<NodeCall, NodeId>;
   readonly timers: Timers;
   now(): number;
-  /** Wait–die needs one age for all attempts of a root call: that of its start. */
+  /**
+   * Stamps a root call with its start time as its age. Wait–die needs the same age on every
+   * attempt.
+   */
   giveAge(call: NodeCall): void;
   /**
-   * When a call with so many milliseconds left ends, in milliseconds of the cluster's time.
-   * @param time the current time, if another node has stated it
+   * Converts a call's remaining time into a deadline in cluster time.
+   * @param time the current cluster time, if another node has stated it
    */
   endAfter(remainingMs: number, time?: number): number;
-  /** As the function has it. */
+  /** Returns the function's `whenSplit` setting. */
   whenSplitOf(functionName: string): WhenSplit;
-  /** The best node that was not tried, or `undefined`. */
+  /** Returns the best node that the call has not tried yet, if any. */
   chooseTarget(call: NodeCall): NodeId | undefined;
-  /** Why there is no such node. */
+  /** Builds the error that explains why no node can serve the call. */
   unavailable(call: NodeCall): LatticeError;
-  /** Into the turns of this node. */
-  /** See `CallServer`. */
+  /**
+   * Whether the call runs as an ordinary turn, so that it can go to `submit` instead of `serve`.
+   */
   isTurn(call: NodeCall): boolean;
   submit(call: TurnRequest): SubmittedTurn;
   /**
@@ -61,17 +65,20 @@ export interface NodeCallOwner {
    * end to `call`.
    */
   serve(message: CallMessage, call: NodeCall): CallUnderWay | undefined;
-  /** To another node; `undefined` if the attempt is over already. */
+  /**
+   * Sends a call to another node. Returns the attempt's id, or `undefined` if it has already
+   * failed.
+   */
   send(node: NodeId, message: CallMessage, attempt: Attempt): number | undefined;
   cancelSent(id: number): void;
   settled(call: NodeCall): void;
 }
 
 export class NodeCall implements Call<NodeCall, NodeId>, Attempt, WheelEntry, TurnRequest {
-  /** An attempt was sent, so a cancelled call may still take effect. */
+  /** Whether any attempt was sent. If so, the call may take effect even after it is cancelled. */
   wasSent = false;
   attempts: CallProgress | undefined = undefined;
-  // Call
+  // The fields of `Call`.
   readonly number: number;
   isOver = false;
   tried: readonly NodeId[] = noneTried;
@@ -83,15 +90,15 @@ export class NodeCall implements Call<NodeCall, NodeId>, Attempt, WheelEntry, Tu
   newest: NodeCall | undefined = undefined;
   neighbour: NodeCall | undefined = undefined;
   keyHash = 0;
-  // WheelEntry
+  // The fields of `WheelEntry`.
   wheelTick = notInWheel;
   wheelNext: WheelEntry | undefined = undefined;
   wheelPrevious: WheelEntry | undefined = undefined;
-  // TurnRequest, for the way into this node's own turns
+  // The fields of `TurnRequest`, used when the call runs on this node.
   readonly address: EntityAddress;
   readonly operation: string;
   readonly input: Uint8Array;
-  /** As stated by its maker, but for its age and end, which it may get later. */
+  /** The request's metadata. Only the call's age and deadline may change later. */
   metadata: CallMetadata;
   received = 0;
   settled = 0;
@@ -104,14 +111,14 @@ export class NodeCall implements Call<NodeCall, NodeId>, Attempt, WheelEntry, Tu
   readonly #request: NodeCallRequest;
   readonly #owner: NodeCallOwner;
   readonly #done: (end: NodeCallEnd) => void;
-  /** Of the last attempt. */
+  /** The node that the latest attempt went to. */
   #target: NodeId | undefined;
   #remoteId: number | undefined;
-  /** An attempt is with the turns of this node. */
+  /** Whether an attempt is currently running on this node. */
   #isLocal = false;
   #localTurn: CallUnderWay | undefined;
   #wait: Timer | undefined;
-  /** Why its caller waits no longer, while its attempt is being stopped. */
+  /** The error with which the call was cancelled, kept while its attempt is being stopped. */
   #givenUp: LatticeError | undefined;
   #lateAt: number | undefined;
   #lastFailure = "";
@@ -136,8 +143,8 @@ export class NodeCall implements Call<NodeCall, NodeId>, Attempt, WheelEntry, Tu
 
   attemptsSoFar(): CallProgress {
     const { chain, outbox, path } = this.metadata;
-    // Whoever made the call that this one belongs to may have been here before, and what that did is
-    // only remembered until the end of both.
+    // An earlier run of the parent call may already have made this call, and its effect is
+    // remembered only until their shared deadline.
     const mayHaveBegun = this.isProtected && path !== "";
     const isSole = chain.length > 0 || outbox;
     return (this.attempts ??= { ...noProgress(this), isSole, mayHaveBegun });
@@ -179,7 +186,10 @@ export class NodeCall implements Call<NodeCall, NodeId>, Attempt, WheelEntry, Tu
     return this.address.partition;
   }
 
-  /** It has waited for the ordered calls before it, which does not count against its time. */
+  /**
+   * Restarts the call's timeout, because waiting behind earlier ordered calls does not count
+   * against it.
+   */
   restart(): void {
     this.startedAt = this.#owner.now();
     if (this.isProtected) this.#renewEnd();
@@ -190,7 +200,7 @@ export class NodeCall implements Call<NodeCall, NodeId>, Attempt, WheelEntry, Tu
     this.metadata = { ...this.metadata, endsAt };
   }
 
-  /** Sends it to the best node that was not tried yet. */
+  /** Sends the call to the best node that it has not tried yet. */
   attempt(): void {
     if (this.isOver) return;
     const target = this.#owner.chooseTarget(this);
@@ -231,12 +241,18 @@ export class NodeCall implements Call<NodeCall, NodeId>, Attempt, WheelEntry, Tu
     if (this.#isWithTurns()) this.#localTurn = turn;
   }
 
-  /** It may be over already, or another attempt may be under way, which the compiler cannot see. */
+  /**
+   * Whether a local attempt is still running. This is a method because the compiler cannot see that
+   * submitting a call may reset the field.
+   */
   #isWithTurns(): boolean {
     return this.#isLocal;
   }
 
-  /** Ends it because the caller no longer waits; what was sent may still take effect. */
+  /**
+   * Fails the call because its caller stopped waiting. An attempt already sent may still take
+   * effect.
+   */
   cancel(error: LatticeError): void {
     if (this.isOver) return;
     this.#givenUp = error;
@@ -244,7 +260,7 @@ export class NodeCall implements Call<NodeCall, NodeId>, Attempt, WheelEntry, Tu
     this.#settle({ type: "failed", error });
   }
 
-  // Called by the deadline wheel.
+  // Fails the call with `deadline_exceeded`. The deadline wheel calls this.
   expire(): void {
     const sent = this.#remoteId !== undefined || this.#localTurn !== undefined;
     const last = this.#lastFailure === "" ? "" : `; last: ${this.#lastFailure}`;
@@ -261,7 +277,7 @@ export class NodeCall implements Call<NodeCall, NodeId>, Attempt, WheelEntry, Tu
     );
   }
 
-  // Called by the attempt table.
+  // Handles the reply or failure that answers the current attempt.
   answered(message: ReplyMessage | FailureMessage): void {
     this.#remoteId = undefined;
     this.#isLocal = false;
@@ -289,7 +305,7 @@ export class NodeCall implements Call<NodeCall, NodeId>, Attempt, WheelEntry, Tu
     this.#ended({ code: "link_lost", indeterminate: true, retryAfterMs: 0 });
   }
 
-  // Called by the turns of this node.
+  // Handles the outcome of an attempt that ran as a turn on this node.
   settle(outcome: TurnOutcome): void {
     this.#isLocal = false;
     this.#localTurn = undefined;
@@ -318,7 +334,7 @@ export class NodeCall implements Call<NodeCall, NodeId>, Attempt, WheelEntry, Tu
     }
   }
 
-  /** By another node's clock, which showed `time`, the call had ended before it arrived. */
+  /** Handles a refusal by a node whose clock, at `time`, was already past the call's deadline. */
   #late(time: number): void {
     this.#lateAt = time;
     this.#lastFailure = "by the clock of another node it had already ended";
@@ -431,7 +447,7 @@ export class NodeCall implements Call<NodeCall, NodeId>, Attempt, WheelEntry, Tu
     this.#done(end.type === "failed" && this.isProtected ? this.#named(end) : end);
   }
 
-  /** Adds the call's id to failures from before it reached a turn. */
+  /** Adds the call's id to a failure, which lacks it if the call never reached a turn. */
   #named(end: NodeCallEnd & { readonly type: "failed" }): NodeCallEnd {
     const { caller, number, path } = this.metadata;
     return { ...end, error: ofCall(end.error, callId(caller, number, path)) };

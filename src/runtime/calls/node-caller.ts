@@ -52,7 +52,7 @@ import {
 } from "./node-call-request.ts";
 import { type CallUnderWay } from "./served-call.ts";
 
-/** Timeout of internal changes, for which no function states one. */
+/** The default timeout of internal operations, which have no function to take a deadline from. */
 const changeTimeoutMs = 10_000;
 const noNumbers: Numbers = { settled: 0 };
 
@@ -73,7 +73,7 @@ export interface NodeCallerOptions {
 }
 
 export class NodeCaller implements Calls, NodeCallOwner {
-  /** Under which it calls. */
+  /** The caller id that this node puts on its own calls. */
   readonly id: string;
   readonly engine: CallEngine<NodeCall, NodeId>;
   readonly self: NodeId;
@@ -120,7 +120,10 @@ export class NodeCaller implements Calls, NodeCallOwner {
     return Math.ceil(time + remainingMs);
   }
 
-  /** A typed handle, as a client has them. @param behalf on whose its calls are made */
+  /**
+   * Creates a typed handle for an entity, like a client's.
+   * @param behalf the principal and session for which the handle makes its calls
+   */
   handle<F extends AnyFunction>(functionName: string, key: string, behalf: Behalf = {}): Handle<F> {
     checkKey(key);
     const registered = this.#options.registry.find(functionName);
@@ -147,7 +150,9 @@ export class NodeCaller implements Calls, NodeCallOwner {
     return new NodeCall(this, request, address, done);
   }
 
-  /** Whether it may start now. */
+  /**
+   * Registers the call with the engine. Returns false if it must wait for earlier ordered calls.
+   */
   #begin(call: NodeCall): boolean {
     const mayLeave = this.engine.begin(call);
     if (this.#closed) call.cancel(new LatticeError("unavailable", `${this.self} is leaving`));
@@ -160,7 +165,7 @@ export class NodeCaller implements Calls, NodeCallOwner {
     call.attempt();
   }
 
-  /** A call from inside a turn. */
+  /** Makes a call on behalf of a running handler; `done` is called once. */
   ask(request: AskRequest, done: (end: AskEnd) => void): Ask {
     const { functionName, key, input, metadata, timeoutMs, signal, noteSeen } = request;
     const { registry } = this.#options;
@@ -184,8 +189,8 @@ export class NodeCaller implements Calls, NodeCallOwner {
   }
 
   /**
-   * Runs an internal operation on an entity, at its primary; resolves with its result when it has taken
-   * effect: once, or at least once without protection.
+   * Runs an internal operation at an entity's primary, and resolves with its result. It takes
+   * effect exactly once, or at least once if `isProtected` is false.
    */
   change(
     entity: EntityName,
@@ -229,7 +234,7 @@ export class NodeCaller implements Calls, NodeCallOwner {
     return undefined;
   }
 
-  /** Whether it is a query that owners other than the primary can answer, and this node is one. */
+  /** Whether the call is a query that this node can serve without being the primary. */
   #canRead({ isQuery, metadata, partition, seen }: NodeCall): boolean {
     if (!isQuery) return false;
     const { readFrom } = metadata;
@@ -271,21 +276,22 @@ export class NodeCaller implements Calls, NodeCallOwner {
     this.#wheel.cancel(call);
     const next = this.engine.end(call);
     if (next === undefined) return;
-    // Not from within the turn that ends, and without a stack as deep as the queue is long.
+    // Deferring keeps the next call out of the ending turn, and the stack from growing with the
+    // queue.
     this.timers.defer(() => {
       next.restart();
       this.#start(next);
     });
   }
 
-  /** The name of the stage after this one. */
+  /** Derives the call identity of a chain's next stage from the current stage. */
   nextStage({ metadata, settled }: CallMessage, timeoutMs: number): StageName {
     const { caller, number, path, endsAt } = metadata;
     if (caller === "") return { ...this.#nextName(timeoutMs, true), numbers: this.engine };
     return { caller, number, endsAt, path: `${path}>`, numbers: { settled } };
   }
 
-  /** Ends what is open; later calls fail at once. */
+  /** Fails all open calls. Later calls fail immediately. */
   close(): void {
     this.#closed = true;
     for (const call of this.engine.open()) {
@@ -378,15 +384,15 @@ export class NodeCaller implements Calls, NodeCallOwner {
       call.cancel(aborted(request, signal, call.wasSent && !call.isQuery));
     };
     if (this.#begin(call) && !signal.aborted) this.#start(call);
-    // It may have aborted its own signal.
+    // Starting the call may have aborted the signal.
     if (signal.aborted) stop();
     else if (!call.isOver) stopListening = this.#aborts.add(signal, stop);
     return call;
   }
 
   /**
-   * Names the next call of this node itself.
-   * @param isUnconnected it only lends its name to a caller that has none, for whom nobody can wait
+   * Allocates the caller id, number and deadline of this node's next call.
+   * @param isUnconnected whether the call is made for a caller that has no id or connection
    */
   #nextName(timeoutMs: number, isUnconnected = false): CallName {
     const number = this.engine.nextNumber();
@@ -394,28 +400,31 @@ export class NodeCaller implements Calls, NodeCallOwner {
     return { caller, number, path: "", endsAt: this.endAfter(timeoutMs) };
   }
 
-  /** An idempotency key names one call, whoever makes it. @param idempotencyKey "" for none */
+  /**
+   * Builds a call's identity from its idempotency key, which is independent of the caller.
+   * @param idempotencyKey "" for none
+   */
   #keyed(idempotencyKey: string, timeoutMs: number): CallName {
     const endsAt = idempotencyKey === "" ? 0 : this.endAfter(timeoutMs);
     return { caller: idempotencyKey, number: 0, path: "", endsAt };
   }
 }
 
-/** Whose calls they are. */
+/** The caller on whose behalf a node makes calls. */
 export interface Behalf {
   readonly session?: CallSession | undefined;
-  /** The id of a principal. @default nobody's */
+  /** The id of the calling principal. @default none */
   readonly principal?: string | undefined;
-  /** They came by HTTP: nobody can tell when their caller has gone. */
+  /** Whether the calls came by HTTP, so that no connection shows when their caller has gone. */
   readonly isUnconnected?: boolean | undefined;
-  /** Calls with an idempotency key are remembered for so much longer than usual. @default 0 */
+  /** The extra time for which calls with an idempotency key are remembered. @default 0 */
   readonly repeatsForMs?: number | undefined;
 }
 
 interface CallParts extends Behalf {
-  /** Checked. */
+  /** The call's input, already validated. */
   readonly input: Value | undefined;
-  /** Must not take effect twice. */
+  /** Whether the call is deduplicated, so that it cannot take effect twice. */
   readonly isProtected: boolean;
 }
 
@@ -434,7 +443,10 @@ function aborted(
   });
 }
 
-/** Whatever a call made by a session's turn sees, the session has seen. */
+/**
+ * The `seenOf` of calls that a handler makes: they report what they see to the session, but require
+ * no log position.
+ */
 function unseen(): undefined {
   return undefined;
 }

@@ -1,6 +1,6 @@
 /**
- * Questions to a node as a whole, and not to a key. They travel as calls of internal operations, and
- * can be repeated: whoever gets no answer asks again.
+ * Requests that are addressed to a node rather than a key. They travel as calls of internal
+ * operations, and must be safe to repeat, because a sender that gets no answer asks again.
  */
 import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
 import { assert } from "../../model/assert.ts";
@@ -19,7 +19,7 @@ import { failureOf, type CallUnderWay, type Origin } from "./served-call.ts";
 
 export interface NodeRequestsOptions {
   readonly self: NodeId;
-  /** Closed when the node stops. */
+  /** Timers that are cancelled when the node stops. */
   readonly timers: Pick<Timers, "after">;
   readonly defects: Defects;
   readonly links: Pick<Links, "upLinks">;
@@ -27,7 +27,7 @@ export interface NodeRequestsOptions {
   readonly operations: Operations;
 }
 
-/** How often a request without an answer is looked at. */
+/** How often a pending request is checked for a timeout or cancellation. */
 const lookMs = 250;
 
 export class NodeRequests {

@@ -31,14 +31,14 @@ import type { Addresses } from "./addresses.ts";
 import type { NodeCallEnd, NodeCallRequest, StageName } from "./node-call-request.ts";
 import { failureOf, type CallUnderWay, type Origin } from "./served-call.ts";
 
-/** Makes the calls of the remaining stages. */
+/** Calls the remaining stages of a chain. */
 export interface StageCaller {
   /** Makes a call; `done` is called once. */
   call(
     request: NodeCallRequest,
     done: (end: NodeCallEnd) => void,
   ): { cancel(error: LatticeError): void };
-  /** The name of the stage after this one. */
+  /** Derives the call identity of a chain's next stage from the current stage. */
   nextStage(stage: CallMessage, timeoutMs: number): StageName;
 }
 
@@ -58,14 +58,14 @@ interface PipedCallOptions extends PipesOptions {
 
 export class Pipes {
   readonly #options: PipedCallOptions;
-  /** Stages since the start that called a next one. */
+  /** The number of times that this node has called the next stage of a chain. */
   passedOnCount = 0;
 
   constructor(options: PipesOptions) {
     this.#options = { ...options, passedOn: () => (this.passedOnCount += 1) };
   }
 
-  /** Runs the first remaining stage; reports the end of the last one to `origin`, once. */
+  /** Runs a chain's first remaining stage, and reports the chain's outcome to `origin`, once. */
   begin(call: CallMessage, address: EntityAddress, origin: Origin): CallUnderWay | undefined {
     const { registry, addresses, self } = this.#options;
     try {
@@ -107,7 +107,7 @@ interface PipedCallParts {
   readonly address: EntityAddress;
   readonly origin: Origin;
   readonly input: Value | undefined;
-  /** Which stage of the whole chain this is, from 1. */
+  /** The position of this stage in the whole chain, counted from 1. */
   readonly at: number;
   readonly here: KnownStage;
   readonly next: KnownStage;
@@ -190,7 +190,7 @@ class PipedCall implements CallUnderWay {
     };
   }
 
-  /** The rest of the chain is over. */
+  /** Answers the caller by combining this stage's reply with the outcome of the later stages. */
   #ended(reply: ReplyMessage, end: NodeCallEnd): void {
     const { call, rest, next, at } = this.#parts;
     if (end.type === "failed") {
@@ -212,7 +212,10 @@ class PipedCall implements CallUnderWay {
     });
   }
 
-  /** Without protection the caller must not retry: the stage here has taken effect. */
+  /**
+   * Converts a later stage's error into a failure. Without deduplication the failure must not be
+   * retryable, because this stage has taken effect.
+   */
   #failureOf(error: LatticeError): FailureMessage {
     const { id, metadata } = this.#parts.call;
     const failure = failureOf(id, error, this.#options.self);

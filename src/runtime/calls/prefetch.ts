@@ -17,7 +17,9 @@ export class Prefetch {
   readonly #metering: Pick<Metering, "prefetch">;
   readonly #found: (EntityAddress | undefined)[] = [];
   readonly #served: ServedEntity[] = [];
-  /** Meaningless: the compiler might drop reads whose result is never used. */
+  /**
+   * A meaningless sum of the prefetched values, which keeps the compiler from removing the reads.
+   */
   sum = 0;
 
   constructor(addresses: Addresses, metering: Pick<Metering, "prefetch">) {
@@ -25,7 +27,9 @@ export class Prefetch {
     this.#metering = metering;
   }
 
-  /** The addresses of the calls, as far as they are known; valid until the next `run`. */
+  /**
+   * Prefetches the calls' data and returns their cached addresses. The next `run` reuses the array.
+   */
   run(calls: readonly CallMessage[]): readonly (EntityAddress | undefined)[] {
     const found = this.#found;
     found.length = 0;
