@@ -21,7 +21,7 @@ import {
 
 /** Where a call came from, and where its answer goes. */
 export interface Origin {
-  /** The node it came from, "" for a client. */
+  /** The node that the call came from, or "" for a client. */
   readonly node: NodeId;
   answer(message: ReplyMessage | FailureMessage): void;
   /** The call is over: it no longer counts as in flight here. */
@@ -133,7 +133,10 @@ export class ServedCall implements TurnRequest {
   }
 }
 
-/** For a call that had already ended when it arrived; `time`: what the cluster's clock showed. */
+/**
+ * Builds the failure for a call whose deadline does not fit `time`, the current cluster time. The
+ * failure carries that time.
+ */
 export function lateFailure(id: number, time: number, node: NodeId): FailureMessage {
   return notRun(
     { id, code: "late", message: "its end is not in its time", node },
@@ -141,7 +144,7 @@ export function lateFailure(id: number, time: number, node: NodeId): FailureMess
   );
 }
 
-/** For failures that callers handle by themselves. */
+/** Builds a failure for a call that did not run, which the caller's call engine handles itself. */
 function notRun(
   failure: Pick<FailureMessage, "id" | "code" | "message" | "node">,
   data: Uint8Array = noBytes,
@@ -150,13 +153,13 @@ function notRun(
   return { type: "failure", ...failure, ...nothing, data };
 }
 
-/** What the clock showed when the call was found to be late. */
+/** Reads the refusing node's cluster time from a `late` failure. */
 export function timeToldBy({ data }: FailureMessage): number {
   const time = decodeValue(data);
   return typeof time === "number" ? time : 0;
 }
 
-/** An error as a message. */
+/** Converts an error into the failure message for call `id`. */
 export function failureOf(
   id: number,
   error: LatticeError,

@@ -12,23 +12,28 @@ import type { Clock, Timer, Timers } from "../../platform/platform.ts";
 import type { CallMessage } from "../../wire/messages.ts";
 import type { CallUnderWay, Origin } from "./served-call.ts";
 
-/** A call that has waited so long fails with `unavailable`. */
+/** How long a call waits for a primary before it fails with `unavailable`. */
 export const patienceMs = 1_000;
-/** Calls waiting on one node; further ones fail at once. */
+/**
+ * The maximum number of calls that wait for a primary on one node. Further calls fail immediately.
+ */
 export const waitingCallsMax = 4_096;
-/** How often expired calls are looked for. */
+/** How often waiting calls are checked for expiry. */
 const sweepMs = 50;
 
 export interface WaitingCallsOptions {
   readonly clock: Clock;
   readonly timers: Timers;
-  /** Serves the call, or returns `waiting` if there is still nobody to serve it. */
+  /** Serves the call, or returns `waiting` if its partition still has no primary. */
   serve(waiting: WaitingCall): CallUnderWay | undefined;
-  /** It has waited for too long, or its sender cancelled it. */
+  /** Called when a waiting call is cancelled (with `error`) or has waited too long (without). */
   failed(waiting: WaitingCall, error: LatticeError | undefined): void;
 }
 
-/** A waiting call; once it is served, it stands for the call that runs. */
+/**
+ * A call that waits for a primary. Once it is served, it passes a cancellation on to the running
+ * call.
+ */
 export class WaitingCall implements CallUnderWay {
   readonly call: CallMessage;
   readonly origin: Origin;
@@ -56,7 +61,7 @@ export class WaitingCall implements CallUnderWay {
     else this.next?.cancel();
   }
 
-  /** The call with the time that it has left. */
+  /** Returns the call with its timeout reduced by the time that it has waited. */
   remaining(now: number): CallMessage {
     const timeoutMs = Math.max(1, Math.ceil(this.call.timeoutMs - (now - this.arrivedAt)));
     return { ...this.call, timeoutMs };
@@ -88,7 +93,9 @@ export class WaitingCalls {
     return this.#byPartition.has(partition);
   }
 
-  /** Lets a call wait; `undefined` when too many do. */
+  /**
+   * Holds a call until its partition is served. Returns `undefined` if too many calls are waiting.
+   */
   hold(call: CallMessage, origin: Origin, address: EntityAddress): WaitingCall | undefined {
     if (this.#count >= waitingCallsMax || this.#isClosed) return undefined;
     const now = this.#options.clock.now();
@@ -102,7 +109,7 @@ export class WaitingCalls {
     return waiting;
   }
 
-  /** Something about this partition changed: its calls are tried at the end of this turn. */
+  /** Retries the partition's waiting calls at the end of this turn of the event loop. */
   changed(partition: PartitionId): void {
     if (!this.#byPartition.has(partition)) return;
     this.#changed.add(partition);
@@ -116,7 +123,7 @@ export class WaitingCalls {
     });
   }
 
-  /** A link came up: any of them may go there. */
+  /** Retries the waiting calls of all partitions, for example because a link came up. */
   changedAll(): void {
     for (const partition of this.#byPartition.keys()) this.changed(partition);
   }

@@ -1,6 +1,6 @@
 /**
- * Who may come in: turns the credentials of a client into a principal, by the application's own
- * function. Without one, everybody may do everything.
+ * Authentication: turns a client's credentials into a principal, using the application's `auth`
+ * function. Without that function, every client may do everything.
  */
 import { LatticeError } from "../../model/error.ts";
 import type { NodeId } from "../../model/ids.ts";
@@ -9,45 +9,46 @@ import type { Platform } from "../../platform/platform.ts";
 import type { HttpHeaders } from "../../transport/http.ts";
 import { RefusalLog } from "../links/refusal-log.ts";
 
-/** What a client shows of itself. */
+/** The information by which a client is authenticated. */
 export interface Credentials {
   /**
-   * What it gave as `connect({ auth })`, or in the header `Authorization: Bearer …`; `undefined` for
-   * none.
+   * The token that the client passed to `connect({ auth })` or in the header `Authorization: Bearer
+   * …`, if any.
    */
   readonly token: string | undefined;
-  /** Of the request by which it came, with names in lower case: `cookie`, for instance. */
+  /** The headers of the client's HTTP request, with lower-case names such as `cookie`. */
   readonly headers: HttpHeaders;
-  /** `host:port`, or "" if it is not known. */
+  /** The client's address as `host:port`, or "" if it is unknown. */
   readonly remoteAddress: string;
 }
 
 /**
- * Says who a client is, or `undefined` to refuse it. What it throws is logged, and refuses too; the
- * client is told the message of a `LatticeError` with the code `unauthenticated`. After a network
- * error, or a `LatticeError` such as `unavailable`, the client is told to try again.
+ * Returns the principal for a client's credentials, or `undefined` to refuse the client. Throwing
+ * refuses it too: the client receives the message of a `LatticeError` with the code
+ * `unauthenticated`, and other errors are logged. After a network error, or a retryable
+ * `LatticeError` such as `unavailable`, the client is asked to try again.
  */
 export type Authenticate = (
   credentials: Credentials,
 ) => Principal | undefined | Promise<Principal | undefined>;
 
-/** The principal of everybody where there is no authentication. */
+/** The principal of every client when authentication is off. It has all permissions. */
 export const anybody: Principal = { id: "", grants: [{ may: permissions }] };
 
-/** The principal of nodes, which watch for the programs that they run in: nothing is kept from them. */
+/** The principal that nodes use for their own watches. It has all permissions. */
 export const ofNodes: Principal = { id: "", grants: [{ may: permissions }] };
 
-/** For the application's function. */
+/** The timeout of the application's `auth` function. */
 const patienceMs = 5_000;
 
 export class Access {
   readonly #authenticate: Authenticate | undefined;
   readonly #platform: Pick<Platform, "clock" | "logger" | "timers">;
   readonly #outages: RefusalLog;
-  /** With this the node's own watches come in, here and on its peers. */
+  /** The token that authenticates this node's own watches, here and on its peers. */
   readonly ownToken: string;
   readonly #peerTokens = new Map<NodeId, string>();
-  /** Clients that were refused since the start. */
+  /** The number of failed authentications since the node started. */
   refusedCount = 0;
 
   constructor(
@@ -60,12 +61,12 @@ export class Access {
     this.#outages = new RefusalLog(platform.clock, platform.logger);
   }
 
-  /** Everybody is `anybody`. */
+  /** Whether authentication is off, so that every client has all permissions. */
   get isOpen(): boolean {
     return this.#authenticate === undefined;
   }
 
-  /** A linked node has told its token. */
+  /** Accepts a linked node's token as credentials from now on. */
   trust(peer: NodeId, token: string): void {
     this.#peerTokens.set(peer, token);
   }
@@ -75,7 +76,11 @@ export class Access {
     return token === this.ownToken || [...this.#peerTokens.values()].includes(token);
   }
 
-  /** @throws LatticeError `unauthenticated`; `unavailable` if it cannot tell at present */
+  /**
+   * Authenticates a client and returns its principal.
+   * @throws LatticeError `unauthenticated`, or `unavailable` if the credentials cannot be checked
+   *   now
+   */
   async admit(credentials: Credentials): Promise<Principal> {
     if (this.#isOfNode(credentials.token)) return ofNodes;
     if (this.#authenticate === undefined) return anybody;
@@ -120,12 +125,18 @@ export class Access {
   }
 }
 
-/** Codes and names of errors that say nothing about the credentials: of sockets, DNS and `fetch`. */
+/**
+ * Matches the codes and names of transient socket, DNS and `fetch` errors, which say nothing about
+ * the credentials.
+ */
 const passingErrors =
   /^(ECONN(REFUSED|RESET|ABORTED)|E(HOST|NET)UNREACH|ETIMEDOUT|EPIPE|ENOTFOUND|EAI_AGAIN|UND_ERR_(SOCKET|\w+_TIMEOUT)|ERR_JWKS_TIMEOUT|TimeoutError)$/;
 const causesMax = 4;
 
-/** Any other error refuses for good, since libraries throw for a bad token. */
+/**
+ * Whether an error from the `auth` function is transient. Any other error is a final refusal,
+ * because libraries throw for an invalid token.
+ */
 function isPassing(error: unknown, depth = 0): boolean {
   if (error instanceof LatticeError) return error.retryable || error.code === "deadline_exceeded";
   if (typeof error !== "object" || error === null || depth > causesMax) return false;

@@ -7,17 +7,21 @@ import { isInternalName } from "../registry/internal-name.ts";
 import { oversizedInput } from "../../wire/codecs/call-codec.ts";
 import type { CallMessage } from "../../wire/messages.ts";
 
-/** The first character of an outbox's caller name, and of an idempotency key's dedupe name. */
+/**
+ * The first characters of caller names that only nodes may use: `@` for outboxes, `=` for
+ * idempotency keys.
+ */
 const nodeMadeFirst = new Set(["@", "="]);
 /**
- * Characters in the caller name of a call that was made inside a turn (`state/envelope/dedupe.ts`).
+ * Matches characters that are reserved for the caller names of calls made by handlers
+ * (`state/envelope/dedupe.ts`).
  */
 const nodeMadeInside = /[\t\n]/;
 
 /**
- * The key is checked elsewhere, when its address is made.
- *
- * @param trusted a caller that has passed before: usually all calls of a client have the same
+ * Rejects a client's call that is too large or uses flags and names reserved for nodes. The key is
+ * checked later, when its address is created.
+ * @param trusted a caller name that has already passed this check
  * @throws LatticeError `invalid_argument`, `too_large`
  */
 export function checkClientCall(call: CallMessage, trusted: string): void {
@@ -28,7 +32,7 @@ export function checkClientCall(call: CallMessage, trusted: string): void {
   if (chain.length > 0) throw reserved("a chain of calls");
   if (call.piped && isInternalName(call.operation))
     throw reserved(`the operation ${call.operation.slice(0, 64)}`);
-  // With the number 0 it is an idempotency key, which may be any string.
+  // With the number 0, the caller is an idempotency key, which may be any string.
   if (number > 0 && caller !== trusted && isNodeMade(caller)) {
     throw reserved(`the caller ${JSON.stringify(caller.slice(0, 64))}`);
   }

@@ -1,6 +1,6 @@
 /**
- * A client that has said hello and not yet who it is. Nothing that it sends is kept meanwhile; it is
- * asked anew before what it has shown expires.
+ * Authenticates a client after its hello. No message is buffered in the meantime. The client is
+ * asked for new credentials before the current ones expire.
  */
 import { LatticeError } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
@@ -11,19 +11,25 @@ import { closeCodes } from "../../wire/close-codes.ts";
 import { credentialsFeature, type HelloMessage, type Message } from "../../wire/messages.ts";
 import type { Access } from "./access.ts";
 
-/** New credentials are asked for in the last tenth of their time, but within so long. */
+/**
+ * Credentials are renewed in the last tenth of their lifetime, but no earlier than this before they
+ * expire.
+ */
 const renewMsMax = 60_000;
 const renewShare = 0.1;
-/** Longest time of one timer. */
+/** The longest delay that a timer supports. */
 const timerMsMax = 2 ** 31 - 1;
 
 export interface ClientLoginOptions {
   readonly access: Access;
   readonly platform: Pick<Platform, "clock" | "timers">;
   readonly channel: MessageChannel;
-  /** What the client sends from now on; `undefined` if it was refused after all. */
+  /**
+   * Called when the client is first authenticated. Returns the handlers for its messages, or
+   * `undefined` if it is refused for another reason.
+   */
   admitted(principal: Principal): MessageHandlers | undefined;
-  /** It has shown new credentials. */
+  /** Called when the client's renewed credentials have been accepted. */
   renewed(principal: Principal): void;
 }
 
@@ -55,7 +61,7 @@ export class ClientLogin implements MessageHandlers {
     }
   }
 
-  /** Only used once the client is known; see `calls` of `MessageHandlers`. */
+  /** The handler for batches of calls, available once the client is authenticated. */
   get calls(): MessageHandlers["calls"] {
     return this.#next?.calls;
   }
@@ -70,11 +76,11 @@ export class ClientLogin implements MessageHandlers {
     this.#next?.closed(...how);
   }
 
-  /** One question at a time: a client that asks more often is answered by the first. */
+  /** Checks the client's credentials. A token that arrives while a check is running is ignored. */
   #ask(token: string | undefined): void {
     if (this.#isAsked) return;
     this.#isAsked = true;
-    // They came in time; the check has a time limit of its own.
+    // The credentials arrived in time, and their check has its own timeout.
     if (this.#next === undefined) this.#timer?.cancel();
     const { access, channel } = this.#options;
     const { headers, remoteAddress } = channel;
@@ -98,7 +104,10 @@ export class ClientLogin implements MessageHandlers {
     if (principal.expiresAt !== undefined) this.#watchExpiry(principal.expiresAt);
   }
 
-  /** @param expiresAt by the wall clock, in whose time credentials are issued */
+  /**
+   * Asks the client to renew its credentials, and disconnects it if they expire.
+   * @param expiresAt the wall-clock time of expiry
+   */
   #watchExpiry(expiresAt: number): void {
     const { clock, timers } = this.#options.platform;
     const leftMs = expiresAt - clock.wallNow();

@@ -28,7 +28,7 @@ import type { Routes } from "../cluster/routes.ts";
 import { ConnectionCalls } from "./connection-calls.ts";
 import type { ConnectedClient } from "./connected-client.ts";
 
-/** Changes of the table within this time are sent to each client as one message. */
+/** Changes to the routing table within this time are sent to each client as one message. */
 const tableDebounceMs = 20;
 
 export interface ClientSessionsOptions {
@@ -38,7 +38,7 @@ export interface ClientSessionsOptions {
   readonly calls: CallServer;
   readonly access: Access;
   readonly hooks: Pick<HookLists, "onMessage" | "onConnection">;
-  /** Whether clients are let in. */
+  /** Whether the node accepts clients yet. */
   isOpen(): boolean;
   welcome(hello: HelloMessage): WelcomeMessage;
 }
@@ -47,9 +47,9 @@ interface Session extends ConnectedClient {
   principal: Principal;
   readonly channel: MessageChannel;
   readonly inFlight: ConnectionCalls;
-  /** The id under which it calls, if it has said so. */
+  /** The client's caller id, if its hello stated one. */
   readonly caller: string | undefined;
-  /** When it was last asked for an echo, and whether it has answered that. */
+  /** The time at which the client was last asked for an echo, to check that it is alive. */
   askedAt: number;
   hasAnswered: boolean;
 }
@@ -58,7 +58,7 @@ export class ClientSessions {
   readonly #options: ClientSessionsOptions;
   readonly #sessions = new Map<number, Session>();
   readonly #byCaller = new Map<string, readonly Session[]>();
-  /** The whole table as last sent. */
+  /** The full routing table as last sent, with its cached encoding. */
   #whole: { readonly table: TableMessage; readonly encoded: EncodedTable } | undefined;
   #lastLink = 0;
   #tableTimer: Timer | undefined;
@@ -80,8 +80,8 @@ export class ClientSessions {
   }
 
   /**
-   * Whether this client is connected, and still answers: a connection can die unnoticed.
-   * @param patienceMs how long it has to answer the echo that an earlier call of this asked for
+   * Whether a client is connected and still answers echoes. A connection can die unnoticed.
+   * @param patienceMs how long the client has to answer the echo that an earlier check sent
    */
   isConnected(caller: string, principal: string, patienceMs: number): boolean {
     const now = this.#options.platform.clock.now();
@@ -104,8 +104,8 @@ export class ClientSessions {
   }
 
   /**
-   * Finds out who a client is. Welcomes it, or refuses it when there are too many.
-   * @param known called when it is known who it is
+   * Authenticates a new client, then welcomes or refuses it.
+   * @param known called once the client is authenticated
    */
   accept(
     channel: MessageChannel,
@@ -206,13 +206,16 @@ export class ClientSessions {
     };
   }
 
-  /** Sends a client something other than an answer. Returns why it cannot be sent, if so. */
+  /**
+   * Sends a client a message other than an answer. Returns an error if the message cannot be
+   * encoded.
+   */
   push(link: number, message: Message): LatticeError | undefined {
     const session = this.#sessions.get(link);
     return session && write(session.channel, message);
   }
 
-  /** False if the connection takes no more for now, or is gone. */
+  /** Whether a client's connection is open and has room for more messages. */
   hasRoom(link: number): boolean {
     const bufferedBytes = this.#sessions.get(link)?.channel.bufferedBytes ?? Infinity;
     return bufferedBytes < limits.slowClientResyncBytes;
@@ -228,7 +231,7 @@ export class ClientSessions {
     }
   }
 
-  /** Owners or primaries changed: tells clients soon. */
+  /** Schedules an update of the clients' routing tables, after owners or primaries have changed. */
   tableChanged(): void {
     if (this.#tableTimer !== undefined || this.#isClosed) return;
     this.#tableTimer = this.#options.platform.timers.after(tableDebounceMs, () => {
@@ -242,7 +245,10 @@ export class ClientSessions {
     });
   }
 
-  /** Encoded once, because after a failure many clients connect at the same time. */
+  /**
+   * Returns the encoded routing table. It is cached, because many clients reconnect together after
+   * a failure.
+   */
   #wholeTable(): EncodedTable {
     const table = this.#options.routes.full();
     if (this.#whole?.table !== table) this.#whole = { table, encoded: encodeTable(table) };
@@ -296,7 +302,7 @@ function become(session: Session, principal: Principal): void {
   session.channel.principal = principal.id;
 }
 
-/** Why the message cannot be sent, if so. */
+/** Sends a message, and returns a `LatticeError` instead of throwing it. */
 function write(channel: MessageChannel, message: Message): LatticeError | undefined {
   try {
     channel.send(message);

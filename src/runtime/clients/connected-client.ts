@@ -2,10 +2,10 @@ import type { Principal } from "../../model/principal.ts";
 
 /** A client of this node, for as long as its connection lasts. */
 export interface ConnectedClient {
-  /** Numbers the connection. */
+  /** The number that identifies the client's connection on this node. */
   readonly link: number;
-  /** Who it is; changes when it shows new credentials. */
+  /** The client's identity and grants, which can change when it renews its credentials. */
   readonly principal: Principal;
-  /** It cannot go to other nodes. */
+  /** Whether the client is bound to this node, because it cannot connect to the others. */
   readonly isStaying: boolean;
 }

@@ -21,9 +21,7 @@ import { checkClientCall } from "./client-call-check.ts";
 import { failureOf, lateFailure, type CallUnderWay, type Origin } from "../calls/served-call.ts";
 
 const retryAfterMs = 20;
-/**
- * Bytes of answers between two checks whether the caller still reads; each counts with its frame.
- */
+/** After sending this many bytes of answers, the node checks that the caller is still reading. */
 const bytesBetweenLooks = 64 * 1024;
 const answerBytes = 32;
 
@@ -40,24 +38,27 @@ export class ConnectionCalls implements Origin {
   readonly #send: (message: ReplyMessage | FailureMessage) => LatticeError | undefined;
   readonly #hasRoom: () => boolean;
   #underWay = new TransientMap<number, CallUnderWay>();
-  /** Whose calls a client's are. */
+  /** The principal whose grants apply to the calls on a client's connection. */
   principal: Principal = anybody;
   #held: HeldCall[] = [];
   #isHolding = false;
-  /** Bytes of answers since the last check for room. */
+  /** The bytes of answers sent since the connection's buffer was last checked. */
   #answeredBytes = 0;
   readonly #bound: number;
-  /** The last caller name of a client that passed the check. */
+  /** The last caller name that passed `checkClientCall`, which need not be checked again. */
   #trustedCaller = "";
-  /** The latest end that a call may have, as of the last reading of the clock. */
+  /**
+   * The latest deadline that a client's call may state, in cluster time. It is recomputed when a
+   * call exceeds it.
+   */
   #latestEnd = 0;
 
   constructor(options: {
-    /** Where the calls come from, "" for a client. */
+    /** The node that the calls come from, or "" for a client. */
     readonly node: NodeId;
     readonly self: NodeId;
     readonly server: CallServer;
-    /** Returns why the answer cannot be sent as it is, if so. */
+    /** Sends an answer, or returns the error that prevents it. */
     readonly send: (message: ReplyMessage | FailureMessage) => LatticeError | undefined;
     /** Whether the connection takes more answers; if not, `drained` is called when it does. */
     readonly hasRoom: () => boolean;
@@ -91,7 +92,10 @@ export class ConnectionCalls implements Origin {
     }
   }
 
-  /** @param known the address of the entity, where it was looked up already */
+  /**
+   * Serves one call, unless it must be held for a slow reader or refused.
+   * @param known the entity's address, if it was already looked up
+   */
   serve(call: CallMessage, known?: EntityAddress, arrivedAt = this.#server.now()): void {
     const isInUse = this.#underWay.get(call.id) !== undefined;
     if (isInUse || this.count >= this.#bound) {
@@ -109,7 +113,7 @@ export class ConnectionCalls implements Origin {
     if (underWay !== undefined) this.#underWay.set(call.id, underWay);
   }
 
-  /** Clients are not trusted. */
+  /** Validates and authorizes a client's call, then serves it. */
   #serveClient(
     call: CallMessage,
     known: EntityAddress | undefined,
@@ -188,7 +192,7 @@ export class ConnectionCalls implements Origin {
   }
 
   done(id: number): void {
-    // Most calls are over before they are entered.
+    // Most calls finish synchronously and never enter the map.
     if (this.#underWay.size > 0) this.#underWay.delete(id);
   }
 
@@ -202,8 +206,8 @@ export class ConnectionCalls implements Origin {
 }
 
 /**
- * A call is counted, cancelled and ended by its id, so two calls with the same id would be mixed
- * up.
+ * The error for a call that reuses the id of an unanswered call. The two could not be
+ * distinguished.
  */
 function idInUse(id: number): LatticeError {
   const message = `call ${id} of this connection is not answered yet: ids must differ`;

@@ -1,25 +1,28 @@
 /**
  * Decides which node creates the cluster (rule 19 of `replication/README.md`). A node without join
- * addresses does so at once. With join addresses it is the node with the lowest id among those that
- * see each other, if no member of an existing cluster has answered for `joinWaitMs`. With
- * `minNodes` it is the one with the lowest id as soon as so many nodes are linked and none of them
- * knows of a cluster. All other nodes wait until they are given partitions.
+ * addresses does so immediately. With join addresses it is the node with the lowest id among those
+ * that see each other, if no member of an existing cluster has answered for `joinWaitMs`. With
+ * `minNodes` it is the one with the lowest id, as soon as that many nodes are linked and none of
+ * them knows of a cluster. All other nodes wait until they are given partitions.
  *
- * A node that is turned away as not fitting creates no cluster: it gives up, unless another of its join
- * addresses lets it in.
+ * A node that is refused for a mismatch creates no cluster: it gives up, unless another of its join
+ * addresses admits it.
  */
 import type { LatticeError } from "../../model/error.ts";
 import type { NodeId } from "../../model/ids.ts";
 import type { Platform, Timer } from "../../platform/platform.ts";
 
 const recheckMs = 100;
-/** Admitting a newcomer never takes longer; whatever stays silent for so long is not a node. */
+/**
+ * The longest time that a cluster needs to admit a joining node. A server that takes longer is
+ * assumed not to be a node.
+ */
 const judgementMsMax = 10_000;
-/** How often a waiting node logs that it waits. */
+/** How often a node logs that it is still waiting for a cluster. */
 const sayEveryMs = 10_000;
 /**
- * Enough nodes have to be linked for this long: a member of an existing cluster would say so at
- * once.
+ * How long `minNodes` nodes must be linked before they create a cluster, so that a member of an
+ * existing cluster has time to report it.
  */
 const quorumSettleMs = 300;
 
@@ -27,23 +30,22 @@ export interface BootstrapOptions {
   readonly platform: Platform;
   readonly self: NodeId;
   /**
-   * Where other nodes may be; without this node's own address, as far as that is known before
-   * dialling.
+   * The addresses at which to look for other nodes, excluding those known to be this node's own.
    */
   readonly joinAddresses: readonly string[];
   readonly joinWaitMs: number;
   readonly minNodes: number;
-  /** Members held alive, this node included. */
+  /** The members that are considered alive, including this node. */
   aliveNodes(): readonly NodeId[];
   isLinked(node: NodeId): boolean;
   /**
-   * Somebody answered at a join address but has not admitted this node yet: it may belong to a
-   * cluster.
+   * Whether a server at a join address has answered but not yet admitted this node. It may belong
+   * to an existing cluster.
    */
   isBeingJudged(): boolean;
   /** Called once, if this node is the one to create the cluster. */
   create(genesis: string): void;
-  /** Called once, if it fits nowhere. */
+  /** Called once, if this node was refused for a mismatch and has no cluster to join. */
   giveUp(error: LatticeError): void;
 }
 
@@ -56,16 +58,16 @@ export class Bootstrap {
   readonly #options: BootstrapOptions;
   /** Join addresses that did not turn out to be other names of this node. */
   readonly #elsewhere: Set<string>;
-  /** Addresses that turned this node away as not fitting, and why. */
+  /** The join addresses that refused this node for a mismatch, each with its error. */
   readonly #misfits = new Map<string, LatticeError>();
   #timer: Timer | undefined;
-  /** The cluster exists, as far as this node knows. */
+  /** Whether the cluster exists, as far as this node knows. */
   #exists = false;
   #startedAt = 0;
-  /** When somebody last answered at a join address, without a welcome. */
+  /** The last time at which a join address had answered without yet admitting this node. */
   #heardAt = 0;
   #saidAt = 0;
-  /** Since when enough nodes are linked; `Infinity` while they are not. */
+  /** The time since which `minNodes` nodes have been linked, or `Infinity` if too few are. */
   #enoughSince = Infinity;
 
   constructor(options: BootstrapOptions) {
@@ -73,7 +75,7 @@ export class Bootstrap {
     this.#elsewhere = new Set(options.joinAddresses);
   }
 
-  /** Where other nodes may be. */
+  /** The join addresses that have not turned out to be this node's own. */
   get elsewhere(): readonly string[] {
     return [...this.#elsewhere];
   }
@@ -102,13 +104,15 @@ export class Bootstrap {
     this.#create();
   }
 
-  /** Whoever is at this address has another cluster name, secret, setting or protocol. */
+  /**
+   * Records that the node at `address` has a different cluster name, secret, setting or protocol.
+   */
   misfit(address: string, error: LatticeError): void {
     this.#misfits.set(address, error);
     if (this.#misfits.size >= this.#elsewhere.size) this.#giveUp();
   }
 
-  /** A cluster exists: this node waits for its share. */
+  /** Records that a cluster exists, so that this node does not create one. */
   found(): void {
     if (this.#exists) return;
     this.#exists = true;
@@ -133,7 +137,7 @@ export class Bootstrap {
     const alive = [...this.#options.aliveNodes()].sort();
     if (!this.#areEnough(alive)) this.#enoughSince = Infinity;
     else if (this.#enoughSince === Infinity) this.#enoughSince = now;
-    // That is not silence: whoever answers may belong to a cluster.
+    // A pending handshake is not silence: the peer may belong to a cluster.
     if (this.#options.isBeingJudged()) this.#heardAt = now;
     const hasWaited = now >= this.#startedAt + this.#options.joinWaitMs;
     if (hasWaited && this.#giveUp()) return;
@@ -144,7 +148,10 @@ export class Bootstrap {
     this.#say(alive, now);
   }
 
-  /** @returns whether it did: a node that has met its own kind has only met a stranger besides */
+  /**
+   * Gives up if this node was refused for a mismatch and has met no compatible node. Returns
+   * whether it gave up.
+   */
   #giveUp(): boolean {
     const [error] = this.#misfits.values();
     if (error === undefined || this.#exists || this.#options.aliveNodes().length > 1) return false;
@@ -174,8 +181,8 @@ export class Bootstrap {
   }
 
   /**
-   * Where two clusters meet, the smaller id wins. It begins with the time, so that the older
-   * cluster does.
+   * Creates the cluster. Its id begins with the time, because the smaller id wins when two clusters
+   * meet, and that should be the older one.
    */
   #create(): void {
     const { clock, ids } = this.#options.platform;

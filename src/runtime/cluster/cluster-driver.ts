@@ -21,20 +21,23 @@ import type { Links } from "../links/links.ts";
 const placementDebounceMs = 200;
 /** How often the event-loop delay is reported to membership, and the wall clock is checked. */
 const lookIntervalMs = 1_000;
-/** Pause after a tick that failed, because its cause may persist. */
+/** The pause after a membership tick that threw, because the cause may persist. */
 const failedTickPauseMs = 1_000;
 
 export interface ClusterEvents {
-  /** `previous` is absent for a member heard of for the first time. */
+  /** Called when a member is added or changes. `previous` is absent for a new member. */
   memberChanged(member: Member, previous: Member | undefined): void;
-  /** This node was accused and has refuted it. */
+  /** Called when this node has refuted a claim that it is suspect or dead. */
   refuted(accuser: NodeId): void;
-  /** It answered others, but not this node. */
+  /** Called when `node` answers other members' probes, but not this node's. */
   linkDoubtful(node: NodeId): void;
   placementChanged(placement: Placement): void;
-  /** The clock was so far ahead of the members' (negative: behind), and has been set to theirs. */
+  /**
+   * Called when this node's cluster clock was reset to match the members'. `aheadMs` is how far
+   * ahead it was, negative if behind.
+   */
   clockSet(aheadMs: number): void;
-  /** About once in a second. */
+  /** Called about once per second. */
   secondPassed(): void;
   /** A later boot of this node id is running: this process has to stop. */
   outdated(boot: BootId): void;
@@ -56,7 +59,10 @@ export interface ClusterDriverOptions {
 }
 
 export class ClusterDriver {
-  /** The 99th percentile of the last second: taking it from the platform resets it. */
+  /**
+   * The 99th percentile of the event-loop delay in the last second. It is cached, because reading
+   * it from the platform resets it.
+   */
   loopDelayMs = 0;
   readonly #options: ClusterDriverOptions;
   readonly #membership: Membership;
@@ -92,15 +98,17 @@ export class ClusterDriver {
   }
 
   /**
-   * A joining node has no placement until it has heard of the others: a table with itself alone
-   * would make it drop the other owners of every partition that it is given to lead.
+   * Starts the membership timers, without computing a placement. A placement with only this node
+   * would make it drop the other owners of every partition that it comes to lead.
    */
   start(): void {
     this.#look();
     this.#arm();
   }
 
-  /** This node creates the cluster: the members it knows are all there are. */
+  /**
+   * Fixes the cluster's time and computes the first placement, when this node creates the cluster.
+   */
   created(): void {
     this.#options.clock.settle();
     this.#place();
@@ -135,12 +143,15 @@ export class ClusterDriver {
     return judgement;
   }
 
-  /** A caller used another placement table: compare member tables with the node it came from. */
+  /** Compares member tables with `node`, after one of its calls showed a different placement. */
   compareWith(node: NodeId): void {
     this.#perform(this.#membership.compareWith(node, this.#now()));
   }
 
-  /** @throws LatticeError as `Membership.forget` does */
+  /**
+   * Declares a member permanently gone, at an operator's request.
+   * @throws LatticeError as `Membership.forget` does
+   */
   forget(node: NodeId): void {
     const known = this.#options.known.find(({ id }) => id === node);
     this.#perform(this.#membership.forget(node, this.#now(), known));
@@ -161,7 +172,8 @@ export class ClusterDriver {
         this.#performOne(effect);
       });
     }
-    // Once for all of them: a newcomer learns hundreds of members from one message.
+    // Links are updated once per batch, because a new node learns of hundreds of members from one
+    // message.
     if (effects.some(({ type }) => type === "member-changed")) {
       defects.run(() => {
         this.#seekMembers();

@@ -25,7 +25,7 @@ import {
   type Format,
 } from "./format-stage.ts";
 
-/** What needs each format, in the words that `status` shows to operators. */
+/** The features that each cluster format enables, worded as `status` shows them to operators. */
 export const unlockedBy = {
   9: ["consistent backups", "tasks", "transactions", "deploys"],
   10: [
@@ -58,7 +58,10 @@ export class ClusterFormat {
     return this.#stages;
   }
 
-  /** The newest format that `require` would grant. Code that chooses the new way still calls `require`. */
+  /**
+   * The newest cluster format that may be used. Code must still call `require` before it writes in
+   * that format.
+   */
   get current(): Format {
     return formatAt(this.#stages);
   }
@@ -85,7 +88,10 @@ export class ClusterFormat {
     return (this.#options.links.link(node)?.data?.protocol ?? 0) >= protocol;
   }
 
-  /** Takes on the stages of a node that is about to be linked. @returns the refusal, if it must not be */
+  /**
+   * Adopts the upgrade stages of a node that is about to be linked. Returns a refusal if their
+   * formats are incompatible.
+   */
   admit({ node, protocol, features }: Greeting): RefusedMessage | undefined {
     const theirs = stagesIn(features);
     const isShutOut = protocol < formatDemandedAt(this.#stages);
@@ -97,19 +103,28 @@ export class ClusterFormat {
     return refused;
   }
 
-  /** Tells a node the stages, which may have changed since the handshake. Nothing may be sent before. */
+  /**
+   * Sends a linked node the upgrade stages, which may have changed since the handshake. This must
+   * be the first message on a link.
+   */
   linkUp(node: NodeId): void {
     const link = this.#options.links.link(node);
     if (!this.speaks(node, formatDemandedAt(this.#stages))) link?.terminate();
     else link?.send("data", { type: "format", ...this.#stages });
   }
 
-  /** A linked node has reached these stages. */
+  /**
+   * Adopts the upgrade stages that a linked node reports, or drops the link if they are
+   * incompatible.
+   */
   heard(node: NodeId, stages: FormatStages): void {
     if (!this.advance(stages)) this.#options.links.link(node)?.terminate();
   }
 
-  /** Moves each given step on to a stage, unless it is there or beyond. @returns false if one cannot */
+  /**
+   * Advances this node's upgrade stages, never backward, then stores and announces them. Returns
+   * false if `to` is incompatible.
+   */
   advance(to: Partial<FormatStages>): boolean {
     const before = this.#stages;
     const stages = commonStages(before, to);
@@ -124,7 +139,7 @@ export class ClusterFormat {
   }
 }
 
-/** The stages of a node without data. A simulation may begin in an older format. */
+/** The upgrade stages of a node without data. A simulation may begin in an older format. */
 function firstStages(format: Format = newestFormat): FormatStages {
   return {
     stage: format >= 9 ? "fresh" : "upgrading",
@@ -132,7 +147,10 @@ function firstStages(format: Format = newestFormat): FormatStages {
   };
 }
 
-/** Only a finished upgrade gives a mismatch, at which a joining node of the last release exits. */
+/**
+ * Builds the refusal for a node of the last release. Only a finished upgrade reports a mismatch,
+ * because that makes a joining node exit.
+ */
 function refuseOlder({ stage10 }: FormatStages): RefusedMessage | undefined {
   if (stage10 === "finished") {
     return refusal(

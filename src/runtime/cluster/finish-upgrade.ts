@@ -17,10 +17,10 @@ import type { ClusterFormat } from "./cluster-format.ts";
 import { newestFormat } from "./format-stage.ts";
 
 const operation = "(format)";
-/** For one node to write a stage to its disk and answer. */
+/** How long a node has to write an upgrade stage to its disk and answer. */
 const timeoutMs = 10_000;
 
-/** The parts of a node that take part. */
+/** The parts of a node that are needed to finish an upgrade. */
 export interface Upgrading {
   readonly format: ClusterFormat;
   readonly cluster: Pick<ClusterDriver, "members" | "unheard">;
@@ -37,7 +37,7 @@ export interface FinishedUpgrade {
   readonly format: number;
   /** False if the cluster had this format already. */
   readonly changed: boolean;
-  /** Members that did not confirm the switch. They make it when they are linked again. */
+  /** The members that did not confirm the new format. They adopt it when they reconnect. */
   readonly unconfirmed: readonly NodeId[];
 }
 
@@ -62,7 +62,10 @@ export async function finishUpgrade(node: Upgrading): Promise<FinishedUpgrade> {
   return { format: newestFormat, changed, unconfirmed };
 }
 
-/** Lets this node take part when any node finishes the upgrade. It answers with the members it knows. */
+/**
+ * Registers the request by which any node advances this node's upgrade stages. The answer lists the
+ * members that this node knows.
+ */
 export function answerUpgrades(node: Upgrading, operations: Operations): void {
   const { format, foundation } = node;
   const respond = async ({ input, isWanted }: NodeRequest): Promise<NodeId[]> => {
@@ -78,7 +81,10 @@ export function answerUpgrades(node: Upgrading, operations: Operations): void {
   operations.add(operation, { runsOn: "node", respond });
 }
 
-/** Finds what stands in the way while the operator can still go back. */
+/**
+ * Checks that every member is reachable, upgraded and able to write, while the operator can still
+ * roll back.
+ */
 async function checkMembers(node: Upgrading): Promise<void> {
   const { format, links, foundation } = node;
   const others = membersOf(node).filter((id) => id !== foundation.identity.id);
@@ -102,7 +108,10 @@ async function checkMembers(node: Upgrading): Promise<void> {
   throw new LatticeError("failed_precondition", message);
 }
 
-/** Also of members that only others know: a node may be joining. */
+/**
+ * Makes every member promise to refuse the last release. This includes members that only other
+ * nodes know, because a node may be joining.
+ */
 async function gatherPromises(node: Upgrading): Promise<void> {
   // A cluster in format 9 keeps its first stage, so that what needs format 9 works throughout.
   const promise: Partial<FormatStages> =
@@ -125,7 +134,10 @@ async function gatherPromises(node: Upgrading): Promise<void> {
   }
 }
 
-/** Resolves when the member has these stages, or later ones, on its disk. */
+/**
+ * Asks a member to store these upgrade stages, and resolves with the members that it knows once
+ * they are on its disk.
+ */
 async function ask(
   node: Upgrading,
   member: NodeId,
@@ -141,7 +153,7 @@ async function ask(
   return node.requests.ask<NodeId[]>(member, request);
 }
 
-/** All that have neither left nor been forgotten, this node included. */
+/** The members that have neither left nor been forgotten, including this node. */
 function membersOf({ cluster }: Upgrading): NodeId[] {
   const present = [...cluster.members.values()].filter(({ status }) => !isFinal(status));
   return [...present.map(({ id }) => id), ...cluster.unheard].sort();

@@ -12,7 +12,7 @@
  */
 import { formatStages, type FormatStage, type FormatStages } from "../../wire/messages.ts";
 
-/** Each cluster format came with the protocol of the same number. */
+/** The version of what a cluster stores. Each format came with the protocol of the same number. */
 export type Format = 8 | 9 | 10;
 export const newestFormat = 10;
 
@@ -42,12 +42,12 @@ export function stagesOf(stated: {
   return { stage: stated.stage ?? "upgrading", stage10: stated.stage10 ?? "upgrading" };
 }
 
-/** The features by which a hello or a welcome states the stages. */
+/** Encodes upgrade stages as the feature strings of a hello or welcome message. */
 export function featuresOf({ stage, stage10 }: FormatStages): string[] {
   return [`stage=${stage}`, `stage10=${stage10}`];
 }
 
-/** The stages that a hello or a welcome states. */
+/** Reads the upgrade stages from the feature strings of a hello or welcome message. */
 export function stagesIn(features: readonly string[]): FormatStages {
   const stated = (step: keyof FormatStages): FormatStage | undefined =>
     formatStages.find((stage) => features.includes(`${step}=${stage}`));

@@ -17,10 +17,13 @@ import type { Partitions } from "../partitions/partitions.ts";
 import { createdAtOf } from "./bootstrap.ts";
 import type { ClusterFormat } from "./cluster-format.ts";
 
-/** Where the data of a node comes from. Without a genesis, the node brings nothing along. */
+/** The cluster that a node's data comes from. An empty node has no `genesis` (cluster id). */
 interface Origin {
   readonly genesis: string | undefined;
-  /** Set if the node belongs to a generation. */
+  /**
+   * The wall-clock time at which the node's cluster was restored from a backup or an export, if it
+   * was.
+   */
   readonly restoredAt?: number | undefined;
 }
 
@@ -43,7 +46,10 @@ export class GenerationFence {
   readonly #options: GenerationFenceOptions;
   readonly #refusals: RefusalLog;
   #generation: Generation | undefined;
-  /** The genesis of the first node that this one met. An empty node must not connect two clusters. */
+  /**
+   * The genesis id of the first cluster that this node met. It keeps an empty node from connecting
+   * two clusters.
+   */
   #joined: string | undefined;
 
   constructor(options: GenerationFenceOptions) {
@@ -52,7 +58,7 @@ export class GenerationFence {
     this.#generation = options.disk?.owner?.generation;
   }
 
-  /** The features by which a hello or a welcome states this node's origin. */
+  /** The handshake's feature strings that state which cluster this node's data comes from. */
   get features(): string[] {
     const { genesis, restoredAt } = this.#origin;
     if (genesis === undefined) return [];
@@ -60,8 +66,9 @@ export class GenerationFence {
   }
 
   /**
-   * Call this before the cluster is filled from a copy. It does nothing if the cluster has a generation,
-   * or has not finished its upgrade: the last release would not keep the fence.
+   * Starts a generation, which shuts out nodes from before a restore. Call this before restoring.
+   * It does nothing if the cluster already has a generation, or has not finished its upgrade,
+   * because the last release would not enforce it.
    */
   begin(): void {
     const { format, platform } = this.#options;
@@ -79,21 +86,26 @@ export class GenerationFence {
     return refusal("cluster_mismatch", refusalText);
   }
 
-  /** Takes on the origin of a node that is about to be linked. */
+  /** Adopts the genesis id and generation of a node that is about to be linked. */
   admitted(features: readonly string[]): void {
     const { genesis, restoredAt } = originIn(features);
     this.#joined ??= genesis;
     if (genesis !== undefined && restoredAt !== undefined) this.#adopt({ genesis, restoredAt });
   }
 
-  /** Tells a node the generation, which may have begun since the handshake. */
+  /**
+   * Sends a newly linked node the cluster's generation, which may have begun since the handshake.
+   */
   linkUp(node: NodeId): void {
     const { links, format } = this.#options;
     if (this.#generation === undefined || !format.speaks(node, 10)) return;
     links.link(node)?.send("data", { type: "generation", ...this.#generation });
   }
 
-  /** A linked node has told its generation. Linked nodes are one cluster, even while they merge. */
+  /**
+   * Adopts the generation that a linked node reports. Linked nodes are one cluster, even while they
+   * merge.
+   */
   heard({ genesis, restoredAt }: Generation): void {
     this.#adopt({ genesis, restoredAt });
   }
@@ -116,7 +128,10 @@ export class GenerationFence {
     return this.#joined;
   }
 
-  /** A node that was started before the others may have created an empty cluster of its own. */
+  /**
+   * Whether this node is alone and has no data. A node that started before the others may have
+   * created such an empty cluster.
+   */
   get #bringsNothing(): boolean {
     if (!this.#options.isAlone()) return false;
     for (const [, replica] of this.#options.partitions.held()) {

@@ -4,7 +4,7 @@ import type { NodeId } from "../../model/ids.ts";
 
 type Members = ReadonlyMap<NodeId, Member>;
 
-/** Members held alive, this node included. */
+/** The members that are considered alive, including this node. */
 export function aliveNodes(members: Members): readonly NodeId[] {
   return [...members.values()].filter(({ status }) => status === "alive").map(({ id }) => id);
 }

@@ -1,7 +1,7 @@
 /**
- * What `minNodes` promises about copies. A cluster is created with one owner for everything (rule 19),
- * so its founder runs no call on a partition, and does not hand it over, until the partition has as many
- * owners as so many nodes can give it. And no node is ready before its own share has them.
+ * Enforces the number of copies that `minNodes` promises. A new cluster has one owner for every
+ * partition (rule 19), so its founder neither serves nor hands over a partition until it has
+ * `min(minNodes, replicas)` owners. No node is ready before its own partitions have that many.
  */
 import type { NodeId, PartitionId } from "../../model/ids.ts";
 import type { Clock, Timers } from "../../platform/platform.ts";
@@ -9,7 +9,10 @@ import type { Partitions } from "../partitions/partitions.ts";
 import type { Routes } from "./routes.ts";
 
 const lookMs = 20;
-/** A share that comes no closer for so long has lost copies for good; the rest can still be served. */
+/**
+ * A starting node stops waiting for missing copies after this long without progress, so that it can
+ * serve its other partitions.
+ */
 const standstillMs = 30_000;
 
 export interface MinCopiesOptions {
@@ -24,7 +27,10 @@ export interface MinCopiesOptions {
 export class MinCopies {
   readonly #options: MinCopiesOptions;
   readonly #wanted: number;
-  /** Partitions that this process has created, and that have never had their copies. */
+  /**
+   * The partitions that this process created and that have not yet reached the minimum number of
+   * copies.
+   */
   readonly #held = new Set<PartitionId>();
   #hasShare: boolean;
   #lackingCount = Infinity;
@@ -36,7 +42,10 @@ export class MinCopies {
     this.#hasShare = this.#wanted === 1;
   }
 
-  /** This process is about to create the cluster. */
+  /**
+   * Holds back every partition until it has enough copies. Call this just before creating the
+   * cluster.
+   */
   founding(): void {
     if (this.#wanted === 1) return;
     const { partitionCount } = this.#options.settings;
@@ -49,7 +58,10 @@ export class MinCopies {
     return this.#held.size > 0 && this.#held.has(partition);
   }
 
-  /** Whether this node's share has had its copies once. To be asked only while enough nodes live. */
+  /**
+   * Whether this node's partitions have reached the minimum number of copies, or stopped making
+   * progress. Read this only while `minNodes` nodes are alive.
+   */
   get hasShare(): boolean {
     if (this.#hasShare) return true;
     const now = this.#options.clock.now();
@@ -76,7 +88,10 @@ export class MinCopies {
     return count;
   }
 
-  /** While a replaced set has a say, the new owners may be unable to take over without it. */
+  /**
+   * Whether a partition has enough owners and no owner change in progress. During a change, the new
+   * owners may be unable to take over without the old ones.
+   */
   #hasCopies(partition: PartitionId): boolean {
     const owners = this.#options.partitions().replica(partition)?.owners;
     return owners?.previous.length === 0 && owners.processes.length >= this.#wanted;

@@ -9,16 +9,16 @@ import type { Timers } from "../../platform/platform.ts";
 import type { PrimariesMessage } from "../../wire/messages.ts";
 import type { Routes } from "./routes.ts";
 
-/** Pause between two messages. */
+/** The minimum interval between two announcements of the partitions that this node leads. */
 const gatherMs = 5;
 
 export interface PrimariesOptions {
   readonly self: NodeId;
-  /** Closed when the node stops. */
+  /** Timers that are cancelled when the node stops. */
   readonly timers: Pick<Timers, "after" | "defer">;
   readonly routes: Routes;
   broadcast(message: PrimariesMessage): void;
-  /** Another node leads this partition, or repeats that it does. */
+  /** Called whenever a partition's primary is announced, even if it has not changed. */
   changed(partition: PartitionId): void;
 }
 
@@ -33,7 +33,7 @@ export class Primaries {
     this.#options = options;
   }
 
-  /** Partitions that this process leads now. */
+  /** The number of partitions that this process currently leads. */
   get count(): number {
     return this.#led.size;
   }
@@ -66,7 +66,7 @@ export class Primaries {
     this.#led.delete(partition);
   }
 
-  /** Another process says whom it follows, or that it leads. */
+  /** Records a report that `node` leads the partition in `term`. */
   heard(partition: PartitionId, node: NodeId, term: number): void {
     this.#learn(partition, node, term);
   }

@@ -1,13 +1,14 @@
 /**
- * After a crash of everybody, several things want the processor, and each is over sooner if the next one
- * waits. Nothing but the pace depends on this.
+ * Orders the work after all nodes have restarted. The phases compete for the processor, and each
+ * ends sooner if the next one waits. Only speed depends on this.
  *
  *   gathering ──▶ elections ──▶ the calls that have waited ──▶ whole copies, comparisons
  *                 └────────────── the rush ──────────────┘
  *
- * Elections wait for the nodes that are still reading: else the first two would lead all that they can,
- * and take the others in one change at a time. Clients are let in when every partition is led, or when no
- * more come to be: others may wait for a missing disk.
+ * Elections wait for nodes that are still reading their disks. Otherwise the first two nodes would
+ * lead all that they can, and add the others one owner change at a time. Clients are admitted when
+ * every partition has a primary, or when elections stall: some partitions may be waiting for a
+ * missing disk.
  */
 import type { NodeId } from "../../model/ids.ts";
 import type { Clock } from "../../platform/platform.ts";
@@ -16,13 +17,16 @@ import type { NodeDisk } from "../disk/node-disk.ts";
 import type { Bootstrap } from "./bootstrap.ts";
 import type { Routes } from "./routes.ts";
 
-/** How long each wait lasts after the last progress, at most. */
+/** The longest time that each phase of recovery lasts after its last progress. */
 const waitMsMax = { gathering: 5_000, elections: 1_500, rush: 10_000 } as const;
-/** Elections that are left beyond this share of the partitions have failed, and are few. */
+/**
+ * The election phase ends once this fraction of the partitions has a primary. The remaining
+ * elections are assumed to have failed.
+ */
 const electedShare = 0.9;
-/** Clients wait so much longer than the gathering. */
+/** If recovery stalls, clients are admitted this long after the wait for other nodes has ended. */
 const standstillMs = 3_000;
-/** Whatever happens. */
+/** The upper limit on all waiting after a restart, regardless of progress. */
 const patienceMs = 30_000;
 
 export interface RestartRecoveryOptions {
@@ -37,17 +41,23 @@ export interface RestartRecoveryOptions {
 export class RestartRecovery {
   readonly #options: RestartRecoveryOptions;
   readonly #endsAt: number;
-  /** With a blank disk it cannot tell a comeback from a new cluster: only clients wait then. */
+  /**
+   * Whether this node restored data from its disk. If not, it cannot distinguish a restart from a
+   * new cluster, and only clients wait.
+   */
   readonly #isRestored: boolean;
-  /** Others read about as long, and calls pile up meanwhile. With little data nothing waits. */
+  /**
+   * Limits each recovery phase to twice the time that this node took to read its disk. Other nodes
+   * need about as long, so little data means little waiting.
+   */
   readonly #waitMs: number;
-  /** The members of its last life, and those of them that are not back. */
+  /** The other members that this node knew before it restarted. */
   readonly #members: readonly NodeId[];
   readonly #missing: Set<NodeId>;
   #ledCount = 0;
-  /** When a node came back last. */
+  /** The last time at which a former member came back. */
   #arrivedAt: number;
-  /** The same, or when a partition got a leader. */
+  /** The last time at which a former member came back or a partition got a primary. */
   #progressAt: number;
   #isOpen = false;
 
@@ -63,35 +73,44 @@ export class RestartRecovery {
     this.#missing = new Set(this.#members);
   }
 
-  /** Most partitions have no leader, and more nodes may come: this one stands for no election. */
+  /**
+   * Whether this node postpones elections, because most partitions have no primary and more nodes
+   * may come back.
+   */
   get isGathering(): boolean {
     const { routes } = this.#options;
     if (!this.#lasts("gathering") || this.#ledCount > routes.partitionCount / 2) return false;
-    // The placement says who stands first.
+    // The placement decides which node is the first candidate, so it must include all members.
     const placedCount = routes.placement?.members.length ?? 1;
     return this.#missing.size > 0 || placedCount <= this.#members.length;
   }
 
-  /** All are back and elections are being won: the others are slow, and have not failed. */
+  /**
+   * Whether all nodes are back and elections are progressing, so that unfinished ones are slow
+   * rather than failed.
+   */
   get #isElecting(): boolean {
     if (!this.#lasts("elections") || this.#missing.size > 0) return false;
     return this.#ledCount < electedShare * this.#options.routes.partitionCount;
   }
 
-  /** All nodes are behind with their work, so that silence says nothing about a follower. */
+  /**
+   * Whether the nodes are still working off the backlog of a restart, so that a silent follower may
+   * just be busy.
+   */
   get isRush(): boolean {
     return this.#lasts("rush");
   }
 
   /**
-   * Whether the timeouts of a replica have to wait. A primary would repeat snapshots and refuse calls, and
-   * candidates would take promises from each other, which makes everybody slower still.
+   * Whether a replica's timeouts are suspended during recovery. Otherwise primaries would repeat
+   * snapshots and refuse calls, and candidates would disrupt each other's elections.
    */
   holdsTicks(isPrimary: boolean): boolean {
     return isPrimary ? this.isRush : this.isGathering || this.#isElecting;
   }
 
-  /** Clients may come in. */
+  /** Whether recovery has progressed far enough to admit clients. */
   get isOpen(): boolean {
     const now = this.#look();
     const backCount = 1 + this.#members.length - this.#missing.size;
@@ -104,7 +123,10 @@ export class RestartRecovery {
     return this.#isOpen;
   }
 
-  /** Whether copies for new owners have to wait. @param isWhole for one that has nothing yet */
+  /**
+   * Whether copies for new owners have to wait.
+   * @param isWhole whether the new owner needs a full snapshot
+   */
   holdsCopies(isWhole: boolean): boolean {
     return this.#isRestored && (!this.isOpen || (isWhole && this.isRush));
   }
@@ -119,7 +141,7 @@ export class RestartRecovery {
     return now < Math.min(since + waitMsMax[wait], since + this.#waitMs, this.#endsAt);
   }
 
-  /** Notes what progress there is. @returns the time */
+  /** Records newly returned members and newly elected primaries, and returns the current time. */
   #look(): number {
     const { clock, routes, bootstrap, peers } = this.#options;
     const now = clock.now();
