@@ -19,7 +19,10 @@ interface Lead {
   readonly term: number;
 }
 
-/** Terms are ordered by number, then by process. */
+/**
+ * Whether a reported primary supersedes the known one. Terms are ordered by number, then by
+ * process.
+ */
 function isNewer(news: Lead, known: Lead | undefined): boolean {
   if (known?.term !== news.term) return known === undefined || news.term > known.term;
   return `${news.node}#` > `${known.node}#`;
@@ -36,19 +39,19 @@ export class Routes {
   readonly #leads: (Lead | undefined)[];
   #catalogue: readonly CatalogueEntry[];
   readonly #members: () => readonly RouteMember[];
-  /** Partitions whose owners changed since the last delta; everything when `#all`. */
+  /** The partitions whose routes have changed since the last update was sent to clients. */
   readonly #changed = new Set<PartitionId>();
   #all = false;
   #placement: Placement | undefined;
   #version = 0;
   #ledCount = 0;
-  /** The whole table, cached until it changes. */
+  /** The full routing table, cached until it changes. */
   #whole: TableMessage | undefined;
 
   constructor(options: {
     readonly partitionCount: number;
     readonly catalogue: readonly CatalogueEntry[];
-    /** Everybody that a client may have to dial. */
+    /** Returns all members that a client may have to dial. */
     members(): readonly RouteMember[];
   }) {
     this.partitionCount = options.partitionCount;
@@ -61,7 +64,7 @@ export class Routes {
     return this.#placement;
   }
 
-  /** Identity of the placement; 0 before the first. */
+  /** The id of the current placement, or 0 if there is none yet. */
   get tableId(): number {
     return this.#placement?.tableId ?? 0;
   }
@@ -81,7 +84,9 @@ export class Routes {
     return true;
   }
 
-  /** Returns whether clients need a new table, because it lists other functions. */
+  /**
+   * Replaces the list of functions. Returns whether it changed, so that clients need a new table.
+   */
   functionsChanged(catalogue: readonly CatalogueEntry[]): boolean {
     if (JSON.stringify(catalogue) === JSON.stringify(this.#catalogue)) return false;
     this.#catalogue = catalogue;
@@ -89,7 +94,7 @@ export class Routes {
     return true;
   }
 
-  /** Takes news of a primary if it is newer than what is known. */
+  /** Records a partition's primary, unless an equal or newer term is already known. */
   learn(partition: PartitionId, node: NodeId, term: number): void {
     if (partition >= this.partitionCount || !isNewer({ node, term }, this.#leads[partition]))
       return;
@@ -100,8 +105,8 @@ export class Routes {
   }
 
   /**
-   * A new boot of the node is linked; it will announce next all that it leads. What an earlier one led
-   * is forgotten: where a majority was lost, the present primary may have a lower term.
+   * Forgets which partitions a node led before it restarted; its new process announces its own.
+   * This is needed because, after a majority was lost, the current primary may have a lower term.
    */
   started(node: NodeId): void {
     for (const [partition, lead] of this.#leads.entries()) {
@@ -123,7 +128,7 @@ export class Routes {
     return this.#leads[partition]?.node ?? "";
   }
 
-  /** In table order. */
+  /** Returns the partition's owners according to the placement, the preferred primary first. */
   ownersOf(partition: PartitionId): readonly NodeId[] {
     return this.#placement?.ownersOf(partition) ?? noOwners;
   }
@@ -134,9 +139,7 @@ export class Routes {
     return this.#whole;
   }
 
-  /**
-   * What changed since the last call, for clients that have the table; undefined if nothing did.
-   */
+  /** Returns the routing table's changes since the last call, or `undefined` if there are none. */
   takeDelta(): TableMessage | undefined {
     const full = this.#all;
     const changed = full ? this.#allPartitions() : [...this.#changed];

@@ -22,15 +22,16 @@ export interface TurnAsk {
   readonly functionName: string;
   readonly key: string;
   readonly operation: string;
-  /** Unchecked. */
+  /** The input as the handler passed it, not yet validated. */
   readonly input: unknown;
   readonly options: AskOptions;
 }
 
 /**
- * Rejects with the failure of the call, or with the reason why the turn was aborted.
- * @throws LatticeError `invalid_argument` when a query asks a handler: thrown synchronously, in
- *   case nobody awaits the result
+ * Calls another entity from a handler or query. Rejects with the call's failure, or with the reason
+ * why the turn was aborted.
+ * @throws LatticeError `invalid_argument` if a query calls a handler; thrown synchronously, in case
+ *   the result is never awaited
  */
 export function ask(turn: Turn, services: TurnServices, call: TurnAsk): Promise<Value | undefined> {
   checkOperation(turn, services, call);
@@ -58,7 +59,10 @@ export function ask(turn: Turn, services: TurnServices, call: TurnAsk): Promise<
   });
 }
 
-/** `aborted` breaks a deadlock: the handler must give up its key and run again, even if it catches. */
+/**
+ * Prepares an ask's failure for the handler. `aborted` breaks a deadlock, so it also rolls the turn
+ * back, even if the handler catches it.
+ */
 function passOnFailure(turn: Turn, error: LatticeError): LatticeError {
   const canCommit = !turn.isStateless && !turn.operation.isQuery;
   if (error.code === "aborted" && canCommit) turn.rollBack(error);
@@ -96,22 +100,26 @@ function noteSeenBy(turn: Turn): AskRequest["noteSeen"] {
 }
 
 /**
- * Under the name of the asking call: `2` is its second ask, `2.1` the first ask made by that one. So
- * a turn that runs again after a crash repeats its asks under the same names.
+ * Derives an ask's identity from the call that makes it: the path `2` is that call's second ask,
+ * and `2.1` the first ask nested in it. A turn that runs again after a crash thus repeats its asks
+ * with the same identities.
  */
 function nameOfAsk(turn: Turn, { registry }: TurnServices, call: TurnAsk): CallName {
   const { caller, number, path, endsAt } = turn.request.metadata;
   const { isStateless } = registry.find(call.functionName);
   const askNumber = String(turn.nextAskNumber());
-  // Nothing is remembered about runs without state, so a retry cannot be matched with an earlier
-  // run. What the system asks differs from run to run.
+  // Stateless runs are not recorded, so a retry cannot be matched with an earlier run. Internal
+  // asks differ from run to run.
   if (caller === "" || turn.isStateless || isStateless || isInternalName(call.operation)) {
     return plainMetadata;
   }
   return { caller, number, path: path === "" ? askNumber : `${path}.${askNumber}`, endsAt };
 }
 
-/** A query may run any number of times, on several owners: what it calls must change nothing. */
+/**
+ * Throws if a query calls a handler. A query may run many times, on several owners, so it must have
+ * no effects.
+ */
 function checkOperation(turn: Turn, { registry }: TurnServices, call: TurnAsk): void {
   const { functionName, operation } = call;
   if (!turn.operation.isQuery || registry.operation(functionName, operation).isQuery) return;
@@ -120,7 +128,10 @@ function checkOperation(turn: Turn, { registry }: TurnServices, call: TurnAsk): 
   throw turn.letPass(new LatticeError("invalid_argument", `${what}: ${advice}`));
 }
 
-/** Refuses here what every receiver would refuse, which saves a round trip. */
+/**
+ * Throws if an ask would re-enter a held entity or nest too deeply. The receiver checks this too,
+ * but a round trip later.
+ */
 function checkChain(turn: Turn, call: TurnAsk, chain: readonly string[]): void {
   const target = entityName(call.functionName, call.key);
   if (chain.includes(target)) throw reentry(target, chain);
@@ -143,7 +154,7 @@ export function tooDeep(label: string): LatticeError {
   );
 }
 
-/** Gives a root call without an age one with its first ask. */
+/** Gives a root call its age for deadlock prevention (wait–die), if it has none yet. */
 function giveAge(turn: Turn, services: TurnServices): void {
   if (turn.ageTime !== 0) return;
   const { caller, number } = turn.request.metadata;

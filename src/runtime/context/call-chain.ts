@@ -6,27 +6,32 @@
 import type { CallMetadata } from "../../model/call-metadata.ts";
 import type { EntityName } from "../../model/ids.ts";
 
-/** First character of a link of a function without state; no function's name can start with it. */
+/**
+ * The prefix that marks a stateless function's entry in a call chain. No function name can start
+ * with it.
+ */
 const holdsNothing = "~";
 
-/** A turn that asks. */
+/** The parts of a turn that determine the call chain of its asks. */
 export interface AskingTurn {
   readonly name: EntityName;
   readonly isStateless: boolean;
   readonly request: { readonly metadata: Pick<CallMetadata, "chain"> };
 }
 
-/** The chain for the calls that it makes. */
+/** Returns the call chain for a turn's asks: the turn's own chain, followed by its entity. */
 export function chainFrom({ name, isStateless, request }: AskingTurn): readonly string[] {
   return [...request.metadata.chain, isStateless ? `${holdsNothing}${name}` : name];
 }
 
-/** Whether the turn of this link holds its entity until it is answered. */
+/**
+ * Whether an entry of a call chain stands for a locked entity, rather than a stateless function.
+ */
 export function isHeld(link: string): boolean {
   return !link.startsWith(holdsNothing);
 }
 
-/** The entity that the link is of. */
+/** Returns the entity name in an entry of a call chain. */
 export function entityOf(link: string): EntityName {
   return isHeld(link) ? link : link.slice(holdsNothing.length);
 }

@@ -9,7 +9,10 @@ import type { Turn } from "../turns/turn.ts";
 
 const idBytes = 16;
 
-/** `undefined` for a call that carries nothing by which a second run could be recognized. */
+/**
+ * Computes `ctx.callId`, which is the same in every run of a call. Queries and calls without a
+ * caller id have none.
+ */
 export function stableCallId({ name, operation, request }: Turn): string | undefined {
   const { trigger, metadata } = request;
   if (operation.isQuery || (trigger === undefined && metadata.caller === "")) return undefined;
@@ -18,7 +21,7 @@ export function stableCallId({ name, operation, request }: Turn): string | undef
   return idOf([name, operation.name, ...origin]);
 }
 
-/** 32 hexadecimal digits that stand for these parts. */
+/** Hashes the parts into an id of 32 hexadecimal digits. */
 export function idOf(parts: readonly (string | number)[]): string {
   return bytesToHex(sha256(utf8ToBytes(JSON.stringify(parts))).subarray(0, idBytes));
 }

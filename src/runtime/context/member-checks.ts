@@ -1,16 +1,25 @@
-/** What members of `ctx` check before they act. Those that take a turn return it. */
+/**
+ * The checks that members of `ctx` make before they act. Each check of a turn returns the turn, so
+ * that checks can be nested.
+ */
 import { losesArguments, tooManyArguments } from "../../definition/calling/one-input.ts";
 import { refusalCodes, type RefusalCode } from "../../definition/contexts.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { Turn } from "../turns/turn.ts";
 
-/** @throws LatticeError `cancelled` once the run is over */
+/**
+ * Returns the turn if it is still running.
+ * @throws LatticeError `cancelled` once the run is over
+ */
 export function active(turn: Turn): Turn {
   turn.checkActive();
   return turn;
 }
 
-/** For members that need state. */
+/**
+ * Returns the turn if it is running and its function has state, which `ctx[member]` needs. Throws
+ * otherwise.
+ */
 export function withState(turn: Turn, member: string): Turn {
   if (!active(turn).isStateless) return turn;
   const advice = member === "send" ? "use ctx.get, or give it state" : "give it state";
@@ -20,7 +29,7 @@ export function withState(turn: Turn, member: string): Turn {
   );
 }
 
-/** For members that queries lack. */
+/** Returns the turn if it runs a handler. Throws for a query, which may not use `ctx[member]`. */
 export function ofHandler(turn: Turn, member: string): Turn {
   if (!turn.operation.isQuery) return turn;
   throw turn.letPass(
@@ -31,12 +40,12 @@ export function ofHandler(turn: Turn, member: string): Turn {
   );
 }
 
-/** For members that change the entity. */
+/** Returns the turn if it may change its entity, as `ctx[member]` does. Throws otherwise. */
 export function writing(turn: Turn, member: string): Turn {
   return ofHandler(withState(turn, member), member);
 }
 
-/** @throws DataError for arguments after the last one that a member takes */
+/** Checks that `ctx[member]` received no extra arguments, which would be lost. @throws DataError */
 export function checkEnd(
   member: string,
   last: unknown,
@@ -46,7 +55,10 @@ export function checkEnd(
   if (losesArguments(last, extra)) throw tooManyArguments(`ctx.${member}`, advice);
 }
 
-/** @throws LatticeError `invalid_argument` for a code that is reserved for the system */
+/**
+ * Checks that user code may fail a call with this error code.
+ * @throws LatticeError `invalid_argument` for a code that is reserved for the system
+ */
 export function checkRefusalCode(where: string, code: RefusalCode): void {
   if (refusalCodes.includes(code)) return;
   const message = `${where} takes one of ${refusalCodes.join(", ")}, got '${code}'`;

@@ -6,7 +6,10 @@ import type { SendRequest } from "../../state/envelope/send.ts";
 import type { Turn } from "../turns/turn.ts";
 import type { ValueCodec } from "../turns/turn-services.ts";
 
-/** A call that a turn sends, with its trace and principal. @throws DataError for an unusable input */
+/**
+ * Builds the request for a `ctx.send`, with the turn's trace and principal.
+ * @throws DataError for an invalid or oversized input
+ */
 export function sendRequestOf(
   turn: Turn,
   values: ValueCodec,

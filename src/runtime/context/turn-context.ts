@@ -38,7 +38,7 @@ import type { TurnServices } from "../turns/turn-services.ts";
 /** Makes a member of `ctx` for the turn whose handler reads it. */
 export type ContextMember = (turn: Turn) => unknown;
 
-/** The contexts of one node, with the members that its features define. */
+/** Creates the `ctx` objects of one node, and lets features add members to them. */
 export interface ContextClass {
   define(name: string, member: ContextMember): void;
   create(turn: Turn, services: TurnServices): TurnContext;
@@ -69,7 +69,7 @@ export class TurnContext implements Partial<HandlerContext<Shape>> {
     this.#services = services;
   }
 
-  /** For members of features, and operations that run as handlers do. */
+  /** Returns the turn behind a `ctx`, for features and internal operations. */
   static turnOf(context: TurnContext): Turn {
     return context.#turn;
   }
@@ -84,7 +84,7 @@ export class TurnContext implements Partial<HandlerContext<Shape>> {
     return turn.operation.isQuery ? draft.view : draft.live;
   }
 
-  /** Sloppy mode would ignore the assignment. */
+  /** Throws, because without a setter sloppy mode would silently ignore `ctx.state = …`. */
   set state(_: Live<Shape>) {
     const problem =
       "the state cannot be replaced; change its fields, or empty it with ctx.delete()";
@@ -192,7 +192,10 @@ export class TurnContext implements Partial<HandlerContext<Shape>> {
     };
   }
 
-  /** For what only describes the call, which `afterCommit` may still ask for. */
+  /**
+   * Returns the turn unless it was aborted. Members that only describe the call use this, so that
+   * they still work in `afterCommit`.
+   */
   #notAborted(): Turn {
     return this.#turn.wasAborted ? active(this.#turn) : this.#turn;
   }
@@ -209,7 +212,7 @@ export class TurnContext implements Partial<HandlerContext<Shape>> {
   }
 }
 
-/** Characters of a message given to `ctx.fail`. */
+/** A message passed to `ctx.fail` is truncated to this many characters. */
 const messageLengthMax = 4_096;
 
 function callerOf({ request: { metadata, trigger }, relayed }: Turn): Caller {

@@ -10,11 +10,14 @@ import type { TurnServices } from "../turns/turn-services.ts";
 interface Origin {
   readonly turn: Turn;
   readonly platform: TurnServices["platform"];
-  /** For the log, such as `ctx.sleep`. */
+  /** The name of the promised work in log messages, such as `ctx.sleep`. */
   readonly what: string;
 }
 
-/** @param options `isHarmless`: the work was done, and only its result comes too late */
+/**
+ * Rejects a `TurnPromise`. `isHarmless` suppresses the log entry, when the work succeeded and only
+ * its result came too late.
+ */
 type Reject = (error: unknown, options?: { readonly isHarmless: boolean }) => void;
 
 // eslint-disable-next-line no-restricted-syntax -- `await` calls `then` only on a subclass
@@ -51,20 +54,20 @@ export class TurnPromise<T> extends Promise<T> {
     this.#isAwaited = true;
     const next = super.then(fulfilled, rejected);
     if (typeof rejected === "function") return next;
-    // The failure passes on to the next promise, which may be left behind in turn.
+    // A failure propagates to the derived promise, which may also go unawaited.
     return new TurnPromise(this.#origin, (resolve, reject) => void next.then(resolve, reject));
   }
 
   #failed(error: unknown): void {
     const { turn, platform, what } = this.#origin;
-    // All that an aborted turn waits for fails with it, and its caller is told why.
+    // When a turn is aborted, all its promises fail, and its caller already gets the reason.
     if (this.#isAwaited || turn.wasAborted) return;
     const report = (): void => {
       if (this.#isAwaited) return;
       const message = `${what} failed, and the handler did not await it`;
       logThrown(turnLogger(turn, platform.logger), message, error);
     };
-    // Not at once: an `await` in the same tick has not called `then` yet.
+    // The report is delayed, because an `await` in the same tick has not called `then` yet.
     const reportSoon = (): void => void platform.timers.after(0, report);
     if (turn.isRevoked) reportSoon();
     else turn.onRevoke(reportSoon);

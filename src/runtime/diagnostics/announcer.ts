@@ -1,6 +1,6 @@
 /**
- * Reports everything that happens to a node, once, to its log and to readers of its events. The
- * parts below neither know of them nor wait for them.
+ * Reports each event of a node to its log and to the readers of `node.events()`. The code that
+ * raises an event neither knows the readers nor waits for them.
  */
 import type { Clock } from "../../platform/platform.ts";
 import type { EventFeed } from "./event-feed.ts";
@@ -23,7 +23,10 @@ export class Announcer {
     this.#feed = feed;
   }
 
-  /** Whether anybody reads events. If not, those that are not logged need not be found out. */
+  /**
+   * Whether the node's events have a reader. If not, events that are not logged need not be
+   * computed.
+   */
   get isHeard(): boolean {
     return this.#feed.isHeard;
   }
@@ -34,7 +37,7 @@ export class Announcer {
     this.#feed.publish(event);
   }
 
-  /** Writes what the log has postponed. */
+  /** Logs the events that are still being batched. */
   flush(): void {
     this.#log.flush();
   }

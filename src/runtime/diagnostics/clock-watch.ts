@@ -8,9 +8,11 @@ import type { HybridTime } from "../../model/time.ts";
 import type { Clock } from "../../platform/platform.ts";
 import type { Announcer } from "./announcer.ts";
 
-/** A clock that is still wrong is reported again, because readers come and go. */
+/**
+ * How often a clock that is still wrong is reported again, for the benefit of new event readers.
+ */
 const repeatMs = 60_000;
-/** Most senders of stamps from the future that are remembered as reported. */
+/** The maximum number of nodes remembered as having sent timestamps from the future. */
 const sendersMax = 64;
 
 export interface ClockWatchOptions {
@@ -23,7 +25,7 @@ export interface ClockWatchOptions {
 export class ClockWatch {
   toldCount = 0;
   readonly #options: ClockWatchOptions;
-  /** How far off the wall clock was in the last report; 0: it was right. */
+  /** The wall clock's skew in the last report, or 0 if the clock was correct. */
   #wallToldMs = 0;
   #wallToldAt = 0;
   /** When a stamp from the future was last reported, by sender. */
@@ -52,12 +54,15 @@ export class ClockWatch {
     this.#tell("wall", this.#options.self, aheadMs);
   }
 
-  /** This node's cluster time was wrong and has been set. */
+  /** Reports that this node's cluster time was off by `aheadMs` and has been corrected. */
   clockSet(aheadMs: number): void {
     this.#tell("cluster", this.#options.self, aheadMs);
   }
 
-  /** A stamp came from another node. */
+  /**
+   * Passes another node's timestamp to the cluster clock, and reports it if it lies too far in the
+   * future.
+   */
   observe(node: NodeId, time: HybridTime): void {
     const { clock, clusterClock } = this.#options;
     const now = clock.now();

@@ -1,24 +1,27 @@
 /**
  * The entry point for all work of a node that belongs to no call: callbacks of its timers and its
  * connections. An exception there is a bug in this library, and would end the process with
- * everything it serves. Here it is caught and reported, and the node goes on.
+ * everything it serves. Here it is caught and reported, and the node keeps running.
  *
- * Code that works through many items in one go runs each of them here too (`run`), so that one
- * failure does not affect the others.
+ * Code that processes many items at once wraps each of them in `run`, so that one failure does not
+ * affect the others.
  */
 import { isError } from "../../model/any-realm.ts";
 import type { Clock, Logger, Timers } from "../../platform/platform.ts";
 import type { Connection, ConnectionHandlers, Transport } from "../../transport/transport.ts";
 import { closeCodes } from "../../wire/close-codes.ts";
 
-/** Failures in the same place are reported again after this, with their number. */
+/** The minimum interval between two reports of exceptions from the same place in the code. */
 const repeatMs = 60_000;
-/** Places that are told apart; beyond it the one reported longest ago is forgotten. */
+/**
+ * The maximum number of failing code locations to track. Beyond it, the least recently reported is
+ * forgotten.
+ */
 const placesMax = 64;
 
 export interface Defect {
   readonly message: string;
-  /** How often this place has failed since the last report. */
+  /** How often this place in the code has thrown since it was last reported. */
   readonly count: number;
 }
 
@@ -32,7 +35,7 @@ export class Defects {
   readonly #logger: Logger;
   readonly #places = new Map<string, Place>();
   #count = 0;
-  /** Called with each report. */
+  /** Called whenever a defect is logged. */
   onTold: ((defect: Defect) => void) | undefined;
 
   constructor(clock: Clock, logger: Logger) {
@@ -40,12 +43,14 @@ export class Defects {
     this.#logger = logger;
   }
 
-  /** All since the start, reported or not. */
+  /**
+   * The number of exceptions caught since the node started, including those that were not logged.
+   */
   get count(): number {
     return this.#count;
   }
 
-  /** Returns whether `work` ended well. */
+  /** Runs `work`, and reports any exception as a defect. Returns false if it threw. */
   run(work: () => void): boolean {
     try {
       work();
@@ -77,7 +82,7 @@ export class Defects {
     this.onTold?.({ message: messageOf(error), count });
   }
 
-  /** Timers whose callbacks are guarded. */
+  /** Wraps timers so that exceptions in their callbacks are reported as defects. */
   timers(timers: Timers): Timers {
     const entered = (run: () => void) => (): void => {
       this.run(run);
@@ -94,8 +99,8 @@ export class Defects {
   }
 
   /**
-   * A transport whose handlers are guarded. A connection is closed if handling one of its frames
-   * failed.
+   * Wraps a transport so that exceptions in its handlers are reported as defects. If handling a
+   * frame throws, its connection is closed.
    */
   transport(transport: Transport): Transport {
     return {
@@ -153,14 +158,14 @@ export class Defects {
 
 const deaf: ConnectionHandlers = {
   frame() {
-    // Its connection is being closed anyway.
+    // The connection is already being closed.
   },
   close() {
-    // Nobody knows of it.
+    // The connection was never registered, so there is nothing to clean up.
   },
 };
 
-/** Where it was thrown. Messages may differ each time. */
+/** Identifies an error by the top of its stack, because its message may differ each time. */
 function placeOf(error: unknown): string {
   try {
     const { stack } = error as Error;

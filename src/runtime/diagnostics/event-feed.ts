@@ -13,13 +13,13 @@ export class EventFeed {
   readonly #readers = new Set<EventReader>();
   #isClosed = false;
 
-  /** Whether anybody reads. */
+  /** Whether the node's events have at least one reader. */
   get isHeard(): boolean {
     return this.#readers.size > 0;
   }
 
   /**
-   * Reads from now on. Ends with the node, at once if it has stopped.
+   * Returns a reader of all future events, which ends when the node stops.
    * @throws LatticeError `overloaded` beyond `limits.eventReadersMax`
    */
   read(): EventReader {

@@ -1,13 +1,13 @@
 /**
- * What has happened to a node lately, for those who look afterwards. A burst is one entry, and no
- * entry has a key or a message: those belong to users.
+ * A short history of a node's recent events, for operators. A burst of events is one entry. Entries
+ * contain no keys or messages, because those are user data.
  */
 import type { NodeId, PartitionId } from "../../model/ids.ts";
 import type { NodeEvent } from "./node-event.ts";
 
 export interface HistoryEntry {
   readonly type: NodeEvent["type"] | "functions.reloaded";
-  /** Whom an event of membership is about. */
+  /** The member that a membership event is about. */
   readonly member: NodeId | undefined;
   readonly at: number;
   lastAt: number;
@@ -15,10 +15,13 @@ export interface HistoryEntry {
 }
 
 export const historyLengthMax = 256;
-/** The same again within this time belongs to one burst. */
+/** Events of one type that are less than this far apart share one history entry. */
 const burstGapMs = 3_000;
 
-/** These are only found out while somebody reads events, so a history of them would have holes. */
+/**
+ * Event types that the history omits. They are computed only while events have a reader, so their
+ * history would have gaps.
+ */
 const unsteady: ReadonlySet<NodeEvent["type"]> = new Set([
   "placement.changed",
   "owners.changed",
@@ -26,7 +29,7 @@ const unsteady: ReadonlySet<NodeEvent["type"]> = new Set([
 ]);
 
 export class EventHistory {
-  /** The oldest first. */
+  /** The node's recent events, oldest first. */
   readonly entries: HistoryEntry[] = [];
   /** When this node last took each partition over. */
   readonly takenAt = new Map<PartitionId, number>();
@@ -39,7 +42,8 @@ export class EventHistory {
   }
 
   note(type: HistoryEntry["type"], at: number, member?: NodeId): void {
-    // News of a member stands alone and ends all bursts: what follows has another cause.
+    // A membership event gets its own entry and ends all bursts, because later events have a new
+    // cause.
     const last = this.entries.findLast(
       (entry) => entry.type === type || entry.member !== undefined,
     );

@@ -6,9 +6,9 @@ import type { NodeId } from "../../model/ids.ts";
 import type { Logger, Timers } from "../../platform/platform.ts";
 import type { NodeEvent } from "./node-event.ts";
 
-/** Events within this time are one burst. */
+/** Events within this time are logged together, as one line per kind. */
 const burstMs = 250;
-/** Names in one line; the others are counted. */
+/** The maximum number of node names in one log line. Further nodes are only counted. */
 const namesMax = 16;
 const memberPrefix = "member.";
 
@@ -61,7 +61,7 @@ export class EventLog {
     this.#writeSoon();
   }
 
-  /** Writes the collected burst. */
+  /** Logs the events collected so far, one line per kind. */
   flush(): void {
     for (const [what, nodes] of this.#members) {
       this.#logger.info(`members: ${what}`, {

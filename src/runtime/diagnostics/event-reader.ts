@@ -22,7 +22,10 @@ export class EventReader implements AsyncIterableIterator<NodeEvent> {
     this.#ended = ended;
   }
 
-  /** Never runs code of the reader, which continues in a later microtask. */
+  /**
+   * Delivers or queues an event. The reader's code runs in a later microtask, never during this
+   * call.
+   */
   push(event: NodeEvent): void {
     if (this.#isOver) return;
     const step = this.#steps.shift();
@@ -34,7 +37,7 @@ export class EventReader implements AsyncIterableIterator<NodeEvent> {
     this.#backlog.push(event);
   }
 
-  /** No more events will come; those not read yet can still be read. */
+  /** Ends the stream of events. Queued events can still be read. */
   end(): void {
     if (this.#isOver) return;
     this.#isOver = true;

@@ -2,7 +2,10 @@
 import { isLive, type Member } from "../../membership/member.ts";
 import type { Happening } from "./announcer.ts";
 
-/** In the order in which they are reported. Most changes are one event, some none. */
+/**
+ * Returns the events for a change of a member's record, in reporting order. Most changes cause one
+ * event, and some none.
+ */
 export function memberEvents(member: Member, previous: Member | undefined): readonly Happening[] {
   // The record of an earlier boot says nothing about this one.
   const before = previous?.boot === member.boot ? previous : undefined;

@@ -1,6 +1,9 @@
 import type { Placement } from "../../ring/placement.ts";
 
-/** Partitions whose owners, or the order of them, differ; all when there was no table before. */
+/**
+ * Counts the partitions whose list of owners differs between two placements. Without an earlier
+ * placement, all count.
+ */
 export function movedCount(placement: Placement, before: Placement | undefined): number {
   let count = 0;
   for (let partition = 0; partition < placement.partitionCount; partition++) {

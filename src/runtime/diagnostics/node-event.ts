@@ -12,7 +12,10 @@ import type { ErrorCode } from "../../model/error.ts";
  * events by it.
  */
 export type NodeEvent =
-  /** A node that is new, back after it left, or restarted (with a higher `boot`). */
+  /**
+   * A node has joined: it is new, has returned after leaving, or has restarted with a higher
+   * `boot`.
+   */
   | {
       readonly type: "member.joined";
       readonly at: number;
@@ -20,9 +23,11 @@ export type NodeEvent =
       readonly boot: number;
       readonly address: string;
     }
-  /** It does not answer. This alone moves no data. */
+  /** A member does not answer. Suspicion alone moves no data. */
   | { readonly type: "member.suspected"; readonly at: number; readonly node: string }
-  /** It was suspect or held dead, but is alive: the same process, not a restart. */
+  /**
+   * A member that was suspected or declared dead has proved to be alive, without having restarted.
+   */
   | {
       readonly type: "member.refuted";
       readonly at: number;
@@ -31,13 +36,13 @@ export type NodeEvent =
     }
   | { readonly type: "member.dead"; readonly at: number; readonly node: string }
   /**
-   * It hands over its partitions and will leave. Also of this node itself. A node that leaves in a
-   * hurry only sends `member.left`.
+   * A member, possibly this node, is handing over its partitions in order to leave. A node that
+   * leaves without a handover causes only `member.left`.
    */
   | { readonly type: "member.leaving"; readonly at: number; readonly node: string }
   /**
-   * It has crashed and restarted so many times in a row that it takes no partitions for a while,
-   * unless there are too few others for all copies. Also of this node itself.
+   * A member, possibly this node, has crashed `restarts` times in a row. It gets no partitions for
+   * a while, unless there are too few other nodes for all copies.
    */
   | {
       readonly type: "member.resting";
@@ -45,10 +50,10 @@ export type NodeEvent =
       readonly node: string;
       readonly restarts: number;
     }
-  /** It has been up long enough, and takes its share again. */
+  /** A member that kept crashing has stayed up long enough to get partitions again. */
   | { readonly type: "member.rested"; readonly at: number; readonly node: string }
   | { readonly type: "member.left"; readonly at: number; readonly node: string }
-  /** An operator has declared that this process of it will not return. */
+  /** An operator has declared that this boot of the member will never return. */
   | {
       readonly type: "member.forgotten";
       readonly at: number;
@@ -56,8 +61,8 @@ export type NodeEvent =
       readonly boot: number;
     }
   /**
-   * Others held this node suspect or dead, and it has refuted that: it stalls, or a network path is
-   * bad.
+   * Another node reported this node as suspect or dead, and this node has refuted it. Either this
+   * node stalls, or a network path is bad.
    */
   | { readonly type: "node.accused"; readonly at: number; readonly accuser: string }
   /** A second process tried to join with the id of a running node, and was refused. */
@@ -65,7 +70,7 @@ export type NodeEvent =
       readonly type: "node.duplicate";
       readonly at: number;
       readonly node: string;
-      /** The address that the second process gives for itself. */
+      /** The address that the duplicate process advertises. */
       readonly address: string;
       readonly message: string;
     }
@@ -75,7 +80,10 @@ export type NodeEvent =
       readonly at: number;
       readonly tableId: number;
       readonly memberCount: number;
-      /** Partitions whose owners, or the preferred primary of them, differ from the table before. */
+      /**
+       * The number of partitions whose owners or preferred primary differ from the previous
+       * placement.
+       */
       readonly movedCount: number;
     }
   /**
@@ -104,7 +112,7 @@ export type NodeEvent =
       readonly removed: readonly string[];
     }
   /**
-   * So many partitions led by this node have lacked an up-to-date copy for two seconds; 0: none.
+   * `partitionCount` partitions led by this node have lacked an up-to-date copy for two seconds.
    * Sent when the number changes, at most twice a second.
    */
   | {
@@ -131,7 +139,7 @@ export type NodeEvent =
       readonly at: number;
       readonly partition: number;
       readonly node: string;
-      /** `function/key` of each change, in order. */
+      /** The `function/key` of each dropped change, in order. */
       readonly entities: readonly string[];
     }
   /** A defect: the copy here differed from its primary's at one position, and is being replaced. */
@@ -151,66 +159,73 @@ export type NodeEvent =
       readonly message: string;
       readonly count: number;
     }
-  /** A call that a handler sent with `ctx.send` was refused for good, and is kept: see `redeliver`. */
+  /**
+   * A call that a handler sent with `ctx.send` was permanently refused. It is kept for `redeliver`.
+   */
   | {
       readonly type: "outbox.failed";
       readonly at: number;
-      /** `function/key`, like `target`. */
+      /** The sending entity, as `function/key`. */
       readonly sender: string;
-      /** Names the call among those of its sender. */
+      /** The id of the refused call among its sender's sends. */
       readonly id: string;
       readonly target: string;
       readonly operation: string;
       readonly code: ErrorCode;
       readonly message: string;
-      /** The id of the call; the log of the node that refused it has it too. */
+      /** The call's id, which also appears in the log of the node that refused it. */
       readonly call: string;
-      /** The trace that it belongs to, if any. */
+      /** The id of the trace that the call belongs to, if any. */
       readonly traceId?: string;
     }
   /**
-   * The handler of a timer refused for good. The timer is dropped; a periodic one waits until it is
-   * due next.
+   * A timer's handler failed permanently. A one-off timer is dropped; a periodic one runs again
+   * when it is next due.
    */
   | {
       readonly type: "timer.failed";
       readonly at: number;
-      /** `function/key`. */
+      /** The timer's entity, as `function/key`. */
       readonly entity: string;
       readonly id: string;
       readonly operation: string;
       readonly code: ErrorCode;
       readonly message: string;
     }
-  /** A call has blocked the event loop of `node`, and is held back; or it may run again. */
+  /**
+   * A call was quarantined because it blocked the event loop of `node`, or its quarantine has
+   * ended.
+   */
   | {
       readonly type: "quarantine.began" | "quarantine.ended";
       readonly at: number;
       readonly node: string;
-      /** `function/key`. */
+      /** The quarantined call's entity, as `function/key`. */
       readonly entity: string;
       readonly operation: string;
     }
   /**
-   * Two clocks are more than five seconds apart. `wall`: the wall clock of this node is off the
-   * cluster's time. It affects no stamp, but should be corrected. Repeated every minute, and once
-   * more, with at most 5,000, when it is right again. `cluster`: this node's clock was off the
-   * members' time, and has been set to it. `stamp`: a write from `node` had a stamp from the
-   * future; it was applied, but this node's clock does not follow it.
+   * Two clocks are more than five seconds apart. `source` says which:
+   * - `wall`: this node's wall clock differs from the cluster's time. This affects no timestamp,
+   *   but should be corrected. The event repeats every minute, and is sent once more, with
+   *   `aheadMs` within 5,000, when the clock is right again.
+   * - `cluster`: this node's clock differed from the members' time, and has been set to it.
+   * - `stamp`: a write from `node` had a timestamp from the future. It was applied, but this node's
+   *   clock does not follow it.
    */
   | {
       readonly type: "clock.skew";
       readonly at: number;
       readonly source: "wall" | "cluster" | "stamp";
       readonly node: string;
-      /** Milliseconds; negative: behind. */
+      /** How far the clock is ahead, in milliseconds; negative if it is behind. */
       readonly aheadMs: number;
     }
   /**
-   * This node uses so much of its memory, 0 … 1, that it takes no new keys; or so little that it takes
-   * them again.
+   * This node is short of memory and accepts no new keys until `memory.free`. `share` is the
+   * fraction of memory in use, 0 … 1.
    */
   | { readonly type: "memory.full"; readonly at: number; readonly share: number }
   | { readonly type: "memory.free"; readonly at: number; readonly share: number }
-  /** This reader was too slow: so many events before the next one were dropped. */
+  /** This reader was too slow, so `count` events were dropped at this point. */
   | { readonly type: "events.dropped"; readonly at: number; readonly count: number };

@@ -10,7 +10,7 @@ import type { Announcer } from "./announcer.ts";
 
 export class PartitionNews {
   readonly #events: Announcer;
-  /** Terms of the partitions that this process leads with authority. */
+  /** The term numbers of the partitions that this process leads with a majority. */
   readonly #terms = new Map<PartitionId, number>();
   readonly #degraded = new Set<PartitionId>();
   readonly #owners = new Map<PartitionId, readonly ProcessId[]>();
@@ -39,7 +39,10 @@ export class PartitionNews {
     }
   }
 
-  /** Reported by the primary; other owners only remember it, in case they take over. */
+  /**
+   * Records a partition's new owners. Only the primary reports the change; other owners remember it
+   * in case they take over.
+   */
   ownersChanged(partition: PartitionId, owners: Owners, leads: boolean): void {
     const { processes } = owners;
     const before = this.#owners.get(partition) ?? owners.previous.at(-1)?.processes ?? [];

@@ -1,7 +1,6 @@
 /**
- * Reports how many of the partitions that this node leads lack copies: how far a handoff has got,
- * and when it is complete. Partitions do not know of each other, so this polls them, and only while
- * somebody reads the events.
+ * Reports how many of the partitions that this node leads lack copies, which shows the progress of
+ * a handover. It polls the partitions, but only while the node's events have a reader.
  */
 import type { PartitionId } from "../../model/ids.ts";
 import type { Timers } from "../../platform/platform.ts";
@@ -9,21 +8,21 @@ import type { Announcer } from "./announcer.ts";
 
 const sampleMs = 500;
 /**
- * A partition counts once it was found lacking so often in a row: under load, the slowest owner is
- * always slightly behind.
+ * A partition counts as under-replicated after this many consecutive samples, because under load
+ * the slowest owner is always slightly behind.
  */
 const samplesInRow = 4;
 
 export interface ReplicationWatchOptions {
   readonly timers: Pick<Timers, "after">;
   readonly events: Announcer;
-  /** Partitions led by this node that lack a copy, or one that keeps up, at this moment. */
+  /** The partitions led by this node that currently have a missing or lagging copy. */
   underReplicated(): Iterable<PartitionId>;
 }
 
 export class ReplicationWatch {
   readonly #options: ReplicationWatchOptions;
-  /** How often in a row each partition was found lacking. */
+  /** The number of consecutive samples in which each partition was under-replicated. */
   #lacking = new Map<PartitionId, number>();
   #toldCount = 0;
   #isOn = false;
@@ -32,7 +31,7 @@ export class ReplicationWatch {
     this.#options = options;
   }
 
-  /** Polls until nobody reads any more. */
+  /** Starts polling, which stops when the node's events have no reader left. */
   start(): void {
     if (this.#isOn) return;
     this.#isOn = true;

@@ -21,19 +21,22 @@ import {
 } from "../../wire/codecs/replication-fields.ts";
 import type { CopyImage } from "../../wire/replication-messages.ts";
 
-/** The first byte of every entry. */
+/** The format tag in the first byte of every journal entry. */
 const format = 1;
-/** The first byte of every part of an image. */
+/** The format tag in the first byte of every part of a partition image. */
 const partFormat = 2;
 
-/** A record of an image that is too large for one (`image-parts.ts`). */
+/** One log record of a partition image that is too large for a single record. */
 export type ImagePart =
   /** The image without its entities and its log. */
   | { readonly type: "first"; readonly head: ImageEntry }
   | ({ readonly type: "middle" } & Pick<CopyImage, "entities" | "log">)
   | { readonly type: "last" };
 
-/** Written by hand, because every commit makes one. */
+/**
+ * The codec of `position` entries. It is written by hand for speed, because every commit produces
+ * one.
+ */
 const position: Field<Extract<JournalEntry, { readonly type: "position" }>> = {
   bytesMin: 4,
   write(to, value) {
@@ -68,9 +71,12 @@ const part = union<ImagePart>({
   last: { code: 3, fields: {} },
 });
 
-/** No name gets a slot: each entry can be read by itself. */
+/** Disables the compression of repeated names, so that each entry can be read by itself. */
 const noSlots = { namesMax: 0, nameBytesMax: 0 };
-/** Fields that later protocols add to messages are not part of this format. */
+/**
+ * Pins the entries' encoding to protocol 8, so that fields added to later messages do not change
+ * the disk format.
+ */
 const agreed = { protocol: 8 };
 const bytes = new ByteWriter(64 * 1024);
 const to = { agreed, bytes, names: new SenderNames(noSlots) };
@@ -83,8 +89,8 @@ export function encodeEntry(value: JournalEntry): Uint8Array {
 }
 
 /**
- * Reads entries that were written one behind the other.
- * @param from its memory is kept by what is read
+ * Decodes consecutive journal entries, and passes each to `take`.
+ * @param from must not be reused, because the entries refer to its memory
  * @throws MalformedBytes
  */
 export function decodeEntries(from: Uint8Array, take: (entry: JournalEntry) => void): void {
@@ -106,7 +112,8 @@ export function encodePart(value: ImagePart): Uint8Array {
 }
 
 /**
- * The part that a record holds, in memory of its own; `undefined` if the record holds an entry.
+ * Decodes an image part from a copy of the record. Returns `undefined` if the record holds an
+ * ordinary entry.
  * @throws MalformedBytes
  */
 export function decodePart(record: Uint8Array): ImagePart | undefined {

@@ -11,7 +11,7 @@ import {
 } from "../partitions/image-pieces.ts";
 import { encodePart, type ImagePart } from "./entry-codec.ts";
 
-/** The size of a part, unless it holds a larger commit. */
+/** The size of one part of a partition image on disk. A larger commit makes a larger part. */
 export const partBytes = 256 * 1024;
 
 export interface LogRecord {
@@ -20,7 +20,7 @@ export interface LogRecord {
 }
 
 /**
- * Encodes each part when it is asked for. There are at least two.
+ * Cuts a partition image into two or more log records, each encoded on demand.
  * @param entities the entities of the image, in place of those in `entry`
  */
 export function* cutIntoParts(
@@ -38,7 +38,7 @@ export function* cutIntoParts(
   yield { bytes: encodePart({ type: "last" }), kind: isWhole ? "image-end" : "plain" };
 }
 
-/** The entry that `cutIntoParts` was given. */
+/** Reassembles the image entry that `cutIntoParts` split. */
 export function joinParts(parts: readonly ImagePart[]): ImageEntry {
   const { head } = parts.find((part) => part.type === "first")!;
   const middle = parts.filter((part) => part.type === "middle");

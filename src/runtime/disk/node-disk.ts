@@ -1,6 +1,6 @@
 /**
- * The disk of a node: reads what its earlier processes wrote down, and writes what this one's copies
- * are told (rules 22–25 and 30 of `replication/README.md`).
+ * The disk of a node: restores what its earlier processes wrote, and logs the changes to this
+ * process's copies (rules 22–25 and 30 of `replication/README.md`).
  */
 import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
 import { LatticeError } from "../../model/error.ts";
@@ -21,41 +21,49 @@ import { PartPacer } from "./part-pacer.ts";
 import { PartitionJournal, type JournalHost } from "./partition-journal.ts";
 import { PartitionRecords } from "./partition-records.ts";
 
-/** A sync costs as much as many calls: changes that nobody waits for are gathered so long. */
+/** How long to batch writes that no caller is waiting for. One sync costs as much as many calls. */
 const lingerMs = 20;
-/** After a failure a new log is tried so often. */
+/** After a disk failure, the node tries to start a new log at this interval. */
 const restartMs = 5_000;
-/** Images are written a few at a time, with a pause between. */
+/** The number of partition images that log compaction writes before it pauses. */
 const imagesAtOnce = 8;
 const imagePauseMs = 10;
-/** Whoever waits for a start hears so often how far it is. */
+/** How often a starting node logs its progress in reading the disk. */
 const progressMs = 2_000;
-/** Lives that are remembered although no copy names them. */
+/** The number of recent boot ids that the disk remembers even if no copy refers to them. */
 const livesMin = 16;
-/** The version of the log that keeps out all releases before a cluster format. */
+/**
+ * The log version for each cluster format. Releases that predate a format refuse to open its log.
+ */
 const logVersions = { 8: 1, 9: 2, 10: 3 };
 
-/** Who wrote a disk, and whom to look for. */
+/** The record of which node owns a data folder, and of the cluster that it belongs to. */
 export interface DiskIdentity extends Partial<FormatStages> {
   readonly node: NodeId;
   readonly cluster: string;
   readonly partitionCount: number;
-  /** Its processes so far, the oldest first. */
+  /** The boot ids of the processes that have used this disk, oldest first. */
   readonly lives: readonly BootId[];
-  /** The others, as they were last. */
+  /** The other members of the cluster, as last known. */
   readonly members: readonly MemberIdentity[];
   readonly generation?: Generation;
 }
 
-/** What the disk needs of the node, once there is one. */
+/** The callbacks from the disk to the running node. */
 export interface DiskEvents {
-  /** All that this partition wrote up to this mark is on disk. */
+  /** Called when everything that the partition wrote up to `mark` is on disk. */
   synced(partition: PartitionId, mark: number): void;
-  /** Writes the whole copy of this partition down, or that there is none. If it cannot yet, it is asked again. */
+  /**
+   * Writes a full image of the partition, or a record that there is no copy. If that is not
+   * possible yet, the disk asks again later.
+   */
   writeImage(partition: PartitionId): void;
-  /** Takes the cluster format that images in parts need. False until an upgrade is finished. */
+  /**
+   * Claims the cluster format needed to write images in parts. Returns false until the upgrade is
+   * finished.
+   */
   allowParts(): boolean;
-  /** It works again, or not any more. */
+  /** Called with the error when the disk fails, and with `undefined` when it recovers. */
   changed(failure: LatticeError | undefined): void;
 }
 
@@ -70,16 +78,19 @@ export class NodeDisk {
   readonly #pacer: PartPacer;
   readonly #host: JournalHost;
   readonly #replays = new Map<PartitionId, Replay<Entity>>();
-  /** Partitions that want to know. */
+  /** The journals that are waiting to be notified of a sync. */
   #asking: PartitionJournal[] = [];
   #owner: DiskIdentity | undefined;
   #events: DiskEvents | undefined;
   #hasEarlierLife = false;
   #readMs = 0;
   #syncedMark = 0;
-  /** Of this process's id. Until that is on disk nothing counts as synced, not even what was read. */
+  /**
+   * The log mark of the record with this process's id. Until it is on disk nothing counts as
+   * synced, not even restored data.
+   */
   #firstMark = 0;
-  /** Of the latest record of its owner. */
+  /** The log mark of the latest `DiskIdentity` record. */
   #ownerMark = 0;
   /** The last failure, until a new log has replaced the one that failed. */
   #failure: LatticeError | undefined;
@@ -112,8 +123,9 @@ export class NodeDisk {
   }
 
   /**
-   * Reads the log in a folder.
-   * @throws LatticeError `failed_precondition`: it is in use, unreadable, or of a later version
+   * Opens a data folder and reads its log.
+   * @throws LatticeError `failed_precondition` if the folder is in use, unreadable, or from a later
+   *   version
    */
   static async open(options: NodeDiskOptions): Promise<NodeDisk> {
     const disk = new NodeDisk(options);
@@ -128,12 +140,15 @@ export class NodeDisk {
     return disk;
   }
 
-  /** Who wrote what was found, without lives if it is damaged; `undefined` for a new disk. */
+  /**
+   * The identity stored on the disk, or `undefined` for a new disk. Its `lives` are empty if the
+   * log was damaged.
+   */
   get owner(): DiskIdentity | undefined {
     return this.#owner;
   }
 
-  /** What earlier processes held, until it is released. */
+  /** The partitions restored from the disk, until `releaseRestored` is called. */
   get restored(): ReadonlyMap<PartitionId, Replay<Entity>> {
     return this.#replays;
   }
@@ -142,22 +157,28 @@ export class NodeDisk {
     return this.#replays.size > 0;
   }
 
-  /** Their replicas have the copies: one that is dropped there must not live on here. */
+  /**
+   * Forgets the restored copies once the replicas hold them, so that a dropped copy can be
+   * garbage-collected.
+   */
   releaseRestored(): void {
     this.#replays.clear();
   }
 
-  /** How long opening it took. */
+  /** How long it took to read the disk at startup. */
   get readMs(): number {
     return this.#readMs;
   }
 
-  /** Why nothing reaches the disk at present. */
+  /** The error that currently prevents writing to the disk, if any. */
   get failure(): LatticeError | undefined {
     return this.#log.failure ?? this.#failure;
   }
 
-  /** No protected call runs that ended before it: in milliseconds of the cluster's time. */
+  /**
+   * The latest watermark of the restored partitions: the cluster time, in milliseconds, before
+   * which a protected call's deadline is refused.
+   */
   get watermark(): number {
     let latest = 0;
     for (const { copy } of this.#replays.values()) {
@@ -175,10 +196,10 @@ export class NodeDisk {
   }
 
   /**
-   * From now on this process writes it. Resolves when its id is on disk (rule 25), or when the disk turns
-   * out to be full: the process then begins like one whose disk has failed (rule 30).
-   * @throws LatticeError `failed_precondition` for other failures, and for a full disk without an earlier
-   *   life, which has nothing to serve
+   * Makes this process the disk's writer. Resolves when its id is on disk (rule 25), or when the
+   * disk turns out to be full: the process then starts with a failed disk (rule 30).
+   * @throws LatticeError `failed_precondition` for other failures, and for a full disk that no
+   *   earlier process has used
    */
   async begin(owner: DiskIdentity, events: DiskEvents): Promise<void> {
     this.#events = events;
@@ -191,7 +212,10 @@ export class NodeDisk {
     events.changed(failure);
   }
 
-  /** The lives that may have to speak: those that a copy names, and the latest. */
+  /**
+   * Returns the earlier boot ids that this process may have to answer for: those that a restored
+   * copy lists as owners, and the most recent.
+   */
   livesToKeep(node: NodeId): readonly BootId[] {
     const lives = this.#owner?.lives ?? [];
     const named = new Set<BootId>();
@@ -213,7 +237,10 @@ export class NodeDisk {
     this.#writeOwner();
   }
 
-  /** Waits until what was noted so far is on the disk. @returns false if it fails, or nobody waits */
+  /**
+   * Waits until the latest `DiskIdentity` is on disk. Resolves with false if the disk fails or
+   * `isWanted` turns false.
+   */
   async ownerSynced(isWanted: () => boolean): Promise<boolean> {
     const mark = this.#ownerMark;
     while (this.#syncedMark < mark && this.failure === undefined && isWanted()) {
@@ -287,7 +314,8 @@ export class NodeDisk {
   #replay(partition: PartitionId, records: PartitionRecords): void {
     try {
       const replay = records.replay();
-      // What it led it is likely to lead again, and then a pass would hold up calls and heartbeats.
+      // A former primary is likely to lead again, and reading its entities then would delay calls
+      // and heartbeats.
       const { copy } = replay;
       if (copy !== undefined && nodeOf(copy.synced.process) === this.#owner?.node)
         copy.readPacked();
@@ -319,8 +347,8 @@ export class NodeDisk {
         `its copies from others; the old files are kept in ${aside}`,
       { problem },
     );
-    // What was read may lack something that once counted, so it speaks for nobody. It is the same node all
-    // the same: others would go on waiting for that one.
+    // A damaged log may lack acknowledged writes, so this process must not answer for earlier
+    // boots. It keeps the node id, or other nodes would keep waiting for that node.
     if (this.#owner !== undefined) this.#owner = { ...this.#owner, lives: [] };
   }
 
@@ -338,7 +366,7 @@ export class NodeDisk {
     if (this.#imageTimer === undefined) this.#writeImages();
   }
 
-  /** Keeps the log short. */
+  /** Compacts the log by writing partition images, a few at a time. */
   #writeImages(): void {
     this.#imageTimer = undefined;
     if (this.#isClosed) return;
@@ -384,7 +412,10 @@ export class NodeDisk {
     this.#restartLater();
   }
 
-  /** Not as soon as a new log is begun: that may fail too, and durable calls would run in vain. */
+  /**
+   * Reports that the disk works again. This waits for the new log's first sync, because otherwise
+   * durable calls might run in vain.
+   */
   #recovered(): void {
     this.#failure = undefined;
     this.#options.platform.logger.info("the data folder can be written again");
@@ -402,7 +433,7 @@ export class NodeDisk {
     try {
       await this.#log.restart();
     } catch {
-      // Its cause is still there, and was told.
+      // The cause persists, and has already been logged.
       this.#restartLater();
       return;
     }

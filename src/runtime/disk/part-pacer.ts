@@ -13,7 +13,7 @@ const pollMs = 1;
 export class PartPacer {
   readonly #log: DiskLog;
   readonly #timers: Timers;
-  /** The journals take turns in this order. */
+  /** The journals with queued records, in round-robin order. */
   readonly #journals = new Set<PartitionJournal>();
   #running: Promise<void> | undefined;
 
@@ -31,7 +31,10 @@ export class PartPacer {
     this.#running ??= this.#run();
   }
 
-  /** Appends the remaining news, and abandons images that would only shorten the log. */
+  /**
+   * Appends the queued data that the log still lacks, and abandons images that would only compact
+   * the log.
+   */
   async close(): Promise<void> {
     for (const journal of this.#journals)
       if (!journal.hasQueuedNews) this.#journals.delete(journal);

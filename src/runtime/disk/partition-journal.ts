@@ -24,16 +24,16 @@ export interface JournalHost {
   readonly log: DiskLog;
   /** Whether images may be written in parts. Asked only when one is about to be. */
   allowParts(): boolean;
-  /** The journal wants to be told when this mark is on disk. */
+  /** Requests a notification for the journal when `mark` is on disk. */
   ask(journal: PartitionJournal, mark: number): void;
-  /** The journal needs calls of `writeQueued` until it `isIdle`. */
+  /** Schedules calls of the journal's `writeQueued` until its queue is empty. */
   queued(journal: PartitionJournal): void;
 }
 
 /** An entry that is not completely in the log yet. */
 interface Queued {
   readonly records: Iterator<LogRecord, void>;
-  /** What the entry adds to `#waitingBytes`. */
+  /** The bytes that this entry counts toward the size of the journal's queue. */
   readonly bytes: number;
   readonly release?: () => void;
 }
@@ -46,11 +46,15 @@ export class PartitionJournal implements Journal {
   /** The size of the queue, by which a disk that does not keep up is recognized. */
   #waitingBytes = 0;
   /**
-   * Marks that were given out while news was queued do not cover that news. So no mark counts as synced
-   * before this one is. It is `undefined` while news is queued.
+   * No sync is reported to the replica until the log is synced up to this mark, because earlier
+   * marks do not cover entries that were queued. It is `undefined` while the queue holds data that
+   * the log lacks.
    */
   #barrier: number | undefined = 0;
-  /** The first and the last mark that the replica has asked about, until that one is on disk. */
+  /**
+   * The earliest mark whose sync the replica has asked about. It is cleared once all requested
+   * marks are on disk.
+   */
   firstAsked: number | undefined = undefined;
   lastAsked = 0;
 
@@ -69,7 +73,7 @@ export class PartitionJournal implements Journal {
     return this.#barrier === undefined;
   }
 
-  /** Whether the replica may be told that the log is synced up to this mark. */
+  /** Whether a sync of the log up to this mark may be reported to the replica. */
   mayTell(mark: number): boolean {
     return this.#barrier !== undefined && this.#barrier <= mark;
   }
@@ -112,7 +116,10 @@ export class PartitionJournal implements Journal {
     return this.#written;
   }
 
-  /** Appends queued records until they make `bytesMin` or none is left. Returns their bytes. */
+  /**
+   * Appends queued records until `bytesMin` bytes are written or the queue is empty. Returns the
+   * bytes written.
+   */
   writeQueued(bytesMin: number): number {
     let bytes = 0;
     let doneCount = 0;
@@ -125,12 +132,15 @@ export class PartitionJournal implements Journal {
       }
     }
     this.#dropQueue(doneCount);
-    // Asking again answers open questions even if the last record is synced already.
+    // Asking again notifies the waiting replica even if the last record is already synced.
     if (this.isIdle && this.hasQueuedNews) this.#barrier = this.mark();
     return bytes;
   }
 
-  /** While the log is behind, as when a node joins, smaller images wait for the disk too. */
+  /**
+   * Whether an image of this size is written in parts. The threshold is lower while the disk is
+   * behind, as when a node joins.
+   */
   #needsParts(bytes: number): boolean {
     const bytesMax = this.#host.log.isBehind ? partBytes : singleRecordBytesMax;
     return bytes > bytesMax && this.#host.allowParts();

@@ -1,7 +1,8 @@
 /**
- * Makes copies of the records of a log. They are sorted by partition first, and replayed one partition
- * after the other: what a later image replaces is never decoded, and the entities at hand fit into the
- * processor's cache. Most are not even built (`replication/copy/slots.ts`).
+ * Rebuilds the copies of partitions from the records of a log. The records are grouped by partition
+ * and replayed one partition at a time: what a later image replaces is never decoded, and the
+ * entities in use fit into the processor's cache. Most entities are not even built
+ * (`replication/copy/slots.ts`).
  */
 import { ByteWriter } from "../../codec/byte-writer.ts";
 import type { ImageEntry } from "../../replication/copy/journal.ts";
@@ -12,10 +13,13 @@ import type { RecordKind } from "../../storage/records.ts";
 import { decodeEntries, decodePart, type ImagePart } from "./entry-codec.ts";
 import { joinParts } from "./image-parts.ts";
 
-/** Records are kept in pieces of about this size: a writer that grows copies what was not taken. */
+/**
+ * Records are buffered in pieces of about this size, because growing one large buffer would copy it
+ * repeatedly.
+ */
 const pieceBytes = 2 * 1024;
 
-/** Those of one partition, from its last whole image on. */
+/** The log records of one partition, starting with its last full image. */
 export class PartitionRecords {
   readonly #writer = new ByteWriter();
   /** Encoded entries, and images that were joined from their parts. */
@@ -38,7 +42,10 @@ export class PartitionRecords {
     if (this.#writer.length > pieceBytes) this.#pieces.push(this.#writer.take());
   }
 
-  /** A complete image takes the place of its first part, ahead of the entries between its parts. */
+  /**
+   * Collects one part of an image. The completed image is placed where its first part was, ahead of
+   * the entries between its parts.
+   */
   #addPart(part: ImagePart): void {
     if (part.type === "first") {
       this.#pieces.push(this.#writer.take());
@@ -55,7 +62,7 @@ export class PartitionRecords {
     else this.#pieces.splice(at, 0, entry);
   }
 
-  /** @throws if a record cannot be read */
+  /** Rebuilds the partition's copy from its records. @throws if a record cannot be read */
   replay(): Replay<Entity> {
     const replay = new Replay(Entity, packedDigestOf);
     const take = replay.take.bind(replay);
