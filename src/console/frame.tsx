@@ -1,4 +1,4 @@
-/** What is around every page: the menu, the health of the cluster, and who has signed in. */
+/** The frame around every page: the menu, the cluster's health and the signed-in user. */
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { Overview } from "../views/views.ts";
 import { counted } from "../views/wording.ts";
@@ -49,7 +49,7 @@ export function Frame({ visitor }: Pick<PageProps, "visitor">) {
   useEffect(() => {
     document.title = `${current.title} · Latticework`;
     scrollTo(0, 0);
-    // As after loading a page, the keyboard goes on in the new one.
+    // Move the keyboard focus into the new page, as a page load would.
     if (page !== "") heading.current?.focus({ preventScroll: true });
   }, [current]);
   return (

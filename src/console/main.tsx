@@ -1,4 +1,6 @@
-/** The console: it finds out who visits, and shows the pages or asks for a token. */
+/**
+ * The console's entry point. It identifies the visitor, then shows the pages or asks for a token.
+ */
 import { render } from "preact";
 import "uplot/dist/uPlot.min.css";
 import type { Visitor } from "../views/views.ts";
@@ -9,7 +11,7 @@ import { SignIn } from "./sign-in.tsx";
 import { seldomMs, usePolled } from "./use-polled.ts";
 
 function Console() {
-  // Again and again, since credentials expire and grants change.
+  // The visitor is polled because credentials expire and grants change.
   const asked = usePolled<Visitor>("console/visitor", seldomMs);
   const visitor = asked.value;
   if (visitor !== undefined && "id" in visitor) return <Frame key={visitor.id} visitor={visitor} />;

@@ -1,4 +1,4 @@
-/** What every page is given. */
+/** The props that every page of the console receives. */
 import type { Overview, Visitor } from "../views/views.ts";
 import type { Choices } from "./place.ts";
 import type { Asked } from "./use-source.ts";
@@ -7,9 +7,9 @@ export interface PageProps {
   readonly visitor: Extract<Visitor, { id: string }>;
   readonly choices: Choices;
   readonly overview: Asked<Overview>;
-  /** The overviews since the console was opened, the oldest first. */
+  /** The cluster overviews polled in the last few minutes, oldest first. */
   readonly samples: readonly Sample[];
-  /** None for whoever may not observe. */
+  /** The cluster's functions. Empty if the visitor lacks the `observe` grant. */
   readonly functions: readonly KnownFunction[];
 }
 
@@ -17,7 +17,7 @@ export interface Sample extends Overview {
   readonly at: number;
 }
 
-/** As far as the console reads `/admin/functions`. */
+/** The fields of an `/admin/functions` entry that the console uses. */
 export interface KnownFunction {
   readonly name: string;
   readonly isStateless: boolean;

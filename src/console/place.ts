@@ -1,4 +1,6 @@
-/** The address holds the view: `#state?function=cart&key=alice`. */
+/**
+ * Routing. The URL fragment holds the page and its parameters: `#state?function=cart&key=alice`.
+ */
 import { useLayoutEffect, useState } from "preact/hooks";
 
 export type Choices = Readonly<
@@ -17,7 +19,7 @@ export function usePlace(): { readonly page: string; readonly choices: Choices }
   return { page, choices: Object.fromEntries(new URLSearchParams(query)) };
 }
 
-/** @param name `function/key` */
+/** The link to the State page of the entity `name`, given as `function/key`. */
 export function linkToKey(name: string): string {
   const slash = name.indexOf("/");
   return linkTo("state", { function: name.slice(0, slash), key: name.slice(slash + 1) });

@@ -1,14 +1,14 @@
-/** Requests to the node that served the page, as whoever has signed in. */
+/** Sends requests to the node that served the page, with the visitor's credentials. */
 
-/** Where the node's paths begin: the page is at `console` below it. */
+/** The base URL of the node's HTTP API. The console is served at `console` below it. */
 export const base = new URL(".", location.href).href;
 
 const tokenName = `latticework token ${base}`;
 
-/** Kept for this tab alone; `null` where cookies say who asks, or nobody has to. */
+/** This tab's bearer token, or `null` if the visitor has not signed in with one. */
 export const token = sessionStorage.getItem(tokenName);
 
-/** Begins anew, so that nothing stays on the page that the one before could see. */
+/** Stores or clears the token, then reloads the page to remove the previous user's data. */
 export function switchToken(next: string | null): void {
   if (next === null) sessionStorage.removeItem(tokenName);
   else sessionStorage.setItem(tokenName, next);
@@ -21,7 +21,7 @@ export interface Problem {
   readonly indeterminate?: boolean;
 }
 
-/** The node has answered, with a problem. */
+/** Thrown when a request gets an error response. */
 class ProblemError extends Error {
   readonly problem: Problem;
 
@@ -31,23 +31,26 @@ class ProblemError extends Error {
   }
 }
 
-/** Of anything that a request has thrown. */
+/** Converts anything that a request has thrown into a problem to display. */
 export function problemOf(error: unknown): Problem {
   if (error instanceof ProblemError) return error.problem;
   return { code: "unavailable", detail: `no response from ${base}`, indeterminate: true };
 }
 
-/** Whether what was shown before must go. */
+/** Whether access was denied, in which case data loaded earlier must be hidden. */
 export function isRefusal({ code }: Problem): boolean {
   return code === "unauthenticated" || code === "permission_denied";
 }
 
-/** Keys may have any character. */
+/** Joins parts into a URL path, escaping each, since keys may contain any character. */
 export function pathOf(...parts: readonly string[]): string {
   return parts.map(encodeURIComponent).join("/");
 }
 
-/** @throws what `problemOf` explains */
+/**
+ * Sends an HTTP request to the node.
+ * @throws on a network error or an error status; pass the error to `problemOf`
+ */
 export async function request(
   path: string,
   init: RequestInit,
@@ -56,7 +59,7 @@ export async function request(
   const headers = { accept, ...(token === null ? {} : { authorization: `Bearer ${token}` }) };
   const response = await fetch(base + path, { ...init, headers, cache: "no-store" });
   if (response.ok) return response;
-  // The port refuses in plain text, and so do proxies.
+  // The node's listener and proxies send their errors as plain text.
   const isProblem = response.headers.get("content-type") === "application/problem+json";
   throw new ProblemError(
     isProblem
@@ -65,7 +68,7 @@ export async function request(
   );
 }
 
-/** The values of an event stream. No `EventSource`, which cannot send a token. */
+/** Yields the values of a server-sent event stream. `EventSource` could not send a token. */
 export async function* follow(path: string, signal: AbortSignal): AsyncGenerator {
   const { body } = await request(path, { signal }, "text/event-stream");
   const reader = body!.pipeThrough(new TextDecoderStream()).getReader();

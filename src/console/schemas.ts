@@ -1,4 +1,4 @@
-/** What `/openapi.json` says about inputs, as far as a form can use it. */
+/** The parts of the input schemas in `/openapi.json` that a form can use. */
 
 export interface Schema {
   readonly type?: string | readonly string[];
@@ -17,7 +17,7 @@ interface Body {
   readonly content: { readonly "application/json": { readonly schema: Schema } };
 }
 
-/** Empty where none is known. */
+/** The schema of an operation's input, or an empty schema if none is known. */
 export function schemaOf(
   api: OpenApi | undefined,
   functionName: string,
@@ -27,7 +27,7 @@ export function schemaOf(
   return path?.post.requestBody.content["application/json"].schema ?? {};
 }
 
-/** An input to begin with, as JSON; "" if the schema suggests none. */
+/** An example input as JSON, or "" if the schema suggests none. */
 export function exampleText(schema: Schema): string {
   const example = exampleOf(schema);
   return example === undefined ? "" : JSON.stringify(example);

@@ -1,4 +1,4 @@
-/** One call as it is written elsewhere. */
+/** Code snippets that make a playground call from TypeScript, curl or the command line. */
 import { quoted } from "../views/wording.ts";
 import { base, pathOf } from "./requests.ts";
 import { commandText, nodeAddress } from "./texts.ts";
@@ -7,11 +7,11 @@ export interface Call {
   readonly functionName: string;
   readonly key: string;
   readonly operation: string;
-  /** JSON, or "" for none. */
+  /** The call's input as JSON, or "" for none. */
   readonly input: string;
 }
 
-/** By their titles. They name a variable for the token, never the token. */
+/** Code snippets for a call, by title. They refer to the token by a variable, never by value. */
 export function snippetsOf({ functionName, key, operation, input }: Call, needsToken: boolean) {
   const inputs = input === "" ? [] : [input];
   const auth = needsToken ? ", auth: token" : "";

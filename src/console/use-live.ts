@@ -1,13 +1,13 @@
-/** A state or the result of a query as it changes, with what has changed. */
+/** A hook that watches a state or a query result and records its changes. */
 import { changesMax, changesOf, type Change } from "../views/changes.ts";
 import { follow } from "./requests.ts";
 import { useSource, type Asked } from "./use-source.ts";
 
 export interface Live {
   readonly state: unknown;
-  /** From the state before. */
+  /** The differences between the previous state and the current one. */
   readonly changes: readonly Change[];
-  /** With the time of their arrival, the newest first. */
+  /** Recent changes with their arrival times, newest first. */
   readonly log: readonly (Change & { readonly at: number })[];
 }
 

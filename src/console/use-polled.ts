@@ -1,12 +1,12 @@
-/** What an address answers, asked again and again. */
+/** Hooks that poll a path of the node's HTTP API. */
 import type { Views } from "../views/views.ts";
 import { pathOf, request } from "./requests.ts";
 import { useSource, type Asked } from "./use-source.ts";
 
 const viewMs = 2_000;
-/** For what changes seldom, or costs the cluster more. */
+/** The polling interval for data that rarely changes or is expensive to compute. */
 export const seldomMs = 10_000;
-/** A node that hangs must not look like one at which nothing changes. */
+/** The request timeout. Without it, a hung node would look like one where nothing changes. */
 const patienceMs = 20_000;
 
 export function usePolled<T>(path: string | undefined, everyMs = viewMs): Asked<T> {

@@ -1,15 +1,19 @@
-/** Keeps a component supplied with the newest value of an address, through failures. */
+/** A hook that supplies a component with the latest value from a URL, retrying after failures. */
 import { useEffect, useState } from "preact/hooks";
 import { isRefusal, problemOf, type Problem } from "./requests.ts";
 
-/** Neither before the first answer; both if the value is from before the problem. */
+/**
+ * The state of a request. Neither `value` nor `problem` is set while it first loads. If both are
+ * set, the value is stale.
+ */
 export interface Asked<T> {
   readonly value?: T | undefined;
   readonly problem?: Problem;
 }
 
 /**
- * @param path `undefined`: nothing is asked
+ * Returns the latest value that `open` has yielded for `path`, and any error since.
+ * @param path the path to request, or `undefined` to request nothing
  * @param againMs the pause before a source that has ended or failed is opened again
  */
 export function useSource<T>(
@@ -36,7 +40,7 @@ export function useSource<T>(
       while (!signal.aborted) {
         await read();
         await new Promise((resolve) => setTimeout(resolve, againMs));
-        // A hidden tab gets no frames, and so asks for nothing.
+        // A hidden tab gets no animation frames, so it stops making requests.
         await new Promise(requestAnimationFrame);
       }
     })();

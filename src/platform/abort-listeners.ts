@@ -7,8 +7,8 @@ export class AbortListeners {
   readonly #bySignal = new Map<AbortSignal, Waiting>();
 
   /**
-   * Calls `stop` once when the signal aborts; not if it is already aborted.
-   * @returns a function that removes it, which can be called at any time
+   * Calls `stop` once when the signal aborts, unless the signal is already aborted.
+   * @returns a function that unregisters `stop`, which is safe to call at any time
    */
   add(signal: AbortSignal, stop: () => void): () => void {
     const waiting = this.#bySignal.get(signal) ?? this.#listen(signal);
@@ -36,6 +36,6 @@ export class AbortListeners {
 
 interface Waiting {
   readonly stops: Set<() => void>;
-  /** The listener of the signal. */
+  /** The single `abort` listener that is registered on the signal. */
   readonly aborted: () => void;
 }

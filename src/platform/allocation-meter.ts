@@ -1,4 +1,4 @@
-/** Measures who allocates memory. It cannot tell what is kept from what becomes garbage. */
+/** Attributes memory allocations to their owners. It cannot tell retained memory from garbage. */
 export interface AllocationMeter {
   /** The size of the heap and of buffers, garbage included. */
   usedBytes(): number;

@@ -1,18 +1,19 @@
-/** Runs functions of modules beside the event loop. */
+/** Runs a module's default export on a worker thread, off the event loop. */
 export interface Compute {
   /**
-   * The encoded result, empty for `undefined`. Rejects with what the function threw, or a
-   * LatticeError: `invalid_argument` for a module without such a function and a result that is no
-   * value, `too_large`, `overloaded`, `unavailable`; with the signal's reason if that is aborted,
-   * after the thread has been stopped.
+   * Runs a module's function on a thread, and resolves to its encoded result (empty for
+   * `undefined`). Rejects with what the function threw, or with a LatticeError: `invalid_argument`
+   * if the function is missing or its result cannot be encoded, `too_large`, `overloaded` or
+   * `unavailable`. If the signal aborts, stops the thread and then rejects with the signal's
+   * reason.
    */
   run(run: ComputeRun): Promise<Uint8Array>;
 }
 
 export interface ComputeRun {
-  /** A `file:` URL; its default export is called. */
+  /** The `file:` URL of the module whose default export is called. */
   readonly module: string;
-  /** Encoded; empty for none. */
+  /** The function's encoded argument. Empty if there is none. */
   readonly input: Uint8Array;
   readonly signal: AbortSignal;
   /** Called when the run stops waiting and gets a thread. */

@@ -10,14 +10,16 @@
 import type { Clock, Timer, Timers } from "./platform.ts";
 
 const slotMsDefault = 8;
-/** A power of two. */
+/** The number of slots in the timing wheel. It must be a power of two. */
 const slotCount = 512;
 
-/** A deadline. The object that has the deadline can implement it itself. */
+/** A deadline in a `DeadlineWheel`. The object that has the deadline can be its own entry. */
 export interface WheelEntry {
   /** Called once when the deadline has passed, unless it was cancelled. */
   expire(): void;
-  /** Owned by the wheel; initialize as stated. */
+  /**
+   * The tick at which the entry is due. Initialize it to `notInWheel`; only the wheel changes it.
+   */
   wheelTick: number;
   wheelNext: WheelEntry | undefined;
   wheelPrevious: WheelEntry | undefined;
@@ -25,7 +27,7 @@ export interface WheelEntry {
 
 /** The value of `wheelTick` while an entry is in no wheel. */
 export const notInWheel = -1;
-/** The value of `wheelTick` in the list of those about to expire, which is the last "slot". */
+/** The `wheelTick` of entries that are about to expire, which are listed in an extra slot. */
 const expiring = -2;
 
 export class DeadlineWheel {
@@ -34,14 +36,14 @@ export class DeadlineWheel {
   readonly #slotMs: number;
   readonly #slots: (WheelEntry | undefined)[] = new Array<undefined>(slotCount + 1).fill(undefined);
   readonly #startAt: number;
-  /** The last slot that was processed. */
+  /** The last tick of the timing wheel whose slot was processed. */
   #tick = 0;
   #count = 0;
   #timer: Timer | undefined;
-  /** The slot that the timer is set for; Infinity: none. */
+  /** The tick for which the timer is set, or `Infinity` if it is not set. */
   #timerTick = Infinity;
 
-  /** A deadline may be late by twice `slotMs`. @default 8 */
+  /** Creates an empty timing wheel, whose deadlines may fire up to twice `slotMs` late. */
   constructor(clock: Clock, timers: Timers, slotMs: number = slotMsDefault) {
     this.#clock = clock;
     this.#timers = timers;
@@ -49,7 +51,7 @@ export class DeadlineWheel {
     this.#startAt = clock.now();
   }
 
-  /** Pending deadlines. */
+  /** The number of pending deadlines. */
   get count(): number {
     return this.#count;
   }
@@ -57,8 +59,7 @@ export class DeadlineWheel {
   /**
    * Calls `entry.expire` after `delayMs`, never earlier, and at most two slots later. The entry
    * must not be in a wheel.
-   * @param now the present time, for a caller that has just read the clock, which costs more than
-   *   the rest
+   * @param now the current time, if the caller has it: reading the clock is the main cost of adding
    */
   add(entry: WheelEntry, delayMs: number, now: number = this.#clock.now()): void {
     const nowMs = now - this.#startAt;
@@ -70,7 +71,7 @@ export class DeadlineWheel {
     if (entry.wheelTick < this.#timerTick) this.#arm(entry.wheelTick, nowMs);
   }
 
-  /** Does nothing for an entry that expired or was cancelled. */
+  /** Cancels a deadline. Does nothing if the entry has already expired or been cancelled. */
   cancel(entry: WheelEntry): void {
     if (entry.wheelTick === notInWheel) return;
     this.#unlink(entry);
@@ -89,14 +90,14 @@ export class DeadlineWheel {
     this.#timerTick = Infinity;
   }
 
-  /** Sets the timer for slot `tick`, or for a round from now if that is sooner. */
+  /** Sets the timer for `tick`, or for one revolution of the wheel from now if that is sooner. */
   #arm(tick: number, nowMs: number): void {
     this.#timer?.cancel();
     this.#timerTick = Math.min(tick, this.#tick + slotCount);
     this.#timer = this.#timers.after(this.#timerTick * this.#slotMs - nowMs, this.#turn);
   }
 
-  /** The next slot with entries, of any round. */
+  /** The next tick whose slot has entries, even if they are due in a later revolution. */
   #nextTick(): number {
     let tick = this.#tick + 1;
     while (tick < this.#tick + slotCount && this.#slots[slotOf(tick)] === undefined) tick += 1;
@@ -120,8 +121,8 @@ export class DeadlineWheel {
   };
 
   /**
-   * First moves due entries to a separate list, because expiring may add to this slot or cancel in
-   * it.
+   * Expires a slot's due entries. They move to a separate list first, because their callbacks may
+   * add or cancel entries in the same slot.
    */
   #expireSlot(tick: number, nowTick: number): void {
     let entry = this.#slots[slotOf(tick)];

@@ -1,58 +1,60 @@
 /**
- * One folder on a disk, as far as an append-only log needs it: files are created, appended to, read
- * and removed, never changed. Paths are relative to it, with `/`, and "" is the folder itself.
+ * A folder on a disk, with the operations that an append-only log needs: files are created,
+ * appended to, read and removed, but never overwritten. Paths are relative to the folder and use
+ * `/`; "" is the folder itself.
  *
- * What is there after a power cut: the bytes of a file up to its last `sync`, if the folder that it
- * is in was synced after the file was created. Anything may have become of the rest.
+ * A file's bytes survive a power cut up to its last `sync`, provided that its folder was synced
+ * after the file was created. Everything else may be lost or corrupted.
  *
- * Every method rejects with an error whose `code` is that of Node.js: `ENOSPC` and `EDQUOT` (full),
- * `EACCES` and `EPERM` (no permission), `EROFS` (read-only), `ENOENT` (gone), `EEXIST`, `EIO`, …
+ * Methods reject with the error codes of Node.js: `ENOSPC` and `EDQUOT` (full), `EACCES` and
+ * `EPERM` (no permission), `EROFS` (read-only), `ENOENT` (missing), `EEXIST`, `EIO`, …
  */
 export interface Folder {
-  /** For people. */
+  /** The folder's path, for use in messages. */
   readonly path: string;
   /**
-   * Makes the folder if it is missing, and keeps others from holding it until `close`, or until this
-   * process ends in whatever way. Rejects at once with `EBUSY` if another holds it, and with `ENOENT`
-   * if this one does but something else is in its place: what is under a volume that was unmounted.
+   * Creates the folder if it is missing, and locks it until `close` or the end of this process.
+   * Rejects immediately with `EBUSY` if it is locked elsewhere. Rejects with `ENOENT` if this
+   * object holds the lock but the path now leads to another folder, as after a volume was
+   * unmounted.
    */
   hold(): Promise<void>;
-  /** What is in a folder, in any order. */
+  /** Lists the entries of a folder, in no particular order. */
   list(path: string): Promise<readonly FolderEntry[]>;
   makeFolder(path: string): Promise<void>;
-  /** Rejects with `EEXIST` if there is one. */
+  /** Creates a file for appending. Rejects with `EEXIST` if it already exists. */
   create(path: string): Promise<AppendedFile>;
   /**
-   * Fills `into` with what is in the file from `position` on. Resolves to how many bytes there were:
-   * fewer only at the end of the file.
+   * Reads a file into `into`, starting at `position`. Resolves to the number of bytes read, which
+   * falls short only at the end of the file.
    */
   read(path: string, position: number, into: Uint8Array): Promise<number>;
-  /** Brings to the disk what any process has written to the file. */
+  /** Flushes to disk everything that any process has written to the file. */
   syncFile(path: string): Promise<void>;
-  /** Brings to the disk which files and folders a folder has, and their names. */
+  /** Flushes a folder's directory entries to disk. */
   syncFolder(path: string): Promise<void>;
-  /** Of a file or folder, within its folder. A file replaces one of the new name. */
+  /** Renames a file or folder within its parent folder. A file replaces any file named `to`. */
   rename(from: string, to: string): Promise<void>;
-  /** A file, or a folder with all that is in it. */
+  /** Removes a file, or a folder with all its contents. */
   remove(path: string): Promise<void>;
-  /** What this process could still write. */
+  /** The disk space that is still available to this process. */
   freeBytes(): Promise<number>;
-  /** Lets others hold the folder. */
+  /** Releases the lock on the folder. */
   close(): Promise<void>;
 }
 
 export interface FolderEntry {
   readonly name: string;
   readonly isFolder: boolean;
-  /** Of a file. */
+  /** The file's size, or 0 for a folder. */
   readonly bytes: number;
 }
 
-/** A file that is being written. One call at a time. */
+/** A file that is open for appending. Each call must finish before the next starts. */
 export interface AppendedFile {
-  /** Appends all of it. The buffers must stay as they are until then. */
+  /** Appends the buffers in full. They must not be modified until the promise settles. */
   write(buffers: readonly Uint8Array[]): Promise<void>;
-  /** Brings what was written to the disk (`fdatasync`). */
+  /** Flushes the written data to disk (`fdatasync`). */
   sync(): Promise<void>;
   close(): Promise<void>;
 }

@@ -1,15 +1,15 @@
-/** Times as people write them into files: `2026-12-24T17:40:48.123Z`. */
+/** Formats and parses ISO 8601 timestamps, such as `2026-12-24T17:40:48.123Z`. */
 
-/** Date and time, a blank or `T` between them, and how far that place's clock is ahead. */
+/** Matches a date and a time, separated by a space or `T`, followed by a UTC offset. */
 const pattern =
   /^(\d{4})-(\d\d)-(\d\d)[T ](\d\d):(\d\d)(?::(\d\d)(?:[.,](\d+))?)? ?(?:Z|([+-])(\d\d):?(\d\d))$/i;
 
-/** @param time milliseconds since the epoch */
+/** Formats milliseconds since the epoch as an ISO 8601 timestamp in UTC. */
 export function isoTime(time: number): string {
   return new Date(time).toISOString();
 }
 
-/** Milliseconds since the epoch; `undefined` for anything but a time with its time zone. */
+/** Parses a timestamp to epoch milliseconds; `undefined` if it is invalid or has no time zone. */
 export function parseIsoTime(text: string): number | undefined {
   const parts = pattern.exec(text.trim());
   if (parts === null) return undefined;
@@ -18,7 +18,7 @@ export function parseIsoTime(text: string): number | undefined {
     ...[Number(year), Number(month) - 1, Number(day)],
     ...[Number(hour), Number(minute), Number(second)],
   );
-  // The 31st of February would be some day in March, and 24:30 one of tomorrow.
+  // `Date.UTC` would roll February 31 over into March, and 24:30 into the next day.
   const isDay = new Date(local)
     .toISOString()
     .startsWith(`${String(year)}-${String(month)}-${String(day)}`);

@@ -1,6 +1,6 @@
 import type { Timers } from "./platform.ts";
 
-/** Resolves after so long, or as soon as the signal is aborted. */
+/** Resolves after `delayMs`, or as soon as the signal is aborted. */
 export function pause(
   timers: Pick<Timers, "after">,
   delayMs: number,

@@ -8,11 +8,11 @@ export interface Platform {
   readonly random: Random;
   readonly ids: Ids;
   readonly logger: Logger;
-  /** `undefined` where the program records no traces. */
+  /** The tracer, or `undefined` if the program records no traces. */
   readonly tracer?: Tracer | undefined;
 }
 
-/** What only nodes need. */
+/** The platform with the additional services that nodes need and clients do not. */
 export interface NodePlatform extends Platform {
   readonly loopDelay: LoopDelay;
   readonly traceIds: TraceIds;
@@ -40,11 +40,11 @@ export interface Timer {
 }
 
 export interface Timers {
-  /** Runs once, not before `delayMs` (≥ 0) have passed. */
+  /** Calls `run` once, no earlier than `delayMs` (≥ 0) from now. */
   after(delayMs: number, run: () => void): Timer;
-  /** Runs after the present callback of the event loop, before any further I/O event. */
+  /** Calls `run` after the current event-loop callback, before any further I/O event. */
   defer(run: () => void): void;
-  /** Runs after pending I/O has been read (`setImmediate`). */
+  /** Calls `run` after pending I/O has been read (`setImmediate`). */
   afterPoll(run: () => void): void;
 }
 
@@ -53,9 +53,9 @@ export interface Ids {
   unique(): string;
 }
 
-/** Ids of traces and of their spans. */
+/** Generates trace ids and span ids. */
 export interface TraceIds {
-  /** @param digits hexadecimal ones, in lower case: a multiple of 8 */
+  /** Returns a random id in lower-case hexadecimal. `digits` must be a multiple of 8. */
   hex(digits: number): string;
 }
 
@@ -66,21 +66,18 @@ export interface Tracer {
 
 export interface SpanStart {
   readonly name: string;
-  /** `client` makes a call that a `server` runs. */
+  /** The OpenTelemetry span kind: `client` for making a call, `server` for running one. */
   readonly kind: "client" | "server" | "internal";
-  /**
-   * The traceparent of the span that it is part of, "" for none; `undefined`: the one in which this
-   * code runs.
-   */
+  /** The parent span's traceparent. "" starts a new trace, and `undefined` uses the active span. */
   readonly parent: string | undefined;
   readonly attributes?: Readonly<Record<string, string | number>>;
 }
 
 export interface Span {
   readonly traceparent: string;
-  /** What `code` records meanwhile becomes part of this span. */
+  /** Runs `code` with this span active, so that the spans it starts become children. */
   run<T>(code: () => T): T;
-  /** @param error why it failed */
+  /** Ends the span, and marks it as failed if `error` is given. */
   end(error?: LatticeError): void;
 }
 
@@ -97,6 +94,6 @@ export interface Logger {
 
 /** Event-loop delay: how late callbacks run, the sampling resolution already subtracted. */
 export interface LoopDelay {
-  /** The 99th percentile since the last call, in milliseconds. */
+  /** The 99th percentile of the event-loop delay since the last call, in milliseconds. */
   takeP99(): number;
 }

@@ -10,19 +10,19 @@ import { isArrayBuffer, isError, isPlainObject, isSet } from "../model/any-realm
 
 const levelsMax = 8;
 const entriesMax = 64;
-/** Most parts of one line. */
+/** Once a log line has this many properties and list items, further objects are elided. */
 const partsMax = 1_024;
 const textLengthMax = 8_192;
 
 const redacted = "[redacted]";
 const unpresentable = "a value that throws when it is read";
 
-/** Fields that may contain users' data. */
+/** The names of log fields that are redacted because they may contain users' data. */
 const privateNames = new Set(["arguments", "input", "state", "data", "tls", "auth"]);
 const secretName =
   /secret|token|passw|passphrase|authori[sz]ation|cookie|credential|(api|access|private)[-_]?key/i;
 const secretTexts: readonly (readonly [RegExp, string])[] = [
-  // Lines of headers.
+  // HTTP header lines.
   [/\b([\w-]{0,32}(?:authorization|cookie|api-key|token))(: *)[^\r\n]+/gi, `$1$2${redacted}`],
   [/\b(bearer +)(?=[^\s"']*\d)[^\s"',;]+/gi, `$1${redacted}`],
   // Credentials and query of a URL.
@@ -31,14 +31,14 @@ const secretTexts: readonly (readonly [RegExp, string])[] = [
     /([?&][\w.-]{0,32}(?:token|secret|passw|key|signature)[\w.-]{0,32}=)[^&#\s"']+/gi,
     `$1${redacted}`,
   ],
-  // Fields of JSON.
+  // JSON properties.
   [
     /("[\w-]{0,32}(?:token|secret|passw|authorization|cookie)[\w-]{0,32}" *: *)"[^"]*"/gi,
     `$1"${redacted}"`,
   ],
 ];
 
-/** The fields of one line. */
+/** Converts a log line's fields to plain data of limited size, with secrets redacted. */
 export function readableFields(fields: Readonly<Record<string, unknown>>): Record<string, unknown> {
   const shown = new Reading().show(fields);
   return typeof shown === "object" && shown !== null && !Array.isArray(shown)
@@ -82,7 +82,7 @@ class Reading {
     if (Array.isArray(value)) return this.#list(value);
     if (isBytes(value)) return `[${value.byteLength} bytes]`;
     if (isSet(value)) return this.#list([...value]);
-    // Maps, and headers of requests.
+    // This covers `Map` and `Headers`.
     if (hasMethod(value, "entries") && Symbol.iterator in value) {
       return this.#record([...(value.entries() as Iterable<[unknown, unknown]>)]);
     }
@@ -99,8 +99,8 @@ class Reading {
   }
 
   /**
-   * At most one more entry than is shown. Getters are called one by one, because any of them may
-   * throw.
+   * An object's first entries: one more than is logged, to detect truncation. Getters are called
+   * one by one, because any of them may throw.
    */
   #entriesOf(value: object): [string, unknown][] {
     const names = Object.keys(value);
@@ -135,7 +135,7 @@ class Reading {
   }
 }
 
-/** Usually not enumerable. */
+/** The error properties that are read by name, because they are usually not enumerable. */
 const errorNames = ["message", "stack", "cause", "errors"];
 
 function plain(value: unknown): unknown {

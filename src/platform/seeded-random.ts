@@ -14,7 +14,7 @@ const goldenGamma = 0x9e3779b9;
 /** Numbers discarded at the start, so that similar seeds give unrelated sequences. */
 const warmUpCount = 12;
 
-/** Four words of initial state. */
+/** The initial state of the random number generator: four 32-bit words. */
 export type RandomState = readonly [number, number, number, number];
 
 /**
@@ -30,7 +30,7 @@ export function seededRandom(seed: number, label = ""): Random {
   return randomFrom([next(), next(), next(), next()]);
 }
 
-/** Uniform in [0, 1) with 53 bits. */
+/** Creates a generator of uniform numbers in [0, 1), with 53 random bits each. */
 export function randomFrom(state: RandomState): Random {
   let [a, b, c, counter] = state;
   const next = (): number => {

@@ -1,41 +1,43 @@
-/** Looks into the event loop from outside while it is blocked. */
+/** Inspects the event loop from another thread while the loop is blocked. */
 export interface StallMonitor {
-  /** Returns a function that ends the watch. */
+  /** Starts reporting event-loop stalls to `watcher`. Returns a function that stops reporting. */
   watch(watcher: StallWatcher): () => void;
-  /** Ends the process at once: nothing of it runs any more. */
+  /** Ends the process immediately, without running exit listeners or any other code. */
   exit(): void;
 }
 
 export interface StallWatcher {
   /**
-   * Called about ten times a second, on top of the code that blocks the loop. That code is in the
-   * middle of something, and no timer, promise or socket of this thread makes progress.
+   * Called about ten times a second during a stall, by interrupting the blocking code at an
+   * arbitrary point. No timer, promise or socket of this thread makes progress meanwhile.
    */
   stalled(stall: StallSample): void;
-  /** The event loop turns again. */
+  /** Called when the event loop runs again after a stall. */
   resumed(): void;
-  /** Called on top of the code that ends the process by `process.exit` or an uncaught exception. */
+  /** Called synchronously when `process.exit` or an uncaught exception is ending the process. */
   exiting(exit: ProcessExit): void;
-  /** Nothing is watched any more. */
+  /** Called when the monitor itself has failed. No further stalls are reported. */
   failed(error: unknown): void;
 }
 
 export interface ProcessExit {
-  /** Where the exception was made or `process.exit` was called, innermost first. */
+  /** The stack frames of the uncaught exception or the `process.exit` call, innermost first. */
   readonly stack: readonly string[];
-  /** Has the monitor's own thread run its task, and blocks until it is done, or for a few seconds. */
+  /**
+   * Runs the stall monitor's task on its thread, and blocks for up to a few seconds until it ends.
+   */
   runTask(input: unknown): void;
 }
 
 export interface StallSample {
-  /** Time in which the whole process was suspended does not count. */
+  /** How long the event loop has been blocked, excluding time when the process was suspended. */
   readonly stalledMs: number;
-  /** During this stall, the process has used up much of the memory that it had left. */
+  /** Whether the process has used up much of its remaining memory during this stall. */
   readonly isFillingMemory: boolean;
-  /** The blocking code, innermost first, as `name (file:line:column)`. */
+  /** The stack frames of the blocking code, innermost first, as `name (file:line:column)`. */
   stack(): readonly string[];
   /**
-   * Has the monitor's own thread run its task. Input and result travel as JSON; the result is
+   * Runs the stall monitor's task on its thread. Input and result are passed as JSON. The result is
    * `undefined` if the task failed, and is dropped if the stall is over.
    */
   runTask(input: unknown, done: (result: unknown) => void): void;

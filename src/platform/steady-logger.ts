@@ -8,18 +8,18 @@ import type { Logger, LogLevel } from "./platform.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** Lost lines of a logger and all its children. */
+/** Counts the lines that a logger and all its children failed to write. */
 interface Losses {
   total: number;
   untold: number;
 }
 
-/** Lines that a platform's logger has lost so far. */
+/** The number of lines that a platform's logger has failed to write. */
 export function lostLinesOf(logger: Logger): number {
   return logger instanceof SteadyLogger ? logger.lostCount : 0;
 }
 
-/** Its methods can be destructured: `const { info } = ctx.log`. */
+/** A logger that never throws. Its methods can be destructured: `const { info } = ctx.log`. */
 export class SteadyLogger implements Logger {
   readonly debug = this.#writer("debug");
   readonly info = this.#writer("info");
@@ -44,7 +44,7 @@ export class SteadyLogger implements Logger {
     return this.#inner.level;
   }
 
-  /** Lines that were lost so far. */
+  /** The number of log lines that could not be written. */
   get lostCount(): number {
     return this.#losses.total;
   }
@@ -71,13 +71,16 @@ export class SteadyLogger implements Logger {
     });
   }
 
-  /** False if `lost` was called, which may also happen later. */
+  /**
+   * Tries to write a log line. On failure, calls `lost` and returns false. With an asynchronous
+   * logger, `lost` may also be called after true was returned.
+   */
   #take(level: LogLevel, message: string, fields: Fields | undefined, lost: () => void): boolean {
     try {
       this.#pass(level, message, fields, lost);
       return true;
     } catch {
-      // Reading the fields may throw: then they are converted first.
+      // Reading the fields may have thrown, so retry with a plain copy of them.
     }
     try {
       this.#pass(level, message, fields && readableFields(fields), lost);

@@ -3,7 +3,7 @@ import type { Random } from "../model/random.ts";
 import type { TraceIds } from "./platform.ts";
 
 const digitsPerDraw = 8;
-/** "00" to "ff": almost every run that calls something makes ids. */
+/** A table of "00" to "ff", for speed: almost every handler that makes a call generates ids. */
 const bytes = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, "0"));
 
 export function traceIdsFrom(random: Random): TraceIds {

@@ -2,7 +2,7 @@
 import { LatticeError } from "../model/error.ts";
 import type { SpanStart, Tracer } from "./platform.ts";
 
-/** What a call tells of itself. */
+/** The fields of a call that are recorded in its tracing span. */
 export interface TraceableCall {
   readonly functionName: string;
   readonly key: string;
@@ -24,7 +24,7 @@ export function spanOf(
   return { name, kind, parent, attributes };
 }
 
-/** Makes calls by `make`, each in a span. */
+/** Wraps `make` so that each call is recorded in a client span. */
 export function traced<C extends OutgoingCall, T>(
   tracer: Tracer,
   make: (call: C) => Promise<T>,

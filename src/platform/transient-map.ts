@@ -1,15 +1,15 @@
 /**
- * A map for what comes and goes with every call. A `Map` with so many insertions and deletions is
- * rebuilt every few hundred calls, and its old copies keep ended calls alive until the next full
- * garbage collection.
+ * A map for entries that live only as long as a call. Under such churn, a `Map` is rebuilt every
+ * few hundred calls, and its old tables keep finished calls alive until the next full garbage
+ * collection.
  *
- * A hash table with linear probing, in which a removal closes its gap. The order of the values says
- * nothing.
+ * This is a hash table with linear probing and backward-shift deletion. Values have no defined
+ * order.
  */
 import { hashText } from "../model/hash-text.ts";
 
 const placesMin = 8;
-/** What a burst leaves behind may stay up to here. */
+/** A hash table that becomes empty shrinks if it has more slots than this. */
 const idlePlacesMax = 4_096;
 
 export class TransientMap<K extends string | number, V> {
@@ -45,7 +45,7 @@ export class TransientMap<K extends string | number, V> {
     return this.#values.filter((value) => value !== undefined);
   }
 
-  /** Where it is, or would be. */
+  /** The index of the slot that holds `key`, or of the free slot where it would be inserted. */
   #placeOf(key: K): number {
     const mask = this.#keys.length - 1;
     let place = hashOf(key) & mask;
@@ -55,7 +55,7 @@ export class TransientMap<K extends string | number, V> {
     return place;
   }
 
-  /** Moves up what a search would no longer find behind the gap. */
+  /** Shifts entries back into an emptied slot, so that linear probing still finds them. */
   #closeGap(gap: number): void {
     const mask = this.#keys.length - 1;
     let place = gap;
@@ -87,7 +87,7 @@ export class TransientMap<K extends string | number, V> {
   }
 }
 
-/** Numbers that follow each other get places of their own. */
+/** Hashes a key. A number is its own hash, so consecutive numbers do not collide. */
 function hashOf(key: string | number): number {
   return typeof key === "number" ? key : hashText(key);
 }

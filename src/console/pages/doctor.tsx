@@ -1,4 +1,4 @@
-/** Is it set up right? */
+/** The page that shows the results of the cluster's setup checks. */
 import { counted } from "../../views/wording.ts";
 import { Elsewhere } from "../parts/elsewhere.tsx";
 import { Findings } from "../parts/findings.tsx";

@@ -1,4 +1,4 @@
-/** What fails, and which sends are waiting for somebody to decide? */
+/** The page that lists refused sends, quarantined calls and failed calls. */
 import { hiddenNotes, listTitle, refusedNotes, refusedSendRow } from "../../views/failure-rows.ts";
 import type { RefusedView } from "../../views/views.ts";
 import type { PageProps } from "../page.ts";

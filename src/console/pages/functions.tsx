@@ -1,4 +1,4 @@
-/** Which function is slow, and for which keys? */
+/** The page that shows each function's load, latency and busiest keys. */
 import { functionRow, keyRow } from "../../views/rows.ts";
 import type { PageProps } from "../page.ts";
 import { Card } from "../parts/card.tsx";
@@ -13,7 +13,7 @@ export function FunctionsPage({ choices }: PageProps) {
   return (
     <Shown asked={useView("top")}>
       {(loads) => {
-        // By all their calls, so that rows do not jump from second to second.
+        // Sort by total calls, not by rate, so that rows do not jump from second to second.
         const functions = loads.toSorted((a, b) => b.calls - a.calls);
         const chosen = functions.find(({ name }) => name === choices.function) ?? functions[0];
         return (

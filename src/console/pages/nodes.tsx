@@ -1,4 +1,4 @@
-/** Which machine is the problem? */
+/** The page that shows each node's load and round-trip times, and lets operators drain a node. */
 import { useState } from "preact/hooks";
 import { nodeRow, roundTripRows } from "../../views/rows.ts";
 import type { NodeView } from "../../views/views.ts";

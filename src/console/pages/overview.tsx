@@ -1,4 +1,4 @@
-/** Is it fine? */
+/** The page that summarizes the cluster's health, load and recent events. */
 import { briefNodeRows, connectorRow, releaseRow } from "../../views/rows.ts";
 import type { Moment, Overview } from "../../views/views.ts";
 import { counted, rounded, undefinedFunctionText } from "../../views/wording.ts";
@@ -92,7 +92,7 @@ export function OverviewPage({ overview, samples }: PageProps) {
   );
 }
 
-/** What one node gives up another takes: that is told once. */
+/** The latest events, without `primary.ended`: the new primary reports the same handover. */
 function lastOf(moments: readonly Moment[]): readonly Moment[] {
   return moments.filter(({ type }) => type !== "primary.ended").slice(-momentsShown);
 }

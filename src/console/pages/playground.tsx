@@ -1,4 +1,7 @@
-/** How do I call it? Nothing is called by opening an address: a link must not change state. */
+/**
+ * The page for trying out calls. Opening its URL never makes a call, because a link must not change
+ * state.
+ */
 import { useState } from "preact/hooks";
 import { rounded } from "../../views/wording.ts";
 import type { PageProps } from "../page.ts";

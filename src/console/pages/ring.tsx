@@ -1,4 +1,4 @@
-/** Where does my key live, and why is this node hot? */
+/** The page that shows how partitions and load are spread over the nodes, and where a key lives. */
 import { arcRows, hotPartitionRows } from "../../views/rows.ts";
 import type { PageProps } from "../page.ts";
 import { Card } from "../parts/card.tsx";

@@ -1,4 +1,4 @@
-/** Which keys have these values, and what do they add up to? */
+/** The page that searches a function's index and totals the matches. */
 import { matchRow, totalRows } from "../../views/rows.ts";
 import type { MatchesView, TotalView } from "../../views/views.ts";
 import type { PageProps } from "../page.ts";
@@ -108,7 +108,7 @@ function Total({ name, choices }: SearchProps) {
   );
 }
 
-/** As an address and as a command. */
+/** Builds the HTTP path and the command-line arguments of a search. */
 function searchOf(
   verb: "find" | "total",
   { name, choices: { where } }: SearchProps,

@@ -1,4 +1,4 @@
-/** What is in there, and do the copies agree? */
+/** The page that lists a function's keys, shows a key's live state and compares its copies. */
 import { copyDifferenceRows, copyRow } from "../../views/rows.ts";
 import type { KeysView } from "../../views/views.ts";
 import type { PageProps } from "../page.ts";
@@ -78,7 +78,7 @@ function State({ target, visitor }: { readonly target: Target } & Pick<PageProps
   const name = `${target.function}/${target.key}`;
   const path = pathOf("fn", target.function, target.key);
   const asked = useLive(path);
-  // An operator may see it even where the state itself is hidden.
+  // An operator may see pending work even if the state itself is hidden.
   const mayInspect = visitor.mayObserve && (visitor.mayOperate || asked.value !== undefined);
   return (
     <>

@@ -1,4 +1,4 @@
-/** What happened at 14:03? */
+/** The page that shows the cluster's events over time. */
 import type { Moment } from "../../views/views.ts";
 import { meaningOf } from "../../views/wording.ts";
 import type { PageProps } from "../page.ts";
@@ -35,7 +35,10 @@ export function TimelinePage({ choices: { node } }: PageProps) {
   );
 }
 
-/** From the first moment to the last: quiet hours since then would squeeze all into one spot. */
+/**
+ * Draws each node's events on a time axis. The axis ends at the last event rather than now, so that
+ * hours of quiet do not squeeze all events into one spot.
+ */
 function Lanes({ moments }: { readonly moments: readonly Moment[] }) {
   const from = moments[0]?.at ?? 0;
   const spanMs = Math.max(2_000, (moments.at(-1)?.at ?? 0) - from);

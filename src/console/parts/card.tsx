@@ -1,6 +1,6 @@
 import type { ComponentChildren } from "preact";
 
-/** One part of a page, under its heading. */
+/** A section of a page, with a heading. */
 export function Card(props: { readonly title: string; readonly children: ComponentChildren }) {
   return (
     <section class="card">

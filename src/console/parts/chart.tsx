@@ -1,4 +1,4 @@
-/** Figures of the overview over time, with a table that is their legend. */
+/** A line chart of overview metrics over time, with a table as its legend. */
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import uPlot from "uplot";
 import { rounded } from "../../views/wording.ts";
@@ -58,7 +58,7 @@ function optionsOf(
   lineCount: number,
   point: (index: number) => void,
 ): uPlot.Options {
-  // Read at each drawing, so that the canvas follows light and dark.
+  // Colours are read on every redraw, so that the canvas follows the light or dark theme.
   const colour =
     (name: string, alpha = "") =>
     () =>

@@ -1,4 +1,4 @@
-/** Fields whose values become part of the address. */
+/** Form fields whose values are stored in the page's URL. */
 import type { ComponentChildren } from "preact";
 import { useId, useLayoutEffect, useRef } from "preact/hooks";
 import { linkTo, type Choices } from "../place.ts";
@@ -7,7 +7,7 @@ interface ChoiceProps {
   readonly label: string;
   readonly name: keyof Choices;
   readonly value: string;
-  /** Without any, it is typed. */
+  /** The entries of a drop-down list. Without entries, the field is a text input. */
   readonly options?: readonly string[];
   readonly onChange?: (value: string) => void;
 }
@@ -15,7 +15,7 @@ interface ChoiceProps {
 export function Choice({ label, name, value, options = [], onChange }: ChoiceProps) {
   const id = useId();
   const field = useRef<HTMLInputElement & HTMLSelectElement>(null);
-  // Not with every rendering: news of the cluster would wipe out what is being typed.
+  // Setting the value on every render would let each poll erase what the user is typing.
   useLayoutEffect(() => {
     field.current!.value = value;
   }, [value, options.join()]);

@@ -1,7 +1,7 @@
 import { base } from "../requests.ts";
 import { commandText } from "../texts.ts";
 
-/** The command and the address that give the same view. */
+/** Shows the CLI command and the JSON URL that return the data on the page. */
 export function Elsewhere(props: { readonly words: readonly string[]; readonly path: string }) {
   return (
     <p class="elsewhere">

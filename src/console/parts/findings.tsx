@@ -1,7 +1,7 @@
 import type { Finding } from "../../views/views.ts";
 import { commandText } from "../texts.ts";
 
-/** What is well and what is not, with the way out. */
+/** Lists passed and failed checks, with advice on fixing the failures. */
 export function Findings({ findings }: { readonly findings: readonly Finding[] }) {
   return (
     <ul class="card findings">

@@ -17,7 +17,7 @@ import { Notes } from "./notes.tsx";
 import { Shown } from "./shown.tsx";
 import { Table } from "./table.tsx";
 
-/** @param props.name of a function; "" for all */
+/** Shows the failed calls of the function `name`, or of all functions if `name` is "". */
 export function HandlerFailures({ name }: { readonly name: string }) {
   const words = name === "" ? [] : [name];
   return (

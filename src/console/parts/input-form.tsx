@@ -1,4 +1,4 @@
-/** The input of a call as JSON, and above it a field for each simple property of its schema. */
+/** The editor for a call's input: JSON text, and a field for each simple property of the schema. */
 import { useLayoutEffect, useRef } from "preact/hooks";
 import { isBranch } from "../../views/changes.ts";
 import type { Schema } from "../schemas.ts";
@@ -41,7 +41,7 @@ interface PropertyProps {
   readonly name: string;
   readonly schema: Schema;
   readonly value: unknown;
-  /** `undefined` leaves the property out. */
+  /** Called with the property's new value, or with `undefined` to omit the property. */
   readonly onChange: (value: unknown) => void;
 }
 
@@ -74,7 +74,7 @@ function Property(props: PropertyProps) {
 function Typed({ name, schema, value, onChange }: PropertyProps) {
   const field = useRef<HTMLInputElement>(null);
   const isText = schema.type === "string";
-  // Not while it is typed in: "1.0" would become "1" on its way to "1.05".
+  // Leave a focused field alone, or "1.0" would become "1" while the user is typing "1.05".
   useLayoutEffect(() => {
     if (document.activeElement === field.current) return;
     field.current!.value =
@@ -96,7 +96,7 @@ function Typed({ name, schema, value, onChange }: PropertyProps) {
   );
 }
 
-/** Empty while the text is no object, as it often is while somebody types. */
+/** Parses a JSON object. Returns `{}` for invalid text, which is common during typing. */
 function objectOf(text: string): Readonly<Record<string, unknown>> {
   try {
     const value: unknown = JSON.parse(text);

@@ -1,4 +1,4 @@
-/** A followed value beside the log of its changes. */
+/** Shows a watched value beside the log of its changes. */
 import { useState } from "preact/hooks";
 import { changeRow } from "../../views/rows.ts";
 import { timeText } from "../texts.ts";

@@ -1,4 +1,4 @@
-/** Colours that stand beside a word, never in its place. */
+/** Coloured dots and badges. A colour always accompanies a word and never replaces it. */
 
 const hueCount = 8;
 
@@ -7,12 +7,12 @@ export function hueOf(index: number): string {
   return `hue${index % hueCount}`;
 }
 
-/** A cell that is the legend of a picture. */
+/** Renders a table cell with a coloured dot, so that the table serves as a chart's legend. */
 export function legendCell(text: string, index: number) {
   return <span class={`dot ${hueOf(index)}`}>{text}</span>;
 }
 
-/** A cell with the state of a node. */
+/** Renders a node's state as a coloured badge. */
 export function stateCell(state: string) {
   const tone = { alive: "good", dead: "bad" }[state] ?? "warning";
   return <span class={`badge ${tone}`}>{state}</span>;

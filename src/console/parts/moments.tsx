@@ -4,7 +4,7 @@ import { meaningOf } from "../../views/wording.ts";
 import { timeText } from "../texts.ts";
 import { Table } from "./table.tsx";
 
-/** A part of the timeline as a table, the newest first. */
+/** Shows timeline events as a table, newest first. */
 export function Moments({ moments }: { readonly moments: readonly Moment[] }) {
   const newest = moments.toReversed();
   return (

@@ -1,4 +1,4 @@
-/** Sentences about what a table leaves out. */
+/** Shows footnotes that say what a table leaves out. */
 export function Notes({ notes }: { readonly notes: readonly string[] }) {
   return (
     <>

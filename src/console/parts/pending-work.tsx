@@ -1,4 +1,4 @@
-/** What a key has yet to do: its expiry, tasks, timers and sends. */
+/** The card that shows a key's pending work: its expiry, tasks, timers and sends. */
 import {
   expiryText,
   hiddenNotes,

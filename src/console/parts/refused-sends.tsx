@@ -15,7 +15,7 @@ interface RefusedSendsProps {
 
 export function RefusedSends({ sends, mayOperate }: RefusedSendsProps) {
   const [outcome, setOutcome] = useState<string | Problem>("");
-  // They stay listed until the next poll, and must not be pressed twice meanwhile.
+  // Handled sends stay listed until the next poll, so their buttons are disabled meanwhile.
   const [taken, setTaken] = useState<readonly string[]>([]);
   const give = (order: "redeliver" | "discard", send: RefusedSendView): void => {
     const question = `${refusalText(send)}\n\nDiscard it? It will never be delivered.`;

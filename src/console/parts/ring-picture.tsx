@@ -1,13 +1,13 @@
 /**
- * The ring: an arc for each node, made of the partitions that it leads. Bars outside are their calls,
- * ticks inside those that moved last.
+ * Draws the ring, with one arc per node for the partitions that it leads. Outer bars show each
+ * partition's call rate, and inner ticks mark the partitions that moved most recently.
  */
 import { sum } from "../../views/sum.ts";
 import type { RingView } from "../../views/views.ts";
 import { cellText } from "../texts.ts";
 import { hueOf } from "./marks.tsx";
 
-/** As far as the console reads `/admin/where`. */
+/** A key's partition and owners, as returned by `/admin/where`. */
 export interface KeyPlace {
   readonly partition: number;
   readonly primary: string;
@@ -15,7 +15,7 @@ export interface KeyPlace {
 }
 
 const radius = { hub: 52, moved: 108, arc: 128, bars: 142, barsMax: 196 };
-/** Of the whole circle, between the arcs. */
+/** The fraction of the circle that is taken up by the gaps between arcs. */
 const gapsShare = 0.03;
 
 export function RingPicture({
@@ -38,7 +38,7 @@ export function RingPicture({
       turnOf(partitions.length),
     ];
     const bars = partitions.map(({ callsPerS }, at) => {
-      // By the root, or one hot partition would hide all others.
+      // A square-root scale keeps one hot partition from dwarfing all others.
       const length = Math.sqrt(callsPerS / busiest) * (radius.barsMax - radius.bars);
       return ray(turnOf(at + 0.5), radius.bars, radius.bars + length);
     });
@@ -75,7 +75,7 @@ export function RingPicture({
   );
 }
 
-/** @param turn 0 … 1, clockwise from the top */
+/** Converts polar to SVG coordinates. `turn` runs from 0 to 1, clockwise from the top. */
 function point(turn: number, distance: number): string {
   const angle = 2 * Math.PI * turn;
   return `${(distance * Math.sin(angle)).toFixed(1)} ${(-distance * Math.cos(angle)).toFixed(1)}`;
@@ -85,7 +85,7 @@ function ray(turn: number, from: number, to: number): string {
   return `M${point(turn, from)}L${point(turn, to)}`;
 }
 
-/** At most half a circle. */
+/** The SVG path command for an arc that ends at `toTurn` and spans at most half a circle. */
 function bow(toTurn: number): string {
   return `A${radius.arc} ${radius.arc} 0 0 1 ${point(toTurn, radius.arc)}`;
 }

@@ -1,4 +1,4 @@
-/** An answer, or why there is none. */
+/** Renders the state of a request: a loading notice, its result or its error. */
 import type { ComponentChildren } from "preact";
 import type { Problem } from "../requests.ts";
 import type { Asked } from "../use-source.ts";

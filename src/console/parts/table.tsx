@@ -1,4 +1,4 @@
-/** Rows as the command line prints them; numbers stand to the right. */
+/** A table of the same rows that the command line prints. Numbers are right-aligned. */
 import type { ComponentChildren } from "preact";
 import type { Row } from "../../views/rows.ts";
 import { cellText } from "../texts.ts";
@@ -6,11 +6,11 @@ import { cellText } from "../texts.ts";
 interface TableProps {
   readonly label: string;
   readonly rows: readonly Row[];
-  /** Said in place of a table without rows. */
+  /** The text to show instead of the table if there are no rows. */
   readonly empty?: string;
-  /** A column without repetitions: then the focus stays with its row when the order changes. */
+  /** A column whose unique values identify the rows, so that focus follows a row that moves. */
   readonly by?: string;
-  /** For columns that show more than their text. */
+  /** Custom cell renderers, by column name. Other columns show plain text. */
   readonly cells?: Readonly<Record<string, (text: string, index: number) => ComponentChildren>>;
 }
 

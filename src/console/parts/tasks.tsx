@@ -9,10 +9,10 @@ import { Failure } from "./shown.tsx";
 import { Table } from "./table.tsx";
 
 interface TasksProps {
-  /** `function/key` */
+  /** The name of the entity, as `function/key`. */
   readonly name: string;
   readonly tasks: readonly PendingTaskView[];
-  /** One for each task. */
+  /** One table row per task, in the order of `tasks`. */
   readonly rows: readonly Row[];
   readonly mayOperate: boolean;
 }

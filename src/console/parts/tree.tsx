@@ -1,15 +1,15 @@
-/** A value as a tree that marks what has just changed. Only what is open is rendered. */
+/** Shows a value as a tree and highlights its latest changes. Closed branches are not rendered. */
 import { useState } from "preact/hooks";
 import { isBranch } from "../../views/changes.ts";
 
 interface TreeProps {
   readonly value: unknown;
-  /** Paths from this value. */
+  /** The paths to highlight as changed, relative to `value`. */
   readonly changed?: readonly (readonly string[])[];
 }
 
 const pageLength = 100;
-/** Larger branches begin closed. */
+/** Tree branches with more entries than this start collapsed. */
 const openLengthMax = 12;
 
 export function Tree({ value, changed = [] }: TreeProps) {

@@ -1,4 +1,4 @@
-/** Logs of a client in a browser: the console, below the level silent. */
+/** The logger of a client in a browser. It writes lines at or above its level to the console. */
 import type { Logger, LogLevel } from "../platform.ts";
 
 const ranks: Readonly<Record<LogLevel | "silent", number>> = {

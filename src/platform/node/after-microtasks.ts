@@ -21,7 +21,7 @@ export function afterMicrotasks(run: () => void): void {
 
 const settled = Promise.resolve();
 
-/** `run` must not throw. */
+/** Queues `run` as a microtask. It must not throw. */
 function queueJob(run: () => void): void {
   void settled.then(run);
 }

@@ -1,12 +1,12 @@
 /**
- * How two nodes prove to each other that they know the cluster's secret, which itself never
- * travels. Each side draws a nonce; a proof is an HMAC over both nonces, the role of the one who
- * proves, and the encrypted channel between them. So a recorded proof is worth nothing, a proof
- * cannot be sent back to its maker, and nobody can sit between two nodes and pass proofs on.
+ * Lets two nodes prove to each other that they know the cluster's secret without sending it. Each
+ * side generates a nonce. A proof is an HMAC over both nonces, the prover's role and the TLS
+ * channel binding, so it cannot be replayed, reflected to its sender, or relayed between TLS
+ * sessions.
  */
 import { createHmac, hkdfSync, randomBytes, timingSafeEqual } from "node:crypto";
 
-/** Rises when proofs are made in another way. */
+/** The version of the authentication scheme. Raise it when proofs are computed differently. */
 const proofVersion = 1;
 const hash = "sha256";
 const keyBytes = 32;
@@ -15,9 +15,9 @@ const noncePattern = /^[\w-]{43}$/;
 
 export type LinkRole = "dialling" | "accepting";
 
-/** What both ends of one connection know, and nobody else's connection has. */
+/** The values that bind an authentication proof to one connection. Both ends know them. */
 export interface ProofFacts {
-  /** Nonces of the two sides. */
+  /** The nonce of the side that opened the connection. */
   readonly dialling: string;
   readonly accepting: string;
   /** Key material of the TLS session (RFC 9266); empty without TLS. */
@@ -27,7 +27,10 @@ export interface ProofFacts {
 export class ClusterSecret {
   readonly #keys: readonly Uint8Array[];
 
-  /** @param secrets the present one first; while it is being changed, the previous one too */
+  /**
+   * Derives a key from each secret.
+   * @param secrets the current secret, followed during a rotation by the previous one
+   */
   constructor(secrets: readonly string[], cluster: string) {
     const purpose = `latticework node link ${proofVersion} ${cluster}`;
     this.#keys = secrets.map(
@@ -35,7 +38,7 @@ export class ClusterSecret {
     );
   }
 
-  /** For one connection only. */
+  /** Generates a random nonce, which must be used for one connection only. */
   nonce(): string {
     return randomBytes(nonceBytes).toString("base64url");
   }

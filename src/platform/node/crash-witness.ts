@@ -5,13 +5,15 @@ import { Worker } from "node:worker_threads";
 
 export interface WitnessOptions {
   readonly file: string;
-  /** What the file holds while the process is well. */
+  /** The text that the evidence file holds while the process is healthy. */
   readonly well: string;
-  /** What it holds after a crash. */
+  /** The text that the evidence file holds after a crash. */
   readonly crashed: string;
-  /** Called inside `process.exit`, or after an uncaught exception. */
+  /**
+   * Decides whether an exit is a crash. Called in `process.exit` or after an uncaught exception.
+   */
   readonly isCrash: (exitCode: number) => boolean;
-  /** Whether dying while blocked or short of memory is noticed too, which takes a thread. */
+  /** Whether being killed while blocked or low on memory also counts as a crash. Needs a thread. */
   readonly watchesHealth: boolean;
 }
 
@@ -20,7 +22,10 @@ const missedBeatsMax = 6;
 const heapShareMax = 0.5;
 const growthBytesMax = 256 * 2 ** 20;
 
-/** The thread counts up, and a healthy main thread keeps resetting the count. */
+/**
+ * The source of the watchdog thread, which counts missed heartbeats. A healthy main thread keeps
+ * resetting the count.
+ */
 const threadCode = `
   const { file, well, crashed, missed } = process.getBuiltinModule("worker_threads").workerData;
   let written = well;
@@ -34,7 +39,10 @@ export function residentBytes(): number {
   return process.memoryUsage.rss();
 }
 
-/** @returns a function that ends the watch and empties the file */
+/**
+ * Starts recording in a file whether this process crashes.
+ * @returns a function that stops recording and empties the file
+ */
 export function witnessCrash(options: WitnessOptions): () => void {
   const write = (text: string): void => {
     try {

@@ -1,7 +1,9 @@
 /** Keeps the process alive through uncaught exceptions and unwanted calls of `process.exit`. */
 
 export interface ExitGuard {
-  /** Whether a call of `process.exit` is to throw this error instead. Its stack shows the caller. */
+  /**
+   * Decides whether `process.exit` throws `call` instead of exiting. Its stack shows the caller.
+   */
   readonly refuses: (call: Error) => boolean;
   /** Gets each error that would have ended the process. */
   readonly survived: (error: unknown) => void;
@@ -17,7 +19,7 @@ export function isExitGuarded(): boolean {
   return guards.size > 0;
 }
 
-/** @returns a function that removes the guard */
+/** Installs a guard that keeps the process from exiting, and returns a function that removes it. */
 export function guardExit(guard: ExitGuard): () => void {
   if (!isExitWrapped) wrapExit();
   if (guards.size === 0) process.prependListener("uncaughtException", onException);

@@ -1,14 +1,14 @@
 /**
- * Keeps other processes off a folder. Only the kernel knows at once and for sure whether a process
- * lives: process ids mean nothing in another container, and a file that says "in use" outlives a
- * crash. So this is always a lock of the kernel, which ends with its process:
+ * Locks a folder against other processes. Only the kernel knows reliably whether a process is
+ * alive: process ids mean nothing in another container, and a marker file outlives a crash. So the
+ * lock is always a kernel resource, which ends with its process:
  *
  * - macOS and Windows can lock a file as they open it.
- * - Linux has `flock`, for which Node.js has no call. The command of that name, part of Debian and of
- *   Alpine, locks a file that it inherits, and what it inherits stays locked until this process has
- *   closed it too. That works between containers, and on network volumes between machines.
- * - Images without any commands are left with a socket in the folder, which refuses to be connected
- *   to when its process is gone. That works between the containers of one machine.
+ * - Linux has `flock`, which Node.js does not expose. The `flock` command, part of Debian and
+ *   Alpine, locks an inherited descriptor, which stays locked until this process closes it too.
+ *   This works between containers, and between machines on network volumes.
+ * - Images without that command use a Unix socket in the folder, which refuses connections once its
+ *   process is gone. This works between the containers of one machine.
  */
 import { spawn } from "node:child_process";
 import { randomUUID } from "node:crypto";
@@ -19,27 +19,27 @@ import path from "node:path";
 import { promisify } from "node:util";
 
 export interface FolderHold {
-  /** Whether what it holds is still what has that path. */
+  /** Whether the locked folder is still at its path, rather than removed or replaced. */
   isGood(): Promise<boolean>;
   end(): Promise<void>;
 }
 
-/** Plain descriptors: a `FileHandle` that nobody refers to is closed, and the lock would end. */
+/** Opens a plain descriptor. A `FileHandle` would close, and unlock, when garbage-collected. */
 const open = promisify(fs.open);
 const close = promisify(fs.close);
 const fstat = promisify(fs.fstat);
 
 const fileName = "lock";
 const socketStart = "lock-";
-/** What file systems say that have none, such as shared folders of a virtual machine. */
+/** The error codes of file systems without Unix sockets, such as a VM's shared folders. */
 const noSockets: ReadonlySet<string> = new Set(["EPERM", "ENOTSUP", "EOPNOTSUPP", "ENOSYS"]);
-/** The flag that locks a file when it is opened: Node.js passes it on, but does not name it. */
+/** The `open` flags that lock a file, by platform. Node.js has no constants for them. */
 const lockFlags: Readonly<Partial<Record<NodeJS.Platform, number>>> = {
   darwin: 0x20 | constants.O_NONBLOCK,
   win32: 0x1000_0000,
 };
 
-/** Rejects with `EBUSY` if another holds it. */
+/** Locks a folder. Rejects with `EBUSY` if it is already locked. */
 export async function holdFolder(folder: string): Promise<FolderHold> {
   const file = path.join(folder, fileName);
   const flags = lockFlags[process.platform];
@@ -84,7 +84,7 @@ function holdOf(descriptor: number, file: string): FolderHold {
         fstat(descriptor),
         stat(file).catch(() => undefined),
       ]);
-      // On Windows the two calls may name one volume differently.
+      // On Windows, `fstat` and `stat` may report different device ids for one volume.
       return held.ino === named?.ino && (process.platform === "win32" || held.dev === named.dev);
     },
     end: () => close(descriptor),
@@ -92,12 +92,12 @@ function holdOf(descriptor: number, file: string): FolderHold {
 }
 
 /**
- * Each process listens at a socket of its own before it looks for others. So of two that start at the
- * same time, at least one sees the other.
+ * Locks a folder with a Unix socket. Each process listens on its own socket before it looks for
+ * others, so if two start together, at least one sees the other.
  */
 async function holdBySocket(folder: string): Promise<FolderHold> {
   const descriptor = await open(folder, "r");
-  // The address of a socket is short, and a path may be long.
+  // The folder's real path may be too long for a socket address.
   const short = `/proc/self/fd/${descriptor}`;
   const own = socketStart + randomUUID();
   const server = createServer((socket) => socket.destroy());
@@ -114,7 +114,7 @@ async function holdBySocket(folder: string): Promise<FolderHold> {
     }
   } catch (error) {
     await end();
-    // Neither commands nor sockets: nothing can tell, and that is no reason not to start.
+    // With neither `flock` nor sockets, locking is impossible. The node starts without a lock.
     if (!noSockets.has(codeOf(error))) throw error;
   }
   return { isGood: async () => (await readdir(folder)).includes(own), end };
@@ -134,7 +134,7 @@ function answers(address: string): Promise<boolean> {
       resolve(true);
     });
     socket.on("error", (error) => {
-      // Any other error is that of a process that has no time to answer.
+      // Any other error means that the process is alive but too busy to accept.
       resolve(!["ECONNREFUSED", "ENOENT"].includes(codeOf(error)));
     });
   });

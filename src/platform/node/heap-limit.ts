@@ -1,6 +1,7 @@
 /**
- * How large the old generation may get, where all state ends up. V8 tells only the limit of the whole
- * heap, which includes three young semi-spaces whose size depends on version, machine and flags.
+ * Computes the size limit of V8's old generation, where all state ends up. V8 reports only the
+ * limit of the whole heap, which includes three young semi-spaces whose size depends on version,
+ * machine and flags.
  */
 import { totalmem } from "node:os";
 import { getHeapStatistics } from "node:v8";
@@ -8,20 +9,20 @@ import { resourceLimits } from "node:worker_threads";
 
 const mebibyte = 1024 * 1024;
 const youngSpaceCount = 3;
-/** Left to itself, V8 makes a semi-space no larger than this share of the old generation. */
+/** By default, V8 makes a semi-space no larger than this fraction of the old generation. */
 const semiSpaceShareMax = 1 / 16;
 
 export interface HeapSettings {
-  /** `heap_size_limit`, in bytes. */
+  /** V8's limit for the whole heap (`heap_size_limit`), in bytes. */
   readonly heapMax: number;
-  /** Those of `NODE_OPTIONS` and of the command line; later ones win. */
+  /** The flags from `NODE_OPTIONS` and the command line. Later flags override earlier ones. */
   readonly flags: string;
   readonly nodeVersion: number;
-  /** Of the container or the machine, in bytes. */
+  /** The total memory of the container or machine, in bytes. */
   readonly memory: number;
 }
 
-/** Of this thread, in bytes. */
+/** The size limit of this thread's old-generation heap, in bytes. */
 export function ownOldSpaceMax(): number {
   const { maxOldGenerationSizeMb: ofWorker = 0 } = resourceLimits;
   const flags = [`--max-old-space-size=${ofWorker}`, process.env["NODE_OPTIONS"] ?? ""];
@@ -33,14 +34,14 @@ export function ownOldSpaceMax(): number {
   });
 }
 
-/** In bytes. Exact where a flag says it; otherwise it errs on the small side. */
+/** The old generation's limit in bytes: exact if a flag sets it, otherwise a low estimate. */
 export function oldSpaceMax({ heapMax, flags, nodeVersion, memory }: HeapSettings): number {
   const semiSpace = 2 ** Math.ceil(Math.log2(flagIn(flags, "max-semi-space-size"))) * mebibyte;
   const semiSpaceDefaultMax = (nodeVersion < 23 ? 16 : 64) * mebibyte;
   const named =
     (flagIn(flags, "max-old-space-size-percentage") / 100) * memory ||
     flagIn(flags, "max-old-space-size") * mebibyte;
-  // A flag that does not fit is not in force: programs load `.env` files into NODE_OPTIONS too late.
+  // Ignore a flag that contradicts the heap limit: a `.env` file may set NODE_OPTIONS too late.
   const youngMax = 2 * youngSpaceCount * Math.max(semiSpace, semiSpaceDefaultMax);
   if (named > 0 && named < heapMax && heapMax - named <= youngMax) return named;
   if (semiSpace > 0 && youngSpaceCount * semiSpace < heapMax) {
@@ -52,14 +53,14 @@ export function oldSpaceMax({ heapMax, flags, nodeVersion, memory }: HeapSetting
   );
 }
 
-/** What the container may have; `Infinity` without a limit. */
+/** The container's memory limit, or `Infinity` if there is none. */
 export function containerBytesMax(): number {
   const limit = process.constrainedMemory();
-  // Without a limit the system names 0, or one far above the memory of the machine.
+  // Without a limit, the system reports 0 or a value far above the machine's memory.
   return limit > 0 && limit <= totalmem() ? limit : Infinity;
 }
 
-/** 0 if it is not given. V8 takes underscores for dashes. */
+/** The value of a numeric V8 flag, or 0 if it is absent. Underscores count as dashes. */
 function flagIn(flags: string, name: string): number {
   const given = flags.replaceAll("_", "-").matchAll(new RegExp(`-${name}[= ]"?([\\d.]+)`, "g"));
   return Number([...given].at(-1)?.[1] ?? 0);

@@ -1,4 +1,4 @@
-// Imported, because the global is a getter, which takes as long as reading the clock.
+// The global `performance` is a getter that costs as much as reading the clock, so import it.
 import { performance } from "node:perf_hooks";
 import type { Clock } from "../platform.ts";
 

@@ -10,9 +10,9 @@ import type { AppendedFile, Folder, FolderEntry } from "../folder.ts";
 import { holdFolder, type FolderHold } from "./folder-hold.ts";
 
 /**
- * On Linux every write of such a file is also synced: as by `fdatasync`, but in one call instead of two,
- * which halves the time and the processor time of a small group. On macOS that would leave data in the
- * cache of the disk, and Node.js has no such flag for Windows.
+ * Whether files are opened with `O_DSYNC`, so that every write also syncs. One system call instead
+ * of two halves the latency and CPU time of small writes. On macOS the flag would leave data in the
+ * disk's cache, and Node.js lacks it on Windows.
  */
 const syncsItself = process.platform === "linux";
 const createFlags =
@@ -23,11 +23,11 @@ const createFlags =
   (syncsItself ? constants.O_DSYNC : 0);
 
 const heldCodes: ReadonlySet<string> = new Set(["EPERM", "EACCES", "EBUSY"]);
-/** The pauses grow by this much, and add up to about two seconds. */
+/** The pause between retries on a locked file grows by this step, for about 2 s in total. */
 const heldPauseMs = 10;
 const heldAttemptsMax = 20;
 
-/** @param root its path, absolute or relative to the working directory */
+/** The real folder at `root`, which is absolute or relative to the working directory. */
 export function nodeFolder(root: string): Folder {
   return new NodeFolder(path.resolve(root));
 }
@@ -83,7 +83,7 @@ class NodeFolder implements Folder {
   }
 
   async syncFile(file: string): Promise<void> {
-    // Windows syncs only what may be written.
+    // Windows can sync a file only if it is open for writing.
     const handle = await open(this.#at(file), "r+");
     try {
       await handle.datasync();
@@ -144,7 +144,7 @@ class NodeFile implements AppendedFile {
   }
 }
 
-/** What is left of the buffers behind the first `count` bytes: a write may stop anywhere. */
+/** The buffers without their first `count` bytes, for resuming a partial write. */
 function after(buffers: readonly Uint8Array[], count: number): readonly Uint8Array[] {
   let skipped = 0;
   for (const [index, buffer] of buffers.entries()) {
@@ -156,7 +156,10 @@ function after(buffers: readonly Uint8Array[], count: number): readonly Uint8Arr
   return [];
 }
 
-/** Windows, and some file systems, have no such call: they keep names in a journal. */
+/**
+ * Flushes a folder's entries to disk. Does nothing on Windows and on file systems that do not
+ * support this, which log their metadata instead.
+ */
 async function syncFolder(folder: string): Promise<void> {
   if (process.platform === "win32") return;
   const handle = await open(folder, "r");
@@ -170,20 +173,21 @@ async function syncFolder(folder: string): Promise<void> {
 }
 
 /**
- * And brings their names to the disk, or the new folder might be gone after a power cut. One recursive
- * `mkdir` would not do: on Windows it refuses the root of a drive, and names what it made in another form.
+ * Creates a folder and its missing parents, and syncs each so that it survives a power cut. One
+ * recursive `mkdir` would not do: on Windows it rejects a drive's root, and returns the created
+ * path in a different form.
  */
 async function makeFolders(folder: string): Promise<void> {
   const found = await stat(folder).catch(() => undefined);
   if (found?.isDirectory() === true) return;
   const parent = path.dirname(folder);
   if (parent !== folder) await makeFolders(parent);
-  // Recursive, so that it does not fail if another node has just made it.
+  // With `recursive`, this does not fail if another node has just created the folder.
   await mkdir(folder, { recursive: true });
   await syncFolder(parent);
 }
 
-/** On Windows, virus scanners and indexers keep new files open for a moment, which blocks a rename. */
+/** Retries `change` on Windows, where virus scanners and indexers briefly lock new files. */
 async function outlastingScanners(change: () => Promise<void>): Promise<void> {
   for (let attempt = 1; ; attempt++) {
     try {

@@ -14,8 +14,9 @@ export interface NodeLoopDelay extends LoopDelay {
 }
 
 /**
- * Starts sampling with the first call of `takeP99`: clients never call it, and a thousand of them
- * in one process would wake it a hundred thousand times a second.
+ * Creates an event-loop delay monitor, which starts sampling at the first `takeP99`. Clients never
+ * call that method, and a thousand sampling clients would wake their process 100,000 times a
+ * second.
  */
 export function nodeLoopDelay(): NodeLoopDelay {
   let histogram: IntervalHistogram | undefined;

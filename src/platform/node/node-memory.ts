@@ -3,31 +3,32 @@ import { getHeapSpaceStatistics, getHeapStatistics } from "node:v8";
 import type { MemoryGauge } from "../platform.ts";
 import { containerBytesMax } from "./heap-limit.ts";
 
-/** In bytes. */
+/** The memory usage and limits of the process, all in bytes. */
 export interface MemoryUse {
-  /** The old part of the heap: what is in use, and garbage that no full collection has found yet. */
+  /** The bytes used in the heap's old generation, including uncollected garbage. */
   readonly heapUsed: number;
   readonly heapMax: number;
-  /** The present size of a young semi-space: one collection may move so much to the old part. */
+  /** The current size of a young semi-space: the most bytes that one collection can promote. */
   readonly semiSpace: number;
-  /** Buffers and the like, outside the heap. */
+  /** The bytes that buffers and similar objects occupy outside the heap. */
   readonly external: number;
-  /** What the process needed for its code before there was any state. */
+  /** The bytes that the process needed for its code before it held any state. */
   readonly base: number;
-  /** What the container may have; `Infinity` without a limit. */
+  /** The container's memory limit in bytes, or `Infinity` if there is none. */
   readonly containerMax: number;
 }
 
-/** A node counts as full early enough for semi-spaces up to this size, that of Node.js 20. */
+/** V8 semi-spaces up to this size in bytes, the default of Node.js 20, need no heap reserve. */
 const harmlessSemiSpace = 16 * 1024 * 1024;
 /**
- * Larger ones need room in the old part: their survivors are not counted yet, and V8 collects without a
- * pause, and then gives up, once they would not fit. At most half of it is set aside.
+ * The room to reserve in the old generation when semi-spaces are large, in semi-spaces. Their
+ * survivors are not counted yet, and once they no longer fit, V8 collects continuously and then
+ * aborts.
  */
 const reservedSemiSpaces = 1.5;
 const reserveShareMax = 0.5;
 
-/** The share of the heap or of the container, whichever is the larger. */
+/** The used fraction of the heap limit or of the container's limit, whichever is larger. */
 export function memoryShare(use: MemoryUse): number {
   const { heapUsed, heapMax, semiSpace, external, base, containerMax } = use;
   const wanted = semiSpace > harmlessSemiSpace ? reservedSemiSpaces * semiSpace : 0;
@@ -36,7 +37,7 @@ export function memoryShare(use: MemoryUse): number {
   return Math.max(heapUsed / (heapMax - reserve), all / containerMax);
 }
 
-/** @param heapMax of the old part of the heap, in bytes */
+/** Creates the process's memory gauge. `heapMax` is the old generation's limit in bytes. */
 export function nodeMemory(heapMax: number): MemoryGauge {
   let fixed: Pick<MemoryUse, "base" | "containerMax"> | undefined;
   return {

@@ -13,9 +13,9 @@ import { nodeTimers } from "./node-timers.ts";
 import { pinoLogger } from "./pino-logger.ts";
 
 export interface NodePlatformOptions {
-  /** @default "info" */
+  /** The lowest level that is logged. @default "info" */
   readonly logLevel?: LogLevel | "silent";
-  /** Instead of JSON lines on stderr. */
+  /** A logger to use instead of the default, which writes JSON lines to stderr. */
   readonly logger?: Logger;
   readonly tracer?: Tracer | undefined;
 }

@@ -13,26 +13,29 @@ import type { StallMonitor, StallSample, StallWatcher } from "../stall-monitor.t
 import { uniqueIds } from "../unique-ids.ts";
 
 const tickMs = 100;
-/** Shorter stalls are not looked into. */
+/** Event-loop stalls shorter than this many watchdog ticks are ignored. */
 const quietTicks = 2;
 const framesMax = 64;
-/** The counter while nothing is watched. */
+/** The value of the heartbeat counter while stall monitoring is off. */
 const resting = -1;
-/** The counter that tells the thread to kill the process, and how long that is waited for. */
+/** The value of the heartbeat counter that tells the watchdog thread to kill the process. */
 const dying = -2;
 const dyingMs = 1_000;
-/** Index of the flag, beside the counter, that the thread is connected to the inspector. */
+/** The shared-array index of the flag that says the watchdog is connected to the inspector. */
 const connected = 1;
-/** Index of the flag that the thread has run the task of an exit, and how long that is waited for. */
+/** The shared-array index of the flag that says the watchdog has finished its exit task. */
 const taskDone = 2;
 const exitTaskMs = 3_000;
-/** A stall is filling the memory once it has taken this share of the free heap, or so many bytes. */
+/**
+ * A stall counts as filling the memory once it has used this fraction of the free heap, or
+ * `fillingBytes` if that is less.
+ */
 const fillingShare = 0.25;
 const fillingBytes = 512 * 1024 * 1024;
-/** `EX_SOFTWARE` of sysexits.h. */
+/** The exit code of a process whose event loop is stuck: `EX_SOFTWARE` of sysexits.h. */
 const stuckExitCode = 70;
 
-/** As text, so that it also runs from a bundle. It decides nothing. */
+/** The watchdog thread's code, as text so that it survives bundling. It contains no policy. */
 const threadSource = `
 const { Session } = require("node:inspector");
 const { parentPort, workerData } = require("node:worker_threads");
@@ -73,12 +76,15 @@ setInterval(() => {
 
 type Numbered = readonly [id: number, value?: unknown];
 
-/** By the URL of their task. A process has one event loop, however many nodes it runs. */
+/**
+ * The stall monitors by task URL. Nodes in one process share them, as they share the event loop.
+ */
 const monitors = new Map<string | undefined, StallMonitor>();
 
 /**
- * `undefined` in a worker thread, which the inspector of another cannot reach.
- * @param taskUrl of a module that exports `runTask`; without one, every task fails
+ * Returns the process's stall monitor, or `undefined` in a worker thread, which another thread's
+ * inspector cannot reach.
+ * @param taskUrl the URL of a module that exports `runTask`; without one, every task fails
  */
 export function nodeStallMonitor(taskUrl: string | undefined): StallMonitor | undefined {
   if (!isMainThread) return undefined;
@@ -91,7 +97,7 @@ class NodeStallMonitor implements StallMonitor {
   readonly #watchers = new Set<StallWatcher>();
   readonly #awaited = new Map<number, (result: unknown) => void>();
   #taskCount = 0;
-  /** Shared with the thread, which is started once and never keeps the process alive. */
+  /** The heartbeat counter and flags shared with the watchdog thread, once that has started. */
   #counter: Int32Array | undefined;
   #heartbeat: NodeJS.Timeout | undefined;
   #wasStalled = false;
@@ -122,7 +128,7 @@ class NodeStallMonitor implements StallMonitor {
   }
 
   exit(): void {
-    // From this thread, Node.js would first print that it waits for a debugger.
+    // The watchdog kills the process. An exit from here would print that it waits for a debugger.
     Atomics.store(this.#counter!, 0, dying);
     Atomics.wait(this.#counter!, 0, dying, dyingMs);
     // The first process of a container survives its own signal. `process.exit` would run listeners.
@@ -134,7 +140,7 @@ class NodeStallMonitor implements StallMonitor {
     const probeName = `latticework.stall.${uniqueIds.unique()}`;
     Object.defineProperty(process, Symbol.for(probeName), { value: this.#probe });
     const workerData = { counter, probeName, taskUrl: this.#taskUrl };
-    // Without the loaders and agents that the program preloads.
+    // The thread starts without the loaders and agents that the program preloads.
     const thread = new Worker(threadSource, { eval: true, workerData, execArgv: [], env: {} });
     thread.on("error", (error) => {
       for (const watcher of this.#watchers) watcher.failed(error);
@@ -175,7 +181,7 @@ class NodeStallMonitor implements StallMonitor {
     for (const watcher of this.#watchers) watcher.resumed();
   };
 
-  /** What the thread calls. Returns the tasks to run, as JSON. */
+  /** Called by the watchdog thread during a stall. Returns the tasks for it to run, as JSON. */
   readonly #probe = ([count, ticks, results]: [number, number, Numbered[]]): string => {
     if (count !== Atomics.load(this.#counter!, 0) || isDebugged()) return "[]";
     this.#wasStalled = true;
@@ -198,7 +204,10 @@ class NodeStallMonitor implements StallMonitor {
   };
 }
 
-/** A process that exits right after a stall would print that it waits for a debugger. */
+/**
+ * Waits for the watchdog to disconnect from the inspector. Otherwise a process that exits right
+ * after a stall would print that it waits for a debugger.
+ */
 function awaitDisconnect(counter: Int32Array): void {
   for (
     let waitedMs = 0;
@@ -208,7 +217,10 @@ function awaitDisconnect(counter: Int32Array): void {
     Atomics.wait(counter, 0, resting, 10);
 }
 
-/** A breakpoint looks like a loop. Loaded here, because some builds of Node.js have no inspector. */
+/**
+ * Whether a debugger may be attached, whose breakpoints would look like stalls. The inspector is
+ * loaded lazily because some builds of Node.js lack it.
+ */
 function isDebugged(): boolean {
   const inspector = createRequire(process.execPath)("node:inspector") as { url(): unknown };
   return inspector.url() !== undefined;

@@ -6,7 +6,7 @@
  */
 import type { Clock, Timer, Timers } from "../platform.ts";
 
-/** About 12 days; longer delays are slept in pieces. */
+/** The longest single `setTimeout`, about 12 days. Longer delays are split into pieces. */
 const longestSleepMs = 2 ** 20 * 1000;
 
 export function nodeTimers(clock: Clock): Timers {
@@ -39,10 +39,7 @@ class NodeTimer implements Timer {
     clearTimeout(this.#timeout);
   }
 
-  /**
-   * Called by the event loop. After a long or rounded sleep it may be too early: then it sleeps
-   * again.
-   */
+  /** Runs the timer's callback if it is due, or sleeps again if the timeout fired early. */
   fire(): void {
     const leftMs = this.#dueAt - this.#clock.now();
     if (leftMs > 0) this.#timeout = sleep(leftMs, this);
@@ -54,7 +51,7 @@ function sleep(delayMs: number, timer: NodeTimer): NodeJS.Timeout {
   return setTimeout(fire, Math.min(Math.ceil(delayMs), longestSleepMs), timer);
 }
 
-/** One function for all timers: an argument is cheaper than a closure per timer. */
+/** The `setTimeout` callback of all timers. An argument is cheaper than a closure per timer. */
 function fire(timer: NodeTimer): void {
   timer.fire();
 }

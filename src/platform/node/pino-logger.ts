@@ -11,7 +11,7 @@ import { readableFields, readableText } from "../readable-fields.ts";
 const stderrDescriptor = 2;
 
 export interface PinoLoggerOptions {
-  /** @default "info" */
+  /** The lowest level that is logged. @default "info" */
   readonly level?: LogLevel | "silent";
   /** Where lines go, for tests. @default stderr, written synchronously */
   readonly stream?: DestinationStream;
@@ -48,9 +48,11 @@ const pipeWaits = 5;
  */
 class LineWriter implements DestinationStream {
   readonly #descriptor: number;
-  /** The last line was only written in part. */
+  /** Whether the last log line was only partly written. */
   #isTorn = false;
-  /** The reader did not catch up in time: do not wait for it again until it reads. */
+  /**
+   * Whether waiting for the pipe's reader timed out. Writes do not wait again until one succeeds.
+   */
   #isStuck = false;
 
   constructor(descriptor: number) {

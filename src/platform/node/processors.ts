@@ -14,7 +14,7 @@ import { availableParallelism } from "node:os";
 import path from "node:path";
 
 export interface ProcessorSources {
-  /** @default what Node.js says */
+  /** The number of processors before quotas apply. @default os.availableParallelism() */
   readonly available?: number;
   /** Names the control groups of this process. @default "/proc/self/cgroup" */
   readonly groupsFile?: string;
@@ -22,7 +22,7 @@ export interface ProcessorSources {
   readonly mount?: string;
 }
 
-/** Whole processors, at least 1. */
+/** The number of processors that this process can keep busy, rounded down but at least 1. */
 export function processorCount(sources: ProcessorSources = {}): number {
   const { groupsFile = "/proc/self/cgroup", mount = "/sys/fs/cgroup" } = sources;
   const quotas = (read(groupsFile) ?? "").split("\n").flatMap((line) => quotasOf(line, mount));
@@ -30,7 +30,7 @@ export function processorCount(sources: ProcessorSources = {}): number {
   return Math.max(1, Math.floor(Math.min(available, ...quotas)));
 }
 
-/** The quota of each level of the group in `line`, in processors. */
+/** The CPU quotas, in processors, of the control group in `line` and of its ancestors. */
 function quotasOf(line: string, mount: string): readonly number[] {
   const [, controllers, group] = /^\d+:([^:]*):(\/.*)$/.exec(line) ?? [];
   if (controllers === undefined || group === undefined) return [];
@@ -48,12 +48,12 @@ function quotasOf(line: string, mount: string): readonly number[] {
   });
 }
 
-/** `/a/b`, `/a`, `/`. */
+/** A control group's path and its ancestors, such as `/a/b`, `/a` and `/`. */
 function levelsOf(group: string): readonly string[] {
   return group === "/" ? [group] : [group, ...levelsOf(path.dirname(group))];
 }
 
-/** No quota is written as "max" or -1. */
+/** Converts a CPU quota to processors. An unlimited quota ("max" or -1) gives `Infinity`. */
 function processors(quota: string | undefined, period: string | undefined): number {
   const count = Number(quota) / Number(period);
   return count > 0 ? count : Infinity;

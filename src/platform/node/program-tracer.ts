@@ -1,4 +1,4 @@
-/** Records spans by the OpenTelemetry that the program has set up. */
+/** Records spans with the OpenTelemetry provider that the program has set up. */
 import type * as OpenTelemetry from "@opentelemetry/api";
 import type { Context, SpanContext } from "@opentelemetry/api";
 import { spanIdOf, traceFlagsOf, traceIdOf, traceparentOf } from "../../model/traceparent.ts";
@@ -6,10 +6,10 @@ import type { Span, Tracer } from "../platform.ts";
 
 type Api = typeof OpenTelemetry;
 
-/** All copies of the API in a process keep here what the program has registered. */
+/** The global key under which every copy of the OpenTelemetry API keeps registered providers. */
 const registered = Symbol.for("opentelemetry.js.api.1");
 
-/** `undefined` if the program records no traces: then not even the API is loaded. */
+/** The program's tracer, or `undefined`, without loading OpenTelemetry, if none is registered. */
 export async function programTracer(): Promise<Tracer | undefined> {
   const found = (globalThis as Record<symbol, { readonly trace?: unknown } | undefined>)[
     registered

@@ -6,7 +6,6 @@ export function wallNow(): number {
   return Date.now();
 }
 
-/** Resolves after so long. */
 export function sleep(delayMs: number): Promise<void> {
   return setTimeout(delayMs);
 }

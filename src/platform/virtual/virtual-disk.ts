@@ -1,28 +1,30 @@
 /**
- * A simulated disk. It outlives the processes that use it (`VirtualFolder`), and has the faults of real
- * ones: slow, full, broken, gone, or without power.
+ * A simulated disk. It outlives the processes that use it (`VirtualFolder`), and has the faults of
+ * real disks: it can be slow, full, broken, missing, or lose power.
  *
- * A power cut leaves no more than `Folder` promises, where real file systems are often kinder: of the
- * changes of a folder that were not synced, any are there, in any combination; of the bytes of a file
- * that were not synced, any number, each sector as it was written or garbage.
+ * A power cut preserves only what `Folder` promises, although real file systems often preserve
+ * more. A random subset of a folder's unsynced changes survives. So does a random prefix of a
+ * file's unsynced bytes, in which any sector may be garbage.
  */
 import { randomBelow, type Random } from "../../model/random.ts";
 import type { VirtualNode } from "./virtual-node.ts";
 
-/** Of these a disk writes all or nothing. */
+/** The size of a sector, the unit in which a simulated power cut corrupts data. */
 const sectorBytes = 512;
 
 export class VirtualDisk {
   readonly random: Random;
   readonly root = new StoredFolder();
-  /** The process that holds it. */
+  /** The current holder of the disk's lock, if any. */
   holder: { readonly process: VirtualNode } | undefined;
   /** How long a write or sync takes at most. */
   callMsMax = 2;
   bytesMax = Infinity;
-  /** A code like `EROFS`: from now on everything fails that it would make fail. */
+  /** An error code to inject, such as `EROFS`. While set, every operation that it affects fails. */
   problem: string | undefined;
-  /** The next sync fails with `EIO`; what a file had not synced is lost. */
+  /**
+   * Makes the next sync fail with `EIO`, so that the file's unsynced bytes never become durable.
+   */
   failsNextSync = false;
   #powerCuts = 0;
 
@@ -30,12 +32,12 @@ export class VirtualDisk {
     this.random = random;
   }
 
-  /** What was under way at one never ends. */
+  /** The number of power cuts so far. An operation in progress during a cut never completes. */
   get powerCuts(): number {
     return this.#powerCuts;
   }
 
-  /** Stop the processes as well, which had the same power. */
+  /** Simulates a power cut. The caller must also stop the processes that use the disk. */
   cutPower(): void {
     this.#powerCuts += 1;
     this.holder = undefined;
@@ -43,10 +45,10 @@ export class VirtualDisk {
   }
 }
 
-/** Something that a folder has. */
+/** A file or folder on a simulated disk. */
 export interface StoredEntry {
   readonly byteCount: number;
-  /** Only what is on the disk stays, and any part of the rest. */
+  /** Simulates a power cut, which keeps the synced data and a random part of the rest. */
   losePower(random: Random): void;
 }
 
@@ -54,7 +56,7 @@ export class StoredFile implements StoredEntry {
   #bytes = new Uint8Array(256);
   #length = 0;
   #syncedLength = 0;
-  /** What a failed sync has lost never gets to the disk. */
+  /** The offset from which bytes never become durable because a sync failed, or `Infinity`. */
   #lostFrom = Infinity;
 
   get bytes(): Uint8Array {
@@ -76,12 +78,15 @@ export class StoredFile implements StoredEntry {
     this.#length = length;
   }
 
-  /** What was there at `length` is on the disk. */
+  /** Marks the file's first `length` bytes as durable, except those lost by a failed sync. */
   sync(length: number): void {
     this.#syncedLength = Math.max(this.#syncedLength, Math.min(length, this.#lostFrom));
   }
 
-  /** What is not synced can be read until the power fails. Later syncs succeed, and change nothing. */
+  /**
+   * Simulates a failed sync. Unsynced bytes stay readable until a power cut, and later syncs
+   * succeed without making them durable.
+   */
   failSync(): void {
     this.#lostFrom = Math.min(this.#lostFrom, this.#syncedLength);
   }
@@ -94,7 +99,7 @@ export class StoredFile implements StoredEntry {
   }
 }
 
-/** What a power cut leaves of bytes that were not synced: changes them, and returns as many as stay. */
+/** Simulates a torn write: returns a random prefix of `bytes`, possibly corrupted in place. */
 export function tear(bytes: Uint8Array, random: Random): Uint8Array {
   const left = bytes.subarray(0, randomBelow(random, bytes.length + 1));
   const garbageShare = random() < 0.5 ? 0 : random();
@@ -111,7 +116,7 @@ type Names = Map<string, StoredEntry>;
 export class StoredFolder implements StoredEntry {
   readonly names: Names = new Map();
   readonly #syncedNames: Names = new Map();
-  /** Not synced, in order. */
+  /** The changes to the folder's entries since its last sync, oldest first. */
   #changes: ((names: Names) => void)[] = [];
 
   get byteCount(): number {
@@ -120,7 +125,7 @@ export class StoredFolder implements StoredEntry {
     return count;
   }
 
-  /** @param path with `/`; "" is this folder */
+  /** Looks up an entry by its `/`-separated relative path. "" is this folder. */
   find(path: string): StoredEntry | undefined {
     const [name = "", ...rest] = path.split("/");
     if (name === "") return this;

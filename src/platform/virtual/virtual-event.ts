@@ -12,15 +12,12 @@ export interface EventOwner {
 export class VirtualEvent implements Timer {
   readonly at: number;
   readonly sequence: number;
-  /** The owner; `undefined` for the test harness. */
+  /** The simulated node that owns the event, or `undefined` for the test harness. */
   readonly node: EventOwner | undefined;
-  /**
-   * Arriving input, which a process that was stopped reads only after its overdue timers have
-   * fired.
-   */
+  /** Whether the event is I/O, which a resumed process handles only after its overdue timers. */
   readonly isInput: boolean;
   readonly #heap: VirtualEventHeap;
-  /** `undefined` once it ran or was cancelled. */
+  /** The event's callback, or `undefined` once the event has run or been cancelled. */
   run: (() => void) | undefined;
 
   constructor(
@@ -44,7 +41,7 @@ export class VirtualEvent implements Timer {
   }
 }
 
-/** Shorter heaps are not worth compacting. */
+/** Cancelled events are swept only from heaps of at least this length. */
 const sweepLengthMin = 256;
 
 /** A binary heap. Cancelled events stay until they reach the top or make up half of it. */
@@ -52,7 +49,7 @@ export class VirtualEventHeap {
   #events: VirtualEvent[] = [];
   #cancelledCount = 0;
 
-  /** Cancelled ones included. */
+  /** The number of events in the heap, including cancelled ones. */
   get length(): number {
     return this.#events.length;
   }
@@ -79,7 +76,8 @@ export class VirtualEventHeap {
   }
 
   /**
-   * An upper bound: events held back by their node are counted although they have left the heap.
+   * Counts a cancelled event, and compacts the heap once half of it is cancelled. The count is an
+   * upper bound: it includes events that have left the heap and are held back by their node.
    */
   noteCancelled(): void {
     this.#cancelledCount += 1;

@@ -1,10 +1,13 @@
-/** How a process sees a simulated disk. Everything takes time, and ends never if it is killed. */
+/**
+ * One process's access to a simulated disk. Operations take virtual time, and never complete if the
+ * process is killed.
+ */
 import { randomBelow } from "../../model/random.ts";
 import type { AppendedFile, Folder, FolderEntry } from "../folder.ts";
 import { StoredFile, StoredFolder, type StoredEntry, type VirtualDisk } from "./virtual-disk.ts";
 import type { VirtualNode } from "./virtual-node.ts";
 
-/** With these, files can still be read. */
+/** The error codes that make writes fail but still allow reads. */
 const writeProblems: ReadonlySet<string> = new Set(["ENOSPC", "EACCES", "EROFS"]);
 
 export class VirtualFolder implements Folder {
@@ -106,7 +109,7 @@ export class VirtualFolder implements Folder {
     return Math.max(0, this.#disk.bytesMax - this.#disk.root.byteCount);
   }
 
-  /** A part of it is there at once, so that a killed process leaves a torn write. */
+  /** Appends to a file in two steps, so that a process killed in between leaves a torn write. */
   async #write(file: StoredFile, buffers: readonly Uint8Array[]): Promise<void> {
     const bytes = new Uint8Array(buffers.reduce((sum, { length }) => sum + length, 0));
     let length = 0;

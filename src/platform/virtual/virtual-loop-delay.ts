@@ -1,9 +1,9 @@
 /** The event-loop delay that a real monitor would report for the stalls of a virtual node. */
 import type { LoopDelay } from "../platform.ts";
 
-/** A real monitor samples this often. */
+/** The sampling interval of the real event-loop delay monitor. */
 const sampleEveryMs = 10;
-/** Stalls remembered between two readings. */
+/** The maximum number of stalls recorded between two readings of the event-loop delay. */
 const stallCountMax = 1024;
 
 export class VirtualLoopDelay implements LoopDelay {
@@ -16,7 +16,7 @@ export class VirtualLoopDelay implements LoopDelay {
     this.#since = now();
   }
 
-  /** Something ran `lateMs` after it was due. */
+  /** Records that a callback ran `lateMs` after it was due. */
   add(lateMs: number): void {
     if (lateMs > 0 && this.#stalls.length < stallCountMax) this.#stalls.push(lateMs);
   }

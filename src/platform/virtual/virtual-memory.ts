@@ -1,6 +1,6 @@
 import type { MemoryGauge } from "../platform.ts";
 
-/** The memory of a virtual node: as full as a test says. */
+/** The memory gauge of a simulated node, whose reading is set by the test. */
 export class VirtualMemory implements MemoryGauge {
   used = 0;
 
