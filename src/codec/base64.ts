@@ -3,9 +3,9 @@ import { decodeUtf8 } from "./utf8.ts";
 
 const alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 const paddingCode = "=".charCodeAt(0);
-/** The character code of each digit. */
+/** The character code of each base64 digit. */
 const codes = Uint8Array.from(alphabet, (character) => character.charCodeAt(0));
-/** The digit of each ASCII code, or −1. */
+/** The base64 digit of each ASCII code, or −1 if the character is not in the alphabet. */
 const digits = Int8Array.from({ length: 128 }, (_, code) => codes.indexOf(code));
 
 export function encodeBase64(bytes: Uint8Array): string {

@@ -22,7 +22,7 @@ export class ByteReader {
     this.reset(bytes);
   }
 
-  /** Starts over at the first of `bytes`. */
+  /** Starts reading `bytes` from the beginning. */
   reset(bytes: Uint8Array): void {
     this.#bytes = bytes;
     this.#view = undefined;
@@ -35,7 +35,7 @@ export class ByteReader {
     return this.#end - this.#at;
   }
 
-  /** Index of the next byte, counted from the first of `reset`. */
+  /** The index of the next byte to read. */
   get position(): number {
     return this.#at;
   }
@@ -77,7 +77,7 @@ export class ByteReader {
     return value;
   }
 
-  /** At most 2^53 − 1 in at most 8 bytes. */
+  /** Reads an unsigned LEB128 integer: at most 2^53 − 1, in at most 8 bytes. */
   varint(): number {
     if (this.#at >= this.#end) fail("ends too early");
     const first = this.#bytes[this.#at]!;
@@ -89,7 +89,7 @@ export class ByteReader {
     const bytes = this.#bytes;
     const end = this.#end;
     let at = this.#at;
-    // In two halves of 28 bits, which stay small integers.
+    // The value is built in two halves of 28 bits, which stay small integers.
     let low = first;
     let high = 0;
     for (let shift = 7, byte = 0x80; byte >= 0x80; shift += 7) {
@@ -120,7 +120,7 @@ export class ByteReader {
     return this.raw(this.varint());
   }
 
-  /** @param bytesMax longer strings are malformed */
+  /** Reads a varint length and a UTF-8 string. A length above `bytesMax` is malformed. */
   string(bytesMax: number): string {
     const length = this.varint();
     if (length > bytesMax) fail(`a string is longer than ${bytesMax} bytes`);
@@ -144,7 +144,10 @@ export class ByteReader {
     return cache.decode(this.#bytes, start, this.#at);
   }
 
-  /** The slot in `table` of the next `length` bytes as a key of `owner`. Does not consume them. */
+  /**
+   * Looks up the next `length` bytes in `table`, as a key of the function `owner`, and returns the
+   * key's slot or `noSlot`. The bytes are not consumed.
+   */
   slotOf(length: number, table: KeyTable<unknown>, owner: string): number {
     if (length > this.#end - this.#at) return noSlot;
     return table.find(owner, this.#bytes, this.#at, this.#at + length);
@@ -155,7 +158,10 @@ export class ByteReader {
     this.#at += length;
   }
 
-  /** A varint count of items of at least `itemBytesMin` (≥ 1) bytes each that must still fit. */
+  /**
+   * Reads the item count of a list. It throws if the count exceeds `countMax`, or if that many
+   * items of `itemBytesMin` (≥ 1) bytes cannot fit in the remaining bytes.
+   */
   count(countMax: number, itemBytesMin: number): number {
     const count = this.varint();
     if (count > countMax) fail(`a list has more than ${countMax} items`);

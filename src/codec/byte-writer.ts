@@ -12,11 +12,11 @@ import { assert } from "../model/assert.ts";
 import { textEncoder, utf8Length } from "./utf8.ts";
 
 const chunkBytesMax = 128 * 1024;
-/** A new chunk has room for this many pieces like the largest taken from the last one. */
+/** A new chunk is this many times as large as the largest piece taken from the previous chunk. */
 const piecesPerChunk = 16;
-/** Up to here bytes are copied in a loop, because `set` is a slow call into the engine. */
+/** Up to this many bytes are copied in a loop, because `set` is a slow call into the engine. */
 const fewBytes = 8;
-/** Up to here a string is tried as ASCII first. */
+/** ASCII strings up to this length are written in a loop, without `TextEncoder`. */
 const shortLength = 64;
 
 export class ByteWriter {
@@ -27,7 +27,10 @@ export class ByteWriter {
   #end = 0;
   #largestTake = 0;
 
-  /** @param chunkBytesMin larger chunks are fewer to allocate, and a piece in use keeps all of one */
+  /**
+   * @param chunkBytesMin the smallest buffer to allocate. Larger buffers mean fewer allocations,
+   *   but any view still in use keeps its whole buffer alive.
+   */
   constructor(chunkBytesMin = 1024) {
     this.#chunkBytesMin = chunkBytesMin;
     this.#chunk = new Uint8Array(chunkBytesMin);
@@ -47,7 +50,7 @@ export class ByteWriter {
     return taken;
   }
 
-  /** Drops everything after `length` bytes since the last `take`. */
+  /** Keeps the first `length` bytes written since the last `take`, and drops the rest. */
   truncate(length: number): void {
     this.#end = this.#start + length;
   }
@@ -58,14 +61,14 @@ export class ByteWriter {
     this.#end += 1;
   }
 
-  /** 4 bytes, little end first. */
+  /** Writes an unsigned 32-bit integer, little-endian. */
   u32(value: number): void {
     if (this.#end + 4 > this.#chunk.length) this.#grow(4);
     this.#view.setUint32(this.#end, value, true);
     this.#end += 4;
   }
 
-  /** 8 bytes, little end first by default: any number, also NaN. */
+  /** Writes any number, including NaN, as an 8-byte double. */
   f64(value: number, isLittleEndian = true): void {
     if (this.#end + 8 > this.#chunk.length) this.#grow(8);
     this.#view.setFloat64(this.#end, value, isLittleEndian);
@@ -90,13 +93,13 @@ export class ByteWriter {
   }
 
   #longVarint(value: number): void {
-    // Not one line, because the message would be built for every number.
+    // The check stands outside `assert`, or the message would be built for every number.
     if (!Number.isSafeInteger(value) || value < 0) assert(false, `not a varint: ${value}`);
     const chunk = this.#chunk;
     let at = this.#end;
     let rest = value;
     if (value > 0x7fffffff) {
-      // Shifts see the low 32 bits, and dividing is slow: four bytes for one division.
+      // Shifts see only the low 32 bits, and division is slow, so four bytes share one division.
       for (let shift = 0; shift < 28; shift += 7) chunk[at++] = (value >>> shift) | 0x80;
       rest = Math.floor(value / 2 ** 28);
     }
@@ -127,7 +130,7 @@ export class ByteWriter {
     this.#end = at;
   }
 
-  /** A varint length and the bytes. */
+  /** Writes a varint length, then the bytes. */
   bytes(bytes: Uint8Array): void {
     this.varint(bytes.length);
     this.raw(bytes);
@@ -166,7 +169,7 @@ export class ByteWriter {
     this.text(text, length);
   }
 
-  /** The UTF-8 form without a length; it has `length` bytes. */
+  /** Writes `text` as UTF-8 without a length prefix. `length` must be its size in bytes. */
   text(text: string, length: number): void {
     if (this.#end + length > this.#chunk.length) this.#grow(length);
     const chunk = this.#chunk;
@@ -179,12 +182,14 @@ export class ByteWriter {
     for (let index = 0; index < length; index += 1) chunk[at + index] = text.charCodeAt(index);
   }
 
-  /** Writes a text as ASCII, without a length; false, and nothing written, if it is none. */
+  /**
+   * Writes ASCII text without a length prefix. For other text, writes nothing and returns false.
+   */
   ascii(text: string): boolean {
     const { length } = text;
     if (this.#end + length > this.#chunk.length) this.#grow(length);
     const room = this.#chunk.subarray(this.#end, this.#end + length);
-    // What is not ASCII takes more bytes than there is room for.
+    // Non-ASCII text needs more than one byte per character, so it does not fit.
     if (textEncoder.encodeInto(text, room).read !== length) return false;
     this.#end += length;
     return true;
@@ -216,7 +221,7 @@ export class ByteWriter {
     this.#end = at - 1 + prefix + length;
   }
 
-  /** Moves what is not yet taken to a chunk with room for `more` bytes. */
+  /** Moves the bytes that `take` has not returned yet to a new chunk with room for `more` bytes. */
   #grow(more: number): void {
     const pending = this.#end - this.#start;
     const usual = Math.max(this.#chunkBytesMin, this.#largestTake * piecesPerChunk);

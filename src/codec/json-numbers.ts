@@ -1,26 +1,30 @@
 /**
- * `JSON.parse` rounds every number to a double without a word, so an id of 18 digits would become
- * another id. This finds such numbers in the text.
+ * `JSON.parse` silently rounds every number to a double, so an id of 18 digits would become another
+ * id. This file finds such numbers in the text.
  */
 import { LatticeError } from "../model/error.ts";
 
-/** A number with fewer digits and a shorter exponent always survives. */
+/**
+ * Matches numbers that a double may not hold. Those with fewer digits and a shorter exponent are
+ * always safe.
+ */
 const suspect = /[\d.]{16}|\d[eE][+-]?\d{3}/;
 const numberParts = /^-?(\d+)(?:\.(\d+))?/;
-/** Other languages print doubles with up to this many digits, and not always the same last one. */
+/** Other languages print doubles with up to this many digits, and may differ in the last digit. */
 const doubleDigitsMax = 17;
-/** The most that `toExponential` gives. */
+/** The maximum number of significant digits that `toExponential` can print. */
 const printedDigitsMax = 101;
 const shownLengthMax = 40;
 
 /**
- * Accepts whatever `JSON.stringify` writes, and doubles as other languages print them.
+ * Checks that parsing would not change any number in the text. Accepts whatever `JSON.stringify`
+ * writes, and doubles as other languages print them.
  * @param json valid JSON
  * @throws LatticeError `invalid_argument` for the first number that a double cannot hold
  */
 export function checkJsonNumbers(json: string): void {
   if (!suspect.test(json)) return;
-  // Strings are followed by hand: a pattern for a whole one overflows the stack on long texts.
+  // Quotes are tracked by hand: a pattern for a whole string overflows the stack on long texts.
   const tokens = /\\.|"|-?\d[\d.eE+-]*/g;
   let isInString = false;
   for (const [token] of json.matchAll(tokens)) {
@@ -42,7 +46,7 @@ function survives(literal: string): boolean {
   return digits === digitsOf(number.toExponential(digits.length - 1));
 }
 
-/** The significant ones: "12" for 0.0120e5. */
+/** The significant digits of a number literal: "12" for 0.0120e5. */
 function digitsOf(literal: string): string {
   const [, whole = "", fraction = ""] = numberParts.exec(literal) ?? [];
   const digits = (whole + fraction).replace(/^0+/, "");

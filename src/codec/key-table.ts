@@ -16,10 +16,12 @@ import { finish } from "./murmur3.ts";
 const wordsPerPlace = 8;
 export const tableKeyBytesMax = (wordsPerPlace - 1) * 4;
 const probesMax = 32;
-/** Most owners, which share a word with the length. */
+/**
+ * The maximum number of owners (function names). An owner's id shares a word with the key's length.
+ */
 const ownersMax = 0xffff;
 const firstPlaces = 64;
-/** Not in the table. */
+/** The result of looking up a key that is not in the table. */
 export const noSlot = -1;
 
 export class KeyTable<T> {
@@ -27,9 +29,9 @@ export class KeyTable<T> {
   #words = new Int32Array(firstPlaces * wordsPerPlace);
   #entries: (string | T)[] = [];
   #count = 0;
-  /** Slots are never reused: one from before `clear` is invalid afterwards. */
+  /** The slot number of the first entry. `clear` raises it, so slot numbers are never reused. */
   #firstSlot = 0;
-  /** The wanted key, as the words of a place. */
+  /** A scratch buffer for the key being looked up, in the layout of the stored keys. */
   readonly #wanted = new Int32Array(wordsPerPlace);
   readonly #owners = new Map<string, number>();
   #lastOwner = "";
@@ -79,7 +81,9 @@ export class KeyTable<T> {
     return place < 0 || place >= this.#count ? undefined : (this.#entries[place * 2 + 1] as T);
   }
 
-  /** Adds a value for a new key, if it is a kind of key that is kept. */
+  /**
+   * Adds a value for a new key. Long, non-ASCII and heavily colliding keys are silently skipped.
+   */
   put(owner: string, key: string, value: T): void {
     const ownerId = this.#newIdOf(owner);
     if (key.length > tableKeyBytesMax || ownerId < 0) return;
@@ -97,7 +101,6 @@ export class KeyTable<T> {
     this.#count += 1;
   }
 
-  /** Forgets everything. */
   clear(): void {
     this.#firstSlot += this.#count;
     this.#count = 0;
@@ -122,7 +125,7 @@ export class KeyTable<T> {
     return this.#lastOwnerId;
   }
 
-  /** @param count words of `#wanted` that matter */
+  /** The entry number of the key in the first `count` words of `#wanted`, or −1 if it is absent. */
   #placeOf(hash: number, count: number): number {
     const index = this.#index;
     const words = this.#words;
@@ -141,7 +144,9 @@ export class KeyTable<T> {
     return -1;
   }
 
-  /** Adds a place to the index; false if there are too many collisions. */
+  /**
+   * Adds entry number `place` to the hash index. Returns false if there are too many collisions.
+   */
   #enter(words: Int32Array, place: number): boolean {
     const count = 1 + (((words[0]! & 0xff) + 3) >> 2);
     let hash = 0;

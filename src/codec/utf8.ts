@@ -7,7 +7,7 @@ export const textEncoder = new TextEncoder();
 /** Keeps a leading U+FEFF, which the default decoder would drop. Bad sequences become U+FFFD. */
 const textDecoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
-/** Up to here bytes are counted in a loop; for longer text the engine's encoder is faster. */
+/** Text up to this length is measured in a loop; for longer text the engine's encoder is faster. */
 const shortText = 64;
 const counted = new Uint8Array(16_384);
 
@@ -32,15 +32,15 @@ function shortLength(text: string): number {
     bytes += code < 0x800 ? 1 : 2;
     if (code < 0xd800 || code > 0xdbff) continue;
     const next = text.charCodeAt(index + 1);
-    // A pair is 4 bytes for its 2 units.
+    // A surrogate pair takes 4 bytes for its 2 code units.
     if (next >= 0xdc00 && next <= 0xdfff) index += 1;
   }
   return bytes;
 }
 
-/** Up to here ASCII is decoded in a loop. */
+/** ASCII strings of up to this many bytes are decoded in a loop. */
 const shortBytes = 32;
-/** Room for the characters of a short string, by its length. */
+/** Scratch arrays for the character codes of short strings, one for each length. */
 const units: number[][] = [];
 
 /** The string in `bytes[start, end)`, which must lie inside `bytes`. */
@@ -50,7 +50,7 @@ export function decodeUtf8(bytes: Uint8Array, start: number, end: number): strin
     const codes = (units[length] ??= new Array<number>(length).fill(0));
     let seen = 0;
     for (let index = 0; index < length; index += 1) seen |= codes[index] = bytes[start + index]!;
-    // In one step: V8 keeps a sum of strings in its parts, which is slower to read and to keep.
+    // Build the string in one step: V8 keeps a concatenation as a rope, which is slower and larger.
     if (seen < 0x80) return String.fromCharCode(...codes);
   }
   return textDecoder.decode(bytes.subarray(start, end));

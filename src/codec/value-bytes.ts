@@ -12,13 +12,19 @@ import { KeyCache } from "./key-cache.ts";
 import { MalformedBytes } from "./malformed.ts";
 import { utf8Length } from "./utf8.ts";
 
-/** Longer texts are tried as ASCII first: counting their bytes would take as long as encoding them. */
+/**
+ * Texts above this length are tried as ASCII first: counting their bytes would take as long as
+ * encoding them.
+ */
 const probablyAscii = 64;
 
 const keys = new KeyCache();
 const writer = new ByteWriter();
 
-/** Smaller integers, such as most counters and indexes, are encoded only once: 0.6 MB at most. */
+/**
+ * The encodings of integers below this, such as most counters and indexes, are cached: 0.6 MB at
+ * most.
+ */
 const sharedIntegers = 4_096;
 const integers = new Array<Uint8Array | undefined>(sharedIntegers).fill(undefined);
 const nullBytes = Uint8Array.of(0xc0);
@@ -107,7 +113,10 @@ function writeNumber(value: number): void {
   }
 }
 
-/** An unsigned integer after a token: the first of three, for 1, 2 and 4 bytes. */
+/**
+ * Writes an unsigned integer in 1, 2 or 4 bytes, after the type byte `token`, `token + 1` or `token
+ * + 2`.
+ */
 function writeLength(length: number, token: number): void {
   if (length < 0x100) writeBigEndian(length, 1, token);
   else if (length < 0x10000) writeBigEndian(length, 2, token + 1);
@@ -115,8 +124,9 @@ function writeLength(length: number, token: number): void {
 }
 
 /**
- * The number of parts that follow. @param few the token of 0 … 15 @param many that of 2 bytes; the
- * next is that of 4
+ * Writes the header of a MessagePack array or map.
+ * @param few the type byte for counts of 0 … 15
+ * @param many the type byte for a 2-byte count; `many + 1` is for a 4-byte count
  */
 function writeCount(count: number, few: number, many: number): void {
   if (count < 16) writer.u8(few | count);
@@ -129,7 +139,7 @@ function writeBigEndian(value: number, size: number, token: number): void {
   for (let shift = size * 8 - 8; shift >= 0; shift -= 8) writer.u8((value >> shift) & 0xff);
 }
 
-/** An integer of 0 … 65,535 alone: the usual answer of counters. */
+/** The fast path for encoding an integer of 0 … 65,535, which is the usual result of a counter. */
 function encodeShort(value: number): Uint8Array {
   if (value >= sharedIntegers) return Uint8Array.of(0xcd, value >> 8, value);
   let bytes = integers[value];
@@ -148,12 +158,10 @@ export function sharedEncoding(byte: number): Uint8Array | undefined {
 }
 
 /**
- * The value that `bytes` encode; it shares no memory with them. 64-bit integers become numbers,
- * even if that rounds them.
- *
- * @param depthMax higher only for containers of values that were checked individually
- * @param nodesMax likewise
- * @throws LatticeError `invalid_argument` if they are not exactly one `Value`
+ * Decodes a value, which shares no memory with `bytes`. 64-bit integers become numbers, even if
+ * that rounds them. Raise `depthMax` and `nodesMax` only for containers of values that were checked
+ * individually.
+ * @throws LatticeError `invalid_argument` if the bytes are not exactly one `Value`
  */
 export function decodeValue(
   bytes: Uint8Array,
@@ -175,7 +183,7 @@ export function decodeValue(
   }
 }
 
-/** What `encodeShort` wrote; -1 for anything else. */
+/** The fast path for decoding an integer of 0 … 65,535. Returns −1 for any other value. */
 function decodeShort(bytes: Uint8Array): number {
   const first = bytes[0];
   switch (bytes.length) {
@@ -260,7 +268,7 @@ function readNumber(bytes: ByteReader, token: number): number {
   }
 }
 
-/** An unsigned integer of 1, 2 or 4 bytes, big end first. */
+/** Reads a big-endian unsigned integer of 1, 2 or 4 bytes. */
 function bigEndian(bytes: ByteReader, size: number): number {
   let value = 0;
   for (let left = size; left > 0; left -= 1) value = value * 256 + bytes.u8();

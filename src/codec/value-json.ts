@@ -31,8 +31,8 @@ export function valueToJson(value: Value): JsonValue {
 }
 
 /**
- * @param json what `JSON.parse` returned
- * @param path its name in messages
+ * Converts parsed JSON to a `Value`, turning `{ "$bytes": … }` into bytes.
+ * @param path the value's name in error messages
  * @throws LatticeError `invalid_argument` like `checkValue`, and for `$bytes` that is not base64
  */
 export function valueFromJson(json: unknown, path: string, bounds?: ValueBounds): Value {
@@ -58,7 +58,7 @@ function reviveBytes(text: Value | undefined, path: string): Uint8Array {
   throw new LatticeError("invalid_argument", `${path}: "$bytes" needs a string of padded base64`);
 }
 
-/** The only key of an object that could be mistaken for bytes. */
+/** The record's key, if it has exactly one and that key is `$bytes`, `$$bytes` and so on. */
 function onlyKey(record: Readonly<Record<string, Value>>): string | undefined {
   const keys = Object.keys(record);
   const only = keys.length === 1 ? keys[0] : undefined;

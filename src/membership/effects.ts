@@ -5,25 +5,28 @@ import type { MembershipMessage } from "../wire/membership-messages.ts";
 import type { Member } from "./member.ts";
 
 export type MembershipEffect =
-  /** Over the control channel; without a link it may be dropped. */
+  /** Send the message over the control channel. Without a link, it may be dropped. */
   | { readonly type: "send"; readonly to: NodeId; readonly message: MembershipMessage }
-  /** `previous` is absent for a member heard of for the first time. */
+  /** A member's record has changed. `previous` is `undefined` for a new member. */
   | {
       readonly type: "member-changed";
       readonly member: Member;
       readonly previous: Member | undefined;
     }
-  /** `placed` leads to another table. */
+  /** The members that get partitions have changed, so the placement table must be recomputed. */
   | { readonly type: "placement-changed" }
-  /** Try to reach whoever is at this address. */
+  /** Try to connect to the node at this address. */
   | { readonly type: "dial"; readonly address: string }
-  /** This node was accused and has refuted it. */
+  /** This node was reported as suspect or dead, and has refuted the report. */
   | { readonly type: "refuted"; readonly refutations: number; readonly accuser: NodeId }
-  /** It answered a probe only through helpers: the link to it may be dead. */
+  /** The node answered a probe only through other members, so the direct link to it may be dead. */
   | { readonly type: "link-doubtful"; readonly node: NodeId }
-  /** The clock was so far ahead of (negative: behind) the members' and shows their time now. */
+  /**
+   * This node's clock was `aheadMs` ahead of cluster time (negative: behind), and has been
+   * corrected.
+   */
   | { readonly type: "clock-set"; readonly aheadMs: number }
-  /** A later life of this node id exists: this process must stop. Reported once. */
+  /** A later boot of this node id exists, so this process must stop. Reported once. */
   | { readonly type: "outdated"; readonly boot: BootId }
   /** An operator has declared this process gone, on node `by`: it must stop. Reported once. */
   | { readonly type: "forgotten"; readonly by: NodeId }
@@ -46,7 +49,7 @@ export class EffectSink {
     this.#effects.push({ type: "send", to, message });
   }
 
-  /** What was collected since the last take. */
+  /** Returns the collected effects and empties the sink. */
   take(): readonly MembershipEffect[] {
     if (this.#effects.length === 0) return noEffects;
     const taken = this.#effects;

@@ -14,53 +14,61 @@
 import type { MemberUpdate } from "../wire/membership-messages.ts";
 import { isFinal, restartsMax, type Member } from "./member.ts";
 
-/** Within this time after its first contact, a member hears the counts of all others. */
+/**
+ * For this long after its first contact, a new process accepts other members' counts of its
+ * restarts.
+ */
 const learnMs = 2_000;
 
 const minuteMs = 60_000;
 /**
- * A restart counts if the previous boot ended within this time; a member that has been up for so long
- * counts from 0 again. Raising it makes rare crashes count as a series.
+ * A restart counts if the previous boot ended within this time, and the count returns to 0 after
+ * this much uptime. Raising it makes rare crashes count as a series.
  */
 const memoryMs = 10 * minuteMs;
 const dampedMsMax = 10 * minuteMs;
 
-/** Simulations have their own, so that damping starts and ends within a run. */
+/**
+ * When, and for how long, a node that keeps crashing gets no partitions. Simulations set their own
+ * rules, so that damping starts and ends within a run.
+ */
 export interface DampingRules {
   /**
-   * A member that was restarted so often in a row is damped. Raising it allows more restarts that
-   * copy its share to it, and crashes that copy it away again; lowering it damps more nodes that only
-   * had bad luck. Above `restartsMax` nobody is ever damped.
+   * After this many consecutive crashes, a member is damped: it gets no partitions for a while.
+   * Raising it allows more needless copying of data; lowering it damps more nodes that only had bad
+   * luck. A value above `restartsMax` disables damping.
    */
   readonly restartsMin: number;
   /**
-   * How long the first time; twice as long after each further restart, up to ten minutes. Raising it
-   * leaves its share of load and memory to the others for longer.
+   * How long a crashing member first goes without partitions. The time doubles with each further
+   * restart, up to ten minutes. Raising it leaves the member's load to the others for longer.
    */
   readonly firstMs: number;
 }
 
 export const dampingRules: DampingRules = { restartsMin: 3, firstMs: minuteMs };
 
-/** What a member says of itself. */
+/** A member's count of recent restarts, and whether it gets no partitions because of them. */
 export type DampingState = Pick<Member, "restarts" | "damped">;
 
-/** How long a node with so many recent restarts is damped; 0: not at all. */
+/**
+ * How long a node gets no partitions after this number of recent restarts; 0 if it is not damped.
+ */
 export function dampedMs(restarts: number, { restartsMin, firstMs }: DampingRules): number {
   if (restarts < restartsMin) return 0;
   return Math.min(dampedMsMax, firstMs * 2 ** (restarts - restartsMin));
 }
 
 /**
- * The restart count of the boot that follows the recorded one. A restart does not count if the node
- * had left, was leaving, or was forgotten by an operator: then somebody wanted it.
+ * The restart count of the boot that follows `ended`. It is 0 if the restart was intended: the node
+ * had left, was leaving, or was forgotten by an operator.
  */
 export function restartsAfter(
   ended: Pick<Member, "status" | "leaving" | "statusAt" | "restarts">,
   now: number,
 ): number {
   const { status, leaving, statusAt, restarts } = ended;
-  // If it is held alive or suspect, it has only just ended.
+  // A boot that is still recorded as alive or suspect has only just ended.
   const isForgotten = status === "dead" && now - statusAt >= memoryMs;
   if (leaving || isFinal(status) || isForgotten) return 0;
   return Math.min(restartsMax, restarts + 1);
@@ -70,7 +78,10 @@ export function sameDamping(a: DampingState, b: DampingState): boolean {
   return a.restarts === b.restarts && a.damped === b.damped;
 }
 
-/** What this process announces about itself, and what it assumes of others that have not yet. */
+/**
+ * Tracks this process's restart count and damping, and estimates both for restarted members that
+ * have not announced theirs yet.
+ */
 export class FlapDamping {
   readonly #rules: DampingRules;
   readonly #startedAt: number;
@@ -82,12 +93,15 @@ export class FlapDamping {
     this.#startedAt = startedAt;
   }
 
-  /** Another member was met. */
+  /**
+   * Notes contact with a member. The first contact starts the time limit for learning this node's
+   * restart count.
+   */
   meet(now: number): void {
     this.#learnsUntil = Math.min(this.#learnsUntil, now + learnMs);
   }
 
-  /** Another member has counted so many restarts. */
+  /** Adopts another member's count of this node's restarts, if it is higher and arrives in time. */
   learn(restarts: number, now: number): void {
     if (now <= this.#learnsUntil) this.#restarts = Math.max(this.#restarts, restarts);
   }
@@ -98,7 +112,7 @@ export class FlapDamping {
     return { restarts, damped: upMs < dampedMs(restarts, this.#rules) };
   }
 
-  /** When the announced state is out of date; Infinity for never. */
+  /** When the given damping state expires and a new one must be announced; Infinity for never. */
   dueAt({ restarts, damped }: DampingState): number {
     if (restarts === 0) return Infinity;
     const endsAfterMs = damped ? Math.min(dampedMs(restarts, this.#rules), memoryMs) : memoryMs;

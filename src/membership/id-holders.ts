@@ -11,12 +11,17 @@ import type { MemberTable } from "./member-table.ts";
 
 /** How long the process known by an id may take to answer when a newcomer claims that id. */
 const waitMs = 2000;
-/** Ids that are tested at once; beyond it the oldest test is dropped. */
+/**
+ * The maximum number of concurrent checks for duplicate node ids. Beyond it, the oldest is dropped.
+ */
 const testCountMax = 64;
 
 export type HelloJudgement =
   | { readonly type: "accept" }
-  /** The newcomer is told the code; `rememberedBoot` is the highest boot id known. */
+  /**
+   * Refuse the connecting node with `code`. `rememberedBoot` is the highest boot id known for its
+   * id.
+   */
   | {
       readonly type: "refuse";
       readonly code: "same_node" | "duplicate_node" | "boot_too_low" | "leaving";
@@ -39,7 +44,9 @@ interface Test {
 export class IdHolders {
   readonly #table: MemberTable;
   readonly #sink: EffectSink;
-  /** The last boot linked to, kept while the member lives. */
+  /**
+   * The boot of each node that was last linked to this node. It is kept while the member is live.
+   */
   readonly #lives = new Map<NodeId, { readonly boot: BootId; isLinked: boolean }>();
   readonly #tests = new Map<NodeId, Test>();
 
@@ -71,12 +78,12 @@ export class IdHolders {
     if (judgement.type === "accept" && isHeld) judgement = this.#judgeTest(newcomer, now);
     if (judgement.type === "wait") return judgement;
     this.#tests.delete(id);
-    // The earlier process was silent: what is heard from now on is the newcomer's.
+    // The earlier process stayed silent, so further frames under this id are the newcomer's.
     if (judgement.type === "accept" && isHeld) life.isLinked = false;
     return judgement;
   }
 
-  /** Forgets tests whose newcomer never asked again, and boots that ended. */
+  /** Forgets ended boots, and checks for duplicate ids whose newcomer never asked again. */
   expire(now: number): void {
     for (const [node, { isLinked }] of this.#lives) {
       if (!isLinked && this.#table.live(node) === undefined) this.#lives.delete(node);
@@ -86,7 +93,7 @@ export class IdHolders {
     }
   }
 
-  /** By what is known of the id, whoever is linked. */
+  /** Decides from the member table alone whether a connecting process may use its node id. */
   #judgeRecord({ id, boot }: Process): HelloJudgement {
     const { self, members } = this.#table;
     if (id === self.id)
@@ -98,7 +105,10 @@ export class IdHolders {
     return isOver ? refuse("boot_too_low", known.boot) : { type: "accept" };
   }
 
-  /** By whether the process that is linked under the id has shown life since it was asked. */
+  /**
+   * Decides whether a connecting process may take a node id that is in use, by pinging the id's
+   * current holder.
+   */
   #judgeTest({ id, boot }: Process, now: number): HelloJudgement {
     let test = this.#tests.get(id);
     if (test?.newcomerBoot !== boot) test = this.#startTest({ id, boot }, now);

@@ -8,24 +8,30 @@ import type { Random } from "../model/random.ts";
 import { digestPart, isLive, type Member } from "./member.ts";
 import { ShuffledCycle } from "./detection/shuffled-cycle.ts";
 
-/** How long dead and left members are remembered: for their boot ids and for the healer. */
+/**
+ * How long dead and departed members are remembered, to check boot ids and to redial them after a
+ * split.
+ */
 const recordLifeMs = 24 * 60 * 60_000;
-/** Dead and left members remembered at most; the oldest go first. */
+/** The maximum number of dead and departed members that are remembered. The oldest go first. */
 export const recordCountMax = 10_000;
-/** Most members known, living and dead. News of further ones is ignored and reported. */
+/** The maximum number of known members, live or dead. Further members are ignored and reported. */
 export const memberCountMax = 20_000;
 
 export class MemberTable {
   readonly #selfId: NodeId;
   readonly #members = new Map<NodeId, Member>();
-  /** Dead and left members, the longest so first. */
+  /** The dead and departed members, in the order in which they got that status. */
   readonly #records = new Set<NodeId>();
   readonly #heardAt = new Map<NodeId, number>();
-  /** All three cycles hold the living members except this node; each has its own position. */
+  /** The order in which the other live members are probed. */
   readonly probeOrder: ShuffledCycle;
-  /** For push/pull and for helpers of probes. */
+  /** The order in which live members are chosen for push/pull and for indirect probes. */
   readonly partnerOrder: ShuffledCycle;
-  /** Never reshuffled, so that n − 1 messages in a row reach n − 1 members. */
+  /**
+   * The order in which live members get gossip. It is never reshuffled, so n − 1 consecutive
+   * messages reach n − 1 members.
+   */
   readonly gossipOrder: ShuffledCycle;
   #liveCount = 0;
   #version = 0;
@@ -53,7 +59,7 @@ export class MemberTable {
     return this.self.status === "left";
   }
 
-  /** Alive and suspect members, this node included: the n of every formula. */
+  /** The number of alive and suspect members, including this node. */
   get liveCount(): number {
     return this.#liveCount;
   }
@@ -62,16 +68,15 @@ export class MemberTable {
     return this.#members.size >= memberCountMax;
   }
 
-  /** Rises with every change of a record. */
+  /** A counter that increases with every change to the member table. */
   get version(): number {
     return this.#version;
   }
 
   /**
-   * All that the table says of living members, as one unsigned 32-bit number. Equal digests end a
-   * comparison of tables after one message. A sum, so it needs no order, and is kept up to date record
-   * by record: at 1,000 members every new link asks for it. A collision hides a difference until the
-   * next change of either table.
+   * An unsigned 32-bit checksum of the live members' records. Equal digests end a comparison of
+   * tables after one message. It is a sum, so it needs no order and is updated incrementally, as
+   * every new link asks for it. A collision hides a difference until either table changes.
    */
   get digest(): number {
     return this.#digest;
@@ -102,7 +107,9 @@ export class MemberTable {
     if (this.#records.size > recordCountMax) this.#forgetOldest();
   }
 
-  /** Any frame of the member has arrived. Constant time: called for every frame. */
+  /**
+   * Records that a frame from the member has arrived. It runs for every frame, in constant time.
+   */
   hear(node: NodeId, now: number): void {
     if (this.#members.has(node)) this.#heardAt.set(node, now);
   }
@@ -112,7 +119,7 @@ export class MemberTable {
     return this.#heardAt.get(node) ?? -Infinity;
   }
 
-  /** Forgets those dead or left for too long. */
+  /** Forgets members that died or left more than a day ago. */
   expire(now: number): void {
     for (const node of this.#records) {
       const member = this.#members.get(node);

@@ -12,7 +12,10 @@ import type { MemberIdentity, MemberStatus, MemberUpdate } from "../wire/members
 import { hashText } from "../model/hash-text.ts";
 import { refutationsMax } from "./precedence.ts";
 
-/** Never changed in place: whoever holds one may compare it with the next. */
+/**
+ * A record of the member table. It is immutable, so an old record can be compared with its
+ * successor.
+ */
 export interface Member extends MemberUpdate {
   /** When the status was learned here, in milliseconds of the injected clock. */
   readonly statusAt: number;
@@ -20,7 +23,10 @@ export interface Member extends MemberUpdate {
 
 type Changing = Omit<MemberUpdate, keyof MemberIdentity | "refutations" | "from">;
 
-/** What may change within a boot, as it is at first. Digests have it in this order. */
+/**
+ * The initial values of the member fields that may change within a boot. Digests hash them in this
+ * order.
+ */
 const beginning: Changing = { status: "alive", leaving: false, restarts: 0, damped: false };
 const changing = Object.keys(beginning) as readonly (keyof Changing)[];
 
@@ -28,7 +34,7 @@ const addressCharsMax = 512;
 const zoneCharsMax = 128;
 const weightMin = 0.1;
 const weightMax = 1000;
-/** More restarts in a row are not counted. */
+/** The cap on a member's count of consecutive restarts. */
 export const restartsMax = 15;
 
 /** Whether the member may be running: alive or suspect. */
@@ -36,34 +42,41 @@ export function isLive(member: { readonly status: MemberStatus }): boolean {
   return member.status === "alive" || member.status === "suspect";
 }
 
-/** Whether its boot is over for good, and not just believed to be. */
+/** Whether the status ends a member's boot permanently. "dead" does not, as it can be refuted. */
 export function isFinal(status: MemberStatus): boolean {
   return status === "left" || status === "gone";
 }
 
-/** What `from` says of a boot that has not announced anything yet. */
+/**
+ * The initial "alive" statement that node `from` makes about a process that has announced nothing
+ * yet.
+ */
 export function firstStatement(identity: MemberIdentity, from: NodeId): MemberUpdate {
   const { id, boot, address, zone, weight } = identity;
   return { id, boot, address, zone, weight, refutations: 0, ...beginning, from };
 }
 
 /**
- * The record as a statement of `teller`. A suspicion keeps its accuser, because passing it on
- * confirms nothing, and only the member itself can say that it left.
+ * Turns a member record into a statement for `teller` to send. "suspect" and "left" keep their
+ * original author: relaying a suspicion does not confirm it, and only the member itself can say
+ * that it left.
  */
 export function statementOf({ statusAt: _, ...statement }: Member, teller: NodeId): MemberUpdate {
   const keepsSpeaker = statement.status === "suspect" || statement.status === "left";
   return keepsSpeaker ? statement : { ...statement, from: teller };
 }
 
-/** Whether users of the table would notice a difference; a raised incarnation alone is none. */
+/**
+ * Whether users of the member table would notice a difference. A refutation count alone does not
+ * matter.
+ */
 export function looksDifferent(a: Member, b: Member): boolean {
   return a.boot !== b.boot || changing.some((field) => a[field] !== b[field]);
 }
 
 /**
- * What one record adds to the digest of a table, of 32 bits. The dead and left add nothing: each
- * node forgets them in its own time, and must not be reminded of them by nodes that have not.
+ * A record's 32-bit contribution to the member table's digest. Dead and departed members add
+ * nothing: each node forgets them at its own time, and must not relearn them from other nodes.
  */
 export function digestPart(member: Member): number {
   if (!isLive(member)) return 0;
@@ -98,7 +111,7 @@ function isText(text: string, charsMin: number, charsMax: number): boolean {
   return text.length >= charsMin && text.length <= charsMax;
 }
 
-/** Of `ws://host:port`. */
+/** The host of a `ws://host:port` or `wss://host:port` address; otherwise "". */
 function hostOf(address: string): string {
   return /^wss?:\/\/(.*):\d+$/.exec(address)?.[1] ?? "";
 }

@@ -34,20 +34,24 @@ import { Statements } from "./statements.ts";
 import { Suspicions } from "./detection/suspicions.ts";
 import { Verdicts } from "./detection/verdicts.ts";
 
-/** Pause between passes over what is only kept for a time. */
+/** How often expired member records, evidence and pings are removed. */
 const upkeepIntervalMs = 10_000;
 
 export interface MembershipOptions {
   readonly self: MemberIdentity;
   /**
-   * Copies of every partition. With fewer undamped members than this, damped ones are placed too.
+   * The number of copies of each partition. With fewer stable members than this, members that keep
+   * crashing get partitions too.
    */
   readonly replicas: number;
   readonly damping?: DampingRules | undefined;
-  /** Dialled while this node knows nobody, and by the healer from then on. */
+  /** The addresses to dial while this node is alone, and occasionally afterwards to heal splits. */
   readonly joinAddresses?: readonly string[];
   readonly random: Random;
-  /** Others read it with their pings, and it is corrected by theirs. */
+  /**
+   * This node's cluster clock. Answers to pings report its time, and other members' answers correct
+   * it.
+   */
   readonly clock: ClusterClock;
   readonly now: number;
 }
@@ -119,12 +123,12 @@ export class Membership {
     return this.#table.self;
   }
 
-  /** How well this node itself does: 0 is well, 8 is worst. */
+  /** This node's own health score, from 0 (healthy) to 8 (worst). */
   get health(): number {
     return this.#pace.health;
   }
 
-  /** What placement is computed from, sorted by id. */
+  /** The members that partitions are spread over, sorted by id. */
   get placed(): readonly Member[] {
     return this.#placement.members;
   }
@@ -134,7 +138,7 @@ export class Membership {
     return this.#nextTickAt;
   }
 
-  /** Does what is due. */
+  /** Runs the probes, verdicts, gossip and cleanup that are due. Call it at `nextTickAt`. */
   tick(now: number): readonly MembershipEffect[] {
     if (!this.#table.hasLeft) {
       this.#verdicts.decideDue(now);
@@ -149,7 +153,10 @@ export class Membership {
     return this.#finish(now);
   }
 
-  /** Answers the effect `poll`: sockets were read, so what is still due may be decided. */
+  /**
+   * Reports that sockets were read after the `poll` effect, so postponed verdicts on members can be
+   * reached.
+   */
   polled(now: number): readonly MembershipEffect[] {
     if (!this.#table.hasLeft) this.#verdicts.decidePostponed(now);
     return this.#finish(now);
@@ -177,8 +184,8 @@ export class Membership {
       this.#holders.linked(peer);
       this.#clockProbes.meet(peer.id, now);
       if (this.members.get(peer.id)?.boot === peer.boot) this.#evidence.clear(peer.id);
-      // Usually one side starts to compare tables. Nodes that hold each other dead both do, because
-      // nothing else would make them talk.
+      // Usually one side starts to compare tables. Nodes that consider each other dead both do,
+      // because nothing else would make them talk.
       const isHeldDead = this.#table.live(peer.id) === undefined;
       if (isHeldDead || this.self.id < peer.id) this.#pushPull.begin(peer.id, now);
     }
@@ -237,7 +244,7 @@ export class Membership {
     return this.#finish(now);
   }
 
-  /** Announces that this node has left, to many at once. Final for this boot. */
+  /** Announces to many members at once that this node has left. This is final for this boot. */
   leave(now: number): readonly MembershipEffect[] {
     if (!this.#table.hasLeft) {
       this.#statements.announce({ leaving: true, status: "left" }, now);
@@ -247,9 +254,9 @@ export class Membership {
   }
 
   /**
-   * An operator declares that the process known as `node` will not return; spreads to all members.
-   * @param known what an earlier process of this node knew of it
-   * @throws LatticeError `invalid_argument` for this node, `not_found` for one that is not known,
+   * Spreads an operator's declaration that the process of `node` will not return.
+   * @param known the node's identity as an earlier process of this node knew it
+   * @throws LatticeError `invalid_argument` for this node, `not_found` for an unknown node,
    *   `failed_precondition` for one that is not known to be dead or to have left
    */
   forget(node: NodeId, now: number, known?: MemberIdentity): readonly MembershipEffect[] {

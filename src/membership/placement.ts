@@ -9,16 +9,18 @@
 import { isLive, type Member } from "./member.ts";
 import type { MemberTable } from "./member-table.ts";
 
-/** How long a member that died stays. */
+/** How long a dead member keeps its partitions, so that a quick restart moves no data. */
 const reassignDelayMs = 10_000;
 
-/** The set as it is now, kept up to date with the table and the time. */
+/**
+ * The members that partitions are spread over, kept up to date with the member table and the time.
+ */
 export class PlacementSet {
   readonly #table: MemberTable;
   readonly #replicas: number;
   #members: readonly Member[] = [];
   #version = -1;
-  /** When a dead member drops out. */
+  /** When the next dead member drops out of the placement set; Infinity if there is none. */
   #dueAt = Infinity;
 
   /** @param replicas copies of every partition, the same on all nodes */
@@ -36,7 +38,7 @@ export class PlacementSet {
     return this.#dueAt;
   }
 
-  /** Whether it leads to another table than before. */
+  /** Recomputes the placement set, and returns whether the placement table changes as a result. */
   update(now: number): boolean {
     if (this.#version === this.#table.version && now < this.#dueAt) return false;
     this.#version = this.#table.version;
@@ -47,7 +49,10 @@ export class PlacementSet {
   }
 }
 
-/** Sorted by id, in the order of UTF-16 code units, on every node alike. */
+/**
+ * The members that get partitions, sorted by the UTF-16 code units of their ids so that all nodes
+ * agree.
+ */
 export function placedMembers(
   members: Iterable<Member>,
   now: number,

@@ -8,7 +8,10 @@
 import type { BootId } from "../model/ids.ts";
 import type { MemberStatus } from "../wire/membership-messages.ts";
 
-/** Far above any honest count: a node that refutes every second reaches it after 34 years. */
+/**
+ * The cap on a member's refutation count. A node that refutes every second reaches it after 34
+ * years.
+ */
 export const refutationsMax = 2 ** 30;
 
 interface Incarnation {

@@ -48,17 +48,17 @@ export class Statements {
     this.#parts = parts;
   }
 
-  /** News from gossip or a piggyback: accepted as it is. */
+  /** Applies a statement that arrived by gossip, or attached to a ping or ack. */
   hear(statement: MemberUpdate, sender: NodeId, now: number): void {
     if (!this.#check(statement, sender)) return;
     this.#settle(attested(statement), now);
   }
 
   /**
-   * A row of another node's table. A death in it may be old, or the belief of a mistaken minority,
-   * so it only raises a suspicion; if we hold the subject alive, it is told at once so that it can
-   * refute. Deaths of unknown members are ignored: they may be records that we forgot in time.
-   * Returns our own record when it beats the row, for the sender to learn.
+   * Applies a row of another node's member table. A death in it may be old or mistaken, so it only
+   * raises a suspicion, and a member considered alive is notified so that it can refute. Deaths of
+   * unknown members are ignored, as their records may have expired here. Returns this node's record
+   * if it beats the row, to be sent back.
    */
   import(row: MemberUpdate, sender: NodeId, now: number): Member | undefined {
     if (!this.#check(row, sender)) return undefined;
@@ -79,7 +79,7 @@ export class Statements {
     return better;
   }
 
-  /** This node could not reach the member, or has waited long enough for it to refute. */
+  /** Records and spreads this node's own verdict that a member is suspect or dead. */
   declare(node: NodeId, status: "suspect" | "dead", now: number): void {
     const { table } = this.#parts;
     const member = table.live(node);
@@ -88,7 +88,9 @@ export class Statements {
     this.#settle({ ...statementOf(member, from), status, from }, now);
   }
 
-  /** An operator's word about a member that is dead or has left: its process will not return. */
+  /**
+   * Records and spreads an operator's declaration that a dead or departed member will not return.
+   */
   declareGone(member: MemberUpdate, now: number): void {
     const from = this.#parts.table.self.id;
     const incarnation = { refutations: refutationsMax, status: "gone" } as const;
@@ -157,7 +159,7 @@ export class Statements {
     if (member.status === "suspect") {
       suspicions.start(member.id, statement.from, table.liveCount, now);
     } else {
-      // Alive again, or declared dead: either way the suspicion and the evidence are settled.
+      // Whether the member is alive again or dead, the suspicion and the evidence are obsolete.
       suspicions.clear(member.id);
       evidence.clear(member.id);
     }
@@ -185,7 +187,7 @@ export class Statements {
     const order = compareIncarnations(statement, self);
     const accused = statement.status !== "alive";
     if (order < 0) {
-      // Somebody has not heard of this incarnation yet.
+      // The sender has not heard of this incarnation yet.
       if (statement.boot === self.boot ? accused : isLive(statement)) {
         gossip.add(statementOf(self, self.id));
       }
@@ -196,8 +198,9 @@ export class Statements {
   }
 
   /**
-   * Learns how many restarts others have counted, and announces the resulting state if others do
-   * not know it yet. Not needed before a refutation, which announces it anyway.
+   * Learns this node's restart count from a statement about it, and announces the resulting damping
+   * state if that is news. Returns whether it did. Before a refutation it does not, as the
+   * refutation carries the state.
    */
   #answersForDamping(statement: MemberUpdate, now: number): boolean {
     const { table, damping } = this.#parts;
@@ -212,7 +215,7 @@ export class Statements {
     return true;
   }
 
-  /** Another process of this id was started after this one. */
+  /** Reports, once, that a later process with this node's id exists. */
   #hearOfLater(boot: BootId): void {
     if (!this.#outdated) this.#parts.sink.add({ type: "outdated", boot });
     this.#outdated = true;
@@ -244,7 +247,9 @@ export class Statements {
   }
 }
 
-/** Nobody can leave on another's behalf: said by anybody else, `left` only claims a death. */
+/**
+ * Turns "left" into "dead" unless the member said it itself: no node can leave on another's behalf.
+ */
 function attested(statement: MemberUpdate): MemberUpdate {
   if (statement.status !== "left" || statement.from === statement.id) return statement;
   return { ...statement, status: "dead" };

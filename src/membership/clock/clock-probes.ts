@@ -1,7 +1,6 @@
 /**
- * Reads other members' clocks from their answers to pings: to those of probes, and to one that a
- * newcomer sends over each new link, because it must know the cluster's time before it stamps
- * anything.
+ * Reads other members' clocks from their answers to pings. Besides the regular probes, a new node
+ * pings over each new link, because it must know the cluster's time before it makes a timestamp.
  */
 import type { NodeId } from "../../model/ids.ts";
 import { hybridTicksPerMs } from "../../model/time.ts";
@@ -37,7 +36,7 @@ export class ClockProbes {
     this.#parts = parts;
   }
 
-  /** A newcomer asks every member it meets. */
+  /** Asks a newly linked member for its time, unless this node's clock is already synchronized. */
   meet(node: NodeId, now: number): void {
     const { clock, sequence, sink } = this.#parts;
     if (clock.isSynchronized) return;
@@ -46,7 +45,7 @@ export class ClockProbes {
     sink.send(node, { type: "ping", sequence: number, target: node, updates: [] });
   }
 
-  /** A ping went out. */
+  /** Records when a ping was sent, so that its answer can serve as a clock reading. */
   sent(node: NodeId, sequence: number, now: number): void {
     this.#asked.set(node, { sequence, askedAt: now });
   }

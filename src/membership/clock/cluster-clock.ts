@@ -1,17 +1,17 @@
 /**
- * The time of the cluster, as this process has it, and the stamps made of it: a hybrid logical
- * clock (Kulkarni et al. 2014) over the monotonic clock and an offset. The wall clock is read once,
- * at the start; setting it later affects no stamp. Pure: the time is an argument.
+ * Cluster time as this process sees it, and timestamps made from it: a hybrid logical clock
+ * (Kulkarni et al. 2014) over the monotonic clock plus an offset. The wall clock is read once, at
+ * startup, so setting it later affects no timestamp. The code is pure: the time is an argument.
  *
- *     wall clock at start ── the first reading of a settled clock is taken over ──▶ settled
- *       └──────────────── cluster created here, or a stamp made ─────────────────▶ settled
+ * A clock becomes synchronized when it adopts its first reading of a synchronized clock, when this
+ * process creates the cluster, or when it makes a timestamp.
  *
- * It is slewed towards the median of all members, and set to it when it is too far away. A settled
- * clock follows settled ones only, so that a newcomer with a wrong wall clock has no effect on
- * others.
+ * The clock is slewed towards the median of all members, and jumps there when it is too far away. A
+ * synchronized clock follows only synchronized clocks, so a new node with a wrong wall clock does
+ * not affect the others.
  *
- * Time never goes back: slewing only makes it slower or faster, and a stamp is always later than
- * the one before, even if the clock itself was set back.
+ * Slewing only makes the clock slower or faster. Each timestamp is later than the one before, even
+ * if the clock itself was set back.
  */
 import type { NodeId } from "../../model/ids.ts";
 import {
@@ -25,61 +25,72 @@ import {
 export const clockSkewMsMax = 5_000;
 /** How much faster or slower than real time the clock runs while it is corrected. */
 export const slewMsPerMs = 0.001;
-/** Slower answers are ignored: their reading may be off by half of this. */
+/**
+ * Clock readings with a longer round trip are ignored: a reading may be off by half its round trip.
+ */
 const roundTripMsMax = 2_000;
-/** With two members nobody can say which of them is wrong. */
+/**
+ * A wrong clock jumps to the median only with at least this many members: two cannot tell which of
+ * them is wrong.
+ */
 const membersToAdopt = 3;
-/** Samples lose accuracy with age: both clocks are slewed, and neither runs exactly true. */
+/**
+ * How fast the possible error of a clock sample grows with its age, as both clocks slew and drift.
+ */
 const agingMsPerMs = 0.002;
 
-/** One question and its answer. */
+/** A reading of another node's clock, taken from a ping and its answer. */
 export interface ClockReading {
   /** Milliseconds since the epoch, by the clock of the other node. */
   readonly readMs: number;
-  /** It is the time of a cluster, not just that of the wall clock when a node started. */
+  /** Whether the other node's clock shows a cluster's time, rather than just its own wall clock. */
   readonly isSynchronized: boolean;
-  /** Of our monotonic clock. */
+  /** When the ping was sent, on this process's monotonic clock. */
   readonly askedAt: number;
   readonly answeredAt: number;
 }
 
 export class ClusterClock {
   readonly #samples = new ClockSamples();
-  /** This clock minus the monotonic one: at `#setAt`, and where it is slewed to. */
+  /**
+   * Cluster time minus monotonic time, as of `#setAt`. The offset is slewed towards `#targetMs`.
+   */
   #offsetMs: number;
   #targetMs: number;
   #setAt: number;
   #isSynchronized = false;
   #last: HybridTime = 0;
 
-  /** @param now of the monotonic clock */
+  /** @param now the current time of the monotonic clock, in milliseconds */
   constructor(now: number, wallNow: number) {
     this.#offsetMs = wallNow - now;
     this.#targetMs = this.#offsetMs;
     this.#setAt = now;
   }
 
-  /** Whether it is the time of a cluster, not just that of a wall clock. */
+  /** Whether this clock shows a cluster's time, rather than just this node's wall clock. */
   get isSynchronized(): boolean {
     return this.#isSynchronized;
   }
 
-  /** This process created the cluster: its time is the cluster's. */
+  /**
+   * Marks the clock as synchronized, because this process created the cluster and defines its time.
+   */
   settle(): void {
     this.#isSynchronized = true;
   }
 
-  /** Milliseconds since the epoch, fractions included. */
+  /** The cluster time in milliseconds since the epoch, including fractions. */
   read(now: number): number {
     return now + this.#offsetAt(now);
   }
 
-  /** What others are told when they ask; never 0. */
+  /** The time to report in the answer to a ping. It is never 0, which means "no reading". */
   reading(now: number): HybridTime {
     return Math.max(1, Math.round(this.read(now) * hybridTicksPerMs));
   }
 
-  /** The stamp of a new event here. */
+  /** Makes the timestamp of a new local event, later than all earlier timestamps of this clock. */
   stamp(now: number): HybridTime {
     this.#isSynchronized = true;
     this.#last = nextHybridTime(this.#last, this.read(now));
@@ -87,8 +98,8 @@ export class ClusterClock {
   }
 
   /**
-   * Takes note of a stamp from elsewhere: later stamps of this process come after it. One too far
-   * in the future is rejected: returns by how many milliseconds it is ahead; otherwise 0.
+   * Observes another node's timestamp, so that later local timestamps come after it, and returns 0.
+   * A timestamp too far in the future is ignored, and the result is its lead in milliseconds.
    */
   observe(time: HybridTime, now: number): number {
     if (time <= this.#last) return 0;
@@ -99,15 +110,15 @@ export class ClusterClock {
   }
 
   /**
-   * A member's clock was read.
-   * @returns by how many milliseconds this clock was ahead and was set back (negative: forward), if
-   *   that was more than `clockSkewMsMax`; otherwise 0
+   * Corrects this clock with a reading of a member's clock.
+   * @returns by how many milliseconds this clock was set back (negative: forward), if that was more
+   *   than `clockSkewMsMax`; otherwise 0
    */
   sample(node: NodeId, reading: ClockReading): number {
     const { isSynchronized, askedAt, answeredAt: now } = reading;
     if (now - askedAt > roundTripMsMax || (this.#isSynchronized && !isSynchronized)) return 0;
     const isTakenOver = isSynchronized && !this.#isSynchronized;
-    // Samples of unsettled clocks are worthless now.
+    // Samples of unsynchronized clocks are worthless now.
     if (isTakenOver) this.#samples.clear();
     const theirsMs = this.#samples.add(node, reading);
     this.#isSynchronized = isSynchronized;
@@ -121,7 +132,7 @@ export class ClusterClock {
     return isSet && isWrong ? aheadMs : 0;
   }
 
-  /** Drops the samples of everybody else. */
+  /** Drops the clock samples of nodes that are no longer members. */
   keep(isMember: (node: NodeId) => boolean): void {
     this.#samples.keep(isMember);
   }
@@ -135,7 +146,7 @@ export class ClusterClock {
 }
 
 interface Sample {
-  /** Their clock minus our monotonic one. */
+  /** The other member's clock minus this process's monotonic clock. */
   readonly offsetMs: number;
   readonly errorMs: number;
   readonly at: number;
@@ -147,14 +158,14 @@ interface Sample {
  * correction and the possible error (Cristian 1989).
  */
 class ClockSamples {
-  /** One for each other member; `keep` drops the rest. */
+  /** The most accurate clock sample of each other member. */
   readonly #samples = new Map<NodeId, Sample>();
 
   get count(): number {
     return this.#samples.size;
   }
 
-  /** @returns their clock minus our monotonic one, as this reading has it */
+  /** Records a reading, and returns the node's clock minus this process's monotonic clock. */
   add(node: NodeId, { readMs, askedAt, answeredAt }: ClockReading): number {
     const roundTripMs = answeredAt - askedAt;
     const sample: Sample = {
@@ -167,7 +178,7 @@ class ClockSamples {
     return sample.offsetMs;
   }
 
-  /** Forgets all others. */
+  /** Drops the samples of all nodes that `isWanted` rejects. */
   keep(isWanted: (node: NodeId) => boolean): void {
     for (const node of this.#samples.keys()) if (!isWanted(node)) this.#samples.delete(node);
   }
@@ -187,8 +198,8 @@ class ClockSamples {
 }
 
 /**
- * Keeps the more accurate one. If they contradict each other, a clock was set, and the new one
- * counts.
+ * Whether a new clock sample should replace the known one: either it is at least as accurate, or
+ * the two contradict each other, which means that a clock was set.
  */
 function isBetter(sample: Sample, known: Sample): boolean {
   const knownErrorMs = known.errorMs + (sample.at - known.at) * agingMsPerMs;

@@ -1,12 +1,11 @@
 /**
- * Hard evidence: the link to a process was lost without a goodbye, and dialling it again was
- * refused or answered by another process. Nothing of the process is left at its address, so there
- * is no need to wait for probes. Still, two nodes must have seen it, because one may be behind a
- * broken path that refuses connections; and the verdict waits a second, in which a dial may succeed
- * after all.
+ * Hard evidence of death: the link to a process was lost without a goodbye, and a redial was
+ * refused or answered by another process. The process is no longer at its address, so there is no
+ * need to wait for probes. Still, two nodes must witness this, because one may be behind a broken
+ * path that refuses connections. The verdict also waits a second, in which a dial may yet succeed.
  *
- * Whoever saw it tells a few others, so that two witnesses learn of each other: some members at
- * random, and some that all witnesses of the same subject choose, the next ones by id.
+ * So that witnesses learn of each other, each notifies a few members: some at random, and some that
+ * all witnesses choose, namely those that follow the lost node in id order.
  */
 import type { BootId, NodeId } from "../../model/ids.ts";
 import type { Random } from "../../model/random.ts";
@@ -16,20 +15,26 @@ import type { MemberTable } from "../member-table.ts";
 import { shuffle } from "./shuffled-cycle.ts";
 
 /**
- * How a link ended. `goodbye`: the peer said so. `refused`: it was dialled again, and nobody listens
- * there any more. `replaced`: another node answered, or a later boot of this one. `unreachable`:
- * nothing answered at all.
+ * How a link ended. `goodbye`: the peer announced it. `refused`: a redial found nothing listening.
+ * `replaced`: another node answered, or a later boot of the same node. `unreachable`: the redial
+ * got no answer at all.
  */
 export type LinkEvidence = "goodbye" | "refused" | "replaced" | "unreachable";
 
 const witnessesWanted = 2;
-/** One witness is enough in clusters so small that there is hardly a second one. */
+/**
+ * In clusters of up to this many members, one witness of a lost link is enough to declare a death.
+ */
 const smallClusterMax = 3;
-/** Time to dial a process that changed its listener, or a restarted node. */
+/**
+ * How long a death verdict waits, so that a restarted node or a new listener can still be dialled.
+ */
 const delayMs = 1000;
-/** After this long, what too few nodes saw is forgotten. */
+/** How long a report of a lost link is kept while it has too few witnesses. */
 const lifeMs = 10_000;
-/** Members told, half of them chosen by all witnesses alike. */
+/**
+ * How many members a witness notifies of a lost link. Half of them are the same for all witnesses.
+ */
 const audienceCount = 4;
 
 interface Subject {
@@ -40,9 +45,9 @@ interface Subject {
 interface Case {
   readonly boot: BootId;
   readonly openedAt: number;
-  /** Distinct; no more than wanted are kept. */
+  /** The distinct nodes that reported the lost link, up to the number that a verdict needs. */
   readonly witnesses: NodeId[];
-  /** Infinity until enough nodes saw it. */
+  /** When the death verdict is due; Infinity until there are enough witnesses. */
   dueAt: number;
 }
 
@@ -54,21 +59,24 @@ interface EvidenceParts {
 
 export class HardEvidence {
   readonly #parts: EvidenceParts;
-  /** At most one for each member of the table. */
+  /** The evidence collected against each member whose link was lost. */
   readonly #cases = new Map<NodeId, Case>();
 
   constructor(parts: EvidenceParts) {
     this.#parts = parts;
   }
 
-  /** This node saw it. */
+  /**
+   * Records that this node found the member's process gone from its address, and notifies a few
+   * others.
+   */
   testify({ id: node, boot }: Member, now: number): void {
     const { table, sink } = this.#parts;
     this.#add({ node, boot }, table.self.id, now);
     for (const to of this.#audience(node)) sink.send(to, { type: "link-lost", node, boot });
   }
 
-  /** Another node saw it. */
+  /** Records the report of `from` that a member's process is gone from its address. */
   hear(from: NodeId, { node, boot }: Subject, now: number): void {
     const { table } = this.#parts;
     const concerns = node !== table.self.id && node !== from;
@@ -81,7 +89,7 @@ export class HardEvidence {
     this.#cases.delete(node);
   }
 
-  /** Forgets old cases that too few nodes saw. */
+  /** Forgets old reports of lost links that have too few witnesses. */
   expire(now: number): void {
     for (const [node, known] of this.#cases) if (isStale(known, now)) this.#cases.delete(node);
   }
@@ -92,7 +100,10 @@ export class HardEvidence {
     return next;
   }
 
-  /** Ends the cases whose second is over. @returns those of whom nothing was heard meanwhile */
+  /**
+   * Removes the evidence whose verdict is due, and returns the accused members that have stayed
+   * silent.
+   */
   takeDue(now: number): readonly NodeId[] {
     const { table } = this.#parts;
     const silent: NodeId[] = [];
@@ -134,7 +145,7 @@ export class HardEvidence {
   }
 }
 
-/** In the order of the circle of sorted ids, from `subject` on. */
+/** The ids in sorted order, starting after `subject` and wrapping around. */
 function successors(ids: readonly NodeId[], subject: NodeId): readonly NodeId[] {
   const sorted = ids.toSorted();
   const start = Math.max(

@@ -1,30 +1,37 @@
 /**
- * How fast this node probes others, and how long it waits for their answers. Both follow the round
- * trips, and the health of this node itself, from 0 (well) to 8: one that misses answers, is accused
- * or has long event-loop delays should doubt itself before it doubts others. Lifeguard's local
- * health multiplier (Dadgar et al. 2018, §4.1), which here also minds the event-loop delay.
+ * How often this node probes others, and how long it waits for their answers. Both depend on this
+ * node's own health score, from 0 (healthy) to 8, and the wait also on round-trip times. A node
+ * that misses answers, is accused or has long event-loop delays should doubt itself before others.
+ * This is Lifeguard's local health multiplier (Dadgar et al. 2018, §4.1), extended by the
+ * event-loop delay.
  */
 
 /**
- * Between the starts of two probes of a healthy node. Raising it slows the discovery of a silent
- * loss: by one interval, and by the suspicion, which is a multiple of it.
+ * How often a healthy node starts a probe. Raising it slows the detection of a silent failure, also
+ * because the suspicion timeout is a multiple of it.
  */
 export const probeIntervalMs = 1000;
 /** The least time that a probe waits for the direct answer. */
 const timeoutMsMin = 500;
-/** Without it, one stalled member that answers late would make everybody wait ever longer for all. */
+/**
+ * The cap on a healthy node's probe timeout. Without it, late answers from one stalled member would
+ * keep lengthening the timeout for all members.
+ */
 const timeoutMsMax = 2000;
-/** Interval and timeout grow up to `healthMax + 1` times. */
+/** The worst health score. The probe interval and timeout are multiplied by the score plus 1. */
 const healthMax = 8;
-/** Event-loop delays (p99) that cost one point of health, and three. */
+/**
+ * An event-loop delay (p99) above this worsens the health score by one point; a severe delay by
+ * three.
+ */
 const loopDelayMs = 250;
 const loopDelayMsSevere = 1000;
-/** Round trips that are remembered. */
+/** How many recent round-trip times the probe timeout is computed from. */
 const roundTripCount = 100;
 
 export class Pace {
   #health = 0;
-  /** A ring. */
+  /** A ring buffer of recent round-trip times, in milliseconds. */
   readonly #roundTrips: number[] = [];
   #nextRoundTrip = 0;
 
@@ -32,23 +39,23 @@ export class Pace {
     return this.#health;
   }
 
-  /** Positive points are bad. */
+  /** Adds points to this node's health score. A higher score means worse health. */
   changeHealth(points: number): void {
     this.#health = Math.min(healthMax, Math.max(0, this.#health + points));
   }
 
-  /** Takes the p99 of the event-loop delay over the last second or so. */
+  /** Worsens the health score if the p99 event-loop delay of the last second or so was high. */
   loopDelay(p99Ms: number): void {
     this.changeHealth(p99Ms > loopDelayMsSevere ? 3 : p99Ms > loopDelayMs ? 1 : 0);
   }
 
-  /** A probe was answered by its target. */
+  /** Records the round-trip time of a probe that its target answered directly. */
   answered(roundTripMs: number): void {
     this.#roundTrips[this.#nextRoundTrip] = roundTripMs;
     this.#nextRoundTrip = (this.#nextRoundTrip + 1) % roundTripCount;
   }
 
-  /** Between the starts of two probes. */
+  /** The current interval between the starts of two probes. */
   get periodMs(): number {
     return probeIntervalMs * (this.#health + 1);
   }
@@ -59,8 +66,8 @@ export class Pace {
   }
 
   /**
-   * How long a helper waits before it says no, early enough that the no arrives in time. Its own
-   * health does not matter: what counts is how long the asker waits.
+   * How long this node waits for a ping made on another node's behalf before it sends a nack. The
+   * nack must arrive before the asker times out, so this node's health does not lengthen the wait.
    */
   get relayMs(): number {
     return 0.8 * this.#healthyTimeoutMs;
@@ -71,8 +78,8 @@ export class Pace {
   }
 
   /**
-   * Nearest rank below: of 100 samples the second largest, so that one outlier in a hundred changes
-   * nothing. 0 without samples.
+   * The 99th percentile of recent round trips, or 0 without samples. It is the second largest of
+   * 100 samples, so a single outlier changes nothing.
    */
   get #roundTripP99Ms(): number {
     const sorted = this.#roundTrips.toSorted((a, b) => a - b);

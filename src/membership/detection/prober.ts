@@ -23,12 +23,15 @@ import type { Pace } from "./pace.ts";
 import type { Sequence } from "./sequence.ts";
 import type { Statements } from "../statements.ts";
 
-/** Members asked to probe on this node's behalf. Each costs four messages per failed probe. */
+/**
+ * How many members are asked to probe on this node's behalf. Each costs four messages per failed
+ * probe.
+ */
 const helperCount = 3;
 /**
- * Members that a node watches, the same ones while nobody joins or leaves. So each member is probed by
- * as many others within `2 × watchedCount` intervals. Raising it makes that longer; below three, it is
- * left to chance whether a suspicion is confirmed soon.
+ * How many fixed members each node probes regularly. Every member is thus probed by this many
+ * others within `2 × watchedCount` intervals. Below three, it is left to chance whether a suspicion
+ * is confirmed soon.
  */
 const watchedCount = 3;
 
@@ -60,7 +63,7 @@ export class Prober {
   readonly #urgent = new Set<NodeId>();
   #current: Probe | undefined;
   #nextAt: number;
-  /** Number of probes so far of watched members, and who these are. */
+  /** How many probes have gone to the members in `#watched`. It selects which of them is next. */
   #watchCount = 0;
   #watched: readonly NodeId[] = [];
   #watchedVersion = -1;
@@ -198,7 +201,10 @@ export class Prober {
   }
 }
 
-/** The next few on the circle of the hashed ids; `self` need not be among the `others`. */
+/**
+ * The members that `self` probes regularly: its next few successors on the circle of hashed ids.
+ * `self` need not be among the `others`.
+ */
 export function watchedBy(self: NodeId, others: Iterable<NodeId>): readonly NodeId[] {
   const own = hashText(self);
   const placed: { readonly id: NodeId; readonly distance: number }[] = [];

@@ -9,7 +9,9 @@ import type { MemberTable } from "../member-table.ts";
 import type { Pace } from "./pace.ts";
 import type { Sequence } from "./sequence.ts";
 
-/** Probes made for others at once; beyond it this node declines. */
+/**
+ * The maximum number of concurrent probes on behalf of other nodes. Further requests get a nack.
+ */
 export const relayCountMax = 256;
 
 interface Relay {
@@ -30,7 +32,7 @@ interface RelayParts {
 
 export class Relays {
   readonly #parts: RelayParts;
-  /** By the sequence number of our own ping; at most `relayCountMax`. */
+  /** The unanswered probes made for other nodes, by the sequence number of this node's ping. */
   readonly #waiting = new Map<number, Relay>();
 
   constructor(parts: RelayParts) {

@@ -18,7 +18,7 @@ export class ShuffledCycle {
     this.#reshuffled = reshuffled;
   }
 
-  /** @param node not among them yet */
+  /** Inserts a node at a random place. The node must not be in the cycle yet. */
   add(node: NodeId): void {
     const at = randomBelow(this.#random, this.#nodes.length + 1);
     this.#nodes.splice(at, 0, node);
@@ -40,7 +40,7 @@ export class ShuffledCycle {
     return this.#nodes[this.#position++];
   }
 
-  /** The next `count` of the order, no node twice. */
+  /** The next `count` nodes of the cycle, without duplicates. */
   take(count: number): readonly NodeId[] {
     const taken: NodeId[] = [];
     const available = Math.min(count, this.#nodes.length);

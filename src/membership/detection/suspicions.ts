@@ -1,29 +1,31 @@
 /**
- * The running suspicions: who accused whom, and when the verdict is due. At most one a member. Each
- * starts long and shrinks as others independently suspect the same member, because a single accuser
- * may itself be at fault. Lifeguard (Dadgar et al. 2018, §4.2) with memberlist's formula, where c
- * others have confirmed it and k are wanted:
+ * The running suspicions, at most one per member: who accused whom, and when the verdict is due. A
+ * timeout starts long and shrinks as others independently suspect the same member, because a single
+ * accuser may itself be at fault. This is Lifeguard (Dadgar et al. 2018, §4.2) with memberlist's
+ * formula, for c confirmations out of k wanted:
  *
- *     longest − (longest − least) × log(c + 1) / log(k + 1),   at least the least
+ *     max(least, longest − (longest − least) × log(c + 1) / log(k + 1))
  */
 import type { NodeId } from "../../model/ids.ts";
 import { probeIntervalMs } from "./pace.ts";
 
 /**
- * The least suspicion lasts so many probe intervals, times log10 n above 10 members, as gossip takes
- * longer to reach everybody. A node that stalls for less is never declared dead; a silent loss takes
- * that much longer to be known.
+ * The shortest suspicion timeout, in probe intervals. Above 10 members it is multiplied by log10 n,
+ * as gossip takes longer. Raising it tolerates longer stalls, but detects silent failures later.
  */
 const leastFactor = 4;
-/** The suspicion of a single accuser lasts so much longer than the least. */
+/** An unconfirmed suspicion lasts this many times the shortest suspicion timeout. */
 const longestFactor = 6;
-/** More would ask for more agreement before a verdict. */
+/** How many other members must confirm a suspicion for its timeout to shrink to the minimum. */
 const confirmationsWanted = 2;
 
 interface Suspicion {
   readonly startedAt: number;
   readonly leastMs: number;
-  /** Confirmations that shrink it to the least; 0 where too few others could give one. */
+  /**
+   * How many confirmations shrink the suspicion timeout to its minimum; 0 if the cluster is too
+   * small to give them.
+   */
   readonly needed: number;
   /** The first accuser, then those who confirmed; at most `needed + 1`. */
   readonly accusers: NodeId[];
@@ -33,7 +35,7 @@ interface Suspicion {
 export class Suspicions {
   readonly #running = new Map<NodeId, Suspicion>();
 
-  /** Starts, or starts anew for a later incarnation. */
+  /** Starts the suspicion timeout of a member, or restarts it for a later incarnation. */
   start(node: NodeId, accuser: NodeId, memberCount: number, now: number): void {
     const leastMs = leastFactor * Math.max(1, Math.log10(memberCount)) * probeIntervalMs;
     const needed = memberCount - 2 < confirmationsWanted ? 0 : confirmationsWanted;
@@ -42,7 +44,10 @@ export class Suspicions {
     this.#running.set(node, suspicion);
   }
 
-  /** True if `accuser` is new and shortens the wait: then others should hear of it. */
+  /**
+   * Counts a confirmation of a suspicion. Returns true if it shortens the timeout and should be
+   * gossiped.
+   */
   confirm(node: NodeId, accuser: NodeId): boolean {
     const suspicion = this.#running.get(node);
     if (suspicion === undefined) return false;
@@ -63,7 +68,9 @@ export class Suspicions {
     return next;
   }
 
-  /** Members whose time to refute is over. They stay until cleared. */
+  /**
+   * The suspects whose time to refute is over. They are returned until `clear` is called for them.
+   */
   due(now: number): readonly NodeId[] {
     const nodes: NodeId[] = [];
     for (const [node, { dueAt }] of this.#running) if (dueAt <= now) nodes.push(node);

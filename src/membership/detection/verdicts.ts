@@ -34,7 +34,9 @@ export class Verdicts {
     this.#parts = parts;
   }
 
-  /** Infinity while sockets are being read: then `polled` decides. */
+  /**
+   * When the next verdict on a member is due; Infinity while verdicts wait for sockets to be read.
+   */
   get dueAt(): number {
     return this.#postponed ? Infinity : this.#nextDueAt;
   }
@@ -48,8 +50,8 @@ export class Verdicts {
   }
 
   /**
-   * Sockets have been read: however late it is, everything that was sent in time has been taken
-   * into account.
+   * Reaches the verdicts that were postponed after a stall. Sockets have now been read, so every
+   * answer that arrived in time has been counted.
    */
   decidePostponed(now: number): void {
     if (!this.#postponed) return;

@@ -14,11 +14,14 @@ import { statementOf } from "../member.ts";
 import type { MemberTable } from "../member-table.ts";
 import { MessageRoom } from "./statement-size.ts";
 
-/** Pause between rounds while there is news; without news nothing is sent. */
+/** The interval between gossip rounds. Without news, nothing is sent. */
 const intervalMs = 200;
-/** Members told in one round. */
+/** How many members receive gossip in one round. */
 const fanOut = 3;
-/** Statements that wait; beyond it the one sent most often is dropped, and push/pull makes up for it. */
+/**
+ * The maximum number of statements queued for gossip. Beyond it, the most often sent one is
+ * dropped, and push/pull makes up for the loss.
+ */
 export const newsCountMax = 4096;
 
 /**
@@ -40,9 +43,9 @@ interface News {
 export class Gossip {
   readonly #table: MemberTable;
   readonly #sink: EffectSink;
-  /** Index: times sent. */
+  /** The queued statements, grouped by how often they have been sent, which is the array index. */
   readonly #tiers: Map<NodeId, MemberUpdate>[] = [];
-  /** One statement for each member. */
+  /** How often the queued statement about each member has been sent: its index in `#tiers`. */
   readonly #tierOf = new Map<NodeId, number>();
   #nextAt = -Infinity;
 
@@ -51,13 +54,13 @@ export class Gossip {
     this.#sink = sink;
   }
 
-  /** Infinity while there is nothing to tell or nobody to tell it to. */
+  /** When the next gossip round is due; Infinity without news or without other members. */
   get dueAt(): number {
     const others = this.#table.liveCount - (this.#table.hasLeft ? 0 : 1);
     return this.#tierOf.size > 0 && others > 0 ? this.#nextAt : Infinity;
   }
 
-  /** Takes news, instead of older about the same member. */
+  /** Queues a statement for gossip, replacing any older one about the same member. */
   add(statement: MemberUpdate): void {
     this.#remove(statement.id);
     if (this.#tierOf.size >= newsCountMax) this.#dropMostRepeated();
@@ -70,12 +73,12 @@ export class Gossip {
     this.#tell(fanOut);
   }
 
-  /** Tells as many members at once as it otherwise would over time: this node is about to go. */
+  /** Sends all retransmissions of the queued news at once, because this node is about to leave. */
   spreadNow(): void {
     this.#tell(this.#sentCountMax);
   }
 
-  /** News for a message to this member that is sent anyway. */
+  /** The news to attach to a ping or ack that is going to this member anyway. */
   piggyback(to: NodeId): readonly MemberUpdate[] {
     const accusation = this.#accusationOf(to);
     return withFirst(accusation, this.#fitting(accusation));
@@ -99,8 +102,8 @@ export class Gossip {
   }
 
   /**
-   * A receiver that is held suspect or dead is told so first, so that it can refute (Lifeguard's
-   * buddy system).
+   * The statement that `to` is suspect or dead, if this node believes so. It goes first in a
+   * message to that member, which can then refute it (Lifeguard's buddy system).
    */
   #accusationOf(to: NodeId): MemberUpdate | undefined {
     const receiver = this.#table.members.get(to);
@@ -108,7 +111,7 @@ export class Gossip {
     return isAccused ? statementOf(receiver, this.#table.self.id) : undefined;
   }
 
-  /** What fits into one message behind `first`. */
+  /** The queued news that fits into one message after `first`, the least often sent first. */
   #fitting(first: MemberUpdate | undefined): readonly News[] {
     const room = new MessageRoom();
     if (first !== undefined) room.take(first);

@@ -9,11 +9,11 @@ import type { EffectSink } from "../effects.ts";
 import { isLive } from "../member.ts";
 import type { MemberTable } from "../member-table.ts";
 
-/** Pause between dials of all join addresses while this node knows nobody. */
+/** The interval between dials of all join addresses while this node knows no other live member. */
 const joinRetryMs = 1000;
 /** Pause between attempts to find a lost part of the cluster. */
 const healIntervalMs = 30_000;
-/** Dials in that time of the whole cluster, whatever its size. */
+/** About how many dials the whole cluster makes per `healIntervalMs`, whatever its size. */
 const healDialCount = 3;
 
 interface HealerParts {
@@ -70,7 +70,7 @@ export class Healer {
     }
   }
 
-  /** Where nobody lives who is known to live. */
+  /** The join addresses and the addresses of dead members, except those that a live member uses. */
   #candidates(): string[] {
     const members = [...this.#parts.table.members.values()];
     const reached = new Set(members.filter(isLive).map(({ address }) => address));

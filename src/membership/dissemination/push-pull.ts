@@ -16,16 +16,22 @@ import type { MemberTable } from "../member-table.ts";
 import { splitStatements } from "./statement-size.ts";
 import type { Statements } from "../statements.ts";
 
-/** Pause between comparisons with one random member. Costs one digest if nothing differs. */
+/**
+ * How often the member table is compared with a random member's. It costs one digest if nothing
+ * differs.
+ */
 export const pushPullIntervalMs = 30_000;
 /**
- * Comparisons that await an answer. If one is dropped, the answer to it only causes a longer reply.
+ * The maximum number of table comparisons that await an answer. Dropping one only makes the reply
+ * to its answer longer.
  */
 const openCountMax = 16;
-/** Within this time a second comparison with the same member tells nothing new. */
+/** A request to compare tables with the same member again within this time is ignored. */
 const comparePauseMs = 1000;
 
-/** Factor of the interval: `ceil(log2 n − 5) + 1` above 32 members. */
+/**
+ * The multiplier of the push/pull interval: `ceil(log2 n − 5) + 1` above 32 members, otherwise 1.
+ */
 export function pushPullFactor(memberCount: number): number {
   return memberCount <= 32 ? 1 : Math.ceil(Math.log2(memberCount) - 5) + 1;
 }
@@ -38,7 +44,7 @@ interface PushPullParts {
 
 interface Comparison {
   readonly startedAt: number;
-  /** Members named in the answer so far. */
+  /** The members that the partner has listed so far, in the parts of its member table. */
   readonly named: Set<NodeId>;
 }
 

@@ -8,14 +8,16 @@ import type { MemberUpdate } from "../../wire/membership-messages.ts";
 
 /** What a message needs besides its statements: type, sequence, target, frame header. */
 const overheadBytes = 384;
-/** Numbers, flags, lengths and tags of one statement. */
+/** An upper bound on the size of one member statement without its strings. */
 const fixedBytes = 50;
 
-/** Counts what is put into one message. A statement within its bounds (`isSound`) always fits alone. */
+/**
+ * Tracks the space left in one membership message. A valid statement (`isSound`) always fits alone.
+ */
 export class MessageRoom {
   #bytesLeft = limits.controlMessageBytesMax - overheadBytes;
 
-  /** Whether there was room for the statement, which has been taken then. */
+  /** Reserves space in the message for the statement. Returns false if it does not fit. */
   take({ id, address, zone, from }: MemberUpdate): boolean {
     const texts = utf8Length(id) + utf8Length(address) + utf8Length(zone) + utf8Length(from);
     const bytesLeft = this.#bytesLeft - fixedBytes - texts;

@@ -2,10 +2,10 @@
 import { hashText } from "../../model/hash-text.ts";
 import type { EntityName } from "../../model/ids.ts";
 
-/** What an entity adds to the sum: with its name, so that swapped contents show. */
+/** An entity's contribution to a copy's checksum. The entity's name is hashed into it. */
 export function digestPart(name: EntityName, digest: number): number {
   const sum = hashText(name) * 2_097_151 + digest;
-  // `%` on such numbers is a slow call, and this one is below twice the modulus.
+  // `%` is slow on such large numbers, and the sum is below twice the modulus.
   return sum < Number.MAX_SAFE_INTEGER ? sum : sum - Number.MAX_SAFE_INTEGER;
 }
 
@@ -15,7 +15,7 @@ export function addModulo(a: number, b: number): number {
   return b < room ? a + b : b - room;
 }
 
-/** Takes `b` out of such a sum again. */
+/** Subtracts `b` from `sum` modulo 2^53 − 1, undoing `addModulo`. */
 export function withoutModulo(sum: number, b: number): number {
   return addModulo(sum, Number.MAX_SAFE_INTEGER - b);
 }

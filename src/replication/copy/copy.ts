@@ -30,7 +30,7 @@ import { Slot, touchedAfter, type Touched } from "./slot.ts";
 import { Slots, type PackedDigest } from "./slots.ts";
 import { limits } from "../timing.ts";
 
-/** An entry of the log with the place of its entity, so that it is looked up once. */
+/** A log entry together with its entity's slot, so that the slot is looked up only once. */
 export interface Logged<E> extends LogEntry {
   readonly slot: Slot<E>;
 }
@@ -40,14 +40,20 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   readonly #lineage: Lineage;
   readonly calls = new CallMemory<E>();
   #journal: Journal | undefined;
-  /** What has not been touched since may be packed. */
+  /**
+   * The copy's position at the last `passivate`. Entities unchanged since then may be packed as
+   * bytes.
+   */
   #idleSince: StreamPosition | undefined = undefined;
   #genesis: string;
   #slots: Slots<E>;
-  /** Only if it comes from a disk. */
+  /**
+   * Computes the digests of entities that a replay left undecoded. It is set only for a copy read
+   * from disk.
+   */
   #packedDigest: PackedDigest | undefined = undefined;
   #isReplaying = false;
-  /** The one that was touched last. */
+  /** The term and position of the most recently changed entity. */
   #latest: Touched | undefined = undefined;
   #log: Logged<E>[] = [];
   #logHead = 0;
@@ -56,9 +62,11 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   #committed = 0;
   #owners: Owners;
   #newIncarnation = 0;
-  /** Holds until more is committed: a pass over a million entities takes seconds. */
+  /**
+   * The cached digest, valid until more is committed. A pass over a million entities takes seconds.
+   */
   #digested: { readonly committed: number; readonly sum: number } | undefined = undefined;
-  /** Earlier states that are being read; usually none. */
+  /** The point-in-time views of this copy that backups or the journal are reading; usually none. */
   #frozen: readonly FrozenCopy<E>[] | undefined = undefined;
 
   /** An empty copy at the start of a partition's first term (rule 19). */
@@ -71,7 +79,11 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     this.#lineage = new Lineage(term, 0);
   }
 
-  /** @param packedDigest with it, a replay lasts until `endReplay` and leaves what it packs unread */
+  /**
+   * Builds a copy from a full image.
+   * @param packedDigest given for a replay from disk, which keeps entities as undecoded bytes where
+   *   it can and lasts until `endReplay`
+   */
   static fromImage<E extends ReplicatedEntity<E>>(
     factory: EntityFactory<E>,
     image: CopyImage,
@@ -84,7 +96,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     return copy;
   }
 
-  /** From now on every change is written down. */
+  /** Sets the journal to which every further change of this copy is written. */
   keepIn(journal: Journal | undefined): void {
     this.#journal = journal;
   }
@@ -102,64 +114,75 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   get position(): number {
     return this.#position;
   }
-  /** Positions below it are known to be committed; 0: not even the snapshot. */
+  /**
+   * All positions below this number are known to be committed, so 0 means not even the term's
+   * snapshot. It never decreases within a term.
+   */
   get committed(): number {
     return this.#committed;
   }
   get owners(): Owners {
     return this.#owners;
   }
-  /** See `CopyImage.newIncarnation`. */
+  /**
+   * The incarnation that new entities start with. It is above that of every entity that this copy
+   * has reaped.
+   */
   get newIncarnation(): number {
     return this.#newIncarnation;
   }
-  /** Where this copy stands. */
+  /** This copy's term and its last position in that term. */
   get at(): StreamPosition {
     return { synced: this.#synced, position: this.#position };
   }
-  /** Commits that are not known to be committed. */
+  /** The number of commits in the log, which are not yet known to be committed. */
   get logLength(): number {
     return this.#log.length - this.#logHead;
   }
   get isEmpty(): boolean {
     return this.#slots.size === 0;
   }
-  /** All of it is known to be committed. */
+  /**
+   * Whether every position of this copy is known to be committed, and no replaced owner set still
+   * counts.
+   */
   get isFullyCommitted(): boolean {
     return this.#committed > this.#position && this.#owners.previous.length === 0;
   }
   get entityCount(): number {
     return this.#slots.size;
   }
-  /** See `Slot.prefetch`: of its first, middle and last fields. */
+  /** Reads a few fields to pull this object into the CPU cache. The result has no meaning. */
   prefetch(): number {
     return this.calls.retryBytes + this.#logHead + this.#synced.number + this.#committed;
   }
-  /** Everything that has a commit, committed or not. */
+  /** The names of all entities, including those that have only uncommitted changes. */
   entityNames(): IterableIterator<EntityName> {
     return this.#slots.names();
   }
-  /** The known-committed form; never to be written by others. */
+  /** The entity's known-committed state. The caller must not change it. */
   entity(name: EntityName): E | undefined {
     return this.#slots.get(name)?.committed;
   }
-  /** Of its known-committed form; wakes nobody. */
+  /** The size of the entity's known-committed state. A packed entity stays packed. */
   stateBytes(name: EntityName): number {
     return this.#slots.stateBytes(name);
   }
-  /** The known-committed form, to be read and let go; wakes nobody. */
+  /** The entity's known-committed state, for a brief read. A packed entity stays packed. */
   glance(name: EntityName): E | undefined {
     return this.#slots.glance(name);
   }
-  /** The place of an entity that has a commit, committed or not. */
+  /**
+   * The entity's slot, which is unpacked if necessary; `undefined` if this copy lacks the entity.
+   */
   slot(name: EntityName): Slot<E> | undefined {
     return this.#slots.get(name);
   }
-  /** The same, unless it is packed. */
+  /** The entity's slot; `undefined` if the entity is missing or packed as bytes. */
   peek(name: EntityName): Slot<E> | undefined {
     return this.#slots.peek(name);
   }
-  /** The same, made for an entity that has none. */
+  /** The entity's slot, which is created if this copy lacks the entity. */
   place(name: EntityName): Slot<E> {
     let slot = this.#slots.get(name);
     if (slot === undefined) {
@@ -168,7 +191,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     }
     return slot;
   }
-  /** To be read without unpacking anything. */
+  /** A read-only view of the entities' slots that leaves packed entities packed. */
   slots(): Pick<Slots<E>, "peek" | "packedBytes" | typeof Symbol.iterator> {
     this.readPacked();
     return this.#slots;
@@ -177,15 +200,15 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   *awake(): IterableIterator<E> {
     for (const [, { committed }] of this.slots()) if (committed !== undefined) yield committed;
   }
-  /** Not known to be committed, in stream order. */
+  /** The entries that are not yet known to be committed, in stream order. */
   log(): readonly Logged<E>[] {
     return this.#logHead === 0 ? this.#log : this.#log.slice(this.#logHead);
   }
 
   /**
-   * The newest state of a primary's copy, log included, as it stays until it is released. Costs a pass
-   * over the log.
-   * @param grew is told the bytes that it takes as the copy moves on
+   * Takes a point-in-time view of a primary's newest state, including the log, which lasts until it
+   * is released. It costs a pass over the log.
+   * @param grew called with the bytes that the view retains as the copy changes
    */
   freeze(grew: (bytes: number) => void): FrozenCopy<E> {
     const frozen = this.#freezeCommitted(grew);
@@ -212,7 +235,10 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     return frozen;
   }
 
-  /** Comes before any change of an entity's known-committed form. */
+  /**
+   * Lets every frozen view save the entity. It must be called before the entity's known-committed
+   * state changes.
+   */
   #preserve(name: EntityName): void {
     if (this.#frozen !== undefined) for (const frozen of this.#frozen) frozen.preserve(name);
   }
@@ -224,7 +250,9 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     this.calls.advance(count);
   }
 
-  /** Order-free sum over the known-committed entities; equal for equal sets of commits. */
+  /**
+   * An order-independent checksum of the known-committed entities, equal for equal sets of commits.
+   */
   digest(): number {
     if (this.#digested?.committed === this.#committed) return this.#digested.sum;
     this.readPacked();
@@ -236,7 +264,10 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     return sum;
   }
 
-  /** The same of what is in them, for those whose names fall into one of `contentShares` shares. */
+  /**
+   * A checksum of the contents of the entities whose names hash to `share`, out of
+   * `limits.contentShares`.
+   */
   contentOf(share: number): number {
     let sum = 0;
     for (const name of this.#slots.names()) {
@@ -249,10 +280,10 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   }
 
   /**
-   * Packs the entities that were not touched since the last call, some at a time.
-   * Costs one pass.
-   * @param isBusy whether somebody works on this entity
-   * @param unite see `Tips`
+   * Packs a limited number of the entities that have not changed since the last call. It costs one
+   * pass.
+   * @param isBusy whether the entity is in use
+   * @param unite drops the primary's separate newest state of the entity (see `Tips`)
    */
   passivate(isBusy: (name: EntityName) => boolean, unite: (name: EntityName) => void): void {
     this.readPacked();
@@ -271,7 +302,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     this.#slots.tidy();
   }
 
-  /** Packs what the replay has had to build. */
+  /** Ends the replay from disk, and packs the entities that it had to decode. */
   endReplay(): void {
     this.#isReplaying = false;
     for (const [name, slot] of this.#slots) {
@@ -282,22 +313,25 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   }
 
   /**
-   * Looks into what a replay has left unread, as whoever asks about all entities does first. Costs one
-   * pass, once.
+   * Inspects the entities that a replay from disk left undecoded. Any operation over all entities
+   * must call this first. Only the first call costs a pass.
    */
   readPacked(): void {
     if (this.#packedDigest !== undefined) this.#slots.read(this.#packedDigest);
   }
 
-  /** Whether a replay has put this commit into the packed store, so that it need not be applied. */
+  /**
+   * During a replay, tries to store the commit as bytes instead of applying it. Returns whether it
+   * did.
+   */
   #stacks(commit: Commit, touched: Touched): boolean {
     if (!this.#isReplaying || commit.kind !== undefined) return false;
     return this.#slots.stack(commit.entity, commit, touched);
   }
 
   /**
-   * Takes the next position for a commit; it stays in the log until `advance` passes it.
-   * @param slot the place of its entity
+   * Appends a commit at the next position. It stays in the log until `advance` passes it.
+   * @param slot the slot of the commit's entity, if already known
    */
   append(commit: Commit, slot?: Slot<E>): void {
     this.#position++;
@@ -313,8 +347,8 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   }
 
   /**
-   * Takes the next position for a commit that is committed by being there, as is all before it. If
-   * it cannot be applied, this throws, and nothing has changed. Not for transactions.
+   * Appends and applies a commit that is already known to be committed, as all earlier ones must
+   * be. If it cannot be applied, this throws and changes nothing. It must not be a transaction.
    */
   appendCommitted(commit: Commit): void {
     const { entity: name } = commit;
@@ -332,7 +366,9 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     if (known === undefined) this.#slots.set(name, slot);
   }
 
-  /** The same for an entity whose slot is known. */
+  /**
+   * Appends a commit that is already known to be committed, and applies it to the entity in `slot`.
+   */
   appendCommittedTo(slot: Slot<E>, commit: Commit): void {
     this.#applyTo(slot, commit);
     this.#position++;
@@ -342,7 +378,8 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   }
 
   /**
-   * Takes the next position without a change: what comes later in time comes later in the stream.
+   * Appends an empty position and returns it. A linearizable read waits for such a position to be
+   * committed.
    */
   appendBarrier(): number {
     this.#position++;
@@ -350,21 +387,24 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     return this.#position;
   }
 
-  /** Takes the next position for a later watermark. */
+  /** Appends a later dedupe watermark at the next position of the stream. */
   appendWatermark({ time, deliveryDeadline }: Watermark): void {
     this.#position++;
     this.calls.set({ time, deliveryDeadline, position: this.#position });
     this.#note(undefined, undefined, { time, deliveryDeadline });
   }
 
-  /** Takes the next position for a change of the owner set. */
+  /** Appends a change of the owner set at the next position of the stream. */
   appendOwners(owners: Owners): void {
     this.#position++;
     this.#owners = owners;
     this.#note(undefined, owners, undefined);
   }
 
-  /** Owner sets that were replaced up to this position do not count any more (rule 27). */
+  /**
+   * Drops the owner sets that were replaced up to this position, so quorums no longer need them
+   * (rule 27).
+   */
   settle(upTo: number): void {
     const owners = withoutSetsUpTo(this.#owners, upTo);
     if (owners === this.#owners) return;
@@ -372,7 +412,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     this.#journal?.write({ type: "sets-dropped", position: upTo });
   }
 
-  /** Takes a position that was written down. */
+  /** Applies one stream position that was read back from the journal. */
   replay({
     committed,
     commit,
@@ -414,8 +454,9 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   }
 
   /**
-   * Positions below `count` are committed now; adds what that touched to `touched`. If a commit
-   * cannot be applied, this throws, and the copy stands where it stood.
+   * Marks all positions below `count` as committed, applies their commits, and adds the changed
+   * entities to `touched`. If a commit cannot be applied, this throws and `committed` does not
+   * move.
    */
   advance(count: number, touched: EntityName[]): void {
     if (count <= this.#committed) return;
@@ -427,8 +468,8 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   }
 
   /**
-   * Becomes the snapshot that a new term starts from (rule 7); the log is uncommitted again, at
-   * position 0.
+   * Makes this copy the snapshot that a new term starts from (rule 7). Its log moves to position 0,
+   * to be committed in the new term.
    */
   inherit(term: Term, owners: Owners): void {
     const committed = this.#committed;
@@ -486,26 +527,31 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   }
 
   /**
-   * What an image can be built on that replaces this one, which could not be installed; `undefined`:
-   * nothing.
+   * The position on which a replacement should build, for an image that could not be installed;
+   * `undefined` if a full image is needed.
    */
   basisFor({ from }: CopyImage): StreamPosition | undefined {
     return from !== undefined && this.#isPast(from) ? undefined : this.at;
   }
 
-  /** It comes from a disk, and others went on without the last of it, which cannot be taken back. */
+  /**
+   * Whether this copy has applied commits beyond `position`, which it cannot undo. This happens
+   * when it comes from a disk and the other owners continued without its last commits (rule 24).
+   */
   #isPast({ position }: StreamPosition): boolean {
     return this.#committed > position + 1;
   }
 
   /**
-   * Replaces this copy by an image (rule 2): an entity that differs becomes the sender's, one that the
-   * sender lacks is dropped. Adds what changed to `touched`, or returns true when anything may have.
-   * @param promised if it is above the image's term: on disk a whole image replaces earlier promises
+   * Replaces this copy by an image (rule 2): entities that differ are overwritten, and those that
+   * the sender lacks are dropped. Adds the changed entities to `touched`, and returns true if any
+   * other may have changed too.
+   * @param promised the promised term, if it is above the image's: on disk, a full image replaces
+   *   earlier promises
    */
   install(image: CopyImage, touched: EntityName[] = [], promised?: Term): boolean {
     const { from } = image;
-    // First what may throw: bytes that this version cannot read must not leave half a copy.
+    // Decode first, as that may throw: unreadable bytes must not leave half a copy.
     const slots = from === undefined ? new Slots(this.#factory, this.calls) : this.#slots;
     const decoded = this.#decode(image, slots);
     this.#digested = undefined;
@@ -514,7 +560,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     const known = goesOn ? Math.max(this.#committed, image.committed) : image.committed;
     if (from === undefined) {
       this.#slots = slots;
-      // They keep the old slots, which nothing changes any more.
+      // Frozen views keep the old slots, which no longer change.
       this.#frozen = undefined;
       this.#idleSince = undefined;
       this.calls.clear();
@@ -554,7 +600,10 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     return from === undefined;
   }
 
-  /** The entities of an image. Those of a whole image that may be packed go into `slots` instead. */
+  /**
+   * Decodes and returns the entities of an image. For a full image, packable entities go straight
+   * into `slots` instead.
+   */
   #decode(
     { entities, from, synced, position }: CopyImage,
     slots: Slots<E>,
@@ -579,12 +628,15 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
 
   #touch(slot: Slot<E>): void {
     slot.touchedAt = this.#position;
-    // Mostly it is the same term, and then a write less into an old object.
+    // The term is usually the same, and the check saves a write to an old-generation object.
     if (slot.touchedIn !== this.#synced) slot.touchedIn = this.#synced;
     this.#latest = slot;
   }
 
-  /** The log is only shortened at the end: what was applied before a failure can be applied again. */
+  /**
+   * Applies the log entries below position `count`. The log is shortened only afterwards, so a
+   * failed attempt can be repeated.
+   */
   #applyLog(count: number, touched: EntityName[]): void {
     const log = this.#log;
     let end = this.#logHead;
@@ -664,7 +716,7 @@ export function refitCommit<E extends ReplicatedEntity<E>>(
   return kind === undefined ? refitted : { ...refitted, kind };
 }
 
-/** It has no commit, committed or not. */
+/** Whether the slot holds neither committed state nor pending commits. */
 function isEmpty<E>({ committed, pending }: Slot<E>): boolean {
   return committed === undefined && pending === 0;
 }
