@@ -1,11 +1,11 @@
 /**
- * Takes incoming connections as far as their hello. Peers that say nothing, say something else
- * first, or do not fit are turned away here, and their number is bounded, so that strangers cost
- * little.
+ * Handles incoming connections until their handshake is complete. Peers that stay silent, begin
+ * with another message than hello, or are incompatible are refused here. Their number is bounded,
+ * so that unauthenticated connections cost little.
  *
  *   connection ─▶ hello ─▶ agree? ─▶ a client ─────────────────────▶ sessions
  *                                 └▶ a node ─▶ its id free? ─▶ welcome ─▶ links
- *                                              └▶ wait: is the earlier life still there?
+ *                                              └▶ wait: is its earlier process still running?
  */
 import type { HelloJudgement } from "../../membership/id-holders.ts";
 import { noop } from "../../model/empty.ts";
@@ -32,9 +32,9 @@ import type { LinkChannel } from "./peer-link.ts";
 
 export interface AcceptorOptions {
   readonly platform: Platform;
-  /** Closed when the node stops. */
+  /** Timers that are cancelled when the node stops. */
   readonly timers: Timers;
-  /** Of the entities called here. */
+  /** The keys of recently called entities, which speed up the decoding of calls. */
   readonly keys: CallKeys;
   /** Whether nodes have to prove that they know the cluster's secret. */
   readonly hasSecret: boolean;
@@ -46,28 +46,34 @@ export interface AcceptorOptions {
   refuseOrigin(peer: NodeIdentity, features: readonly string[]): RefusedMessage | undefined;
   /** Whether a node that says hello may use its node id. */
   judgeHello(peer: NodeIdentity): HelloJudgement;
-  /** The last word on a node that fits otherwise. @returns the refusal, if its format does not */
+  /**
+   * Makes the final check of a node's hello. Returns a refusal if its cluster format is
+   * incompatible.
+   */
   admit(greeting: Greeting): RefusedMessage | undefined;
   /**
-   * A client said hello; what it says next goes to the handlers returned, or it was refused.
-   * @param known to be called when it is known who it is
+   * Takes over a client's channel after its hello. Returns the handlers for its messages, or
+   * `undefined` if it was refused.
+   * @param known to be called once the client is authenticated
    */
   acceptClient(
     channel: MessageChannel,
     hello: HelloMessage,
     known: () => void,
   ): MessageHandlers | undefined;
-  /** Handlers for a node's channel, also while it waits to be welcomed. */
+  /** Returns the message handlers for a node's channel, which may still be awaiting its welcome. */
   handlersFor(peer: NodeIdentity, kind: LinkChannel, channel: MessageChannel): MessageHandlers;
-  /** A node was welcomed. */
+  /** Called when a node's channel has completed the handshake. */
   admitted(peer: NodeIdentity, kind: LinkChannel, channel: MessageChannel): void;
-  /** Somebody who wanted to be a node does not share this one's secret. */
+  /** Called when a peer claims to be a node but cannot prove the cluster's secret. */
   unproven(remoteAddress: string, message: string): void;
-  /** Another process uses the id of a running node. */
+  /** Called when a process was refused because it uses the id of a running node. */
   duplicateNode(refused: DuplicateNode): void;
 }
 
-/** A node whose id is being tested. */
+/**
+ * A joining node that waits while the cluster checks whether an earlier process still uses its id.
+ */
 interface Waiting {
   readonly peer: NodeIdentity;
   readonly judge: () => void;
@@ -87,7 +93,7 @@ export class Acceptor {
     this.#timers = options.timers;
   }
 
-  /** Connections that have not finished the handshake. */
+  /** The number of connections that have not finished the handshake. */
   get greetingCount(): number {
     return this.#greeting.size;
   }
@@ -143,14 +149,14 @@ export class Acceptor {
   }
 
   /**
-   * Beyond the limit the oldest has to go: it had the most time. There is none for each address,
-   * because a whole office may share one.
+   * Registers a connection that is in its handshake, and closes the oldest if there are too many.
+   * There is no limit per IP address, because a whole office may share one.
    */
   #enter(connection: Connection): void {
     for (const oldest of this.#greeting) {
       if (this.#greeting.size < limits.greetingConnectionsMax) break;
       this.#greeting.delete(oldest);
-      // Without a closing handshake, which would keep it for seconds.
+      // A closing handshake would keep the connection open for seconds.
       oldest.terminate();
     }
     this.#greeting.add(connection);

@@ -13,9 +13,9 @@ import { helloFor, type LocalIdentity } from "./handshake.ts";
 import type { LinkChannel } from "./peer-link.ts";
 
 const dialBackOff: BackOff = { baseMs: 100, maxMs: 10_000 };
-/** Replaces the first back-off where somebody was there a moment ago. */
+/** The short first back-off for a peer that accepted the connection and then hung up. */
 const hungUpBackOff: BackOff = { baseMs: 10, maxMs: 10 };
-/** Connecting and the answer to hello together. */
+/** The time limit for connecting and receiving the answer to hello. */
 const dialTimeoutMs = 5_000;
 
 export type DialOutcome =
@@ -33,7 +33,7 @@ export type DialOutcome =
   | { readonly type: "unproven"; readonly message: string }
   /** The host answers, but nobody listens on the port. */
   | { readonly type: "nobody" }
-  /** Somebody accepted and then broke the connection, as a process does that is shutting down. */
+  /** The peer accepted the connection and then broke it, as a process does while it shuts down. */
   | { readonly type: "hung-up"; readonly message: string }
   | { readonly type: "unreachable"; readonly message: string };
 
@@ -51,7 +51,7 @@ export class Dialler {
   readonly #options: DiallerOptions;
   readonly #underWay = new Map<string, MessageChannel>();
   readonly #later = new Map<string, Timer>();
-  /** Since the last success, by address. */
+  /** The number of failed dials since the last success, by address. */
   readonly #failures = new Map<string, number>();
   #closed = false;
 
@@ -59,7 +59,7 @@ export class Dialler {
     this.#options = options;
   }
 
-  /** Somebody was reached who has not answered a hello yet. */
+  /** Whether a dialled peer has accepted the connection but not yet answered the hello. */
   get isGreeting(): boolean {
     for (const channel of this.#underWay.values()) if (channel.isOpen) return true;
     return false;
@@ -86,12 +86,12 @@ export class Dialler {
     if (!this.#later.has(address)) this.dial(address, "control");
   }
 
-  /** A link to this address is up: earlier failures no longer count. */
+  /** Resets the back-off for an address, once its link is stable. */
   forgive(address: string): void {
     this.#failures.delete(address);
   }
 
-  /** Forgets the failures at all other addresses. */
+  /** Resets the back-off for all addresses except these. */
   keep(addresses: ReadonlySet<string>): void {
     for (const address of this.#failures.keys()) {
       if (!addresses.has(address)) this.#failures.delete(address);
@@ -100,7 +100,7 @@ export class Dialler {
 
   /**
    * Dials again after the back-off for this address.
-   * @param isEnding the process there is about to end, so the next dial should come soon
+   * @param isEnding whether the peer seems to be shutting down, which shortens the first back-off
    */
   dialLater(address: string, isEnding = false): void {
     if (this.#closed || this.#later.has(address)) return;

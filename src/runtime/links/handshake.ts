@@ -20,14 +20,14 @@ import type {
 export interface LocalIdentity {
   readonly cluster: string;
   readonly node: NodeIdentity;
-  /** What it tells other nodes in its greeting. */
+  /** The feature strings that this node sends other nodes in its hello or welcome. */
   readonly features: readonly string[];
 }
 
 /** What another node said in its hello or its welcome. */
 export interface Greeting {
   readonly node: NodeIdentity;
-  /** The version that the link would speak. */
+  /** The protocol version that the link would use. */
   readonly protocol: number;
   readonly features: readonly string[];
 }
@@ -61,8 +61,8 @@ export function refusal(code: RefusalCode, message: string, remembered?: BootId)
 }
 
 /**
- * The refusal for whoever does not fit this node's protocol, cluster or settings.
- * @param remoteAddress `host:port` as seen from here
+ * Returns a refusal if a hello does not match this node's protocol, cluster or settings.
+ * @param remoteAddress the peer's `host:port`, as this node sees it
  */
 export function refuseMisfit(
   local: LocalIdentity,
@@ -70,13 +70,16 @@ export function refuseMisfit(
   remoteAddress: string,
 ): RefusedMessage | undefined {
   const refused = agree(local, hello) ?? refuseAddress(hello.node, remoteAddress);
-  // A node of protocol 8 ends at any mismatch. One new node at the address of a member
-  // would stop all the others as they dial it.
+  // A node of protocol 8 exits on any mismatch. One new node at a member's address would stop all
+  // the others as they dial it.
   const wouldEnd = hello.node !== undefined && hello.protocolMax === 8;
   return refused !== undefined && wouldEnd ? refusal("not_ready", refused.message) : refused;
 }
 
-/** A node that others cannot dial where it says would be linked to some and not to others. */
+/**
+ * Returns a refusal if a node advertises an address that other hosts cannot dial. It would be
+ * linked to only some members.
+ */
 export function refuseAddress(
   peer: NodeIdentity | undefined,
   remoteAddress: string,
@@ -93,7 +96,7 @@ export function refuseAddress(
   );
 }
 
-/** What a refused newcomer is told. */
+/** Builds the refusal message for a node whose id or boot id membership has rejected. */
 export function refusalOf(
   judgement: HelloJudgement & { readonly type: "refuse" },
   local: NodeIdentity,

@@ -30,13 +30,18 @@ import { LostLinks } from "./lost-links.ts";
 import { PeerLink, type LinkChannel } from "./peer-link.ts";
 import type { WantedPeer } from "./wanted-peer.ts";
 
-/** The higher id waits so long for the lower one to dial. */
+/**
+ * How long the node with the higher id waits for the other node to dial, before it dials itself.
+ */
 const politeWaitMs = 2_000;
 /** How long a superseded channel is still read. */
 const lingerMs = 2_000;
-/** A link that still has only one channel after this is given up. */
+/** A link that still has only one of its two channels after this long is dropped. */
 const halfLinkMs = 10_000;
-/** After a refusal, the next attempt starts within this time. */
+/**
+ * How long after a refusal this node still counts as awaiting admission. It dials again within this
+ * time.
+ */
 const judgedMs = 2_000;
 /** A link that broke sooner than this is redialled after a back-off, to avoid a tight loop. */
 const soundLinkMs = 1_000;
@@ -60,7 +65,7 @@ export interface LinksOptions extends Pick<
 export class Links {
   readonly #options: LinksOptions;
   readonly #links = new Map<NodeId, PeerLink>();
-  /** Members that a link is wanted to. */
+  /** The members to which this node tries to keep a link. */
   readonly #wanted = new Map<NodeId, WantedPeer>();
   readonly #lost = new LostLinks();
   readonly #politeWaits = new Map<NodeId, Timer>();
@@ -106,26 +111,26 @@ export class Links {
   }
 
   /**
-   * Somebody answers at a dialled address but has not admitted this node: the decision is pending,
-   * or was a refusal just now.
+   * Whether a dialled peer has answered without admitting this node: its decision is pending, or it
+   * has just refused.
    */
   get isBeingJudged(): boolean {
     return this.#dialler.isGreeting || this.#options.platform.clock.now() < this.#judgedUntil;
   }
 
-  /** Connections that have not finished the hand shake. */
+  /** The number of incoming connections that have not finished the handshake. */
   get greetingCount(): number {
     return this.#inFlight.greetingCount;
   }
 
   /**
    * Sends a message to a node, or drops it when there is no link.
-   * @returns why it cannot be sent at all, if that is so: `too_large`, `invalid_argument`
+   * @returns an error if the message cannot be encoded: `too_large`, `invalid_argument`
    */
   send(node: NodeId, channel: LinkChannel, message: Message): LatticeError | undefined {
     const link = this.#links.get(node);
-    // The control channel opens first, and its messages must be answered: if a digest met with
-    // silence, two nodes that hold each other dead would do so for ever.
+    // The control channel opens first, and its messages must be answered. If a digest went
+    // unanswered, two nodes that consider each other dead would do so forever.
     if (link === undefined || (channel === "data" && !link.isUp)) return undefined;
     try {
       link.send(channel, message);
@@ -145,7 +150,9 @@ export class Links {
     return channel.hasRoom() ? "room" : "full";
   }
 
-  /** The members that a link is wanted to; others keep what they have until it breaks. */
+  /**
+   * Sets the members to keep links to, and dials them. Links to other nodes stay until they break.
+   */
   setWanted(members: Iterable<WantedPeer>): void {
     this.#wanted.clear();
     for (const member of members) this.#wanted.set(member.id, member);
@@ -155,7 +162,7 @@ export class Links {
       this.#politeWaits.delete(id);
     }
     for (const { id, boot } of this.#lost.takeUnwanted(this.#wanted)) {
-      // The broken link now has to count as gone without an answer.
+      // The peer will not be dialled again, so it has to count as unreachable.
       this.#options.platform.timers.defer(() => {
         if (!this.#closed) this.#evidence(id, boot, "unreachable");
       });
@@ -164,7 +171,10 @@ export class Links {
     for (const id of this.#wanted.keys()) this.#seek(id);
   }
 
-  /** Dials an address without knowing who is there: join addresses and those of the healer. */
+  /**
+   * Dials an address without knowing which node is there, in order to join a cluster or heal a
+   * split.
+   */
   dial(address: string): void {
     const { transport } = this.#options;
     if (transport.resolve === undefined) this.#dialUnknown(address);
@@ -186,7 +196,7 @@ export class Links {
     return this.#inFlight.accept(connection);
   }
 
-  /** Says goodbye to everybody and drops all links. */
+  /** Sends `goodbye` to all peers and closes their links. */
   close(): void {
     this.#closed = true;
     this.#inFlight.close();
@@ -255,7 +265,7 @@ export class Links {
     this.#options.events.linkUp(peer);
   }
 
-  /** Closes a superseded channel, but not at once. */
+  /** Keeps reading a superseded channel for a short time, then closes it. */
   #linger(link: PeerLink, channel: MessageChannel): void {
     link.linger(channel);
     this.#timers.after(lingerMs, () => {
@@ -265,8 +275,8 @@ export class Links {
   }
 
   /**
-   * The link record of this boot of the peer; ends one of an earlier boot, or one that the peer has
-   * lost.
+   * Finds or creates the link to this boot of a peer. It replaces a link to an earlier boot, or one
+   * that the peer has lost.
    */
   #linkFor(peer: NodeIdentity, isDialledByPeer: boolean): PeerLink {
     const known = this.#links.get(peer.id);
@@ -277,7 +287,7 @@ export class Links {
     if (isSame && !(isDialledByPeer && known.isOld(now))) return known;
     const link = new PeerLink(peer, now);
     this.#links.set(peer.id, link);
-    // Earlier boots whose links broke, and about which no dial has told yet, are gone.
+    // A new boot proves that earlier boots whose links broke are gone.
     for (const { id, boot } of this.#lost.takeEarlierLives(peer)) {
       this.#evidence(id, boot, "replaced");
     }
@@ -302,8 +312,8 @@ export class Links {
     const was = link?.clear(kind, channel);
     if (link === undefined || was === "unknown") return;
     if (was === "lingering") {
-      // It was not closed because it was superseded, so what was sent over it is lost, as with a
-      // link.
+      // The superseded channel broke instead of closing cleanly, so messages may be lost, and the
+      // link must end too.
       if (reason.type === "lost") link.terminate();
       return;
     }
@@ -336,11 +346,11 @@ export class Links {
     if (outcome.type === "refused-hello") {
       const { code, message, rememberedBoot } = outcome.refused;
       if (code === "same_node") {
-        // Whoever was there before is gone: its address belongs to this node now.
+        // The previous process is gone, because this node now has its address.
         this.#tellAbout(address, "replaced");
       } else {
         this.#judgedUntil = this.#options.platform.clock.now() + judgedMs;
-        // The same, with a stranger in its place.
+        // The previous process is gone, because a node of another cluster has its address.
         if (code === "cluster_mismatch") this.#tellAbout(address, "replaced");
       }
       if (code === "boot_too_low" && rememberedBoot !== undefined)

@@ -18,12 +18,12 @@ export class LostLinks {
     this.#byAddress.delete(address);
   }
 
-  /** Those that are no longer dialled. */
+  /** Removes and returns the lost peers that are no longer dialled. */
   takeUnwanted(wanted: ReadonlyMap<NodeId, unknown>): readonly WantedPeer[] {
     return this.#take(({ id }) => !wanted.has(id));
   }
 
-  /** Earlier boots of a node that is linked now. */
+  /** Removes and returns the lost peers that are earlier boots of this node id. */
   takeEarlierLives({ id, boot }: NodeIdentity): readonly WantedPeer[] {
     return this.#take((lost) => lost.id === id && lost.boot < boot);
   }

@@ -12,7 +12,7 @@ import type { Message, NodeIdentity } from "../../wire/messages.ts";
 
 export type LinkChannel = "control" | "data";
 
-/** Longer than any dial takes. */
+/** The age at which a link counts as established. It is longer than any dial takes. */
 const oldLinkMs = 5_000;
 
 interface ChannelSlot {
@@ -23,9 +23,12 @@ interface ChannelSlot {
 export class PeerLink {
   readonly identity: NodeIdentity;
   readonly openedAt: number;
-  /** Time of the last frame on the data channel, for "suspect and silent". */
+  /** The time of the last message on the data channel, used to detect a silent link. */
   dataHeardAt: number;
-  /** Since when it is not known whether it still carries anything; `undefined` while it does. */
+  /**
+   * The time at which the link was suspected of having gone silent, or `undefined` if it is not
+   * suspected.
+   */
   doubtedAt: number | undefined;
   /** The peer has announced that it will leave. */
   goodbye = false;
@@ -44,7 +47,9 @@ export class PeerLink {
     return this.#slots.size === 2;
   }
 
-  /** Up for so long that a peer which dials now must have lost it. */
+  /**
+   * Whether the link is old enough that a new dial from the peer means that the peer has lost it.
+   */
   isOld(now: number): boolean {
     return this.announced && now - this.openedAt >= oldLinkMs;
   }
@@ -61,7 +66,7 @@ export class PeerLink {
     this.#slots.set(kind, { channel, dialledByUs });
   }
 
-  /** Forgets `channel`. @returns what it was to this link */
+  /** Removes a channel from the link, and returns the role that it had. */
   clear(kind: LinkChannel, channel: MessageChannel): "current" | "lingering" | "unknown" {
     if (this.#lingering.delete(channel)) return "lingering";
     if (this.#slots.get(kind)?.channel !== channel) return "unknown";
@@ -79,12 +84,15 @@ export class PeerLink {
     return this.#slots.get(kind)?.channel === channel || this.#lingering.has(channel);
   }
 
-  /** @throws LatticeError `too_large`, `invalid_argument` for a message that cannot be sent */
+  /**
+   * Sends a message on one of the link's channels, if that channel exists.
+   * @throws LatticeError `too_large`, `invalid_argument` for a message that cannot be encoded
+   */
   send(kind: LinkChannel, message: Message): void {
     this.#slots.get(kind)?.channel.send(message);
   }
 
-  /** Closes what is open; used when the link is given up on purpose. */
+  /** Closes all of the link's channels gracefully. */
   close(code: number, reason: string): void {
     for (const channel of this.#channels()) channel.close(code, reason);
   }

@@ -1,7 +1,7 @@
 /**
- * Logs refused handshakes without filling the log: a node with the wrong secret tries again every
- * few seconds, and strangers as often as they like. Each side is named once a minute, and only so
- * many of them; what was not written is counted in the next line.
+ * Logs refused handshakes without flooding the log: a node with the wrong secret retries every few
+ * seconds, and other peers as often as they like. Each peer is logged once a minute, up to
+ * `namedMax` peers. The next line counts the warnings that were suppressed.
  */
 import type { Clock, Logger } from "../../platform/platform.ts";
 
@@ -11,7 +11,7 @@ const namedMax = 32;
 export class RefusalLog {
   readonly #clock: Clock;
   readonly #logger: Logger;
-  /** When each side was named, oldest first. */
+  /** The time at which each peer's warning was last logged, oldest first. */
   readonly #named = new Map<string, number>();
   #untold = 0;
 
@@ -20,7 +20,10 @@ export class RefusalLog {
     this.#logger = logger;
   }
 
-  /** @param side address or host of the other end */
+  /**
+   * Logs a warning, at most once a minute per peer and message.
+   * @param side the peer's address or host
+   */
   warn(message: string, side: string, fields: Readonly<Record<string, unknown>>): void {
     const now = this.#clock.now();
     for (const [named, at] of this.#named) {

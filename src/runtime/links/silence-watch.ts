@@ -13,7 +13,7 @@ import type { Clock, Timers } from "../../platform/platform.ts";
 import { silentSuspectMs } from "../partitions/peer-book.ts";
 import type { Links } from "./links.ts";
 
-/** Pause between echoes to a doubtful member. */
+/** The interval between echo requests to a member that is suspect or considered dead. */
 const echoIntervalMs = 500;
 
 export interface SilenceWatchOptions {
@@ -21,9 +21,12 @@ export interface SilenceWatchOptions {
   readonly timers: Pick<Timers, "after">;
   readonly links: Pick<Links, "link" | "upLinks" | "send">;
   readonly members: () => Iterable<Member>;
-  /** Lost although it is linked. */
+  /** Whether the process counts as lost, even if its link is still open. */
   isLost(process: ProcessId): boolean;
-  /** Time has passed for suspects: they may count as lost now. */
+  /**
+   * Called periodically while there are suspects, because their silence may now make them count as
+   * lost.
+   */
   suspectsWaited(): void;
 }
 
@@ -34,7 +37,7 @@ export class SilenceWatch {
     this.#options = options;
   }
 
-  /** Starts to watch, until the timers are closed. */
+  /** Starts checking for silent links, until the node stops. */
   start(): void {
     this.#options.timers.after(echoIntervalMs, () => {
       this.start();
@@ -43,7 +46,7 @@ export class SilenceWatch {
     });
   }
 
-  /** Others reach this member, but it did not answer this node. */
+  /** Tests the link to a member that answers other nodes but not this one. */
   doubt(node: NodeId): void {
     const link = this.#options.links.link(node);
     if (link === undefined || link.doubtedAt !== undefined) return;

@@ -1,28 +1,31 @@
 /**
- * What a node has counted for its functions: plain data, part of the public types. Counters start
- * with the node and never fall.
+ * The usage that a node has counted for a function or a key. Counters start at 0 when the node
+ * starts, and never decrease.
  */
 
 export interface Usage {
-  /** Calls of handlers and queries that ended here, including failed and repeated ones. */
+  /**
+   * The number of handler and query calls that ended on this node, including failed and repeated
+   * ones.
+   */
   readonly calls: number;
-  /** How many of them ended with an error, including refusals by `ctx.fail`. */
+  /** The number of calls that ended with an error, including refusals by `ctx.fail`. */
   readonly failures: number;
   /**
-   * Milliseconds that the event loop was busy with them: decoding the input, the handler or query
-   * up to its first `await`, encoding the result, making the change. Later parts of an asynchronous
-   * handler cannot be told apart from other work, and `ctx.compute` runs in another thread.
-   * Tasks and their steps count like handlers.
-   * Measured by the clock, so on a busy machine it includes time that other processes took.
+   * The milliseconds that the event loop spent on calls: decoding the input, running the handler or
+   * query up to its first `await`, encoding the result and making the change. Later parts of an
+   * asynchronous handler cannot be distinguished from other work, and `ctx.compute` runs in another
+   * thread. Tasks and their steps count like handlers. This is elapsed time, so on a busy machine
+   * it includes time that other processes took.
    */
   readonly cpuMs: number;
-  /** Encoded bytes of their inputs. */
+  /** The total size of the calls' encoded inputs, in bytes. */
   readonly bytesIn: number;
-  /** Encoded bytes of their results. */
+  /** The total size of the calls' encoded results, in bytes. */
   readonly bytesOut: number;
   /**
-   * Not a counter: the estimated bytes of state that this node serves now, over the keys it tells
-   * apart. 0 for deleted keys, and for those that another node serves.
+   * The estimated current size, in bytes, of the state that this node serves, summed over
+   * individually metered keys. Deleted keys and keys served by another node count as 0.
    */
   readonly stateBytes: number;
 }
@@ -30,13 +33,16 @@ export interface Usage {
 /** The usage of one function. The sums are exact, however many keys it has. */
 export interface FunctionUsage extends Usage {
   readonly name: string;
-  /** Keys that are told apart; see `otherKeys`. */
+  /**
+   * The number of this function's keys that are metered individually. `otherKeys` sums up the rest.
+   */
   readonly keys: number;
   /** The keys with the most CPU time, highest first, if `keys` asked for them. */
   readonly top?: readonly KeyStats[];
   /**
-   * With `top`: the sum over keys that are no longer told apart. A node tells 65,536 keys apart; if
-   * there are more, it adds up the least used. Their state is not known.
+   * The total usage of keys that are no longer metered individually; present together with `top`. A
+   * node meters up to 65,536 keys, and then merges the least used into this sum. It excludes the
+   * size of their state.
    */
   readonly otherKeys?: Usage;
 }

@@ -10,26 +10,26 @@ import type { Clock } from "../../platform/platform.ts";
 import { readableText } from "../../platform/readable-fields.ts";
 import type { Turn } from "../turns/turn.ts";
 
-/** Messages kept of each handler, of its refusals and of its errors. */
+/** The number of recent refusals, and of recent errors, that are kept for each handler. */
 export const failuresKept = 5;
 const messageLengthMax = 1_024;
 
 /** One failed call. */
 export interface Failure {
-  /** By the machine's clock, like the lines of the log. */
+  /** The wall-clock time of the failure, which matches the times in the log. */
   readonly at: number;
   readonly key: string;
   readonly code: ErrorCode;
-  /** What the caller was told. */
+  /** The error message that the caller received. */
   readonly message: string;
-  /** What the handler threw, redacted as in the log. Callers are not told by default. */
+  /** What the handler threw, redacted as in the log. By default, callers do not see it. */
   readonly thrown: string | undefined;
 }
 
 /** The failures of one kind since the node started. */
 interface Tally {
   count: number;
-  /** The newest first. */
+  /** The most recent failures, newest first. */
   readonly latest: Failure[];
 }
 
@@ -37,15 +37,18 @@ interface Tally {
 export interface FailingHandler {
   readonly functionName: string;
   readonly handler: string;
-  /** `ctx.fail`, and inputs that were rejected. */
+  /** The calls that failed through `ctx.fail` or because their input was rejected. */
   readonly refusals: Tally;
-  /** Everything else: exceptions, deadlines, overload. */
+  /** The failures other than refusals, such as exceptions, missed deadlines and overload. */
   readonly errors: Tally;
 }
 
 export class HandlerFailures {
   readonly #clock: Clock;
-  /** Only defined operations get a turn, so callers cannot make this grow. */
+  /**
+   * The failures by function and handler name. Only defined handlers appear, so callers cannot make
+   * the map grow.
+   */
   readonly #handlers = new Map<string, FailingHandler>();
   readonly #thrown = new WeakMap<LatticeError, string>();
 
@@ -57,12 +60,12 @@ export class HandlerFailures {
     return [...this.#handlers.values()];
   }
 
-  /** User code threw `thrown`, and its caller is going to get `error` instead. */
+  /** Records that user code threw `thrown`, for which its caller will receive `error`. */
   threw(error: LatticeError, thrown: unknown): void {
     this.#thrown.set(error, shortened(readableText(textOf(thrown))));
   }
 
-  /** A call ended with this error. */
+  /** Records that a call failed with this error. */
   note(turn: Turn, error: LatticeError): void {
     const thrown = this.#thrown.get(error);
     const handler = this.#handlerOf(turn);

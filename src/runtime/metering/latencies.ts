@@ -1,25 +1,27 @@
 /**
- * How long the calls of each function took on this node, as numbers of calls by duration. Nothing
- * is measured before somebody wants to know.
+ * A histogram of call durations for each function on this node. Nothing is measured until
+ * `isWanted` is set.
  */
 
-/** Upper bounds in milliseconds. What took longer has a place of its own behind them. */
+/** The upper bounds of the latency histogram's buckets. One more bucket holds all slower calls. */
 export const latencyBoundsMs: readonly number[] = [
   0.1, 0.25, 0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1_000, 2_500, 5_000, 10_000, 30_000,
 ];
 
 export interface Latency {
-  /** Calls by duration: one number for each bound, and one for the rest. */
+  /**
+   * The number of calls in each bucket of the latency histogram, ending with the overflow bucket.
+   */
   readonly counts: readonly number[];
   readonly sumMs: number;
 }
 
 export class Latencies {
-  /** By function: the counts, then the sum. */
+  /** The histogram of each function: its bucket counts, followed by the sum of the durations. */
   readonly #rows = new Map<string, Float64Array>();
   isWanted = false;
 
-  /** A call was answered. */
+  /** Records the duration of an answered call. */
   note(functionName: string, ms: number): void {
     let row = this.#rows.get(functionName);
     if (row === undefined) {
@@ -32,7 +34,7 @@ export class Latencies {
     row[latencyBoundsMs.length + 1]! += ms;
   }
 
-  /** Since `isWanted` was set, by function. */
+  /** Returns each function's latency histogram, counted since measuring was switched on. */
   read(): ReadonlyMap<string, Latency> {
     const latencies = new Map<string, Latency>();
     for (const [name, row] of this.#rows) {

@@ -5,9 +5,10 @@
 const bucketCount = 0x8000;
 
 /**
- * @param count items are 0 … count − 1
- * @param wanted how many to pick; among equally used ones, the first
- * @param useOf a number ≥ 0
+ * Returns the indexes of the least used items.
+ * @param count the number of items, whose indexes are 0 … count − 1
+ * @param wanted how many to pick; ties go to the lower index
+ * @param useOf returns an item's usage, a number ≥ 0
  */
 export function leastUsed(
   count: number,

@@ -13,12 +13,12 @@ import type { EntityAddress } from "../turns/entity-address.ts";
 import type { FunctionUsage, KeyStats, Usage } from "./function-stats.ts";
 import { leastUsed } from "./least-used.ts";
 
-/** Keys told apart on one node, over all functions. */
+/** The maximum number of keys that one node meters individually, across all functions. */
 export const meteredKeysMax = 65_536;
-/** Most keys of one function that can be asked for at once. */
+/** The maximum length of a function's list of most used keys. */
 export const topKeysMax = 1_000;
 
-/** Some are unused, so that a row is as long as a cache line. */
+/** The number of columns in a key's row of counters, padded so that a row fills one cache line. */
 const width = 8;
 const calls = 0;
 const cpuMs = 1;
@@ -28,26 +28,29 @@ const failures = 4;
 const functionId = 5;
 const counters = [calls, cpuMs, bytesIn, bytesOut, failures] as const;
 const firstRows = 64;
-/** Added per call when keys are compared, because measured CPU time can be 0. */
+/** The nominal cost per call when keys are ranked by usage, because measured CPU time can be 0. */
 const callMs = 0.001;
 
 /** The size of an entity's state now, 0 for one that is not served here. */
 export type SizeOf = (partition: PartitionId, name: EntityName) => number;
 
 export class Metering {
-  /** When it began, in milliseconds since the epoch. */
+  /** The time at which metering began, in milliseconds since the epoch. */
   readonly since: number;
   readonly #rowsMax: number;
   #rows = new Float64Array(firstRows * width);
-  /** By row; `undefined`: nobody's. */
+  /** The entity that each row of counters belongs to, or `undefined` for a free row. */
   readonly #names: (EntityName | undefined)[] = [];
   readonly #partitions: PartitionId[] = [];
   readonly #rowOf = new Map<EntityName, number>();
   readonly #freeRows: number[] = [];
   readonly #functionIds = new Map<string, number>();
-  /** By function: the counters of keys that have no row any more. */
+  /** The summed counters of keys that are no longer metered individually, by function id. */
   readonly #others: Float64Array[] = [];
-  /** Rises when rows are reassigned; an address without a row has 0. */
+  /**
+   * Incremented when rows are reassigned, which invalidates the row positions that addresses have
+   * cached. A new address has generation 0.
+   */
   #generation = 1;
 
   constructor(since: number, rowsMax = meteredKeysMax) {
@@ -55,9 +58,9 @@ export class Metering {
     this.#rowsMax = rowsMax;
   }
 
-  // These are small enough to be inlined, so that no number has to be boxed.
+  // The next three methods are small enough to be inlined, so that no number has to be boxed.
 
-  /** A call ended. */
+  /** Counts a finished call, with the sizes of its input and result. */
   ended(address: EntityAddress, inputBytes: number, resultBytes: number): void {
     const at = this.#placeOf(address);
     const rows = this.#rows;
@@ -66,12 +69,12 @@ export class Metering {
     rows[at + bytesOut]! += resultBytes;
   }
 
-  /** The call ended with an error. */
+  /** Counts a failed call of the entity. */
   failed(address: EntityAddress): void {
     this.#rows[this.#placeOf(address) + failures]! += 1;
   }
 
-  /** The call used so much CPU time. */
+  /** Adds CPU time to the entity's usage. */
   spent(address: EntityAddress, ms: number): void {
     this.#rows[this.#placeOf(address) + cpuMs]! += ms;
   }
@@ -84,8 +87,8 @@ export class Metering {
   }
 
   /**
-   * The usage of these functions, in their order. One pass over all keys.
-   * @param topCount how many keys of each to list, 0 … 1,000; 0: only sums
+   * Returns the usage of the named functions, in the same order. It takes one pass over all keys.
+   * @param topCount how many keys to list per function, 0 … 1,000
    */
   read(
     functionNames: readonly string[],
@@ -114,7 +117,7 @@ export class Metering {
     });
   }
 
-  /** Calls of the keys that are told apart, by partition. One pass over them. */
+  /** Sums the calls of individually metered keys by partition, in one pass over the keys. */
   callsByPartition(partitionCount: number): readonly number[] {
     const counts = new Array<number>(partitionCount).fill(0);
     for (const row of this.#rowOf.values()) {
@@ -143,7 +146,7 @@ export class Metering {
     if (top.length > count) top.pop();
   }
 
-  /** Below 0 when `a` comes first: by CPU time, then by calls, then by name. */
+  /** Orders two rows of counters, the most used first: by CPU time, then by calls, then by name. */
   #compare(a: number, b: number): number {
     const rows = this.#rows;
     const byUse =
@@ -152,7 +155,7 @@ export class Metering {
     return byUse || (this.#names[a]! < this.#names[b]! ? -1 : 1);
   }
 
-  /** Where the row of the entity begins. */
+  /** Returns the offset of the entity's row of counters, and allocates the row if needed. */
   #placeOf(address: EntityAddress): number {
     if (address.meterGeneration !== this.#generation) this.#find(address);
     return address.meterPlace;
@@ -181,7 +184,7 @@ export class Metering {
     this.#rows = rows;
   }
 
-  /** Frees half of the rows, once all are taken. */
+  /** Frees the least used half of the rows, and adds their counters to their functions' totals. */
   #fold(): void {
     const rows = this.#rows;
     const count = this.#names.length;
@@ -208,12 +211,12 @@ export class Metering {
   }
 }
 
-/** The reading of one function. */
+/** Accumulates one function's usage during a pass over all keys. */
 class Reading {
   keyCount = 0;
   stateBytes = 0;
   readonly sums = new Float64Array(width);
-  /** Rows, the most used first. */
+  /** The row numbers of the function's most used keys, highest first. */
   readonly top: number[] = [];
 }
 

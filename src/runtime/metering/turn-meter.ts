@@ -16,13 +16,16 @@ import { Metering } from "./metering.ts";
 import type { Turn } from "../turns/turn.ts";
 import type { TurnServices } from "../turns/turn-services.ts";
 
-/** Turns that are timed together, at most. */
+/** The maximum number of turns that are timed together. */
 const groupMax = 8;
-/** A run that takes less, in milliseconds, is quick. */
+/** A turn that takes less than this counts as quick, and may share a clock reading with others. */
 const quickMs = 0.02;
-/** After so many quick runs in a row, an operation is timed in groups. */
+/** After this many consecutive quick runs, an operation's turns are timed in groups. */
 const quickRunsMin = 64;
-/** Passing on a larger result takes so long that other turns must not be charged for it. */
+/**
+ * A turn with a larger result ends its timing group, so that other turns are not charged for
+ * sending the result.
+ */
 export const largeResultBytes = 16 * 1024;
 
 export class TurnMeter {
@@ -33,9 +36,9 @@ export class TurnMeter {
   #beganAt = 0;
   /** When the last turn ended. */
   #freeAt = 0;
-  /** Turns of one frame are running one after the other. */
+  /** Whether the calls of one frame are currently running back to back. */
   #isFrame = false;
-  /** Turns that have ended but are still to be timed. */
+  /** The number of turns that have ended but have not been charged their time yet. */
   #groupSize = 0;
   readonly #group: (Turn | undefined)[] = [];
   readonly #onSpent: HookLists["onSpent"];
@@ -50,8 +53,8 @@ export class TurnMeter {
   }
 
   /**
-   * A turn starts, or continues. @param now may be one reading for several turns that arrived
-   * together
+   * Starts timing a turn that begins or resumes.
+   * @param now may be one reading for several turns that arrived together
    */
   begin(turn: Turn, now: number): void {
     turn.isTimed = true;
@@ -59,7 +62,7 @@ export class TurnMeter {
     if (this.#groupSize === 0) this.#beganAt = now > this.#freeAt ? now : this.#freeAt;
   }
 
-  /** It awaits something. */
+  /** Stops timing a turn that awaits something or has ended, and charges it the elapsed time. */
   pause(turn: Turn, now: number): void {
     if (!turn.isTimed) return;
     turn.isTimed = false;
@@ -67,7 +70,7 @@ export class TurnMeter {
     this.#charge(now);
   }
 
-  /** It has its result, which is passed on next. Not called for internal operations. */
+  /** Counts a successful turn, before its result is sent. Not called for internal operations. */
   succeeded(turn: Turn, resultBytes: number): void {
     const { address, input } = turn.request;
     this.metering.ended(address, input.length, resultBytes);
@@ -86,18 +89,18 @@ export class TurnMeter {
     this.pause(turn, this.#clock.now());
   }
 
-  /** Time since the last turn went to work that no turn is charged for. */
+  /** Discards the time since the last turn, so that the next turn is not charged for it. */
   skip(): void {
     // Outside frames the next turn reads the clock itself.
     if (this.#isFrame) this.#freeAt = this.#clock.now();
   }
 
-  /** The calls submitted until `endFrame` arrived together. */
+  /** Marks the start of calls that arrived in one frame, whose turns may be timed in groups. */
   beginFrame(): void {
     this.#isFrame = true;
   }
 
-  /** Other work runs between two turns of a frame. */
+  /** Charges the current group of turns its time, before other work runs. */
   endGroup(): void {
     if (this.#groupSize > 0) this.#charge(this.#clock.now());
   }
@@ -107,7 +110,10 @@ export class TurnMeter {
     this.endGroup();
   }
 
-  /** Runs another part of a turn, perhaps while another turn is being timed. */
+  /**
+   * Runs a later part of a turn and charges that turn for it, even while another turn is being
+   * timed.
+   */
   run<T>(turn: Turn, part: () => T): T {
     const beganAt = this.#clock.now();
     try {

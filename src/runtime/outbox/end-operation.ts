@@ -4,8 +4,8 @@ import { draftOperation, type TurnOperation } from "../operations.ts";
 import type { TurnServices } from "../turns/turn-services.ts";
 
 /**
- * Its input is the list of [caller, below, until]. Repeating it, even much later, drops nothing
- * that is still needed, so it needs no protection.
+ * The name of the operation that lets an entity forget settled calls. Its input is a list of
+ * `[caller, below, until]`. It is safe to repeat at any time, so it needs no deduplication.
  */
 export const endOperation = "(end)";
 
@@ -13,7 +13,7 @@ export const endOperation = "(end)";
 export interface EndedCalls {
   readonly caller: string;
   readonly below: number;
-  /** In milliseconds of the cluster's time. */
+  /** The cluster time, in milliseconds, after which no attempt of the ended calls can arrive. */
   readonly until: number;
 }
 
@@ -27,7 +27,10 @@ export function endCalls({ registry, values }: TurnServices): TurnOperation {
   });
 }
 
-/** Only nodes send these; malformed items are ignored. */
+/**
+ * Parses the input of the `(end)` operation. Only nodes send it, so malformed items are simply
+ * ignored.
+ */
 function endedIn(input: Value): EndedCalls[] {
   const items: readonly unknown[] = Array.isArray(input) ? input : [];
   return items.flatMap((item) => {

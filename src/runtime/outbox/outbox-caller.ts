@@ -7,7 +7,10 @@ import type { SendId } from "../../state/envelope/send.ts";
 
 const mark = "@";
 
-/** Of recent writers: a node has one for each partition that it leads. */
+/**
+ * Caches the caller-id prefix of each recent writer. A node has one writer for each partition that
+ * it leads.
+ */
 const prefixes = new Map<WriterId, string>();
 const prefixesMax = 4_096;
 
@@ -28,7 +31,7 @@ export function outboxSender(caller: string): EntityName | undefined {
   return colon < 0 ? undefined : caller.slice(colon + 1);
 }
 
-/** How users name a sent call. */
+/** Formats the id of a sent call as users see it. */
 export function sendIdText({ writer, number }: SendId): string {
   return `${writer.toString(36)}-${number.toString(36)}`;
 }

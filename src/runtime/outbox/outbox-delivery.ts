@@ -1,6 +1,6 @@
 /**
- * Delivers what turns have sent. It is told which committed calls are in the outboxes of the
- * entities that this node leads, retries each until it is answered, and then removes it:
+ * Delivers what turns have sent. It receives the committed outboxes of the entities that this node
+ * leads, retries each call until it is answered, and then removes it:
  *
  *     update ─▶ lane (sender, target) ─▶ deliver ─▶ answered ─▶ confirm: a commit on the sender
  *                  one at a time, in order     └▶ not answered: again, after a back-off
@@ -23,7 +23,7 @@ export interface SendingEntity {
   readonly partition: PartitionId;
 }
 
-/** Makes the calls, and removes them from the outbox. */
+/** The actions that outbox delivery needs: making a sent call, and removing it from its outbox. */
 export interface OutboxPort {
   /** Makes the call once; `done` is called once. `attempt` counts from 1. */
   deliver(
@@ -43,13 +43,16 @@ export interface OutboxPort {
     refused: readonly RefusedSend[],
     done: (copies: number | undefined) => void,
   ): void;
-  /** These calls are over, as so many copies know, and none of them was repeated meanwhile. */
+  /**
+   * Called when the removal of these calls from the outbox is committed on `copies` copies, and
+   * none was redelivered in the meantime.
+   */
   settled(sender: SendingEntity, over: readonly OutboxEntry[], copies: number): void;
-  /** A target refused for good: the event `outbox.failed`. */
+  /** Reports that a target has permanently refused a sent call (the event `outbox.failed`). */
   refused(sender: SendingEntity, refused: RefusedSend): void;
 }
 
-/** `undefined`: it has taken effect. */
+/** The outcome of one delivery attempt. `undefined` means that the call has taken effect. */
 export type DeliveryEnd = LatticeError | NotMade | undefined;
 
 /** The call could not be made yet, which says nothing about its target. */
@@ -62,17 +65,20 @@ export interface RefusedSend {
   readonly error: LatticeError;
 }
 
-/** Calls in flight at once. */
+/** The maximum number of outbox deliveries that a node has in flight. */
 export const deliveriesMax = 256;
-/** A commit that has failed is not worth repeating at once. */
+/** The retry delay after a failed attempt to remove delivered calls from an outbox. */
 const unconfirmed = { retryAfterMs: 50 };
 
 export class OutboxDelivery {
   readonly #platform: Pick<Platform, "timers" | "random">;
   readonly #port: OutboxPort;
-  /** By partition. Maps stay when they become empty: the next sender mostly comes soon. */
+  /**
+   * The entities with pending sends, by partition. Empty maps are kept, because they are usually
+   * needed again soon.
+   */
   readonly #senders: (Map<EntityName, Sender> | undefined)[] = [];
-  /** Lanes whose next call can be made. */
+  /** The lanes (one per sender and target) whose next call is ready for delivery. */
   readonly #ready: WorkQueue<Lane>;
   #depth = 0;
   #deliveredCount = 0;
@@ -85,17 +91,17 @@ export class OutboxDelivery {
     this.#ready = new WorkQueue(platform.timers, deliveriesMax, (lane) => this.#deliver(lane));
   }
 
-  /** Calls that are not yet known to be out of their outboxes. */
+  /** The number of sent calls that are still in the outboxes of this node's entities. */
   get depth(): number {
     return this.#depth;
   }
 
-  /** Calls that took effect, each counted once. */
+  /** The number of sent calls that took effect, not counting retries. */
   get deliveredCount(): number {
     return this.#deliveredCount;
   }
 
-  /** Repetitions of calls. */
+  /** The number of delivery attempts that were retries. */
   get redeliveredCount(): number {
     return this.#redeliveredCount;
   }
@@ -128,13 +134,14 @@ export class OutboxDelivery {
       next.push(isKnown ? told[at++]! : this.#add(sender, entry));
     }
     while (at < told.length) this.#end(told[at++]!);
-    // Before calls are made, because one to the sender itself may come back here.
+    // This is set before any delivery, because a call to the sender itself may re-enter this
+    // method.
     sender.told = next;
     if (next.length === 0 && !sender.isConfirming) this.#forget(sender);
     this.#ready.run();
   }
 
-  /** This node no longer leads the partition: its new primary goes on. */
+  /** Stops delivering for a partition that this node no longer leads. Its new primary continues. */
   drop(partition: PartitionId): void {
     for (const sender of this.#senders[partition]?.values() ?? []) {
       this.#depth -= sender.told.length;
@@ -142,13 +149,16 @@ export class OutboxDelivery {
     }
   }
 
-  /** Results of calls in flight are ignored, because the entity may be led here again soon. */
+  /**
+   * Stops tracking a sender. The results of its calls in flight are ignored, because this node may
+   * soon lead the entity again and start over.
+   */
   #forget(sender: Sender): void {
     this.#senders[sender.partition]?.delete(sender.name);
     sender.isDropped = true;
   }
 
-  /** Drops everything. */
+  /** Stops delivering for all partitions. */
   stop(): void {
     for (const partition of this.#senders.keys()) this.drop(partition);
   }
@@ -167,7 +177,7 @@ export class OutboxDelivery {
     return sent;
   }
 
-  /** It is out of the outbox. */
+  /** Records that a sent call has been removed from its outbox. */
   #end(sent: Sent): void {
     sent.isGone = true;
     this.#depth -= 1;
@@ -226,7 +236,10 @@ export class OutboxDelivery {
     this.#port.refused(sender, refused);
   }
 
-  /** One commit for all calls that end in the same turn of the event loop. */
+  /**
+   * Schedules the removal of answered calls from the sender's outbox, in one commit per turn of the
+   * event loop.
+   */
   #confirmSoon(sender: Sender): void {
     if (sender.isConfirming) return;
     sender.isConfirming = true;
@@ -242,7 +255,7 @@ export class OutboxDelivery {
     sender.refused = [];
     const entries = over.map(({ entry }) => entry);
     this.#port.confirm(sender, entries, refused, (copies) => {
-      // If this node leads it again, its calls may already be in flight once more.
+      // If this node leads the sender again, its calls may already be in flight once more.
       if (sender.isDropped) return;
       sender.isConfirming = false;
       if (copies !== undefined) {
@@ -272,7 +285,7 @@ export class OutboxDelivery {
 /** One call that is, or was, in the committed outbox. */
 interface Sent {
   readonly entry: OutboxEntry;
-  /** Removed from the outbox, by whomever. */
+  /** Whether the call has been removed from the committed outbox. */
   isGone: boolean;
 }
 
@@ -282,7 +295,7 @@ class Sender implements SendingEntity {
   /** The committed outbox as last updated, in order. */
   told: readonly Sent[] = [];
   readonly lanes = new TransientMap<EntityName, Lane>();
-  /** Answered, and still in the outbox. */
+  /** The calls that have been answered but are still in the outbox. */
   over: Sent[] = [];
   refused: RefusedSend[] = [];
   isConfirming = false;
@@ -300,11 +313,11 @@ interface Lane {
   readonly sender: Sender;
   readonly target: EntityName;
   readonly waiting: Sent[];
-  /** Of the first one. */
+  /** The number of attempts made to deliver the lane's first call. */
   attempt: number;
 }
 
-/** Skips calls that were removed by somebody else meanwhile. */
+/** Returns a lane's next call, skipping calls that have since been removed from the outbox. */
 function nextWaiting(lane: Lane): Sent | undefined {
   for (;;) {
     const sent = lane.waiting[0];
