@@ -36,20 +36,26 @@ import type { Addresses } from "../calls/addresses.ts";
 import type { NodeCaller } from "../calls/node-caller.ts";
 import { SettledSends } from "./settled-sends.ts";
 
-/** One attempt may wait so long, before the `deadlineMs` of its target; attempts are repeated for ever. */
+/**
+ * The waiting time that one delivery attempt gets on top of its target's `deadlineMs`. Attempts are
+ * repeated indefinitely.
+ */
 const deliveryWaitMs = 10_000;
 /**
- * Attempts may end up to so long after the commit that sent the call; later ones need a later
- * delivery deadline of the partition.
+ * Delivery attempts must end within this time of the commit that sent the call. Later attempts
+ * first extend the partition's delivery deadline.
  */
 const deliveryWindowMs = 60_000;
 
-/** A later end of attempts is usually committed within this time. */
+/**
+ * How long a delivery waits for an extension of the delivery deadline to be committed, before it
+ * tries again.
+ */
 const extensionCommitMs = 50;
 
 export interface OutboxDriverOptions {
   readonly platform: Platform;
-  /** Closed when the node stops. */
+  /** Timers that are cancelled when the node stops. */
   readonly timers: Timers;
   readonly defects: Defects;
   readonly registry: Registry;
@@ -126,12 +132,18 @@ export class OutboxDriver {
     return this.#delivery.deliveredCount;
   }
 
-  /** Deliveries that may have been made before: repeated ones, and those of an earlier primary. */
+  /**
+   * The number of deliveries that may be duplicates: retries, and calls inherited from an earlier
+   * primary.
+   */
   get redeliveredCount(): number {
     return this.#delivery.redeliveredCount + this.#inheritedCount;
   }
 
-  /** To be added after those of all features: what is delivered at once may change the entity again. */
+  /**
+   * Returns the outbox's hooks. They must run after those of all features, because an immediate
+   * delivery may change the entity again.
+   */
   hooks(services: TurnServices): Hooks {
     return {
       operations: { [endOperation]: endCalls(services) },
@@ -171,7 +183,8 @@ export class OutboxDriver {
     const now = this.#options.clusterNow();
     const timeoutMs = this.#timeoutOf(entry);
     if (deliveryDeadline < now + timeoutMs) {
-      // Not again while an extension is being committed: each one would make the last wait for more.
+      // Do not extend again while an extension is being committed, because each new one would delay
+      // the last.
       const isAsked = replica !== undefined && replica.deliveryDeadline >= now + timeoutMs;
       if (!isAsked)
         this.#extendDeliveryDeadline(
@@ -218,9 +231,9 @@ export class OutboxDriver {
   }
 
   /**
-   * A target without state has no record of the call, so the sender's next primary would run it again:
-   * the sender stays here until its outbox is rid of the call.
-   * @returns in how many milliseconds to try again, if the sender is about to move; else 0
+   * Keeps the sender's partition from moving during a call to a stateless target. Such a target
+   * keeps no record of the call, so the sender's next primary would run it again.
+   * @returns the milliseconds until a retry if the partition is about to move, otherwise 0
    */
   #holdSender({ partition }: SendingEntity, entry: OutboxEntry): number {
     const { registry, moves } = this.#options;
@@ -232,8 +245,8 @@ export class OutboxDriver {
   }
 
   /**
-   * Rule 31: the effect of a call must not outlast its cause, or the caller of the sender would try
-   * again, and send it twice.
+   * Waits until the sender's commit is on disk. If a send's effect survived a crash and its cause
+   * did not, the sender's caller would retry and send it twice (rule 31).
    */
   #whenDurable(
     replica: Replica<Entity>,
@@ -285,8 +298,8 @@ export class OutboxDriver {
   }
 
   /**
-   * Notes calls that are over: once a majority knows that and all attempts have ended, they cannot
-   * come again.
+   * Queues notices to the targets of settled sends. Once a majority has removed a send and all its
+   * attempts have ended, it cannot arrive again.
    */
   #noteSettled(sender: SendingEntity, over: readonly OutboxEntry[], copies: number): void {
     const replica = this.#options.partitions.replica(sender.partition);
@@ -300,7 +313,10 @@ export class OutboxDriver {
     }
   }
 
-  /** When attempts must end at the latest. @param deliveryDeadline of its partition */
+  /**
+   * Returns the cluster time by which all attempts to deliver an entry must end.
+   * @param deliveryDeadline the delivery deadline of the sender's partition
+   */
   #deliveryDeadlineOf({ hybridTime }: OutboxEntry, deliveryDeadline = 0): number {
     return Math.max(hybridTimeToMs(hybridTime) + this.#deliveryWindowMs, deliveryDeadline);
   }
@@ -318,15 +334,18 @@ function safeguardsOf(
   };
 }
 
-/** Below this number the committed outbox holds nothing more of the entry's writer. */
+/**
+ * Returns the call number below which the committed outbox has no more calls of the entry's writer.
+ */
 function settledBelow({ writer, number }: OutboxEntry, committed: Entity | undefined): number {
   const oldest = committed?.outbox.entries.find((entry) => entry.writer === writer);
   return Math.min(number, oldest?.number ?? 0);
 }
 
 /**
- * Why it must not be sent now, if so. Without a majority, or while a predecessor's log is
- * uncommitted, the call may have been delivered already and its target may have forgotten it.
+ * Returns the reason why an outbox entry must not be delivered now, if any. Without a majority, or
+ * while a predecessor's log is uncommitted, the call may already have been delivered and forgotten
+ * by its target.
  */
 function obstacleTo(
   sender: EntityName,

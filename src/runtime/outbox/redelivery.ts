@@ -1,4 +1,4 @@
-/** Whether and how soon to retry what nobody waits for, such as sends. */
+/** Decides whether and when to retry background calls, such as sends. */
 import { fullJitterMs, type BackOff } from "../../model/back-off.ts";
 import type { ErrorCode, LatticeError } from "../../model/error.ts";
 import type { Random } from "../../model/random.ts";
@@ -16,15 +16,18 @@ const finalCodes: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   "handler_error",
 ]);
 
-/** Retrying cannot help. Everything else is retried for ever. */
+/**
+ * Whether an error is permanent, so that retrying cannot help. All other errors are retried
+ * indefinitely.
+ */
 export function isFinal({ code }: LatticeError): boolean {
   return finalCodes.has(code);
 }
 
 /**
- * Milliseconds until the next attempt.
- * @param attempts made so far, from 1
- * @param error of the last one, which may ask for a longer wait
+ * Returns the milliseconds until the next attempt.
+ * @param attempts the number of attempts so far, at least 1
+ * @param error the last attempt's error, which may ask for a longer wait
  */
 export function retryDelayMs(
   attempts: number,

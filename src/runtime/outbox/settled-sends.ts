@@ -1,11 +1,10 @@
 /**
- * Tells targets which sends are over. Until then a target remembers the last call of each sender,
- * because a later primary of the sender may repeat it at any time. A send is over when a majority
- * holds the sender's outbox without it, and its last attempt has ended.
+ * Notifies targets of settled sends. Until then a target remembers the last call of each sender,
+ * because a later primary of the sender may repeat it at any time. A send is settled when a
+ * majority holds the sender's outbox without it, and its last attempt has ended.
  *
- * One commit each would cost as much as the call itself. So a target is told of many senders at
- * once, or after a while, in which the same sender has often sent again. It is tried only once: if
- * it fails, the target forgets the calls by their age.
+ * One commit per notice would cost as much as the call itself, so notices are batched by target. A
+ * batch is sent only once: if that fails, the target forgets the calls by their age.
  */
 import { WorkQueue } from "../scheduler/work-queue.ts";
 import { endInput, endOperation, type EndedCalls } from "./end-operation.ts";
@@ -13,35 +12,41 @@ import type { EntityName } from "../../model/ids.ts";
 import type { Logger, Timers } from "../../platform/platform.ts";
 import type { NodeCaller } from "../calls/node-caller.ts";
 
-/** Senders of which a target is told at once. */
+/** A target is notified as soon as this many of its senders have settled sends. */
 const settledMin = 256;
-/** Fewer wait for so long, up to twice as long by chance. */
+/** An incomplete batch of notices is sent after one to two times this delay. */
 const patienceMs = 10_000;
-/** Targets that are told at once. */
+/** The maximum number of targets that are being notified at the same time. */
 const underWayMax = 16;
 
 export interface SettledSendsOptions {
-  /** Reaches an entity wherever it is led. */
+  /** Runs an internal operation at an entity's primary. */
   readonly calls: Pick<NodeCaller, "change">;
-  /** Closed when the node stops. */
+  /** Timers that are cancelled when the node stops. */
   readonly timers: Pick<Timers, "after">;
   readonly logger: Logger;
-  /** @default settledMin */
+  /**
+   * The number of senders with settled sends at which a target is notified immediately.
+   * @default settledMin
+   */
   readonly atOnce?: number | undefined;
 }
 
-/** Changed in place: a sender that goes on sending makes no garbage. */
+/** A mutable `EndedCalls`, updated in place so that a busy sender creates no garbage. */
 type Ended = { -readonly [P in keyof EndedCalls]: EndedCalls[P] };
 type Senders = Map<string, Ended>;
 
 export class SettledSends {
   readonly #options: SettledSendsOptions;
   readonly #atOnce: number;
-  /** By target, the oldest first, in two generations. */
+  /**
+   * The notices collected in the current period, by target. They wait one more period in `#patient`
+   * before they are due.
+   */
   #waiting = new Map<EntityName, Senders>();
   #patient = new Map<EntityName, Senders>();
   readonly #due = new Map<EntityName, Senders>();
-  /** The targets in `#due`. */
+  /** The queue of targets whose notices are ready to be sent. */
   readonly #telling: WorkQueue<EntityName>;
   #isArmed = false;
 
@@ -51,13 +56,13 @@ export class SettledSends {
     this.#telling = new WorkQueue(options.timers, underWayMax, (target) => void this.#end(target));
   }
 
-  /** Senders that targets have not been told of yet. */
+  /** The number of notices that have not been sent yet, one per sender and target. */
   get waitingCount(): number {
     const maps = [this.#waiting, this.#patient, this.#due];
     return maps.flatMap((map) => [...map.values()]).reduce((sum, { size }) => sum + size, 0);
   }
 
-  /** These calls of a sender to `target` are over. */
+  /** Records that a sender's calls to `target` are settled, for the next batch of notices. */
   note(target: EntityName, ended: EndedCalls): void {
     const known = this.#waiting.get(target) ?? this.#patient.get(target);
     const senders: Senders = known ?? new Map<string, Ended>();

@@ -14,7 +14,7 @@ import type { Partitions } from "./partitions.ts";
 const takeoverPace: Pace = { sliceSize: 4, pauseMs: 2 };
 
 export interface CommitNotifierOptions {
-  /** Closed when the node stops. */
+  /** Timers that are cancelled when the node stops. */
   readonly timers: Timers;
   readonly defects: Defects;
   readonly partitions: Pick<Partitions, "replica" | "isPrimary">;
@@ -33,29 +33,34 @@ export class CommitNotifier {
     });
   }
 
-  /** The hooks do not know of all inherited work yet. */
+  /**
+   * Whether the entities of newly led partitions are still being replayed to the `onCommit` hooks.
+   */
   get isReplaying(): boolean {
     return !this.#takeoverScan.isIdle;
   }
 
-  /** The visible state of these entities moved on. */
+  /** Runs the `onCommit` hooks for entities whose visible state has changed. */
   committed(partition: PartitionId, names: readonly EntityName[]): void {
     const replica = this.#options.partitions.replica(partition);
     if (replica?.serving === undefined) return;
     const cause = replica.serving === "primary" ? "commit" : "fork";
     for (const name of names) {
       const entity = cause === "commit" ? replica.committedEntity(name) : replica.tip(name, false);
-      // One that was reaped is like one that never existed.
+      // A deleted and forgotten entity is reported as empty.
       this.tell(partition, entity ?? Entity.create(name), cause);
     }
   }
 
-  /** The same for one entity, in the form that is visible. */
+  /** Runs the `onCommit` hooks for one entity, given in its visible state. */
   tell(partition: PartitionId, entity: Entity, cause: CommitCause): void {
     for (const onCommit of this.#options.hooks.onCommit) onCommit(partition, entity, cause);
   }
 
-  /** This node's role in the partition has changed, or its copy, or the code that serves it. */
+  /**
+   * Notifies the hooks that a partition's role, copy or code has changed, and replays its entities
+   * if this node leads it.
+   */
   reset(partition: PartitionId, leads = this.#options.partitions.isPrimary(partition)): void {
     if (leads) this.#takeoverScan.add(partition);
     else this.#takeoverScan.delete(partition);

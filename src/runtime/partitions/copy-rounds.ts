@@ -10,14 +10,17 @@ import type { Random } from "../../model/random.ts";
 import type { Timer, Timers } from "../../platform/platform.ts";
 
 /**
- * Length of a round, plus or minus a random quarter, so that nodes started together do not compare
- * at the same time.
+ * The duration of one anti-entropy round. It varies by up to a quarter, so that nodes started
+ * together do not compare at the same time.
  */
 export const roundMs = 15_000;
-/** Length of a quick round, after a reconnection or a takeover. */
+/** The duration of the quick anti-entropy round that follows a reconnection or a takeover. */
 const quickRoundMs = 1_500;
 const slicesMin = 15;
-/** The same share of the keys in a slice, however large the partitions are. */
+/**
+ * The maximum number of slices in an anti-entropy round. Beyond it, a slice covers several
+ * partitions.
+ */
 const slicesMax = 128;
 
 export interface CopyRoundsOptions {
@@ -25,8 +28,9 @@ export interface CopyRoundsOptions {
   readonly random: Random;
   readonly partitionCount: number;
   /**
-   * @param round number of the slow round; `undefined` in a quick one, which only looks for
-   *   messages that were just missed
+   * Compares the copies of one partition.
+   * @param round the number of the regular round, or `undefined` in a quick round, which only looks
+   *   for recently missed messages
    */
   compare(partition: PartitionId, round: number | undefined): void;
 }
@@ -37,7 +41,7 @@ export class CopyRounds {
   #timer: Timer | undefined;
   #slice = 0;
   #round = 0;
-  /** Slices left of the quick round. */
+  /** The number of slices left in the quick round, or 0 if none is running. */
   #quickSlices = 0;
   #isClosed = false;
 
@@ -53,7 +57,7 @@ export class CopyRounds {
     this.#arm();
   }
 
-  /** Copies may have missed something: compares all within about `quickRoundMs`. */
+  /** Starts a quick comparison of all partitions, because copies may have missed messages. */
   hurry(): void {
     const wasQuick = this.#quickSlices > 0;
     this.#quickSlices = this.#sliceCount;

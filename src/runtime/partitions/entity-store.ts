@@ -20,7 +20,7 @@ import { transactionOf } from "../../wire/transaction.ts";
 import type { MinCopies } from "../cluster/min-copies.ts";
 import type { Partitions } from "./partitions.ts";
 
-/** For a copy that is only read. */
+/** Placeholders for the fields that only writes need, used when an entity is opened for reading. */
 const readOnly = Object.freeze({
   writer: 0,
   usedUp: 0,

@@ -19,22 +19,22 @@ import type {
   ReplicationMessage,
 } from "../../wire/replication-messages.ts";
 
-/** Bytes of state in one piece, about. */
+/** The approximate size of the pieces in which a partition image is sent. */
 export const imagePieceBytes = 64 * 1024;
-/** Most pieces of one image; with more, something is wrong with the sender. */
+/** The maximum number of pieces in one image. More would mean a faulty sender. */
 const imagePiecesMax = 65_536;
-/** What an entity or a commit costs beside its bytes. */
+/** The estimated encoding overhead of one entity or commit. */
 const itemBytes = 32;
 
-/** First protocol version in which entities can be cut. */
+/** The first protocol version in which one entity may be split across pieces. */
 export const cutEntitiesSince = 8;
 
-/** Whether this message carries an image. */
+/** Whether a message carries the image of a partition. */
 export function isImage(message: PartitionMessage): message is ImageMessage {
   return message.type === "snapshot" || message.type === "copy";
 }
 
-/** Bytes of an image on the wire, about. */
+/** Estimates the encoded size of a partition image. */
 export function imageBytes({ entities, log }: Pick<CopyImage, "entities" | "log">): number {
   let bytes = 0;
   for (const entity of entities) bytes += bytesOfEntity(entity);
@@ -43,9 +43,9 @@ export function imageBytes({ entities, log }: Pick<CopyImage, "entities" | "log"
 }
 
 /**
- * Cuts a message that is longer than `pieceBytes`; a shorter one is returned as it is.
- * @param image numbers the images that this process has cut
- * @param cutsEntities whether the receiver knows entities in several parts
+ * Cuts an image message into pieces, unless it fits into `pieceBytes`.
+ * @param image a number that identifies this image among the sender's
+ * @param cutsEntities whether the receiver supports entities that are split across pieces
  */
 export function cutImage(
   message: ImageMessage,
@@ -82,11 +82,12 @@ export class ImageAssembly {
   readonly #begun = new Map<ProcessId, Map<PartitionId, ImagePiece[]>>();
 
   /**
-   * Returns other messages as they are, and a reassembled image once its last piece has arrived.
+   * Collects the pieces of an image, and returns the whole image with the last piece. Other
+   * messages pass through unchanged.
    */
   take(from: ProcessId, { partition, message }: Entry): PartitionMessage | undefined {
     if (message.type === "piece") return this.#add(from, partition, message);
-    // Its sender has abandoned the previous image.
+    // A whole image means that the sender has abandoned any unfinished one.
     if (isImage(message)) this.#forget(from, partition);
     return message;
   }
@@ -138,7 +139,10 @@ export function cutEntity({ name, image }: ImageEntity, most: number): readonly 
   return parts;
 }
 
-/** An image names each entity once, so consecutive parts with the same name belong together. */
+/**
+ * Rejoins entities that were cut into parts. An image contains each entity once, so consecutive
+ * parts with the same name belong together.
+ */
 export function joinEntities(parts: readonly ImageEntity[]): readonly ImageEntity[] {
   const entities: ImageEntity[] = [];
   for (let from = 0, to = 0; from < parts.length; from = to) {

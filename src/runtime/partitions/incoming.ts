@@ -1,10 +1,10 @@
 /**
  * The messages from replicas of other processes. Nearly all are the two steps of the steady state
- * (`replication/steady.ts`): a batch of deltas, which gets one receipt (`receipts.ts`), and the receipt
- * for a batch of this process. Everything else goes to its replica one by one.
+ * (`replication/steady.ts`): a batch of deltas, which gets one receipt (`receipts.ts`), and the
+ * receipt for a batch of this process. Everything else goes to its replica one by one.
  *
  * Each entry concerns another partition and entity, so most of its time would be spent waiting for
- * memory. Entries are therefore taken in groups, and fetched first, as calls are (`calls/prefetch.ts`).
+ * memory. Entries are therefore prefetched in groups, as calls are (`calls/prefetch.ts`).
  */
 import type { PartitionId, ProcessId } from "../../model/ids.ts";
 import type { HybridTime } from "../../model/time.ts";
@@ -32,11 +32,11 @@ export interface IncomingOptions {
   /** Gives a message to its replica, which may not exist yet, and performs the effects. */
   deliver(from: ProcessId, partition: PartitionId, message: PartitionMessage, now: number): void;
   perform(partition: PartitionId, effects: readonly ReplicationEffect[]): void;
-  /** A follower's committed state moved on. */
+  /** Called when this node, as a follower, has accepted a delta for the partition. */
   followed(partition: PartitionId): void;
   failed(partition: PartitionId, error: unknown): void;
   send(to: ProcessId, message: ReplicationMessage): void;
-  /** The newest stamp among the commits of a message. */
+  /** Called with the newest timestamp among the commits of a received message. */
   stamped(from: ProcessId, time: HybridTime): void;
 }
 
@@ -44,7 +44,9 @@ export class Incoming {
   readonly #options: IncomingOptions;
   readonly #images = new ImageAssembly();
   readonly #slots: (Slot<Entity> | undefined)[] = new Array<undefined>(groupSize).fill(undefined);
-  /** Meaningless: the compiler might drop reads whose result is never used. */
+  /**
+   * A meaningless sum of the prefetched values, which keeps the compiler from removing the reads.
+   */
   sum = 0;
 
   constructor(options: IncomingOptions) {
@@ -72,7 +74,7 @@ export class Incoming {
     if (latest > 0) this.#options.stamped(from, latest);
   }
 
-  /** The link to this process is gone. */
+  /** Discards the unfinished images from a process whose link has broken. */
   drop(process: ProcessId): void {
     this.#images.drop(process);
   }
@@ -81,7 +83,8 @@ export class Incoming {
     try {
       if (this.#options.replicas[partition]?.follow(from, delta) !== true) return false;
     } catch {
-      // Nothing has changed. It fails again on the ordinary path, which reports it.
+      // Nothing has changed yet. The delta fails again on the ordinary path, which reports the
+      // error.
       return false;
     }
     this.#options.followed(partition);
@@ -137,6 +140,6 @@ export class Incoming {
 function timeOf({ commit }: Delta): HybridTime {
   if (commit?.parts !== undefined)
     return Math.max(...commit.parts.map(({ delta }) => stampOf(delta)));
-  // The stamps of a whole entity are history.
+  // A whole entity carries old timestamps, which say nothing about the sender's clock.
   return commit === undefined || commit.kind === "whole" ? 0 : stampOf(commit.delta);
 }

@@ -1,16 +1,16 @@
 /**
- * Knows which nodes are short of memory. A key takes room on all its owners, so nodes tell each other
- * how they stand, and whoever leads a key asks for all of them.
+ * Tracks which nodes are short of memory. A key takes memory on all its owners, so nodes report
+ * their level to each other, and a key's primary checks all owners.
  *
  *     ample ──── 80 % used ────▶ tight ──── 85 % ────▶ full ──── 100 % ────▶ the process ends
  *       ▲                     caches and what has     new keys are
  *       │                     expired make room       refused as well
  *       └────────── 65 % ───────┴────────────────────────┘
  *
- * What is used includes garbage. V8 collects it at the latest when half of what was free after the
- * last full collection is used up. So a node with 85 % in use needs 70 % at least, and one that goes
- * below 65 % needs no more than that: between the two it stays what it was, and never goes back and
- * forth with each collection.
+ * Used memory includes garbage. V8 collects it at the latest when half of what was free after the
+ * last full collection is used up. So a node with 85 % in use needs at least 70 %, and one that
+ * falls below 65 % needs no more than that. Between the two the level does not fall, so it does not
+ * flap with each collection.
  */
 import type { NodeId, PartitionId } from "../../model/ids.ts";
 import type { MemoryGauge } from "../../platform/platform.ts";
@@ -20,18 +20,23 @@ import type { Announcer } from "../diagnostics/announcer.ts";
 export const tightShare = 0.8;
 export const fullShare = 0.85;
 export const ampleShare = 0.65;
-/** Where new keys of caches are refused too: what they push out does not leave memory at once. */
+/**
+ * The fraction of memory in use at which even caches accept no new keys, because evicted keys do
+ * not free their memory immediately.
+ */
 const brimShare = 0.9;
-/** A fall by this much shows that garbage was collected. */
+/** If the fraction of memory in use falls by this much, a garbage collection is assumed. */
 const collectedShare = 0.03;
-/** So many keys may begin between two looks. Each may bring a mebibyte. */
+/** Memory is measured again after this many new keys, because each may add a mebibyte. */
 const keysPerLook = 16;
 
-/** What is to be done about caches. */
+/** Shrinks caches when memory is tight, and lets them grow again afterwards. */
 export interface RoomMaker {
-  /** A node wants room in the partitions that it owns. */
+  /**
+   * Frees memory in the partitions owned by `node`, which is using `share` (0 … 1) of its memory.
+   */
   makeRoom(node: NodeId, share: number): void;
-  /** This node has collected its garbage, and has room. */
+  /** Called when this node has ample memory after a garbage collection. */
   hasRoom(): void;
 }
 
@@ -48,13 +53,16 @@ export interface MemoryWatchOptions {
 
 export class MemoryWatch {
   readonly #options: MemoryWatchOptions;
-  /** Of all nodes whose memory is not ample, this one included. */
+  /** The memory levels of all nodes that are short of memory, including this one. */
   readonly #short = new Map<NodeId, Omit<MemoryMessage, "type">>();
   #share = 0;
   #keptShare = 0;
-  /** The most that was used since garbage was collected last. */
+  /** The highest fraction of memory in use since the last garbage collection. */
   #peak = 0;
-  /** What was used when this node last asked for room; 0 after a collection. */
+  /**
+   * The fraction of memory in use when this node last asked for memory to be freed; 0 after a
+   * garbage collection.
+   */
   #askedAt = 0;
   #keysBegun = 0;
 
@@ -67,7 +75,7 @@ export class MemoryWatch {
     return this.#share;
   }
 
-  /** The same without garbage, as far as collections have shown. */
+  /** The estimated fraction of memory that holds live data, excluding garbage: 0 … 1. */
   get keptShare(): number {
     return this.#keptShare;
   }
@@ -76,14 +84,15 @@ export class MemoryWatch {
     return this.#short.get(this.#options.self)?.level ?? "ample";
   }
 
-  /** What others are told. */
+  /** The message that reports this node's memory level to other nodes. */
   get message(): MemoryMessage {
     return { type: "memory", level: this.level, percent: Math.round(this.#share * 100) };
   }
 
   /**
-   * An owner of the partition that takes no new keys. Called before each new key.
-   * @param isCache it may push out others
+   * Returns an owner of the partition that is too full for a new key, if any. Called before each
+   * new key.
+   * @param isCache whether the key can evict others, which raises the threshold
    */
   fullOwner(partition: PartitionId, isCache: boolean): NodeId | undefined {
     if (++this.#keysBegun % keysPerLook === 0) this.look();
@@ -91,23 +100,23 @@ export class MemoryWatch {
     return this.#find(partition, ({ level, percent }) => level === "full" && percent >= least);
   }
 
-  /** Whether an owner of the partition wants room. */
+  /** Whether any owner of the partition is short of memory. */
   isTight(partition: PartitionId): boolean {
     return this.#find(partition, () => true) !== undefined;
   }
 
-  /** Another node says how it stands. */
+  /** Records another node's memory level, and frees memory if that node is short of it. */
   heard(node: NodeId, { level, percent }: MemoryMessage): void {
     this.#set(node, level, percent);
     if (level !== "ample") this.#options.roomMaker.makeRoom(node, percent / 100);
   }
 
-  /** What was known of this node counts no more. */
+  /** Forgets a node's reported memory level. */
   lost(node: NodeId): void {
     this.#short.delete(node);
   }
 
-  /** Call it every second: memory is read here. */
+  /** Measures memory use, announces changes, and frees memory if needed. Call this every second. */
   look(): void {
     const { memory, self, broadcast, roomMaker } = this.#options;
     const share = memory.share();
@@ -127,7 +136,9 @@ export class MemoryWatch {
     else if (isCollected && this.level === "ample") roomMaker.hasRoom();
   }
 
-  /** @returns whether the level has changed */
+  /**
+   * Updates this node's memory level from the fraction in use. Returns whether the level changed.
+   */
   #judge(share: number): boolean {
     const { self, events } = this.#options;
     const before = this.level;

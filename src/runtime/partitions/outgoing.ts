@@ -28,28 +28,28 @@ import {
   isImage,
 } from "./image-pieces.ts";
 
-/** About the size at which a message is sent and the next one begins. */
+/** The approximate size of one batch of replication messages. */
 export const messageBytes = 64 * 1024;
 /** A message longer than this is overtaken by shorter ones of other partitions. */
 const bulkBytes = 16 * 1024;
-/** What an entry costs beside the bytes of its state. */
+/** The estimated overhead of one entry in a batch, in addition to the state that it carries. */
 const entryBytes = 128;
 
 export interface OutgoingOptions {
   readonly timers: Timers;
-  /** Copies are cut into pieces of so many bytes. @default `imagePieceBytes` */
+  /** The size of the pieces in which a copy of a partition is sent. @default `imagePieceBytes` */
   readonly imagePieceBytes?: number | undefined;
   /** The protocol version of the link to this process. @default the newest */
   protocolOf?(to: ProcessId): number;
   /** Whether the link to this process takes more now. When it is full, `flush` is called later. */
   roomFor(to: ProcessId): LinkRoom;
-  /** Why the message cannot be sent, if so. */
+  /** Sends a message to a process, or returns the error that prevents it. */
   send(to: ProcessId, message: ReplicationMessage): LatticeError | undefined;
-  /** This message is too large to be sent at all. */
+  /** Called for an entry that is too large to be sent even by itself. */
   refused(to: ProcessId, entry: OutgoingEntry, error: LatticeError): void;
 }
 
-/** `gone`: there is no link. */
+/** Whether a link can take more data. `gone` means that there is no link. */
 export type LinkRoom = "room" | "full" | "gone";
 
 export type OutgoingEntry = ReplicationMessage["entries"][number];
@@ -59,14 +59,14 @@ interface ImageEntry {
   readonly message: ImageMessage;
 }
 
-/** What waits for one process. */
+/** The queue of replication messages for one peer process. */
 interface Line {
   urgent: OutgoingEntry[];
-  /** Large messages, and later ones of the same partitions. */
+  /** The low-priority queue: large messages, and all later messages of their partitions. */
   bulk: OutgoingEntry[];
-  /** How many entries of a partition are in `bulk`. */
+  /** The number of entries that each partition has in the low-priority `bulk` queue. */
   readonly held: Map<PartitionId, number>;
-  /** Its link took no more when it was last asked. */
+  /** Whether the link's send buffer was full at the last check. */
   isFull: boolean;
 }
 
@@ -82,19 +82,20 @@ export class Outgoing {
     this.#options = options;
   }
 
-  /** Copies that were too large for one message. */
+  /** The number of partition images that had to be cut into pieces. */
   get cutCount(): number {
     return this.#cutCount;
   }
 
-  /** Entries that wait for room on a link, or for the end of this turn. */
+  /** Returns the number of entries that are queued for a process. */
   countFor(to: ProcessId): number {
     const line = this.#lines.get(to);
     return line === undefined ? 0 : line.urgent.length + line.bulk.length;
   }
 
   /**
-   * The link to this process is full, or an image of this partition has not been sent completely.
+   * Whether the link to a process is full, or a large message of this partition is still queued for
+   * it.
    */
   isSending(to: ProcessId, partition: PartitionId): boolean {
     const line = this.#lines.get(to);
@@ -129,7 +130,7 @@ export class Outgoing {
     if (!line.isFull) this.#lines.delete(to);
   }
 
-  /** The link to this process is gone. */
+  /** Discards the messages queued for a process whose link has broken. */
   drop(to: ProcessId): void {
     this.#lines.delete(to);
   }
@@ -179,7 +180,10 @@ function takeUrgent(line: Line): readonly OutgoingEntry[] {
   return end === urgent.length ? urgent : urgent.slice(0, end);
 }
 
-/** Queues an entry; in `bulk`, if earlier ones of its partition are there. */
+/**
+ * Queues an entry. To keep the order, it goes into `bulk` if earlier entries of its partition are
+ * there.
+ */
 function pushOne(line: Line, entry: OutgoingEntry, isBulk: boolean): void {
   const held = line.held.size === 0 ? 0 : (line.held.get(entry.partition) ?? 0);
   if (held === 0 && !isBulk) {
@@ -231,7 +235,7 @@ function pieceEnd(entries: readonly OutgoingEntry[]): number {
   return end;
 }
 
-/** About how long a message is: the state that it carries counts, the rest is small. */
+/** Estimates a message's encoded size from the state that it carries. */
 function bytesOf(message: OutgoingEntry["message"]): number {
   switch (message.type) {
     case "delta":

@@ -1,26 +1,26 @@
 /**
- * Parsed state takes several times the memory of its bytes. What is in use stays parsed; what nobody
- * has used for a while is turned back into bytes. Costs time only for entities with such state.
+ * Turns parsed state that has not been used for a while back into bytes, because it takes several
+ * times their memory. Entities without parsed state cost nothing here.
  */
 import type { Timers } from "../../platform/platform.ts";
 import type { Entity, Parsed } from "../../state/entity.ts";
 
-/** What was not used for so long is released, at the latest after twice that. */
+/** Parsed state is turned back into bytes after being unused for one to two times this period. */
 export const parsedKeptMs = 10_000;
 
 export class ParsedState {
   readonly #timers: Pick<Timers, "after">;
-  /** Used since the last check, and between that and the one before. */
+  /** The parsed states that were used since the last check. */
   #recent = new Set<Parsed>();
   #earlier = new Set<Parsed>();
   #isLooking = false;
 
-  /** @param timers closed when the node stops */
+  /** @param timers timers that are cancelled when the node stops */
   constructor(timers: Pick<Timers, "after">) {
     this.#timers = timers;
   }
 
-  /** Somebody is about to read or change this entity. */
+  /** Marks an entity's parsed state as in use, before the entity is read or changed. */
   note({ parsedIfAny }: Entity): void {
     if (parsedIfAny === undefined || this.#recent.has(parsedIfAny)) return;
     parsedIfAny.keep();

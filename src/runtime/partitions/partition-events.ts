@@ -10,9 +10,9 @@ import type { LinkRoom } from "./outgoing.ts";
 export interface PartitionEvents {
   /** This process began or stopped to serve a partition, or knows another primary. */
   roleChanged(partition: PartitionId, change: RoleChange): void;
-  /** The visible state of these entities moved on. */
+  /** Called when the visible state of these entities has changed. */
   committed(partition: PartitionId, entities: readonly EntityName[]): void;
-  /** The same for an entity led by this process whose newest state is committed. */
+  /** Called when this process has committed a change to an entity without needing any follower. */
   committedAlone(partition: PartitionId, entity: Entity): void;
   /** The copy was replaced: any of its entities may have changed. */
   replaced(partition: PartitionId): void;
@@ -21,15 +21,18 @@ export interface PartitionEvents {
   reaped(count: number): void;
   /** A fork of `from` changed entities that were deleted and forgotten meanwhile. */
   forkRefused(partition: PartitionId, from: ProcessId, entities: readonly EntityName[]): void;
-  /** Equal positions held different state: a defect. The copy here is being replaced. */
+  /**
+   * Called when the local copy differs from the primary's at the same log position. This is a
+   * defect, and the copy is being replaced.
+   */
   diverged(partition: PartitionId, primary: ProcessId): void;
   /** The latest stamp among the commits that a process has just sent. */
   stamped(from: ProcessId, time: HybridTime): void;
-  /** Calls wait here until somebody serves this partition. */
+  /** Whether calls are waiting on this node for the partition to be served. */
   isAwaited(partition: PartitionId): boolean;
   roomFor(to: ProcessId): LinkRoom;
   /** The protocol version of the link to a process; 0 without a link. */
   protocolOf(to: ProcessId): number;
-  /** Why the message cannot be sent, if so. */
+  /** Sends a message to a process, or returns the error that prevents it. */
   send(to: ProcessId, message: ReplicationMessage): LatticeError | undefined;
 }

@@ -42,29 +42,32 @@ import { Sweep } from "./sweep.ts";
 
 export interface PartitionsOptions {
   readonly platform: Platform;
-  /** Closed when the node stops. */
+  /** Timers that are cancelled when the node stops. */
   readonly timers: Timers;
   readonly defects: Defects;
   readonly self: ProcessId;
   readonly partitionCount: number;
-  /** Owners of a partition when there are enough nodes. */
+  /** The number of owners per partition, when the cluster has enough nodes. */
   readonly replicas: number;
   readonly peers: Peers;
   readonly events: PartitionEvents;
   /** The cluster's time, in milliseconds since the epoch. */
   readonly clusterTime: () => number;
-  /** Most bytes to remember for retries of calls. */
+  /** The memory limit for the results that are kept to answer retried calls. */
   readonly retryBytesMax: number;
   /** Whether calls of this entity are running or waiting here. */
   readonly isBusy: (entity: EntityName) => boolean;
-  /** Whether an owner of the partition wants room: then deleted entities are forgotten at once. */
+  /**
+   * Whether an owner of the partition is short of memory, in which case deleted entities are
+   * forgotten immediately.
+   */
   readonly isTight: (partition: PartitionId) => boolean;
   /** Whether a handover that is due may begin; if not, `look` is called when it may. */
   readonly mayHandOver: (partition: PartitionId) => boolean;
-  /** What has to wait after a crash of all. */
+  /** Returns the recovery state that delays elections and copies after all nodes have restarted. */
   readonly recovery?: () => RestartRecovery | undefined;
   readonly buggify?: Buggify | undefined;
-  /** Where to write down what the copies hold, and what earlier processes wrote. */
+  /** The node's disk, which stores changes to the copies and holds those restored at startup. */
   readonly disk?: Pick<NodeDisk, "journalOf" | "restored"> | undefined;
 }
 
@@ -75,12 +78,15 @@ export interface PartitionsOptions {
 const tombstoneMs = 60 * 60 * 1_000;
 /** Messages by which a process answers a snapshot, whether it installed it or not. */
 const answers: ReadonlySet<PartitionMessage["type"]> = new Set(["ack", "need", "stale", "hello"]);
-/** Pause after a replica has failed, because the cause may persist. */
+/** The pause before a replica's next tick after it threw, because the cause may persist. */
 const failedActPauseMs = 1_000;
-/** What waits for a comeback asks again so often. */
+/** How often work that is postponed during a restart checks whether it may proceed. */
 const recoveryPollMs = 100;
 const noNodes: readonly NodeId[] = Object.freeze([]);
-/** Nothing but a primary tells features of entities. */
+/**
+ * The empty list of changed entities that followers report. Only a primary passes entities to
+ * features.
+ */
 const noNames: readonly EntityName[] = Object.freeze([]);
 
 export class Partitions implements Serving {
@@ -94,7 +100,7 @@ export class Partitions implements Serving {
   readonly #rounds: CopyRounds;
   readonly #snapshots: SnapshotFlow;
   readonly #sweep: Sweep;
-  /** Of each partition, and of all together. */
+  /** The bytes that each partition keeps to answer retried calls. */
   readonly #retryBytes: Float64Array;
   #retryBytesSum = 0;
   /** The placement last passed to each replica. */
@@ -164,7 +170,7 @@ export class Partitions implements Serving {
     this.#rounds.start();
   }
 
-  /** Rule 24: goes on with what the disk holds. */
+  /** Creates replicas from the copies that were read from the disk (rule 24). */
   restore(): void {
     const { disk, partitionCount } = this.#options;
     for (const [partition, restored] of disk?.restored ?? []) {
@@ -174,12 +180,12 @@ export class Partitions implements Serving {
     }
   }
 
-  /** All that this partition wrote down up to this mark is on disk. */
+  /** Notifies the partition's replica that its writes up to `mark` are on disk. */
   synced(partition: PartitionId, mark: number): void {
     this.#act(partition, (replica, now) => replica.onDisk(mark, now));
   }
 
-  /** Writes the whole copy of this partition down. */
+  /** Writes a full image of the partition to the disk log. */
   writeImage(partition: PartitionId): void {
     const replica = (this.#replicas[partition] ??= Replica.absent(this.#replicaOptions(partition)));
     replica.writeImage();
@@ -248,24 +254,24 @@ export class Partitions implements Serving {
     return this.#retryBytesSum;
   }
 
-  /** Whether there is room to remember another call. */
+  /** Whether there is memory left to keep another call's result for retries. */
   get remembersMore(): boolean {
     return this.#retryBytesSum < this.#options.retryBytesMax;
   }
 
-  /** Copies that were sent in pieces. */
+  /** The number of partition images that were sent in pieces. */
   get cutImageCount(): number {
     return this.#outgoing.cutCount;
   }
 
-  /** Partitions that this process leads. */
+  /** The number of partitions that this process leads. */
   get ledCount(): number {
     let count = 0;
     for (const [, replica] of this.held()) if (replica.role === "primary") count += 1;
     return count;
   }
 
-  /** Partitions that this process may not leave yet (`Replica.isNeeded`). */
+  /** The number of partitions that still need this process, so that it cannot leave yet. */
   get neededCount(): number {
     let count = 0;
     for (const [, replica] of this.held()) if (replica.isNeeded) count += 1;
@@ -309,20 +315,21 @@ export class Partitions implements Serving {
     this.peersChanged();
   }
 
-  /** The link to this process takes more again. */
+  /** Resumes sending to a process whose link has room again. */
   drained(process: ProcessId): void {
     this.#outgoing.flush(process);
   }
 
   /**
-   * An answer of `peers` changed; the replicas are told, beginning at the end of this turn.
-   * @param the process concerned, if it may be lost: partitions that it led come first
+   * Notifies all replicas that a peer's status has changed, starting at the end of this turn of the
+   * event loop.
+   * @param about a process that may be lost; the partitions that it led go first
    */
   peersChanged(about?: ProcessId): void {
     this.#sweep.start(about === undefined ? [] : this.#ledBy(about));
   }
 
-  /** A call waits until somebody serves this partition. */
+  /** Gives the partition priority in a failover, because a call is waiting for it. */
   hurry(partition: PartitionId): void {
     this.#sweep.hurry(partition);
   }
@@ -361,10 +368,7 @@ export class Partitions implements Serving {
     this.#ticks.note(partition, this.#now() + failedActPauseMs);
   }
 
-  /**
-   * Performs the effects of a replica, each guarded by itself; called by whoever called the
-   * replica.
-   */
+  /** Performs the effects that a replica returned. If one throws, the others still run. */
   perform(partition: PartitionId, effects: readonly ReplicationEffect[]): void {
     // By index: the lists have several hidden types in V8, and `for…of` would allocate an iterator.
     for (let index = 0; index < effects.length; index++) {
@@ -379,16 +383,19 @@ export class Partitions implements Serving {
     this.#noteRetries(partition, replica?.retryBytes ?? 0);
   }
 
-  /** See `Replica.confirmTerm`. For a partition of which this process has a replica. */
+  /**
+   * Confirms with the other owners that this process still leads the partition, then notifies
+   * `token`. The process must have a replica of the partition.
+   */
   confirmTerm(partition: PartitionId, acks: Acks, token: Confirmed): void {
     const now = this.#now();
     const waiter = { acks, token, deadlineAt: now + timing.standstillMs };
     this.perform(partition, this.#replicas[partition]!.confirmTerm(waiter, now));
   }
 
-  /** An entity changed by a commit without other effects (`Leadership.canCommitLocally`). */
+  /** Reports a commit that needed no follower, and so produced no replication effects. */
   committedAlone(partition: PartitionId, entity: Entity): void {
-    // Most remember one short answer, which counts for nothing.
+    // Most entities remember one short answer, which is not counted.
     if (entity.retryBytes > 0) {
       this.#noteRetries(partition, this.#replicas[partition]?.retryBytes ?? 0);
     }
@@ -464,7 +471,7 @@ export class Partitions implements Serving {
 
   #tick(partition: PartitionId): void {
     if (this.#options.recovery?.()?.holdsTicks(this.isPrimary(partition)) === true) {
-      // The same time for all, so that they share a timer.
+      // Rounding gives all partitions the same time, so that they share a timer.
       this.#ticks.note(partition, (Math.floor(this.#now() / recoveryPollMs) + 1) * recoveryPollMs);
     } else this.#act(partition, (replica, now) => replica.tick(now));
   }
@@ -475,7 +482,7 @@ export class Partitions implements Serving {
       this.#lookWhenGathered();
       return false;
     }
-    // Turns go by the table, and a sweep is about to tell the new one.
+    // The placement decides the order of candidates, so wait until the replica has the newest one.
     return recovery?.isRush !== true || this.#told[partition] === this.#placement;
   }
 
@@ -487,7 +494,10 @@ export class Partitions implements Serving {
     });
   }
 
-  /** Tells a replica what has changed around it; false if there is none. */
+  /**
+   * Updates a partition's replica with the current placement and peers. Returns false if there is
+   * no replica.
+   */
   look(partition: PartitionId): boolean {
     if (this.#replicas[partition] === undefined) return false;
     const placement = this.#placement;

@@ -11,15 +11,18 @@ import type { DiskFate, Peers } from "../../replication/peers.ts";
 import type { MemberStatus } from "../../wire/membership-messages.ts";
 import type { DiskMessage, DiskState } from "../../wire/messages.ts";
 
-/** A lost link counts as a lost process when its re-dial has been unanswered for so long. */
+/** A process whose link broke counts as lost once the redial has gone unanswered for this long. */
 export const unansweredRedialMs = 250;
-/** A suspect whose data channel has been silent for so long, though it was asked, is lost. */
+/**
+ * A suspect member counts as lost once its data channel has been silent for this long, despite echo
+ * requests.
+ */
 export const silentSuspectMs = 2_000;
 
-/** Of how many processes of a node it is remembered whether they kept a disk. */
+/** The number of boots per node whose disk state is remembered. */
 const livesRemembered = 16;
 
-/** Ids of processes that are kept taken apart. */
+/** The size limit of the cache of parsed process ids. */
 const splitsMax = 4_096;
 
 interface SplitProcess {
@@ -36,11 +39,13 @@ interface MemberNews {
 }
 
 interface PeerRecord {
-  /** Linked now. */
+  /** The node's currently linked process, if any. */
   process: ProcessId | undefined;
   /** The newest boot that was ever linked. */
   newestBoot: BootId;
-  /** When the link broke, or when it was first missed. */
+  /**
+   * The time at which the link broke or, if there never was one, at which this record was created.
+   */
   unlinkedAt: number;
   /** The last evidence about the newest boot since its link broke. */
   evidence: LinkEvidence | undefined;
@@ -48,7 +53,7 @@ interface PeerRecord {
   leaving: boolean;
   /** The earlier boots whose disk the linked process has; `undefined` until it has said so. */
   lives: readonly BootId[] | undefined;
-  /** What its processes have said of their disk. */
+  /** The disk state that each boot of the node has reported. */
   readonly disks: Map<BootId, DiskState>;
   /** An operator has declared that this boot and all before will not return; 0: none. */
   goneBoot: BootId;
@@ -63,7 +68,7 @@ export class PeerBook implements Peers {
   readonly #dataHeardAt: (node: NodeId) => number | undefined;
   /** Whether this process itself is leaving. */
   selfLeaving = false;
-  /** What others are told of the disk of this process. */
+  /** The message that describes this process's disk to its peers. */
   selfDisk: DiskMessage = { type: "disk", state: "none", lives: [] };
 
   constructor(
@@ -77,7 +82,7 @@ export class PeerBook implements Peers {
     this.#dataHeardAt = dataHeardAt;
   }
 
-  /** @returns whether this boot of the node is linked for the first time */
+  /** Records a new link. Returns whether this boot of the node is linked for the first time. */
   linkUp(process: ProcessId): boolean {
     const record = this.#record(nodeOf(process));
     const isNew = bootOf(process) > record.newestBoot;
@@ -95,7 +100,10 @@ export class PeerBook implements Peers {
     record.unlinkedAt = this.#now();
   }
 
-  /** False if it is not new. */
+  /**
+   * Records evidence of what became of an unlinked process. Returns false if it is outdated or
+   * already known.
+   */
   note(node: NodeId, boot: BootId, evidence: LinkEvidence): boolean {
     const record = this.#record(node);
     if (record.process !== undefined || boot < record.newestBoot) return false;
@@ -112,12 +120,12 @@ export class PeerBook implements Peers {
     if (status === "gone") record.goneBoot = Math.max(record.goneBoot, boot);
   }
 
-  /** Nodes that something is known of. */
+  /** The number of peer nodes on record. */
   get count(): number {
     return this.#records.size;
   }
 
-  /** Forgets all others, but for those that are linked. */
+  /** Forgets every node that is neither linked nor accepted by `isKnown`. */
   keep(isKnown: (node: NodeId) => boolean): void {
     for (const [node, { process }] of this.#records) {
       if (process === undefined && !isKnown(node)) this.#records.delete(node);
@@ -154,7 +162,10 @@ export class PeerBook implements Peers {
     return this.#now() - (this.#dataHeardAt(node) ?? 0) >= silentSuspectMs;
   }
 
-  /** Not linked, and the re-dial was refused or has been unanswered for too long. */
+  /**
+   * Whether an unlinked peer is gone: there is evidence that it ended, or the redial has been
+   * unanswered for too long.
+   */
   #isGone({ evidence, unlinkedAt }: PeerRecord): boolean {
     if (evidence !== undefined && evidence !== "unreachable") return true;
     return this.#now() - unlinkedAt >= unansweredRedialMs;
@@ -168,7 +179,7 @@ export class PeerBook implements Peers {
     if (record === undefined) return false;
     if (record.goneBoot > 0 && boot <= record.goneBoot) return true;
     const present = record.process;
-    // Not before it has said whose disk it has.
+    // A new boot proves nothing until it has reported whose disk it has.
     if (present === undefined || record.lives === undefined) return false;
     return present !== process && this.#split(present).boot > boot;
   }
@@ -178,7 +189,10 @@ export class PeerBook implements Peers {
     return this.#records.get(node)?.process;
   }
 
-  /** Of nodes that have not been heard yet, this one assumes what it does itself. */
+  /**
+   * Whether a process has a disk. Until it reports that, it is assumed to be configured like this
+   * node.
+   */
   keepsDisk(process: ProcessId): boolean {
     const state = this.#diskStateOf(process);
     return state === undefined ? this.selfDisk.state !== "none" : state !== "none";
@@ -204,7 +218,7 @@ export class PeerBook implements Peers {
     return { type: isGone ? "gone" : "lost" };
   }
 
-  /** What a linked process says of its disk. */
+  /** Records what a linked process reports about its disk. */
   diskTold(process: ProcessId, { state, lives }: DiskMessage): void {
     const record = this.#record(nodeOf(process));
     record.disks.set(bootOf(process), state);
@@ -212,7 +226,10 @@ export class PeerBook implements Peers {
     if (record.process === process) record.lives = lives;
   }
 
-  /** It is linked, and has said whose disk it has; what it says of partitions follows at once. */
+  /**
+   * Whether a node is linked and has reported its disk. Its messages about partitions follow
+   * immediately.
+   */
   hasSpoken(node: NodeId): boolean {
     const record = this.#records.get(node);
     return record?.process !== undefined && record.lives !== undefined;
@@ -229,7 +246,10 @@ export class PeerBook implements Peers {
     return record?.leaving === true || record?.status === "left";
   }
 
-  /** While owner sets change, each message of each partition asks about the same few, dozens of times. */
+  /**
+   * Parses a process id into node and boot. The result is cached, because owner changes look up the
+   * same few ids very often.
+   */
   #split(process: ProcessId): SplitProcess {
     let split = this.#splits.get(process);
     if (split === undefined) {
