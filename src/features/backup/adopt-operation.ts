@@ -1,6 +1,6 @@
 /**
- * An internal operation that writes a whole state into an entity: what an import and the restoring of a
- * backup consist of. Nothing is written over a later change, so repeating it needs no protection.
+ * The internal operation with which imports and restores write a whole state into an entity. It
+ * never overwrites a later change, so it is safe to repeat without deduplication.
  */
 import { decodeValue } from "../../codec/value-bytes.ts";
 import { LatticeError } from "../../model/error.ts";
@@ -19,27 +19,35 @@ import { stateBounds } from "./key-size.ts";
 
 export const adoptOperation = "(adopt)";
 
-/** What it is given; its result is an `Adoption`. */
+/** The input of the operation that writes an imported state into an entity. */
 export interface AdoptInput {
   readonly state: WholeState;
-  /** What was changed before this time is written over in any case; 0: nothing is. */
+  /**
+   * State last changed before this time is overwritten even by an older import. 0 turns this off.
+   */
   readonly before: HybridTime;
-  /** Only says what would become of it. */
+  /** Whether to report the outcome without writing anything. */
   readonly isDryRun: boolean;
-  /** More keys will come: its timers are to find them there. */
+  /**
+   * Whether more keys will be imported. If so, this key's timers are held back until they arrive.
+   */
   readonly isOneOfMany: boolean;
 }
 
-/** @param holdTimers told of an entity that is about to be written, with timers that may be overdue */
+/**
+ * Creates the operation that writes an imported state into an entity.
+ * @param holdTimers is called for an entity that is about to be written with timers, which may be
+ *   overdue
+ */
 export function adoptionOperation(
   services: TurnServices,
   holdTimers: (name: EntityName) => void,
 ): TurnOperation {
   const { depthMax, nodesMax } = stateBounds;
   const adopt = (draft: Draft, turn: Turn): Adoption => {
-    // Its refusals depend on the state it sees, as with a handler.
+    // As with a handler, a refusal depends on the state that the turn has read.
     turn.hasRun = true;
-    // Only nodes send these.
+    // Only nodes send this operation, so its input is trusted.
     const input = decodeValue(turn.request.input, depthMax, nodesMax) as Value & AdoptInput;
     try {
       const adoption = draft.adopt(replacingExpired(input.state, draft.entity, services), input);
@@ -58,7 +66,10 @@ export function adoptionOperation(
   return draftOperation(services.registry, adopt, { mayCreate: true });
 }
 
-/** Fields that a state does not speak of stay, but not those of an expired entity. */
+/**
+ * Makes an imported state replace all fields of an expired entity. A live entity keeps the fields
+ * that the import does not cover.
+ */
 function replacingExpired(state: WholeState, entity: Entity, services: TurnServices): WholeState {
   if (state.about === undefined || !entity.hasExpired(clusterMs(services))) return state;
   const held = Array.from(entity.contents.entries(false), ([field]) => field);

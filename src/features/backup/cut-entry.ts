@@ -1,4 +1,7 @@
-/** An entity of a cut as an entry of a backup, with what a restore has to know before it reads images. */
+/**
+ * Converts the entities of a cut to backup entries, with the facts that a restore needs before it
+ * decodes their images.
+ */
 import { LatticeError } from "../../model/error.ts";
 import { splitEntityName } from "../../model/ids.ts";
 import { outboxCaller, outboxSender } from "../../runtime/outbox/outbox-caller.ts";
@@ -10,9 +13,9 @@ import { restorableImageOf } from "./key-size.ts";
 import type { ImageEntry } from "./state-entry.ts";
 
 /**
- * `undefined` if nothing of it is needed.
- * @param watermark of its partition
- * @throws LatticeError `failed_precondition` for a key that a restore has not filled
+ * Returns the backup entry of an entity, or `undefined` if it has nothing worth restoring.
+ * @param watermark records of calls that expired before this time are ignored
+ * @throws LatticeError `failed_precondition` for a key that a restore has not filled yet
  */
 export function cutEntryOf(entity: Entity, watermark: number): ImageEntry | undefined {
   const { name, outbox } = entity;
@@ -22,7 +25,7 @@ export function cutEntryOf(entity: Entity, watermark: number): ImageEntry | unde
   }
   const records = entity.dedupe.records(watermark);
   const receipts = [...new Set(records.map(({ caller }) => caller))].filter(isSend);
-  // Other calls than these are not repeated for as long as a restore takes.
+  // Only sends and calls with an idempotency key are still retried after a restore.
   const mayComeAgain = receipts.length > 0 || records.some(hasIdempotencyKey);
   if (!holdsSomething(entity) && !mayComeAgain) return undefined;
   const sends = [...new Set(outbox.entries.map(({ writer }) => outboxCaller(name, writer)))];
@@ -41,24 +44,27 @@ function hasIdempotencyKey({ number }: CallName): boolean {
   return number === 0;
 }
 
-/** Whether it has more than records of calls. */
+/** Whether the entity holds anything besides deduplication records. */
 function holdsSomething({ stateBytes, outbox, feedIfAny }: Entity): boolean {
   return stateBytes + outbox.entries.length + outbox.failed.length > 0 || feedIfAny !== undefined;
 }
 
-/** Whether it may call other keys without being called. */
+/** Whether the entity may call other keys without being called, for example from a timer. */
 export function isActive(entity: Entity): boolean {
   const { outbox, contents, expireAt = Infinity, feedIfAny, hasTasks } = entity;
   if (outbox.entries.length > 0 || expireAt < Infinity || hasTasks) return true;
   return contents.get(timersField) !== undefined || new Feed(feedIfAny).isNeeded;
 }
 
-/** Whether it only keeps the place of a key that a restore has yet to fill. */
+/** Whether the entity is a placeholder for a key that a restore has yet to fill. */
 export function isReserved({ contents }: Entity): boolean {
   return contents.get(reservedField) !== undefined;
 }
 
-/** Whether this caller's calls are sends, or asks of their handlers. */
+/**
+ * Whether a caller id belongs to an outbox. Such ids mark sends, and the asks that their handlers
+ * make.
+ */
 export function isSend(caller: string): boolean {
   return outboxSender(caller) !== undefined;
 }

@@ -12,7 +12,7 @@ import { endCut, keepCut, takeCut, type Cut } from "./take-cut.ts";
 
 export interface Backups extends Hooks {
   readonly cuts: HeldCuts;
-  /** See `take-cut.ts`. */
+  /** Takes a cut: a snapshot of all partitions at one instant. */
   takeCut(): Promise<Cut>;
   keepCut(id: string): void;
   endCut(id: string): void;
@@ -35,7 +35,10 @@ export const backupFeature: Feature<Backups> = (runtime) => {
   };
 };
 
-/** A placeholder takes only what replaces it, which needs memory as a new key does. */
+/**
+ * Admits to a restore's placeholder only the turn that fills it. Like a new key, that turn needs
+ * free memory.
+ */
 function admitToReserved(turn: Turn, { memory }: Runtime): Admission | undefined {
   const { name } = turn.operation;
   if (name !== restoreOperation && name !== adoptOperation) {

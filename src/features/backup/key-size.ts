@@ -1,4 +1,4 @@
-/** How large a key in a backup or an export can be, and what a large one needs. */
+/** Size limits and timeouts for the keys in a backup or an export. */
 import { LatticeError } from "../../model/error.ts";
 import type { ValueBounds } from "../../model/value-check.ts";
 import { maxValueDepth } from "../../model/value.ts";
@@ -6,18 +6,27 @@ import type { Entity } from "../../state/entity.ts";
 
 const mebibyte = 1024 * 1024;
 
-/** A state holds many values, within maps and documents, so it can exceed the bounds of one. */
+/**
+ * The bounds on a key's whole state. They exceed those of one value, because maps and documents
+ * hold many values.
+ */
 export const stateBounds: ValueBounds = { depthMax: 2 * maxValueDepth, nodesMax: 16 * mebibyte };
 
-/** The commit of a larger key may not fit into a frame, and older nodes know no fragments. */
+/**
+ * The largest key that can be restored in cluster format 9. A larger commit may not fit into one
+ * frame, and older nodes cannot read fragments.
+ */
 export const format9ImageBytesMax = 12 * mebibyte;
 
-/** In base64 this still fits into a line that a restore reads, and into a JavaScript string. */
+/**
+ * The largest encoded key in a backup. In base64 it still fits into a JavaScript string, and into
+ * the longest line that a restore reads.
+ */
 const imageBytesMax = 360 * mebibyte;
 
 /**
- * The image of a key for a backup.
- * @throws LatticeError `too_large` if it could not be restored
+ * Encodes an entity for a backup.
+ * @throws LatticeError `too_large` if it would be too large to restore
  */
 export function restorableImageOf(entity: Entity): Uint8Array {
   const image = entity.encode();

@@ -1,8 +1,8 @@
 /**
- * Reads a partition while calls go on, in the order of the names, so that a reader who was interrupted
- * can go on behind the last key that it has. With a cut, each key is as it was at that instant. Without
- * one it is as it is when its turn comes, at whichever node leads the partition, and what was answered
- * before this began is in it.
+ * Reads a partition without blocking calls. Keys come in name order, so an interrupted reader can
+ * resume after its last key. With a cut, each key is read as of that instant. Without one, each key
+ * is read at the primary in its current state, which includes every call answered before the read
+ * began.
  */
 import { decodeValue } from "../../codec/value-bytes.ts";
 import { LatticeError } from "../../model/error.ts";
@@ -22,17 +22,20 @@ import { restorableImageOf } from "./key-size.ts";
 import type { AnyEntry, ImageEntry, StateEntry, StateTimer } from "./state-entry.ts";
 
 export interface ReadOptions {
-  /** Only keys of these functions; `undefined`: of all. */
+  /** The functions whose keys are read, or `undefined` for all. */
   readonly functions: readonly string[] | undefined;
-  /** Only names behind this one; "" for all. */
+  /** Only names that sort after this one are read. "" reads all. */
   readonly after: EntityName;
-  /** What people read, or what backups keep. */
+  /** Whether to return readable values, for exports, or encoded entities, for backups. */
   readonly form: "values" | "images";
-  /** The id of a cut of which this node holds the partition; its keys come as images. */
+  /**
+   * The id of the backup snapshot to read, which this node must hold. Its keys always come as
+   * images.
+   */
   readonly cut?: string | undefined;
 }
 
-/** The parts of a node that this needs. */
+/** The parts of a node that `readPartition` needs. */
 export interface Reading {
   readonly platform: Pick<Platform, "clock" | "timers">;
   readonly partitions: Runtime["partitions"];
@@ -42,16 +45,17 @@ export interface Reading {
   readonly now: () => number;
 }
 
-/** After so many keys, or bytes of state, others have their turn. */
+/** Reading yields to the event loop after this many keys, or after `sliceBytes` of state. */
 const sliceCount = 128;
 const sliceBytes = 32 * 1024;
 const commitPollMs = 5;
-/** A partition that commits nothing for so long has no majority. */
+/** A partition that commits nothing for this long is assumed to have no majority. */
 const commitPatienceMs = 10_000;
 
 /**
- * @throws LatticeError `not_owner` if this node does not lead the partition, or no longer; with a cut,
- *   as `HeldCuts.partOf` does
+ * Yields the keys of a partition in batches, in name order.
+ * @throws LatticeError `not_owner` if this node does not lead the partition; with a cut, the errors
+ *   of `HeldCuts.partOf`
  */
 export async function* readPartition(
   reading: Reading,
@@ -112,18 +116,24 @@ function frozen({ cuts }: Reading, partition: PartitionId, cut: string): Source 
   return {
     names: copy.names(),
     needsYjs: false,
-    // Looked up each time: once it is released, it shows the present.
+    // The copy is looked up each time, because a released copy would show the current state.
     glance: (name) => cuts.partOf(cut, partition).copy.glance(name),
     entryOf: (entity) => cutEntryOf(entity, watermark),
   };
 }
 
-/** A node that does not know a function has not needed it for its texts. */
+/**
+ * Loads Yjs if necessary. A node that lacks a function's definition may hold its documents without
+ * having loaded Yjs.
+ */
 async function withYjs(): Promise<void> {
   if (loadedYjs() === undefined) await loadYjs();
 }
 
-/** Waits until what this leader holds now is committed: a new one has to find out first. */
+/**
+ * Waits until everything that this primary holds now is committed. A new primary does not know that
+ * at first.
+ */
 async function committed(reading: Reading, partition: PartitionId): Promise<void> {
   const { clock, timers } = reading.platform;
   const until = clock.now() + commitPatienceMs;
@@ -146,7 +156,9 @@ function leader({ partitions }: Reading, partition: PartitionId) {
   throw new LatticeError("not_owner", message);
 }
 
-/** It was deleted, or never written: calls may be all that it remembers. */
+/**
+ * Whether the entity has neither state nor pending sends. It may still have deduplication records.
+ */
 function holdsNothing({ stateBytes, outbox }: Entity): boolean {
   return stateBytes === 0 && outbox.entries.length === 0;
 }
@@ -158,7 +170,6 @@ function entryOf(entity: Entity, { registry, now }: Reading): StateEntry | undef
   const state = writtenOf(entity, shape);
   const { timers, expireAt } = entity;
   if (Object.keys(state).length + timers.length === 0 && expireAt === undefined) return undefined;
-  // Nobody sees any more what has expired.
   if (entity.hasExpired(now())) return undefined;
   return {
     function: functionName,

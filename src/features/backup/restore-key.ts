@@ -33,16 +33,19 @@ export const restoreSteps = ["reserve", "begin", "fill", "ask"] as const;
 
 export interface RestoreOptions {
   readonly step: (typeof restoreSteps)[number];
-  /** Tells this backup from all others. */
+  /** A value that uniquely identifies the backup being restored. */
   readonly backup: string;
 }
 
 export type Restoration = Adoption | "reserved";
 
-/** What the operation is given. */
+/** The input of the operation that restores one key. */
 interface RestoreInput extends RestoreOptions {
   readonly image: Uint8Array;
-  /** Records of other sends are left out: those will not come again. */
+  /**
+   * The caller ids of sends that may be delivered again after the restore. Deduplication records of
+   * other sends are dropped.
+   */
   readonly receipts: readonly string[];
 }
 
@@ -50,8 +53,9 @@ interface RestoreInput extends RestoreOptions {
 const resumableMs = 30 * 24 * 3_600_000;
 
 /**
- * @throws LatticeError `invalid_argument`, `incompatible` or `too_large` for what cannot be written;
- *   others where trying again helps
+ * Performs one step of restoring a key, at the key's primary.
+ * @throws LatticeError `invalid_argument`, `incompatible` or `too_large` if the key cannot be
+ *   written; other errors are worth a retry
  */
 export async function restoreKey(
   caller: Pick<NodeCaller, "change">,
@@ -70,12 +74,12 @@ export async function restoreKey(
   })) as Restoration;
 }
 
-/** The other end of `restoreKey`. */
+/** Creates the operation that serves `restoreKey` at the primary. */
 export function restorationOperation(runtime: Runtime): TurnOperation {
   const { registry, values, clusterNow } = runtime;
   const restore = (draft: Draft, turn: Turn): Restoration => {
     const { request, operation } = turn;
-    // Only nodes send these.
+    // Only nodes send this operation, so its input is trusted.
     const input = values.decode(request.input) as Value & RestoreInput;
     const { fields } = stateShape(operation.function.shape);
     const { step, backup, image, receipts } = input;
@@ -89,15 +93,18 @@ export function restorationOperation(runtime: Runtime): TurnOperation {
   return draftOperation(registry, restore, { mayCreate: true });
 }
 
-/** What the primary knows besides. */
+/** A request to restore a key, plus the facts that the primary adds. */
 interface Restoring extends RestoreInput {
-  /** Of the function's definition, if it has one. */
+  /** The state fields that the function declares. Empty if it is not defined on this node. */
   readonly fields: StateShape["fields"];
   /** The cluster's time, in milliseconds since the epoch. */
   readonly now: number;
 }
 
-/** @throws LatticeError `unavailable` in a fork, `incompatible` for a damaged image */
+/**
+ * Applies one restore step to the draft.
+ * @throws LatticeError `unavailable` in a fork, `incompatible` for a damaged image
+ */
 function restoreInto(draft: Draft, restoring: Restoring): Restoration {
   const { entity, isFork } = draft;
   if (isFork) {
@@ -119,7 +126,10 @@ function restoreInto(draft: Draft, restoring: Restoring): Restoration {
 
 const always = { before: 0, isDryRun: false } as const;
 
-/** It is just older than the key, which can therefore be written over it. */
+/**
+ * Writes a placeholder for a key. It is dated just before the saved key, which can therefore
+ * overwrite it.
+ */
 function reserve(draft: Draft, { hybridTime }: Entity): Restoration {
   const placeholder = { fields: { [reservedField]: 1 }, changedAt: hybridTime - 1 };
   return draft.adopt(placeholder, always) === "later" ? "later" : "reserved";
@@ -140,13 +150,19 @@ function write(draft: Draft, saved: Entity, restoring: Restoring): Adoption {
   return "written";
 }
 
-/** A send is delivered again however old the backup is, so its record begins a new life. */
+/**
+ * Returns the deduplication record if it is still needed after a restore. A pending send is
+ * redelivered however old the backup is, so its record gets a new expiry.
+ */
 function keptOf(record: EndedCall, { receipts, now }: Restoring): EndedCall[] {
   if (!isSend(record.caller)) return record.until >= now ? [record] : [];
   return receipts.includes(record.caller) ? [{ ...record, until: untilOf(now) }] : [];
 }
 
-/** As a record it outlasts a delete of its key, and ends by itself. */
+/**
+ * Creates the marker that a restore's first pass is complete. It is a deduplication record, so it
+ * survives the deletion of its key and expires by itself.
+ */
 function noteOf({ backup, now }: Restoring): EndedCall {
   return {
     caller: `${restoreOperation} ${backup}`,

@@ -1,20 +1,23 @@
 /**
- * One key as plain data: what exports consist of, and imports. Part of the public types, so it mentions
- * no internal type but `Value`.
+ * One key of an export or import, as plain data. These types are public, so they mention no
+ * internal type but `Value`.
  */
 import type { Value } from "../../model/value.ts";
 
 export interface StateEntry {
   readonly function: string;
   readonly key: string;
-  /** By field, as `watch` shows them; fields that nobody has written are missing. */
+  /** The state by field, as `watch` shows it. Fields that were never written are omitted. */
   readonly state: Readonly<Record<string, Value>>;
   readonly timers?: readonly StateTimer[];
-  /** In milliseconds since the epoch, like all times here; `Infinity`: never, whatever its function says. */
+  /**
+   * When the key expires, in milliseconds since the epoch. `Infinity` means never, regardless of
+   * the function's `ttlMs`.
+   */
   readonly expiresAt?: number;
   /**
-   * When the key was changed last. It is only written where nothing has changed it later; without this
-   * time, only where it does not exist.
+   * When the key last changed, in milliseconds since the epoch. An import does not overwrite a
+   * later change. Without this time, the key is imported only if it does not exist.
    */
   readonly changedAt?: number;
 }
@@ -22,30 +25,39 @@ export interface StateEntry {
 /** A pending timer. */
 export interface StateTimer {
   readonly id: string;
-  /** The name of the handler that it runs. */
+  /** The name of the handler that the timer runs. */
   readonly handler: string;
   readonly at: number;
-  /** Its period in milliseconds; absent if it fires once. */
+  /** The timer's period in milliseconds. Absent if it fires once. */
   readonly every?: number;
   readonly input?: Value;
-  /** On whose behalf it was set. */
+  /** The principal on whose behalf the timer was set. */
   readonly principal?: string;
-  /** Set by `ctx.whileConnected`: it waits until this client has been away for so long. */
+  /**
+   * Set by `ctx.whileConnected`: the timer fires once this client has been disconnected for
+   * `graceMs`.
+   */
   readonly whileConnected?: { readonly client: string; readonly graceMs: number };
 }
 
-/** The same with all that a node knows of it, for backups. */
+/** One key of a backup, with everything that a node stores for it in encoded form. */
 export interface ImageEntry {
   readonly function: string;
   readonly key: string;
   readonly image: Uint8Array;
-  /** How many calls it has still to send. */
+  /** The number of calls that wait in the key's outbox. */
   readonly pendingSends?: number;
-  /** The callers under whose names it sends them. Since backup format 2, like what follows. */
+  /** The caller ids under which the key's pending sends are delivered. Added in backup format 2. */
   readonly sends?: readonly string[];
-  /** The callers of the sends that it remembers. */
+  /**
+   * The caller ids of received sends that the key has deduplication records for. Added in backup
+   * format 2.
+   */
   readonly receipts?: readonly string[];
-  /** It may call other keys without being called, so it is restored last. */
+  /**
+   * Set if the key may call other keys without being called, so that it is restored last. Added in
+   * backup format 2.
+   */
   readonly active?: true;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Writes one key that was exported, or kept in a backup, by the way of calls: at its primary, to all its
- * copies. Nothing is written over a later change, so an import that is repeated changes nothing twice.
+ * Writes one key of an export or a backup as a call would: at its primary, and from there to all
+ * copies. A later change is never overwritten, so an import is safe to repeat.
  */
 import { encodeValue } from "../../codec/value-bytes.ts";
 import { operationNotFound } from "../../definition/calling/handle.ts";
@@ -37,19 +37,28 @@ import { stateBounds } from "./key-size.ts";
 import type { AnyEntry, StateEntry, StateTimer } from "./state-entry.ts";
 
 export interface WriteOptions {
-  /** What was changed before this time is written over in any case. @default 0: nothing is */
+  /**
+   * Keys last changed before this time, in milliseconds since the epoch, are overwritten even by
+   * older entries.
+   * @default 0
+   */
   readonly replaceBefore?: number;
-  /** Timers and expiry stay as they are, and what has expired is skipped; backups have them in any case. */
+  /**
+   * Whether to leave the key's timers and expiry unchanged, and skip expired entries. Backup
+   * entries ignore this.
+   */
   readonly leavesTimers?: boolean;
-  /** More keys will come: timers wait until these are there, too (`HeldTimers`). */
+  /**
+   * Whether more keys will be imported. If so, this key's timers are held back until they arrive.
+   */
   readonly isOneOfMany?: boolean;
-  /** Writes nothing, and says what would become of it. */
+  /** Whether to report the outcome without writing anything. */
   readonly isDryRun?: boolean;
-  /** Whoever asks may deploy. */
+  /** Whether the entry may hold deployed code, because the requester is allowed to deploy. */
   readonly mayBeCode?: boolean;
 }
 
-/** The parts of a node that this needs. */
+/** The parts of a node that `writeState` needs. */
 export interface Writing {
   readonly registry: Registry;
   readonly caller: Pick<NodeCaller, "change">;
@@ -57,15 +66,19 @@ export interface Writing {
   readonly now: () => number;
 }
 
-/** Clocks may differ; what was changed later than that has a mistyped time, and would win for ever. */
+/**
+ * How far in the future an imported `changedAt` may be, to allow for clock skew. A later time is a
+ * mistake, and would win over all other changes.
+ */
 const aheadMsMax = 24 * 3_600_000;
 
 const entryNames = ["function", "key", "state", "timers", "expiresAt", "changedAt"];
 const timerNames = ["id", "handler", "at", "every", "input", "principal", "whileConnected"];
 
 /**
- * @throws LatticeError `invalid_argument`, `not_found` or `too_large` for what cannot be written;
- *   `incompatible` for a damaged image; others where trying again helps
+ * Imports one key.
+ * @throws LatticeError `invalid_argument`, `not_found` or `too_large` if it cannot be written;
+ *   `incompatible` for a damaged image; other errors are worth a retry
  */
 export async function writeState(
   writing: Writing,
@@ -84,7 +97,7 @@ export async function writeState(
     "image" in entry
       ? wholeStateOf(Entity.decode(name, entry.image), fieldsOf(registry, functionName))
       : stateOf(registry.find(functionName), entry, { now: writing.now(), leavesTimers });
-  // Written without its expiry, it would come back to life.
+  // An expired key would come back to life if it were written without its expiry.
   if (leavesTimers && "state" in entry && (entry.expiresAt ?? Infinity) <= writing.now())
     return "same";
   const before = replaceBefore * hybridTicksPerMs;
@@ -102,7 +115,10 @@ function checkTarget(registry: Registry, entry: AnyEntry, { mayBeCode }: WriteOp
   throw new LatticeError("permission_denied", "deployed code cannot be imported");
 }
 
-/** Backups also keep what belongs to functions that are not defined here. */
+/**
+ * Returns a function's state fields, or none if it is not defined here. Backups include the keys of
+ * such functions too.
+ */
 function fieldsOf(registry: Registry, functionName: string): StateShape["fields"] {
   return registry.has(functionName) ? stateShape(registry.find(functionName).shape).fields : [];
 }
@@ -163,7 +179,10 @@ function timersFrom(definition: RegisteredFunction, timers: readonly StateTimer[
   return all;
 }
 
-/** Timers with a lease have limits of their own, and do not count among the others. */
+/**
+ * Validates and returns the `whileConnected` setting of an imported timer. Such timers have limits
+ * of their own.
+ */
 function leaseOf(
   { id, every, whileConnected }: StateTimer,
   input: Uint8Array,

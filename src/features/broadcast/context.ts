@@ -1,4 +1,7 @@
-/** `ctx.broadcast`. What a run broadcasts waits until its answer is safe, like `ctx.afterCommit`. */
+/**
+ * Implements `ctx.broadcast`. Like `ctx.afterCommit`, a broadcast waits until its turn's changes
+ * are confirmed.
+ */
 import { DataError } from "../../model/data-error.ts";
 import { LatticeError } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
@@ -9,7 +12,9 @@ import type { ValueCodec } from "../../runtime/turns/turn-services.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import type { Listeners } from "./listeners.ts";
 
-/** Values are encoded at once, so that a handler may go on changing what it has passed. */
+/**
+ * Creates `ctx.broadcast`. Values are encoded immediately, so a handler may modify them afterwards.
+ */
 export function broadcastMember(values: ValueCodec, listeners: Listeners): ContextMember {
   const unsent = new WeakMap<Turn, Uint8Array[]>();
 

@@ -1,8 +1,9 @@
 /**
- * Who listens to which key on this node. Listeners come to the key's primary. For clients that stay
- * with this node, it listens there itself, once for each key, and relays what it hears.
+ * Tracks this node's broadcast listeners by key. Listeners normally connect to the key's primary.
+ * For clients that use only this node, it subscribes at the primary once per key and relays the
+ * broadcasts.
  *
- * Nothing is kept for a listener: while its connection takes no more, it misses broadcasts.
+ * Nothing is buffered: a listener misses broadcasts while its connection is congested.
  */
 import { encodeValue } from "../../codec/value-bytes.ts";
 import { noCallOptions } from "../../definition/calling/call-options.ts";
@@ -20,7 +21,7 @@ import type { WatchMessage } from "../../wire/messages.ts";
 import { crowding } from "../watch/subscriptions/limits.ts";
 import type { LinkId } from "../watch/subscriptions/watcher.ts";
 
-/** One watch of one connection. */
+/** Identifies a listener by its connection and its watch id. */
 interface ListenerId {
   readonly link: LinkId;
   readonly id: number;
@@ -34,13 +35,16 @@ interface Listener extends ListenerId {
 interface Audience {
   readonly address: EntityAddress;
   readonly listeners: Set<Listener>;
-  /** What this node hears from the primary; `undefined` if it serves the key itself. */
+  /** The broadcasts relayed from the primary, or `undefined` if this node serves the key itself. */
   readonly source: AsyncIterator<unknown> | undefined;
 }
 
 export class Listeners {
   readonly #runtime: Runtime;
-  /** A key is in both after it has moved here: this node then relays to itself. */
+  /**
+   * The listeners of keys that this node serves. A key that has moved here may also be in
+   * `#relayed`, in which case the node relays to itself.
+   */
   readonly #served = new Map<EntityName, Audience>();
   readonly #relayed = new Map<EntityName, Audience>();
   readonly #links = new Map<LinkId, Map<number, Listener>>();
@@ -54,7 +58,10 @@ export class Listeners {
     return this.#count;
   }
 
-  /** Confirms with an empty snapshot, or refuses with the end of the watch. */
+  /**
+   * Adds a listener. The client gets an empty snapshot as confirmation, or `watch-end` if it is
+   * refused.
+   */
   add(client: ConnectedClient, message: WatchMessage): void {
     const { link } = client;
     const { id } = message;
@@ -74,7 +81,7 @@ export class Listeners {
     this.#push(listener, noBytes);
   }
 
-  /** Unknown ids are ignored. */
+  /** Removes a listener. Unknown ids are ignored. */
   remove(link: LinkId, id: number): void {
     const ofLink = this.#links.get(link);
     const listener = ofLink?.get(id);
@@ -93,7 +100,10 @@ export class Listeners {
     for (const id of this.#links.get(link)?.keys() ?? []) this.remove(link, id);
   }
 
-  /** If this node serves it no longer, its listeners come back wherever it is served now. */
+  /**
+   * Ends a partition's listeners if this node no longer serves it, so that they reconnect to its
+   * new primary.
+   */
   partitionChanged(partition: PartitionId): void {
     if (this.#served.size === 0 || this.#runtime.partitions.isServing(partition)) return;
     for (const audience of this.#served.values()) {
@@ -108,7 +118,11 @@ export class Listeners {
     if (audience !== undefined) for (const value of broadcasts) this.#sendAll(audience, value);
   }
 
-  /** @throws LatticeError that the watch ends with */
+  /**
+   * Checks a new listener's permissions and limits, and returns the group of listeners that it
+   * joins.
+   * @throws LatticeError if the listener is refused
+   */
   #admit(client: ConnectedClient, { functionName, key }: WatchMessage): Audience {
     const { registry, addresses, partitions } = this.#runtime;
     checkKey(key);

@@ -1,4 +1,7 @@
-/** `ctx.compute`: runs a function of a module beside the event loop; it ends with the turn. */
+/**
+ * Implements `ctx.compute`, which runs a module's function in a worker thread and cancels it when
+ * the turn ends.
+ */
 import { checkComputeOptions, type ComputeOptions } from "../../definition/compute-options.ts";
 import { quote } from "../../definition/checks/known-names.ts";
 import { noBytes } from "../../model/empty.ts";
@@ -15,13 +18,16 @@ import { TurnPromise } from "../../runtime/context/turn-promise.ts";
 export type ComputeServices = Pick<Runtime, "compute" | "platform" | "turns" | "values">;
 
 interface TurnComputation {
-  /** Unchecked, like the others. */
+  /** The module URL as the handler passed it, not yet validated. */
   readonly module: unknown;
   readonly input: unknown;
   readonly options: ComputeOptions;
 }
 
-/** Rejects with what the function threw, why it could not run, or why the turn was aborted. */
+/**
+ * Runs one `ctx.compute` call. Rejects if the function throws or cannot run, or if the turn is
+ * aborted.
+ */
 export function compute(
   turn: Turn,
   services: ComputeServices,
@@ -85,7 +91,7 @@ async function runBilled(
 }
 
 function urlOf(module: unknown): string {
-  // By shape: jsdom has a `URL` of its own.
+  // This avoids `instanceof`, because jsdom has its own `URL` class.
   const url = (module as { readonly href?: unknown } | undefined)?.href ?? module;
   if (typeof url === "string" && url.startsWith("file:") && parseUrl(url) !== undefined) return url;
   throw new LatticeError(

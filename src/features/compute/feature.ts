@@ -1,4 +1,4 @@
-/** Computations: `ctx.compute`. Whoever starts the node passes in the threads. */
+/** Adds `ctx.compute`. The code that starts the node passes in the thread pool. */
 import type { ComputeOptions } from "../../definition/compute-options.ts";
 import { active } from "../../runtime/context/member-checks.ts";
 import type { Hooks } from "../../runtime/hooks.ts";

@@ -9,14 +9,14 @@ import { limits } from "../../model/limits.ts";
 import { checkOptionalValue } from "../../model/value-check.ts";
 
 export interface ModuleRun {
-  /** A `file:` URL. */
+  /** The `file:` URL of the module to run. */
   readonly module: string;
-  /** Encoded; empty for none. */
+  /** The encoded argument, or no bytes for `undefined`. */
   readonly input: Uint8Array;
 }
 
 export type ModuleEnd =
-  /** Encoded; empty for `undefined`. */
+  /** The function returned. `value` is the encoded result, or empty for `undefined`. */
   | { readonly type: "ok"; readonly value: Uint8Array }
   /** There is no such function, or its return value cannot be a result. */
   | { readonly type: "refused"; readonly code: ErrorCode; readonly message: string }
@@ -28,7 +28,9 @@ export type ModuleEnd =
       readonly stack: string;
     };
 
-/** Never rejects. */
+/**
+ * Runs a module's default export. Failures are part of the result, so the promise never rejects.
+ */
 export async function runModule({ module, input }: ModuleRun): Promise<ModuleEnd> {
   const run = await load(module);
   if (typeof run !== "function") return run;
@@ -83,8 +85,8 @@ function messageOf(error: unknown): string {
 }
 
 /**
- * The encoded result of a run.
- * @throws LatticeError for one that was refused; an `Error` like that which the function threw
+ * Returns the encoded result of a computation.
+ * @throws LatticeError if it was refused, or a copy of the `Error` that the function threw
  */
 export function resultOf(end: ModuleEnd): Uint8Array {
   switch (end.type) {

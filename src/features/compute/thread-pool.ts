@@ -14,15 +14,15 @@ import type { Logger } from "../../platform/platform.ts";
 import { processorCount } from "../../platform/node/processors.ts";
 import { resultOf, type ModuleEnd, type ModuleRun, runModule } from "./run-module.ts";
 
-/** Runs that wait for a thread. */
+/** The maximum number of computations that may wait for a thread. */
 export const computeQueueMax = 256;
 const idleThreadMs = 10_000;
-/** About as long as a short run takes. */
+/** The retry delay suggested when the queue is full: about the duration of a short computation. */
 const overloadRetryMs = 100;
 
 export interface ThreadPoolOptions {
   readonly logger: Logger;
-  /** Threads at once. @default processors − 1, at least 1 */
+  /** The maximum number of threads. @default processors − 1, at least 1 */
   readonly threads?: number | undefined;
 }
 
@@ -31,7 +31,7 @@ export class ThreadPool implements Compute {
   readonly #threads: number;
   #pool: Promise<Pool> | undefined;
   #runningCount = 0;
-  /** Begin their run when called. */
+  /** The callbacks that start the queued computations, oldest first. */
   readonly #waiting = new Set<() => void>();
   #isClosed = false;
 
@@ -57,14 +57,14 @@ export class ThreadPool implements Compute {
     }
   }
 
-  /** Terminates every thread; callers abandon what runs or waits. */
+  /** Terminates every thread. Callers must abort their own running and queued computations. */
   async close(): Promise<void> {
     this.#isClosed = true;
     const pool = await this.#pool;
     await pool?.destroy();
   }
 
-  /** Waits until a thread may be had. */
+  /** Waits until a thread is free, and reserves it. */
   async #room(signal: AbortSignal): Promise<void> {
     if (this.#runningCount < this.#threads) {
       this.#runningCount += 1;
@@ -96,7 +96,7 @@ export class ThreadPool implements Compute {
     next();
   }
 
-  /** Loaded on first use, so that nodes that compute nothing do without it. */
+  /** Creates the pool. Piscina is imported here, so nodes that never compute do not load it. */
   async #open(filename: string): Promise<Pool> {
     const { Piscina } = await import("piscina");
     const pool: Pool = new Piscina<ModuleRun, ModuleEnd>({

@@ -1,6 +1,6 @@
 /**
- * How the connectors stand on this node. It is kept in memory only: a key with work or a problem
- * runs, and so reports, at least every half minute.
+ * Tracks the status of the connectors on this node. Memory is enough, because a key with work or a
+ * problem reports again at least every 30 seconds.
  */
 import {
   connectorKindOf,
@@ -30,7 +30,7 @@ export interface ConnectorFigures {
   /** How many of the keys that are led here are in each state. */
   readonly states: Readonly<Partial<Record<ConnectorNews["state"], number>>>;
   readonly lag: number;
-  /** Nodes of version 0.2.0 do not report this. */
+  /** The connector's problems, most urgent first. Nodes of version 0.2.0 do not report them. */
   readonly problems?: readonly ConnectorProblem[];
   /** The number of keys with any problem. */
   readonly failingCount: number;

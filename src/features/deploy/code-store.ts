@@ -1,6 +1,7 @@
 /**
- * Keeps the history and the bundles as keys of a function that has no definition, so that no client can
- * call, watch or list them. All have one tag: whoever can read the history can read its bundles.
+ * Stores the release history and the bundles as keys of a function that has no definition, so no
+ * client can call, watch or list them. The keys share one hash tag, so the bundles are reachable
+ * whenever the history is.
  *
  *     {code}history        the releases, as JSON
  *     {code}7-Xy…/0, /1    the pieces of a bundle
@@ -26,7 +27,7 @@ type CodeDraft = Draft<typeof shape>;
 /** The id of the release that is to be replaced, and the new history. */
 type Move = readonly [head: string, history: string];
 
-/** Each can be repeated. */
+/** The operations that read stored code. Like those that change it, they are safe to repeat. */
 const queries = {
   "(code-history)": ({ view }: CodeDraft) => view.history.value,
   "(code-piece)": ({ view }: CodeDraft) => view.piece.value,
@@ -59,13 +60,16 @@ export class CodeStore {
     return JSON.parse((await this.#call(historyName, "(code-history)")) as string) as History;
   }
 
-  /** Compare and set. @returns false if the history is no longer `from` */
+  /**
+   * Replaces the release history by compare-and-set.
+   * @returns false if the history is no longer `from`
+   */
   async move(from: History, to: History): Promise<boolean> {
     const move: Move = [from[0]?.id ?? "", JSON.stringify(to)];
     return (await this.#call(historyName, "(code-move)", move)) as boolean;
   }
 
-  /** `null` if it is not stored. */
+  /** Reads one piece of a bundle, or `null` if it is not stored. */
   piece(bundle: Bundle, index: number): Promise<Uint8Array | null> {
     return this.#call(pieceName(bundle, index), "(code-piece)") as Promise<Uint8Array | null>;
   }
@@ -82,7 +86,9 @@ export class CodeStore {
     }
   }
 
-  /** On the primary: drops old bundles, and what interrupted deploys have left. */
+  /**
+   * Deletes old bundles and the leftovers of interrupted deploys. Call it on the history's primary.
+   */
   async sweep(): Promise<void> {
     const history = await this.history();
     const { partitions } = this.#runtime;
@@ -102,12 +108,14 @@ export class CodeStore {
     return this.#runtime.caller.change(name, operation, input, { isProtected: false });
   }
 
-  /** Internal turns never run without a majority. */
+  /**
+   * Wraps an operation of the code store as an internal turn, which never runs without a majority.
+   */
   #turnOf(run: (draft: CodeDraft, input: never) => unknown, isQuery: boolean): TurnOperation {
     const { registry, values, store, settings } = this.#runtime;
     const { resolve } = draftOperation(
       registry,
-      // Only nodes send these.
+      // Only nodes send these operations, so their input is trusted.
       (draft, { request }) => run(draft as CodeDraft, values.decode(request.input) as never),
       { isQuery },
     );

@@ -1,6 +1,7 @@
 /**
- * Notices that a node keeps dying of its release. A file in the data folder holds a score and the id of
- * the release. Every death soon after loading adds to the score; an orderly stop or a long run clears it.
+ * Detects a release that keeps crashing its node. A file in the data folder holds the release's id
+ * and a score. Each exit soon after loading adds to the score; a clean stop or a long run clears
+ * it.
  */
 import { readFileSync } from "node:fs";
 import { witnessCrash } from "../../platform/node/crash-witness.ts";
@@ -9,16 +10,22 @@ import { probationMs } from "./probation.ts";
 import type { Release } from "./releases.ts";
 import { traceNameIn } from "./stack-traces.ts";
 
-/** A death without evidence may be a power cut as well as a crash in native code. */
+/**
+ * What a process death adds to a release's crash score. An unexplained death counts less, because
+ * it may be a power cut rather than a native crash.
+ */
 const points = { crash: 4, unexplained: 1 };
 const scoreMax = 8;
-/** After this time the release gets another try, because the cause may be a database that was down. */
+/**
+ * A failing release is tried again after this time, because the cause may be temporary, such as a
+ * database outage.
+ */
 export const holdMs = 60_000;
 
 export class CrashRecord {
   readonly #file: string;
   readonly #platform: Platform;
-  /** What earlier processes have left in the file. */
+  /** The release id and crash score that earlier processes left on disk. */
   readonly #found: { readonly id: string; readonly score: number } | undefined;
   #heldUntil: number | undefined;
   #watchedId: string | undefined;
@@ -46,7 +53,7 @@ export class CrashRecord {
     return now < this.#heldUntil;
   }
 
-  /** From now on, a death counts against this release. */
+  /** Starts counting a death of this process against the release. */
   watch(release: Release): void {
     const { id, bundle } = release;
     if (id === this.#watchedId) return;

@@ -1,8 +1,8 @@
 /**
- * Makes a release, on whichever node is asked. Only the move changes what anybody runs, so an interrupted
- * deploy has happened everywhere or nowhere.
+ * Performs a deploy or rollback on whichever node is asked. Only the update of the history changes
+ * what nodes run, so an interrupted deploy takes effect everywhere or nowhere.
  *
- *     store the bundle ─▶ this node tries it ─▶ all load it ─▶ move the history ─▶ all switch
+ *     store the bundle ─▶ this node tries it ─▶ all load it ─▶ update the history ─▶ all switch
  */
 import { isFinal } from "../../membership/member.ts";
 import { LatticeError } from "../../model/error.ts";
@@ -25,9 +25,9 @@ import { defaultTrialMs, problemInTrial } from "./trial.ts";
 
 export interface Deployed {
   readonly release: Release;
-  /** The nodes that run it. */
+  /** The nodes that run the release. */
   readonly nodes: readonly NodeId[];
-  /** All other members. */
+  /** The members that do not run the release yet, each with the reason. */
   readonly behind: readonly { readonly node: NodeId; readonly problem: string }[];
 }
 
@@ -45,8 +45,10 @@ export class Deploys {
   }
 
   /**
-   * @param trialMs how long only this node has the code loaded
-   * @throws LatticeError `failed_precondition` if it is refused; others if the cluster is in trouble
+   * Deploys a bundle to the cluster.
+   * @param trialMs how long this node tries the code before the others load it
+   * @throws LatticeError `failed_precondition` if the deploy is refused; others if the cluster is
+   *   unhealthy
    */
   deploy(order: Order, file: string, source: Uint8Array, trialMs?: number): Promise<Deployed> {
     const { platform, clusterNow, requests } = this.#runtime;
@@ -58,7 +60,7 @@ export class Deploys {
         await this.#store.put(bundle, source);
         await this.#verify(bundle, trialMs ?? usualMs);
       } catch (error) {
-        // Else the next deploy sweeps it up.
+        // If this fails, the next deploy deletes the bundle.
         await this.#store.drop(bundle).catch(() => undefined);
         throw error;
       }
@@ -66,7 +68,10 @@ export class Deploys {
     });
   }
 
-  /** @throws LatticeError as `deploy` and `withRollback` do */
+  /**
+   * Returns the cluster to the code of release `to`, or of the previous release.
+   * @throws LatticeError as `deploy` and `withRollback` do
+   */
   rollBack(order: Order, to: number | undefined): Promise<Deployed> {
     return this.#release(order, async (history, publish) => {
       const next = withRollback(history, order, to, this.#runtime.clusterNow());
@@ -76,7 +81,9 @@ export class Deploys {
     });
   }
 
-  /** Has all nodes catch up, and says who then runs a release or a later one. */
+  /**
+   * Asks all nodes to catch up, and reports which of them then run release `number` or a later one.
+   */
   async spread(number: number): Promise<Omit<Deployed, "release">> {
     const { members } = this.#runtime.cluster;
     const ids = [...members.values()].filter(({ status }) => !isFinal(status)).map(({ id }) => id);
@@ -95,7 +102,10 @@ export class Deploys {
     };
   }
 
-  /** An order that has made its release already only spreads it again. */
+  /**
+   * Creates a release and has all nodes switch to it. A repeated request reuses the release that it
+   * created before.
+   */
   async #release(
     order: Order,
     make: (history: History, publish: (next: History) => Promise<Release>) => Promise<Release>,
@@ -111,7 +121,10 @@ export class Deploys {
     return { release, ...(await this.spread(release.number)) };
   }
 
-  /** This node goes first: code that blocks or ends a process must cost only one. */
+  /**
+   * Checks that every node can load the bundle. This node goes first, so code that blocks or ends a
+   * process affects only one node.
+   */
   async #verify(bundle: Bundle | undefined, trialMs: number): Promise<void> {
     const { self, requests, cluster, scheduler } = this.#runtime;
     const verifyOn = async (node: NodeId): Promise<void> => {
@@ -123,7 +136,7 @@ export class Deploys {
         await new Promise<void>((resolve) => scheduler.after(breakingMs, resolve));
         const isAway =
           !requests.peers.includes(node) || cluster.members.get(node)?.status !== "alive";
-        // It gets the code when it is back.
+        // An absent node fetches the code when it returns.
         if (node !== self && isAway) return;
         throw error;
       }

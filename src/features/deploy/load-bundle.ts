@@ -21,10 +21,12 @@ export type OwnModules = Readonly<Record<string, unknown>>;
 
 type Exports = Readonly<Record<string, unknown>>;
 type Require = (name: string) => unknown;
-/** What a bundle knows as `latticeworkHost`. */
+/** The object that a bundle's code sees as `latticeworkHost`. */
 interface Host {
   readonly require: Require;
-  /** The bundle's functions keep the host alive, so the map lasts as long as they do. */
+  /**
+   * Keeps the bundle's source map from being garbage-collected for as long as its functions exist.
+   */
   readonly sourceMap: LazyMap | undefined;
   exports?: Exports;
 }
@@ -32,7 +34,10 @@ interface Host {
 /** The time that a bundle's top level may take. */
 export const loadMsMax = 20_000;
 
-/** @throws Error that says why it does not load */
+/**
+ * Runs a bundle's top level and returns the functions that it exports.
+ * @throws Error that says why the bundle does not load
+ */
 export async function loadBundle(
   bundle: Bundle,
   source: Uint8Array,
@@ -65,7 +70,10 @@ export async function loadBundle(
   return functions;
 }
 
-/** Also ends a loop that never returns, as long as it comes before the first `await`. */
+/**
+ * Runs `run` with a time limit. An endless loop is interrupted too, if it comes before the first
+ * `await`.
+ */
 function inTime(run: () => Promise<void>, timers: Timers): Promise<void> {
   return new Promise((resolve, reject) => {
     const running = runInNewContext("run()", { run }, { timeout: loadMsMax }) as Promise<void>;

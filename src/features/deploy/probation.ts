@@ -17,9 +17,12 @@ export class Probation {
   readonly #platform: Platform;
   /** The first fault of each bundle that has had one, by the bundle's id. */
   readonly #faults = new Map<string, string>();
-  /** Faults that came after a first one. They may recur, and say nothing about the next bundle. */
+  /** Faults other than a bundle's first. They may recur, so they are not logged again. */
   readonly #recurring = new Set<string>();
-  /** The same faults by `kindOf`, which recognizes them when their messages vary. */
+  /**
+   * The `kindOf` each recurring fault, so that a newer bundle is not blamed for it even if its
+   * message varies.
+   */
   readonly #recurringKinds = new Set<string>();
   /** The bundles that this process has loaded for a deploy or a rollback, the newest first. */
   #bundles: readonly Bundle[] = [];
@@ -30,7 +33,10 @@ export class Probation {
     this.#platform = platform;
   }
 
-  /** To be called before the bundle is loaded. */
+  /**
+   * Starts guarding the process against a bundle's exceptions and exits. Call it before loading the
+   * bundle.
+   */
   begin(bundle: Bundle): void {
     this.#bundles = [bundle, ...this.#bundles].slice(0, faultsKept);
     this.#faults.delete(bundle.id);
@@ -45,7 +51,7 @@ export class Probation {
     });
   }
 
-  /** How the bundle would have ended the process, if it would have. */
+  /** Describes the bundle's first uncaught exception or `process.exit`, if there was one. */
   faultOf({ id }: Bundle): string | undefined {
     return this.#faults.get(id);
   }

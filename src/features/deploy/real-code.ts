@@ -20,7 +20,10 @@ interface CodeSettings {
   readonly dataDir: string | undefined;
 }
 
-/** @returns also the functions that the node begins with */
+/**
+ * Sets up deploys for a real process. Also returns the functions to start with: the release cached
+ * in the data folder, or else the node's own.
+ */
 export async function realCode(
   { functions: own, dataDir }: CodeSettings,
   platform: Platform,
@@ -68,7 +71,10 @@ export async function realCode(
   }
 }
 
-/** Pauses between tries of a bundle that fails slowly, which would leave no time for a rollback. */
+/**
+ * Creates the bundle loader. A bundle that fails slowly is retried only after a pause, which leaves
+ * time for a rollback.
+ */
 function loaderOf(modules: OwnModules, { timers, clock }: Platform): CodeWorld["load"] {
   let failed: { readonly id: string; readonly at: number; readonly error: unknown } | undefined;
   return async (bundle, source) => {

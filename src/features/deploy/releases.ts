@@ -1,37 +1,43 @@
 /** The history of deploys, as plain data. Its first release says which code the cluster runs. */
 import { LatticeError } from "../../model/error.ts";
 
-/** Code as it was uploaded. */
+/** Describes one uploaded bundle of code. */
 export interface Bundle {
-  /** The number of the release that it was uploaded for, a dash, and something unique. */
+  /**
+   * The bundle's id: the number of the release that it was uploaded for, a dash, and a unique
+   * suffix.
+   */
   readonly id: string;
   readonly sha256: string;
   readonly bytes: number;
-  /** The name of the file that it was made from. */
+  /** The name of the file that the bundle was built from. */
   readonly file: string;
 }
 
 /** One deploy or rollback. */
 export interface Release {
-  /** From 1. The code that a node was started with counts as release 0. */
+  /** The release's number, counted from 1. The code that a node was started with is release 0. */
   readonly number: number;
-  /** Of the request that made it. */
+  /** The id of the request that created the release. */
   readonly id: string;
-  /** In milliseconds of the cluster's time; later than that of any release before. */
+  /**
+   * When the release was created, in milliseconds of cluster time. Always later than the release
+   * before it.
+   */
   readonly at: number;
   readonly by: string;
-  /** Absent: each node runs the code that it was started with. */
+  /** The release's code. If absent, each node runs the code that it was started with. */
   readonly bundle?: Bundle | undefined;
   /** The release that a rollback goes back to; absent if there is none. */
   readonly previous?: number | undefined;
-  /** For a rollback: the release whose code it has. */
+  /** If this release is a rollback, the number of the release whose code it restores. */
   readonly rollbackTo?: number | undefined;
 }
 
-/** The newest first. */
+/** A cluster's releases, newest first. */
 export type History = readonly Release[];
 
-/** Who asks for a release. */
+/** The id and the author of a request to deploy or roll back. */
 export type Order = Pick<Release, "id" | "by">;
 
 export const bundlesKept = 10;
@@ -41,7 +47,10 @@ export function numberOf(history: History): number {
   return history[0]?.number ?? 0;
 }
 
-/** By time, because numbers begin anew if the history is deleted. */
+/**
+ * Returns the more recent history. Times are compared, because numbers restart if the history is
+ * deleted.
+ */
 export function newerOf(one: History, other: History): History {
   return (other[0]?.at ?? 0) > (one[0]?.at ?? 0) ? other : one;
 }
@@ -51,8 +60,10 @@ export function withDeploy(history: History, order: Order, bundle: Bundle, now: 
 }
 
 /**
- * Without a number it goes one step further back each time.
- * @throws LatticeError `failed_precondition` if there is nothing to go back to, `not_found`
+ * Returns the history with a rollback added. Without `wanted`, each rollback goes one release
+ * further back.
+ * @throws LatticeError `failed_precondition` if there is nothing to go back to, `not_found` if the
+ *   release is not kept
  */
 export function withRollback(
   history: History,

@@ -1,4 +1,4 @@
-/** Keeps this node on the code that the history names. */
+/** Keeps this node running the newest release in the cluster's history. */
 import type { Functions } from "../../definition/function-definition.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { Runtime } from "../../runtime/feature.ts";
@@ -8,20 +8,23 @@ import type { Probation } from "./probation.ts";
 import { newerOf, numberOf, type Bundle, type History, type Release } from "./releases.ts";
 import { ask, type Answers } from "./requests.ts";
 
-/** What running deployed code needs of a real process. */
+/** The services of the process that a node needs to run deployed code. */
 export interface CodeWorld {
-  /** What the node was started with. */
+  /** The functions that the node was started with. */
   readonly own: Functions;
-  /** What it ran last, by its data folder. It begins with these functions. */
+  /**
+   * The release that the node last ran, according to its data folder. The node starts with this
+   * code.
+   */
   readonly remembered: Running | undefined;
   readonly sha256: (source: Uint8Array) => string;
   /** Runs a bundle. @throws Error that says why it does not load */
   readonly load: (bundle: Bundle, source: Uint8Array) => Promise<Functions>;
-  /** Never rejects. */
+  /** Caches the running release in the data folder. Never rejects. */
   readonly remember: (running: Running) => Promise<void>;
   readonly residentBytes: () => number;
   readonly probation: Pick<Probation, "begin" | "faultOf">;
-  /** Absent without a data folder. */
+  /** Tracks the crashes that a release causes. Absent without a data folder. */
   readonly crashes?: Pick<CrashRecord, "holds" | "watch"> | undefined;
   /** Stops watching the process, when the node has stopped or could not start. */
   readonly close: () => void;
@@ -29,7 +32,7 @@ export interface CodeWorld {
 
 export interface Running {
   readonly history: History;
-  /** Of its first release; empty for the node's own code. */
+  /** The bundle of the newest release. Empty if the node runs its start code. */
   readonly source: Uint8Array;
 }
 
@@ -38,15 +41,18 @@ interface Loaded {
   readonly source: Uint8Array;
 }
 
-/** Nodes are told of a deploy at once; this is for those that were not. */
+/** How often a node polls the release history, in case it missed the notice of a deploy. */
 const lookEveryMs = 10_000;
 const startRetryMs = 250;
 const noSource = new Uint8Array(0);
 
 export class RunningCode {
-  /** The newest that it knows of. */
+  /** The newest release history that this node knows. */
   history: History;
-  /** `broken`: it has started, but the code does not load. */
+  /**
+   * Whether the node has code to run. `broken` means that it has started but cannot load the
+   * release.
+   */
   phase: "starting" | "broken" | "running" = "starting";
   readonly #runtime: Runtime;
   readonly #store: CodeStore;
@@ -54,7 +60,10 @@ export class RunningCode {
   /** Why this node does not run the newest release; "" if it does. */
   #loadProblem = "";
   #running: Running | undefined;
-  /** Kept from `verify` to the switch, so that the module runs once. */
+  /**
+   * The bundle that was loaded for verification. It is kept until the switch, so that its top level
+   * runs only once.
+   */
   #verified: { readonly id: string; readonly loaded: Loaded } | undefined;
   #look: Promise<void> = Promise.resolve();
   #nextLook: Promise<void> | undefined;
@@ -67,7 +76,7 @@ export class RunningCode {
     this.history = world.remembered?.history ?? [];
   }
 
-  /** The number of the release that it runs. */
+  /** The number of the release that this node runs. */
   get release(): number {
     return numberOf(this.#running?.history ?? []);
   }
@@ -93,7 +102,7 @@ export class RunningCode {
     },
   };
 
-  /** Looks now, and from time to time. */
+  /** Checks for a new release now, and then periodically. */
   start(): void {
     void this.look().then(() => {
       const pauseMs = this.phase === "starting" ? startRetryMs : lookEveryMs;
@@ -101,7 +110,10 @@ export class RunningCode {
     });
   }
 
-  /** Resolves after a look that began after this call. Never rejects. */
+  /**
+   * Checks for a new release and switches to it. Resolves after a check that began after this call,
+   * and never rejects.
+   */
   look(): Promise<void> {
     this.#nextLook ??= this.#look.then(() => {
       this.#nextLook = undefined;
@@ -129,7 +141,10 @@ export class RunningCode {
     }
   }
 
-  /** Said at every start, because a node cannot know whether something that its file imports has changed. */
+  /**
+   * Logs that a deployed release overrides the start file. This happens at every start, because the
+   * node cannot tell whether that file's imports have changed.
+   */
   #mentionOverride(): void {
     const bundle = this.history[0]?.bundle;
     if (bundle === undefined) return;
@@ -139,7 +154,10 @@ export class RunningCode {
     );
   }
 
-  /** @throws Error if this node keeps dying of the release, and is needed for the rollback */
+  /**
+   * Checks a release's crash record before the release is loaded.
+   * @throws Error if the release keeps crashing this node, which must stay up to accept a rollback
+   */
   async #checkCrashes(release: Release): Promise<void> {
     const { crashes } = this.#world;
     if (
@@ -173,8 +191,8 @@ export class RunningCode {
   }
 
   /**
-   * A starting node gives way to those that can run the code. If none can, it stays, because only a
-   * running node can take the rollback.
+   * Handles a release that fails to load. A starting node exits if other nodes can run the code. If
+   * none can, it stays up to accept the rollback.
    */
   async #failed(error: unknown): Promise<void> {
     const problem = `release ${numberOf(this.history)} ${reasonOf(error)}`;
@@ -185,7 +203,10 @@ export class RunningCode {
     else if (!isPassing(error)) this.#runtime.fatal(new LatticeError("incompatible", problem));
   }
 
-  /** @throws LatticeError `unavailable` */
+  /**
+   * Loads a bundle without switching to it, and returns the problem, or "".
+   * @throws LatticeError `unavailable` if the bundle cannot be fetched
+   */
   async #verify(bundle: Bundle | undefined): Promise<string> {
     try {
       if (bundle !== undefined) this.#world.probation.begin(bundle);
@@ -232,7 +253,7 @@ export class RunningCode {
     return undefined;
   }
 
-  /** What the other nodes run. */
+  /** Asks the other nodes for the release histories that they run. */
   async #historiesOfPeers(): Promise<History[]> {
     const { peers } = this.#runtime.requests;
     const asked = peers.map((node) => ask(this.#runtime, node, "history", null).catch(() => null));

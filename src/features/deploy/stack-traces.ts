@@ -1,6 +1,6 @@
 /**
- * Makes stack traces of deployed code name the user's files: `deployed-1a2b3c4d/prices.ts:4:10`. Node.js
- * applies source maps only to modules and to `eval`, and would keep every map for good.
+ * Makes stack traces of deployed code name the user's files: `deployed-1a2b3c4d/prices.ts:4:10`.
+ * Node.js applies source maps only to modules and to `eval`, and would never free them.
  */
 import { SourceMap, type SourceMapPayload } from "node:module";
 import type { Bundle } from "./releases.ts";

@@ -3,16 +3,22 @@ import type { Runtime } from "../../runtime/feature.ts";
 import type { Bundle } from "./releases.ts";
 import type { CodeWorld } from "./running-code.ts";
 
-/** A node without peers has nobody to protect, and only waits for what fails at once. */
+/**
+ * How long one node tries new code before the others load it. A lone node has no peers to protect,
+ * so it waits only for immediate failures.
+ */
 export const defaultTrialMs = { cluster: 10_000, alone: 1_000 };
 
 const lookEveryMs = 100;
-/** The trial is extended while memory grows by more than this from one period to the next. */
+/** The trial of new code is extended while memory grows by more than this per period. */
 const growthBytesMax = 32 * 2 ** 20;
 const extensionMs = 5_000;
 const extensionsMax = 4;
 
-/** @returns what is wrong with the code, to follow the words "the code" */
+/**
+ * Watches a newly loaded bundle for crashes and memory growth.
+ * @returns the problem, if any, phrased to follow the words "the code"
+ */
 export async function problemInTrial(
   { scheduler }: Runtime,
   world: CodeWorld,

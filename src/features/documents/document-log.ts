@@ -1,25 +1,28 @@
 /**
- * The latest news of one document, for all its editors. Each of them asks from its own position, so a
- * slow one costs nothing: if it falls behind the updates that are kept, it joins again.
+ * The recent updates of one document, shared by all its editors. Each editor polls from its own
+ * position, so a slow one costs nothing: if it falls behind the retained updates, it joins again.
  */
 import { editorLimits, type AwarenessEntry, type DocumentNews } from "../../model/documents.ts";
 
 type News = Omit<DocumentNews, "canWrite">;
 
 const bytesMax = 256 * 1024;
-/** What an update takes in memory beside its content. */
+/** The estimated memory overhead of an update, in addition to its content. */
 const updateBytes = 128;
 
 export class DocumentLog {
-  /** Positions of another log mean nothing here. */
+  /** The log's unique id. A position is valid only in the log that issued it. */
   readonly id: string;
   readonly #updates: { readonly at: number; readonly update: Uint8Array }[] = [];
-  /** The latest of each client. They make nobody join again: who joins adds one, so that would never end. */
+  /**
+   * The latest awareness entry of each client. Dropping one never forces editors to rejoin: each
+   * join adds an entry, so that would never end.
+   */
   readonly #awareness = new Map<number, { readonly at: number; readonly entry: AwarenessEntry }>();
   #first = 0;
   #end = 0;
   #bytes = 0;
-  /** Most editors ask from the same position. */
+  /** The last result of `since`, cached because most editors poll from the same position. */
   #told: { readonly from: number; readonly news: News } | undefined;
 
   constructor(id: string) {
@@ -43,12 +46,12 @@ export class DocumentLog {
   tell(entry: AwarenessEntry): void {
     this.#awareness.delete(entry[0]);
     this.#awareness.set(entry[0], { at: this.#end++, entry });
-    // As many again for those who have gone.
+    // The limit is doubled to leave room for the entries of editors that have left.
     const [oldest] = this.#awareness.keys();
     if (this.#awareness.size > 2 * editorLimits.awareEditorsMax) this.#awareness.delete(oldest!);
   }
 
-  /** `undefined` if it is not kept. */
+  /** Returns the changes since a position, or `undefined` if they are no longer retained. */
   since(from: number): News | undefined {
     if (from < this.#first || from > this.#end) return undefined;
     if (this.#told?.from === from && this.#told.news.position === this.#end) return this.#told.news;

@@ -30,7 +30,10 @@ import { requireYjs } from "../../state/yjs.ts";
 
 export type RequestOf<T> = Extract<DocumentRequest, { readonly type: T }>;
 
-/** The committed state of an entity; without a majority, that of the fork. */
+/**
+ * The state that editors see: the entity's committed state, or its fork's while there is no
+ * majority.
+ */
 export interface Shown {
   readonly entity: Entity;
   readonly hasExpired: boolean;
@@ -40,15 +43,15 @@ export interface Shown {
 export interface Editor {
   readonly name: string;
   readonly principal: string;
-  /** It has the grant to. */
+  /** Whether the editor joined for writing, which needs the `call` grant. */
   writes: boolean;
-  /** What it was told last. */
+  /** The write permission that was last reported to the editor. */
   canWrite: boolean;
-  /** When it last joined, polled or was answered. */
+  /** When the editor last joined, polled or was answered. */
   seenAt: number;
   awareness: AwarenessEntry | undefined;
   parts: readonly Uint8Array[];
-  /** When the last of them came. */
+  /** When the latest part of a large update arrived. */
   partAt: number;
   poll: Poll | undefined;
 }
@@ -61,11 +64,11 @@ export class DocumentRoom {
   readonly address: EntityAddress;
   readonly registered: RegisteredFunction;
   readonly editors = new Map<string, Editor>();
-  /** When it last had an editor, or was made. */
+  /** When the last editor left the document, or else when the room was created. */
   usedAt: number;
   readonly #platform: Platform;
   readonly #show: () => Shown;
-  /** By the client id of their awareness. */
+  /** The editors that have shared an awareness state, by Yjs client id. */
   readonly #aware = new Map<number, Editor>();
   #section: DocumentSection | undefined;
   #log: DocumentLog | undefined;
@@ -83,7 +86,10 @@ export class DocumentRoom {
     this.#show = show;
   }
 
-  /** @throws LatticeError `permission_denied`, `invalid_argument`, or the rejection `stale` */
+  /**
+   * Adds an editor, and returns the content that it lacks.
+   * @throws LatticeError `permission_denied`, `invalid_argument`, or the rejection `stale`
+   */
   join(editor: Editor, { document: known, vector, writes }: RequestOf<"join">): Joined {
     const yjs = requireYjs();
     const { shown, log, subject } = this.#look();
@@ -113,7 +119,7 @@ export class DocumentRoom {
     };
   }
 
-  /** Answers those of their polls for which there is news, or that began before `dueAt`. */
+  /** Answers each of these editors' polls that has changes to report or began before `dueAt`. */
   answer(editors: Iterable<Editor>, dueAt = -Infinity): void {
     const { log, subject } = this.#look();
     const now = this.#platform.clock.now();
@@ -135,21 +141,27 @@ export class DocumentRoom {
     }
   }
 
-  /** As the rules say now, whatever it was told last. @throws LatticeError if they are quarantined */
+  /**
+   * Whether the document's rules allow the editor to write at this moment.
+   * @throws LatticeError if the rules are quarantined
+   */
   mayWrite(editor: Editor): boolean {
     const canWrite = this.#canWrite(editor, this.#look().subject);
     if (canWrite instanceof LatticeError && canWrite.retryable) throw canWrite;
     return canWrite === true;
   }
 
-  /** An editor has one client id at a time, and cannot take that of another principal. */
+  /**
+   * Publishes an editor's awareness state. An editor has one client id at a time, and cannot take
+   * that of another principal.
+   */
   tell(editor: Editor, entry: AwarenessEntry): void {
     const [client] = entry;
     const holder = this.#aware.get(client);
     if (holder !== editor) {
       const isFull = this.#aware.size >= editorLimits.awareEditorsMax;
       if (holder === undefined ? isFull : holder.principal !== editor.principal) return;
-      // It has come back before its last connection was missed.
+      // The editor has reconnected before its old connection timed out.
       if (holder !== undefined) holder.awareness = undefined;
       this.#hide(editor);
       this.#aware.set(client, editor);
@@ -180,7 +192,10 @@ export class DocumentRoom {
     this.#log?.tell([client, clock, "null"]);
   }
 
-  /** Comes before every answer: a section that is no longer the shown one may have run ahead of it. */
+  /**
+   * Reads the visible state, and starts a new log if the document object was replaced. Call it
+   * before every answer, because the old object may hold changes that are not visible yet.
+   */
   #look(): { readonly shown: Shown; readonly log: DocumentLog; readonly subject: Subject } {
     const { address, registered } = this;
     const shown = this.#show();

@@ -1,6 +1,6 @@
 /**
- * Serves the editors of the documents that this node leads: takes their requests, keeps the time of their
- * rooms, and has a document compacted when it has been left alone.
+ * Serves the editors of the documents that this node leads. It answers their requests, times out
+ * silent editors, and compacts idle documents.
  */
 import { encodeValue } from "../../codec/value-bytes.ts";
 import type { Runtime } from "../../runtime/feature.ts";
@@ -31,22 +31,30 @@ import {
 import { readRequest } from "./requests.ts";
 
 const roundMs = 1_000;
-/** A poll is answered after so long, so that its editor knows that the way is open. */
+/**
+ * A poll is answered after this time even without changes, so the editor knows that the connection
+ * works.
+ */
 const pollMs = 4_000;
-/** An editor that has not asked for so long is gone. */
+/** An editor that has not polled for this long is removed. */
 const silenceMs = 15_000;
-/** Parts wait so long for the next: longer than an editor on a slow network tries to send one. */
+/**
+ * How long the parts of a large update are kept while the next is awaited. This is longer than an
+ * editor on a slow network tries to send one.
+ */
 const partsMs = 180_000;
-/** While nodes are missing, compaction waits so many times as long. */
+/** While nodes are unreachable, the idle time before compaction is multiplied by this factor. */
 const splitPatience = 12;
-/** What an editor, or a part of an update, takes in memory beside its content. */
+/** The estimated memory overhead of an editor, or of one part of an update. */
 const overheadBytes = 1_024;
 
 export class DocumentServer {
   readonly #runtime: Runtime;
   readonly #rooms = new Map<EntityName, DocumentRoom>();
   readonly #changed = new Set<DocumentRoom>();
-  /** Counted in each round, and raised in between. */
+  /**
+   * The estimated memory held for editors. It is recounted every second, and only grows in between.
+   */
   #heldBytes = 0;
   #hasRounds = false;
 
@@ -71,7 +79,10 @@ export class DocumentServer {
     this.#changed.add(room);
   }
 
-  /** Handlers alone can give a document a long history, too. */
+  /**
+   * Schedules the compaction of a document with a long history, which handlers can cause without
+   * any editor.
+   */
   noteHistory({ name, documents }: Entity): void {
     const { registry, addresses, partitions, settings } = this.#runtime;
     if (documents.bytes <= settings.historyBytes || this.#rooms.has(name)) return;
@@ -85,7 +96,9 @@ export class DocumentServer {
     if (partitions.isServing(address.partition)) this.#roomOf(address);
   }
 
-  /** Its editors join again, wherever it is served now. */
+  /**
+   * Closes the partition's documents, so that their editors rejoin at the node that now serves it.
+   */
   partitionEnded(partition: PartitionId): void {
     for (const room of this.#rooms.values())
       if (room.address.partition === partition) this.#close(room);
@@ -141,7 +154,10 @@ export class DocumentServer {
     editor.partAt = this.#runtime.platform.clock.now();
   }
 
-  /** Unprotected, since Yjs applies an update once; and as safe as the function asks for. */
+  /**
+   * Runs an edit as a turn with the function's usual `acks`. It needs no deduplication, because Yjs
+   * ignores repeated updates.
+   */
   #edit(
     call: CallMessage,
     { address }: DocumentRoom,
@@ -241,7 +257,7 @@ export class DocumentServer {
   #compactIfIdle(room: DocumentRoom, idleMs: number): void {
     const { partitions, turns, settings } = this.#runtime;
     const { address } = room;
-    // Not by `visible`, which keeps a document parsed.
+    // This avoids `visible`, which would keep the document parsed.
     const entity = partitions.replica(address.partition)?.committedEntity(address.name);
     const isLarge = (entity?.documents.bytes ?? 0) > settings.historyBytes;
     const { compactAfterMs } = documentsOf(room.registered);
@@ -250,7 +266,7 @@ export class DocumentServer {
     this.#close(room);
     if (!isLarge) return;
     const isAlone = (): boolean => (this.#rooms.get(address.name)?.editors.size ?? 0) === 0;
-    // If it fails, the next change or editor leads here again.
+    // If compaction fails, the next change or editor triggers it again.
     turns.runInternal(
       address,
       (draft) => isAlone() && draft.compact(),
@@ -288,7 +304,7 @@ function addPart(editor: Editor, { index, bytes }: RequestOf<"part">): void {
 
 function withParts(request: EditRequest, editor: Editor | undefined): EditRequest {
   if (request.partCount === 0) return request;
-  // Not `unavailable`: to repeat this call alone would not help.
+  // The code is not `unavailable`, because retrying this call alone would not help.
   if (editor?.parts.length !== request.partCount)
     throw new LatticeError("cancelled", "send the parts again");
   const update = new Uint8Array(Buffer.concat(editor.parts));

@@ -26,12 +26,17 @@ import type { CodeSite } from "../../runtime/registry/user-code.ts";
 import { TurnContext } from "../../runtime/context/turn-context.ts";
 import { logThrown } from "../../runtime/turns/turn-failures.ts";
 
-/** Its input is an `EditRequest`; its result says why updates were refused. */
+/**
+ * The operation that applies an `EditRequest`. Its result lists the reasons for refused updates.
+ */
 export const editOperation = "(edit)";
 const reasonLengthMax = 1_024;
 const notAllowed = "you may not edit this document";
 
-/** @throws LatticeError `permission_denied` */
+/**
+ * Returns a function's `documents` settings.
+ * @throws LatticeError `permission_denied` if it has none
+ */
 export function documentsOf({ name, definition }: RegisteredFunction): DocumentSettings {
   const { documents } = definition;
   if (documents !== undefined) return documents;
@@ -48,14 +53,14 @@ export function sharedFieldsOf(shape: Shape): Joined["fields"] {
   );
 }
 
-/** What rules are asked about; a context is one. */
+/** The key and state against which a document's access rules are evaluated. */
 export interface Subject {
   readonly key: string;
   readonly state: View<Shape>;
   readonly log: Pick<Log, "warn">;
 }
 
-/** Committed state, as queries are shown it. @throws as `migrate` does */
+/** Returns a read-only, migrated view of an entity, as queries see it. @throws as `migrate` does */
 export function viewOf(entity: Entity, registered: RegisteredFunction): View<Shape> {
   const { shape, code } = registered;
   const draft = new Draft({ entity, shape, writer: 0, hybridTime: entity.hybridTime, code });
@@ -63,12 +68,12 @@ export function viewOf(entity: Entity, registered: RegisteredFunction): View<Sha
   return draft.view;
 }
 
-/** The name under which the rules `read` and `write` are watched. */
+/** The name under which the watchdog tracks a document's `read` and `write` rules. */
 export function rulesSite(entity: string): CodeSite {
   return { entity, operation: "[documents]" };
 }
 
-/** A rule that fails allows nothing. */
+/** Evaluates an access rule. A rule that throws denies access. */
 export function allows(rule: DocumentRule<Shape>, principal: string, subject: Subject): boolean {
   if (typeof rule === "boolean") return rule;
   try {
@@ -80,8 +85,8 @@ export function allows(rule: DocumentRule<Shape>, principal: string, subject: Su
 }
 
 /**
- * It counts as a handler, and not as internal, so that expiry, migration, metering and the limits of
- * memory apply.
+ * Creates the operation that applies edits. It counts as a handler, so expiry, migration, metering
+ * and memory limits apply.
  */
 export function editingOperation(registry: Registry): TurnOperation {
   return {
@@ -118,9 +123,9 @@ function edit(context: TurnContext, request: EditRequest): readonly string[] {
     if (document !== 0 && (draft.hasExpired || document !== documentIdOf(draft.entity)))
       throw rejection("stale");
     const refusals = updates.flatMap((update, at) => {
-      // The one before may have changed what the rules say.
+      // The previous update may have changed what the rules allow.
       const isAllowed = at === 0 || mayEdit();
-      // Copied: Yjs can be made to read past the end of a view.
+      // The update is copied, because Yjs can be made to read past the end of a view.
       return (
         draft.receive(update.slice(), principal, (step) =>
           isAllowed ? judge(context, step) : notAllowed,
@@ -136,7 +141,10 @@ function edit(context: TurnContext, request: EditRequest): readonly string[] {
   }
 }
 
-/** Without a majority, it may be this copy that is behind. */
+/**
+ * Turns a final refusal into a retryable error. Without a majority, this node's copy may be the one
+ * that is out of date.
+ */
 export function undecided(error: LatticeError): LatticeError {
   if (error.code !== "failed_precondition" && error.code !== "too_large") return error;
   return new LatticeError("unavailable", "this has to wait for a majority of the owners", {

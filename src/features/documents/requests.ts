@@ -1,4 +1,4 @@
-/** Checks what editors ask. */
+/** Validates the requests of document editors. */
 import { utf8Length } from "../../codec/utf8.ts";
 import { decodeValue } from "../../codec/value-bytes.ts";
 import { isRecord } from "../../definition/checks/options.ts";
@@ -6,7 +6,7 @@ import { editorLimits, type DocumentRequest } from "../../model/documents.ts";
 import { LatticeError } from "../../model/error.ts";
 import { maxValueDepth } from "../../model/value.ts";
 
-/** With the id that the editor has given itself. */
+/** A document request with the id that its editor has chosen for itself. */
 export type EditorRequest = DocumentRequest & { readonly editor: string };
 
 type Check = (value: unknown) => boolean;
@@ -35,7 +35,10 @@ const members = new Map<unknown, Readonly<Record<string, Check>>>(
   } satisfies Record<DocumentRequest["type"], Record<string, Check>>),
 );
 
-/** @throws LatticeError `invalid_argument` */
+/**
+ * Decodes and validates an editor's request.
+ * @throws LatticeError `invalid_argument` if it is malformed
+ */
 export function readRequest(input: Uint8Array): EditorRequest {
   const request: unknown = decodeValue(input);
   const given = isRecord(request) ? request : {};
@@ -52,14 +55,17 @@ export function readRequest(input: Uint8Array): EditorRequest {
   );
 }
 
-/** Whether it needs the grant `call`. */
+/** Whether the request writes, and therefore needs the `call` grant. */
 export function isWriting(request: DocumentRequest): boolean {
   return request.type === "join"
     ? request.writes
     : request.type === "edit" || request.type === "part";
 }
 
-/** Other editors parse, compare and write its state without a guard. */
+/**
+ * Validates an awareness entry. The check is strict, because other editors parse and process its
+ * state unchecked.
+ */
 function isAwareness(entry: unknown): boolean {
   if (!Array.isArray(entry) || entry.length !== 3) return false;
   const [client, clock, state] = entry as readonly unknown[];

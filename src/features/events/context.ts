@@ -1,4 +1,4 @@
-/** `ctx.emit`, `ctx.follow` and `ctx.unfollow`. */
+/** Implements `ctx.emit`, `ctx.follow` and `ctx.unfollow`. */
 import type { AnyFunction } from "../../definition/function-definition.ts";
 import { applySchema } from "../../definition/handler.ts";
 import { didYouMean, quote } from "../../definition/checks/known-names.ts";
@@ -50,7 +50,10 @@ function emit(turn: Turn, { values }: TurnServices, type: string, given: unknown
   draft.emit({ type, data, stamp: draft.hybridTime, principal, trace: turn.trace.traceparent });
 }
 
-/** The data of an event, as its schema lets it through. @throws DataError `invalid_argument`, `too_large` */
+/**
+ * Validates an event's data against its schema, and encodes the result.
+ * @throws DataError `invalid_argument`, `too_large`
+ */
 export function encodeEvent(
   where: string,
   registered: RegisteredFunction,
@@ -85,8 +88,8 @@ function checked(schema: StandardSchema, type: string, data: unknown): unknown {
 }
 
 /**
- * Tells the source twice: by an ask, so that the turn can wait for it, and by a send, which outlasts
- * any crash that the turn does.
+ * Subscribes to a source's events. The source is notified twice: by an ask, which the turn can
+ * await, and by a send, which survives a crash along with the turn's commit.
  */
 function follow(turn: Turn, services: TurnServices, source: EntityName): Promise<void> {
   const { registry, platform } = services;
@@ -98,7 +101,7 @@ function follow(turn: Turn, services: TurnServices, source: EntityName): Promise
     throw new DataError("invalid_argument", "ctx.follow", `no handler would hear it: ${advice}`);
   }
   const { isFork, followed } = turn.draft!;
-  // The other side would end a subscription that it does not know.
+  // The majority's side of the split would cancel a subscription that it does not know.
   if (isFork) {
     const message = "ctx.follow needs a majority of the owners: try again later";
     throw turn.passOnRefusedWrite(new LatticeError("unavailable", message));
@@ -111,7 +114,7 @@ function follow(turn: Turn, services: TurnServices, source: EntityName): Promise
   return ask(turn, services, call) as Promise<undefined>;
 }
 
-/** @returns whether it followed */
+/** Ends the subscription to a source, and returns whether there was one. */
 function unfollow(turn: Turn, services: TurnServices, source: EntityName): boolean {
   const { followed } = turn.draft!;
   const token = followed.get(source) as string | undefined;

@@ -5,7 +5,10 @@ import { eventNamesOf, followersOf } from "./declared.ts";
 import type { EventStats } from "./event-stats.ts";
 import { followerOfRelay, relayFunction } from "./messages.ts";
 
-/** By function; relays count for those that follow. Costs a pass, where there are any events. */
+/**
+ * Returns event statistics by function. A relay counts toward the function that it delivers to.
+ * This scans the entities if any wanted function uses events.
+ */
 export function eventStatsOf(
   { registry, partitions }: Pick<Runtime, "registry" | "partitions">,
   wanted: readonly string[],

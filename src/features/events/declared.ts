@@ -1,4 +1,4 @@
-/** What the definitions of a node say about events. */
+/** Looks up the events and subscriptions that a node's functions declare. */
 import type { StandardSchema } from "../../definition/checks/standard-schema.ts";
 import type { Subscription } from "../../definition/events.ts";
 import type { RegisteredFunction, Registry } from "../../runtime/registry/registry.ts";
@@ -6,11 +6,14 @@ import type { RegisteredFunction, Registry } from "../../runtime/registry/regist
 /** Subscriptions by the name of the function that follows. */
 export type Followers = ReadonlyMap<string, readonly Subscription[]>;
 
-/** A reload replaces all functions, so an entry cannot become stale. */
+/**
+ * Caches the followers of each function. A reload replaces all functions, so an entry cannot become
+ * stale.
+ */
 const known = new WeakMap<RegisteredFunction, Followers>();
 const nobody: Followers = new Map();
 
-/** Who follows the events of a function. */
+/** Returns the subscriptions to a function's events. */
 export function followersOf(registry: Registry, functionName: string): Followers {
   if (!registry.has(functionName)) return nobody;
   const source = registry.find(functionName);
@@ -29,7 +32,10 @@ function findFollowers(registry: Registry, source: RegisteredFunction): Follower
   return followers;
 }
 
-/** The events that a function's handlers may emit: all but the gap. */
+/**
+ * The names of the events that a function's handlers may emit, which excludes the built-in gap
+ * event.
+ */
 export function eventNamesOf({ definition: { events = {} } }: RegisteredFunction): string[] {
   return Object.values(events).flatMap(({ name, schema }) => (schema === undefined ? [] : name));
 }

@@ -1,10 +1,10 @@
 /** The events of one function on one node: plain data, part of the public types. */
 export interface EventStats {
   readonly kept: number;
-  /** Estimated encoded bytes of them, and of the lists of keys that follow others. */
+  /** The estimated encoded size of the retained events and of the subscription lists. */
   readonly bytes: number;
-  /** Events that wait because a follower is behind. */
+  /** The number of events that wait because a follower is behind. */
   readonly waiting: number;
-  /** Events that were dropped before a follower had them. */
+  /** The number of events that were dropped before a follower received them. */
   readonly missed: number;
 }

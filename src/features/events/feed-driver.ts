@@ -1,6 +1,6 @@
 /**
- * Passes on the events that the turns which emitted them could not: when the outbox has room again,
- * after a merge, and after a takeover.
+ * Forwards the events that could not be forwarded by the turns that emitted them. It runs when the
+ * outbox has room again, after a merge, and after a takeover.
  */
 import type { EntityName } from "../../model/ids.ts";
 import type { Runtime } from "../../runtime/feature.ts";
@@ -8,13 +8,15 @@ import type { Draft } from "../../state/draft.ts";
 import { needsPump, type EventServices } from "./pump.ts";
 import { routesOf } from "./routes.ts";
 
-/** After a commit that failed. */
+/** The delay before retrying a failed commit. */
 const retryMs = 100;
 
 export class FeedDriver {
   readonly #runtime: Runtime;
   readonly #services: EventServices;
-  /** Entities that are being looked at, and whether they have changed meanwhile. */
+  /**
+   * The entities whose events are being forwarded, and whether each has changed in the meantime.
+   */
   readonly #busy = new Map<EntityName, boolean>();
   /** Entities whose events wait for the end of a quarantine. */
   readonly #held = new Set<EntityName>();
@@ -32,7 +34,7 @@ export class FeedDriver {
     return this.#busy.size;
   }
 
-  /** The committed state of an entity with a feed, which this node leads, moved on. */
+  /** Schedules a check for events to forward, after a commit to an entity that this node leads. */
   changed(name: EntityName): void {
     if (!this.#busy.has(name)) this.#runtime.scheduler.defer(() => this.#look(name));
     this.#busy.set(name, true);
@@ -52,13 +54,14 @@ export class FeedDriver {
     this.#busy.set(name, false);
     turns.runInternal(address, useFeed, ({ type }) => {
       if (type !== "ok") this.#busy.set(name, true);
-      // By a timer: on a single node all is committed at once, and a long feed would stop other work.
+      // A timer lets other work run. A single node commits immediately, so a long feed would block
+      // it.
       scheduler.after(type === "ok" ? 0 : retryMs, () => this.#look(name));
     });
   }
 }
 
-/** Every turn that uses the feed ends by passing events on. */
+/** Touches the event feed, which makes the turn forward pending events before it commits. */
 function useFeed(draft: Draft): unknown {
   return draft.feed;
 }

@@ -4,27 +4,38 @@ import type { SendRequest } from "../../state/envelope/send.ts";
 import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
 import type { ValueCodec } from "../../runtime/turns/turn-services.ts";
 
-/** The function of relays, which has no definition. */
+/**
+ * The function name of relays, the internal keys that fan events out to followers. It has no
+ * definition.
+ */
 export const relayFunction = "latticework.relay";
-/** Of one source, for each function that follows it. */
+/** The maximum number of relays that one event source has for each following function. */
 const relaysMax = 32;
 
-/** Before the name of a handler: source → the key that an event names. The input is its data. */
+/**
+ * The prefix of the handler name when a source delivers an event directly to a key. The call's
+ * input is the event's data.
+ */
 export const onPrefix = "(on)";
 
-/** Follower → source. */
+/** The call by which a follower subscribes to an event source, or unsubscribes. */
 export const followOperation = "(follow)";
 export type Follow = readonly [follower: EntityName, token: string, relay: number, joins: boolean];
 
-/** Source → relay. `from` is the first event that the follower gets; 0: it leaves. */
+/**
+ * The call by which a source adds a follower to a relay. Its `from` is the number of the follower's
+ * first event, or 0 to remove the follower.
+ */
 export const enrolOperation = "(enrol)";
 export type Enrol = readonly [source: EntityName, member: string, from: number, id: string];
 
-/** Relay → source: nobody is left after the `Enrol` with this id. */
+/**
+ * The call by which a relay tells its source that it has no followers left after a given `Enrol`.
+ */
 export const vacantOperation = "(vacant)";
 export type Vacant = readonly [relayKey: string, id: string];
 
-/** Source → relay. */
+/** The call by which a source passes an event to a relay. */
 export const relayOperation = "(relay)";
 export type Relayed = readonly [
   source: EntityName,
@@ -33,25 +44,33 @@ export type Relayed = readonly [
   data: Uint8Array,
 ];
 
-/** Before the name of a handler: relay → follower. */
+/** The prefix of the handler name when a relay delivers an event to a follower. */
 export const heardPrefix = "(heard)";
 export type Heard = readonly [source: EntityName, token: string, data: Uint8Array];
 
-/** Tables in feeds; those of sources are by the function that follows. */
+/** The names of the tables that an event feed stores. */
 export const tables = {
-  /** Of a source: the key of each relay → the id of the last `Enrol` to it. */
+  /** A source's table that maps each relay's key to the id of the last `Enrol` sent to it. */
   relays: (follower: string) => `relays ${follower}`,
-  /** Of a source: member → [key of the relay, from], until that is sent. */
+  /**
+   * A source's table of subscriptions not yet sent to their relays, each with the relay's key and
+   * the first event number.
+   */
   enrolments: (follower: string) => `enrolments ${follower}`,
-  /** Of a source: function → the data of a gap that is being passed on. */
+  /**
+   * A source's table that maps a following function to the gap event that is being delivered to it.
+   */
   gaps: "gaps",
-  /** Of a relay: member → from. */
+  /** A relay's table that maps each subscription to the number of its first event. */
   members: "members",
-  /** Of a key that was restored: source → token, until its `Follow` is sent. */
+  /**
+   * A restored key's table of sources that it has yet to subscribe to again, each with the
+   * subscription's token.
+   */
   untold: "untold",
 };
 
-/** A subscription in these tables. */
+/** Returns the name under which a subscription is stored in a feed's tables. */
 export function memberOf(token: string, key: string): string {
   return `${token} ${key}`;
 }

@@ -1,4 +1,4 @@
-/** What runs when one of the calls of `messages.ts` arrives, or that of a reader. */
+/** Serves the internal calls of `messages.ts`, and the calls that read events. */
 import { LatticeError } from "../../model/error.ts";
 import { splitEntityName } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
@@ -21,7 +21,7 @@ import * as messages from "./messages.ts";
 import { tables, type Enrol, type Follow, type Heard, type Vacant } from "./messages.ts";
 import { readEvents } from "./read.ts";
 
-/** A relay takes no events while it has so many bytes of them. */
+/** A relay refuses further events while it holds more than this many bytes. */
 const relayBytesMax = limits.feedBytesMax / 32;
 
 type Step = (draft: Draft, turn: Turn, services: TurnServices) => unknown;
@@ -52,8 +52,8 @@ export function eventOperations(services: TurnServices): Record<string, Internal
 }
 
 /**
- * Shows the handler of a relayed event its source and its data. It does not run if the key follows that
- * source no longer, which the source is then told.
+ * Unpacks a relayed event's source and data for its handler. If the key no longer follows that
+ * source, the handler is skipped and the source is notified.
  */
 export function unwrapEvent(turn: Turn, services: TurnServices): void {
   if (!turn.request.operation.startsWith(messages.heardPrefix)) return;
@@ -63,7 +63,7 @@ export function unwrapEvent(turn: Turn, services: TurnServices): void {
   if (!follows) leave(turn, services, source, token);
 }
 
-/** @throws LatticeError `permission_denied` */
+/** Checks that a principal may read a key's events. @throws LatticeError `permission_denied` */
 export function checkReader(
   registry: Registry,
   call: Pick<NamedCall, "functionName" | "key">,
@@ -97,7 +97,7 @@ function follow(draft: Draft, turn: Turn, services: TurnServices): void {
 function enrol(draft: Draft, turn: Turn, services: TurnServices): void {
   const [source, member, from, id] = inputOf(turn, services) as Enrol;
   const { feed } = draft;
-  // So that it is forgotten, like all that is deleted, once its feed is not needed.
+  // The relay is marked as deleted, so that it is removed once its feed is no longer needed.
   draft.delete();
   if (from === 0) feed.remove(tables.members, member);
   else if (feed.get(tables.members, member) === undefined) feed.set(tables.members, member, from);
