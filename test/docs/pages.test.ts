@@ -132,8 +132,8 @@ const eventTypes: Readonly<Record<NodeEvent["type"], true>> = {
   "events.dropped": true,
 };
 
-test("docs/operations.md has a row for every event that there is, and for no other", () => {
-  assert.deepEqual(listed("docs/operations.md", "type").sort(), Object.keys(eventTypes).sort());
+test("docs/monitoring.md has a row for every event that there is, and for no other", () => {
+  assert.deepEqual(listed("docs/monitoring.md", "type").sort(), Object.keys(eventTypes).sort());
 });
 
 const wrong: object = { noSuchOption: 1 };

@@ -10,6 +10,15 @@ import { pickPorts } from "../support/pick-ports.ts";
 import { readSnippets } from "../support/read-snippets.ts";
 import type { Project } from "./project.ts";
 
+/** Pages whose code is tested together with that of another page, in that page's folder. */
+const sharedFolders: Readonly<Record<string, string>> = {
+  "long-work": "functions",
+  timers: "functions",
+  versions: "functions",
+  monitoring: "operations",
+  troubleshooting: "operations",
+};
+
 /** Resolves with what puts free ports in place of those that the pages name. */
 export async function placeOnFreePorts(): Promise<(code: string) => string> {
   const known = ["7400", "7401", "8080"];
@@ -35,5 +44,6 @@ export function writePage(project: Project, page: string, place: (code: string) 
   const tests = path.join(import.meta.dirname, "pages", path.basename(page));
   const sources = [path.join(repositoryRoot, page), ...(existsSync(tests) ? [tests] : [])];
   const files = sources.flatMap(readSnippets).map(({ name, code }) => [name, place(code)] as const);
-  return project.write(`pages/${path.basename(page, ".md")}`, Object.fromEntries(files));
+  const pageName = path.basename(page, ".md");
+  return project.write(`pages/${sharedFolders[pageName] ?? pageName}`, Object.fromEntries(files));
 }
