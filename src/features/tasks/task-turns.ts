@@ -12,7 +12,8 @@ import type { Runtime } from "../../runtime/feature.ts";
 import { draftOperation, type TurnOperation } from "../../runtime/operations.ts";
 import { isFinal } from "../../runtime/outbox/redelivery.ts";
 import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
-import { ownTurn, type Trigger } from "../../runtime/turns/turn-request.ts";
+import { ownTurnError } from "../../runtime/turns/turn-failures.ts";
+import type { Trigger } from "../../runtime/turns/turn-request.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import { valueBytes } from "../../state/crdt/stored-value.ts";
 import type { Draft } from "../../state/draft.ts";
@@ -149,24 +150,19 @@ export class TaskTurns {
   }
 
   #run(entity: EntityName, { principal, ...call }: TaskTurn): Promise<Uint8Array> {
-    const { turns, addresses, platform } = this.#runtime;
+    const { turns, addresses } = this.#runtime;
     return new Promise((resolve, reject) => {
       const address = addresses.ofName(entity);
       const metadata = { ...plainMetadata, principal, acks: this.#acksOf(address) };
-      const times = { arrivedAt: platform.clock.now(), deadlineAt: Infinity };
-      turns.submit(
-        ownTurn({
-          ...call,
-          ...times,
-          address,
-          metadata,
-          settle: (outcome) => {
-            if (outcome.type === "ok") resolve(outcome.value);
-            else if (outcome.type === "failed") reject(outcome.error);
-            else reject(new LatticeError("unavailable", "no majority of the owners is reachable"));
-          },
-        }),
-      );
+      turns.submitOwn({
+        ...call,
+        address,
+        metadata,
+        settle: (outcome) => {
+          if (outcome.type === "ok") resolve(outcome.value);
+          else reject(ownTurnError(outcome));
+        },
+      });
     });
   }
 

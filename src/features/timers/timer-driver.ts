@@ -6,7 +6,7 @@ import type { Runtime } from "../../runtime/feature.ts";
 import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
 import type { TurnOutcome } from "../../runtime/turns/ports.ts";
 import { TimerDelivery, type TimerTask } from "./timer-delivery.ts";
-import { ownTurn } from "../../runtime/turns/turn-request.ts";
+import { ownTurnError } from "../../runtime/turns/turn-failures.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { EntityName, PartitionId } from "../../model/ids.ts";
 import { Entity } from "../../state/entity.ts";
@@ -98,17 +98,17 @@ export class TimerDriver {
   };
 
   #perform(task: TimerTask, done: (error: LatticeError | undefined) => void): void {
-    const { turns, addresses, platform, clusterNow } = this.#runtime;
+    const { turns, addresses, clusterNow } = this.#runtime;
     const address = addresses.ofName(task.entity);
-    const settle = (outcome: TurnOutcome): void => done(errorOf(outcome));
+    const settle = (outcome: TurnOutcome): void =>
+      done(outcome.type === "ok" ? undefined : ownTurnError(outcome));
     if (this.#isMissing(task, address)) {
       const what = `${address.name}: its handler ${task.timer.operation} is not in this version`;
       done(new LatticeError("unavailable", what));
     } else if (task.isRefused) {
       turns.runInternal(address, (draft) => draft.take(task.timer, clusterNow()), settle);
     } else {
-      const times = { arrivedAt: platform.clock.now(), deadlineAt: Infinity };
-      turns.submit(ownTurn({ ...callOfTimer(task.timer), ...times, address, settle }));
+      turns.submitOwn({ ...callOfTimer(task.timer), address, settle });
     }
   }
 
@@ -116,17 +116,5 @@ export class TimerDriver {
     const { registry, clusterNow } = this.#runtime;
     if (isRefused || registry.hasOperation(functionName, timer.operation)) return false;
     return clusterNow() < timer.at + missingHandlerMs;
-  }
-}
-
-function errorOf(outcome: TurnOutcome): LatticeError | undefined {
-  switch (outcome.type) {
-    case "ok":
-      return undefined;
-    case "failed":
-      return outcome.error;
-    case "degraded_offered":
-    case "late":
-      return new LatticeError("unavailable", "no majority of the owners is reachable");
   }
 }

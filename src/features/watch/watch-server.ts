@@ -14,7 +14,7 @@ import { plainBroughtUp } from "../migration/migration.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import type { TurnOutcome } from "../../runtime/turns/ports.ts";
 import { logThrown } from "../../runtime/turns/turn-failures.ts";
-import { ownTurn, type SubmittedTurn } from "../../runtime/turns/turn-request.ts";
+import type { SubmittedTurn } from "../../runtime/turns/turn-request.ts";
 import { textIntervalMs } from "./subscriptions/limits.ts";
 import type { Selection } from "./subscriptions/selection.ts";
 import { Watchers, type LiveEffect, type QueryOutcome } from "./subscriptions/watchers.ts";
@@ -331,18 +331,15 @@ export class WatchServer {
       });
       return;
     }
-    const now = this.#now();
     const metadata = watcherMetadata(principal ?? "");
     const address = this.#runtime.addresses.ofName(entity);
     this.#expiry.show(this.#runtime.partitions.visible(address.partition, entity).entity);
-    const query = ownTurn({
+    const turn = this.#runtime.turns.submitOwn({
       metadata,
       address,
       operation: field,
       input,
       degradedAllowed: true,
-      arrivedAt: now,
-      deadlineAt: Infinity,
       settle: (outcome) => {
         this.#queries.delete(selection);
         const isWrong = principal === undefined && metadata.isPersonal;
@@ -350,7 +347,6 @@ export class WatchServer {
         this.#answered(selection, result);
       },
     });
-    const turn = this.#runtime.turns.submit(query);
     if (selection.isRunning) this.#queries.set(selection, turn);
   }
 

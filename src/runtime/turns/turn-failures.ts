@@ -254,3 +254,9 @@ function textOf(thrown: unknown): string {
   if (typeof thrown === "string") return thrown;
   return thrown === null || typeof thrown !== "object" ? String(thrown) : "an object";
 }
+
+/** Why a turn of the node's own did not succeed. Such a turn has no caller to accept degraded service. */
+export function ownTurnError(outcome: Exclude<TurnOutcome, { type: "ok" }>): LatticeError {
+  if (outcome.type === "failed") return outcome.error;
+  return new LatticeError("unavailable", "no majority of the owners is reachable");
+}

@@ -35,7 +35,13 @@ import { Turn, type TurnWatcher } from "./turn.ts";
 import * as failures from "./turn-failures.ts";
 import { failed, named } from "./turn-failures.ts";
 import { largeResultBytes, TurnMeter } from "../metering/turn-meter.ts";
-import { isUnattended, ownTurn, type SubmittedTurn, type TurnRequest } from "./turn-request.ts";
+import {
+  isUnattended,
+  ownTurn,
+  type OwnTurn,
+  type SubmittedTurn,
+  type TurnRequest,
+} from "./turn-request.ts";
 import { RecordedSpan, spanBelow } from "./turn-span.ts";
 import { TurnRunner, type TurnEnds } from "./turn-runner.ts";
 import type { TurnServices } from "./turn-services.ts";
@@ -132,6 +138,11 @@ export class Turns implements TurnWatcher, TurnEnds {
     this.#enlist(turn);
     this.#arrive(turn);
     return turn;
+  }
+
+  /** Submits a call that the node itself makes. Only the function's own deadline applies. */
+  submitOwn(call: Omit<OwnTurn, "arrivedAt" | "deadlineAt">): SubmittedTurn {
+    return this.submit(ownTurn({ ...call, arrivedAt: this.#now(), deadlineAt: Infinity }));
   }
 
   #turnOf(request: TurnRequest, operation: RegisteredOperation): Turn {
