@@ -138,22 +138,6 @@ export function mustNotWait(turn: Turn): LatticeError {
   return turnError(turn, "aborted", `${why}; ${nothing}, try again with the same age`);
 }
 
-export function isHeld(other: Turn): LatticeError {
-  const why = "a handler that awaits something holds the key, or its onExpire is due";
-  return turnError(other, "aborted", `${why}; ${nothing}, try again`);
-}
-
-export function awaitsWhileJoined(turn: Turn): LatticeError {
-  const why = "a handler that uses ctx.transact must be synchronous, and so must its schema";
-  const advice = "remove async and await, or do that work in an earlier call";
-  return turnError(turn, "invalid_argument", `${why}; ${nothing}: ${advice}`);
-}
-
-export function transactionTooLarge(turn: Turn): LatticeError {
-  const why = `a transaction can write ${limits.transactionBytesMax} bytes`;
-  return turnError(turn, "too_large", `${why}; ${nothing}: change less at once`);
-}
-
 export function expired(turn: Turn): LatticeError {
   if (turn.phase === "waiting") {
     return turnError(

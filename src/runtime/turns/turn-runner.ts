@@ -9,7 +9,6 @@ import { applySchema } from "../../definition/handler.ts";
 import { noBytes } from "../../model/empty.ts";
 import type { Acks } from "../../model/acks.ts";
 import { isThenable } from "../../model/any-realm.ts";
-import { whenSplitFor } from "../../model/call-metadata.ts";
 import { DataError } from "../../model/data-error.ts";
 import { LatticeError } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
@@ -18,14 +17,16 @@ import { checkOptionalValue } from "../../model/value-check.ts";
 import type { Value } from "../../model/value.ts";
 import type { Logger } from "../../platform/platform.ts";
 import type { StateCommit } from "../../state/commit.ts";
-import { Draft } from "../../state/draft.ts";
+import type { Draft } from "../../state/draft.ts";
 import type { Entity } from "../../state/entity.ts";
 import { callDigest, okOutcome, type Outcome } from "../../state/envelope/outcome.ts";
-import type { Admission, HookLists, Prelude } from "../hooks.ts";
+import type { HookLists, Prelude } from "../hooks.ts";
 import type { OpenEntity } from "./entity-address.ts";
 import type { Confirmation, TurnOutcome } from "./ports.ts";
 import { comesUntil, failsUntil } from "./retention.ts";
 import { mustBeFresh, noteStanding, seenBy } from "./session-turn.ts";
+import type { Change, Transactions } from "./transaction.ts";
+import { admissionOf, draftOf, openFor, refusalTo } from "./turn-opening.ts";
 import type { Turn, TurnPhase } from "./turn.ts";
 import type { TurnContext } from "../context/turn-context.ts";
 import * as failures from "./turn-failures.ts";
@@ -47,18 +48,22 @@ export interface TurnEnds {
   readonly meter: Pick<TurnMeter, "run" | "failures">;
 }
 
-/** Of the turn's entity, or of several. */
-type Change = StateCommit | StateCommit[];
-
 export class TurnRunner {
   readonly #services: TurnServices;
   readonly #hooks: HookLists;
   readonly #ends: TurnEnds;
+  readonly #transactions: Transactions;
 
-  constructor(services: TurnServices, hooks: HookLists, ends: TurnEnds) {
+  constructor(
+    services: TurnServices,
+    hooks: HookLists,
+    ends: TurnEnds,
+    transactions: Transactions,
+  ) {
     this.#services = services;
     this.#hooks = hooks;
     this.#ends = ends;
+    this.#transactions = transactions;
   }
 
   /**
@@ -92,7 +97,7 @@ export class TurnRunner {
       const result = this.#wrapped(turn, this.#run, open.entity);
       // It may have caused its own cancellation.
       if (!isInPhase(turn, "running")) return undefined;
-      if (isThenable(result)) return awaited(turn, result);
+      if (isThenable(result)) return this.#promiseOf(turn, result);
       this.#finish(turn, result);
     } catch (error) {
       this.fail(turn, error);
@@ -100,27 +105,9 @@ export class TurnRunner {
     return undefined;
   }
 
-  /**
-   * Gives the stand-in for another entity its draft, as `begin` would.
-   * @throws LatticeError why it cannot be changed now
-   */
-  join(other: Turn, now: number): void {
-    const open = this.#services.store.open(other.request.address);
-    if (open === undefined) throw failures.notServed(other);
-    if (open.degraded) throw failures.splitRefused(other);
-    const refusal = refusalTo(other, open, this.#services);
-    if (refusal?.type === "failed") throw refusal.error;
-    const admission = this.#admissionOf(other, open);
-    if (admission?.type === "refused") throw admission.error;
-    if (admission?.type === "prelude") throw failures.isHeld(other);
-    other.phase = "running";
-    other.draft = draftOf(
-      other,
-      open,
-      this.#services.store.hybridTime(now),
-      admission !== undefined,
-    );
-    for (const beforeHandler of this.#hooks.beforeHandler) beforeHandler(other, open.entity);
+  #promiseOf(turn: Turn, result: PromiseLike<unknown>): Promise<unknown> {
+    if (turn.joined !== undefined) this.#transactions.refusePromise(turn, result);
+    return Promise.resolve(result);
   }
 
   /** The promise of an operation was fulfilled. */
@@ -159,20 +146,12 @@ export class TurnRunner {
 
   /** Asks the hooks how the turn may see its entity, if it may run now. */
   #admit(turn: Turn, open: OpenEntity): "whole" | "empty" | "not now" {
-    const admission = this.#admissionOf(turn, open);
+    const admission = admissionOf(turn, open, this.#hooks);
     if (admission === undefined) return "whole";
     if (admission.type === "empty") return "empty";
     if (admission.type === "refused") this.#ends.settle(turn, failed(admission.error));
     else this.#ends.runFirst(turn, admission);
     return "not now";
-  }
-
-  #admissionOf(turn: Turn, { entity, degraded }: OpenEntity): Admission | undefined {
-    for (const admit of this.#hooks.admit) {
-      const admission = admit(turn, entity, degraded);
-      if (admission !== undefined) return admission;
-    }
-    return undefined;
   }
 
   /** Answers a call that has run before, or that must not run. */
@@ -268,8 +247,7 @@ export class TurnRunner {
     }
     if (turn.rollback !== undefined) throw turn.rollback.error;
     checkUnsaved(turn, this.#services);
-    if (turn.joined !== undefined)
-      for (const other of turn.joined) checkUnsaved(other, this.#services);
+    if (turn.joined !== undefined) this.#transactions.checkUnsaved(turn);
     const value = this.#encodeResult(turn, result);
     let commit: Change | undefined;
     try {
@@ -280,28 +258,12 @@ export class TurnRunner {
       }
       for (const beforeCommit of this.#hooks.beforeCommit) beforeCommit(turn, value);
       const own = draft.finish(this.#services.settings);
-      commit = turn.joined === undefined ? own : this.#finishJoined(turn, turn.joined, own);
+      commit = turn.joined === undefined ? own : this.#transactions.finish(turn, own);
     } catch (error) {
       throw refusalOf(turn, error);
     }
     turn.revoke();
     this.#answerWhenConfirmed(turn, value, commit, false);
-  }
-
-  #finishJoined(
-    turn: Turn,
-    joined: readonly Turn[],
-    own: StateCommit | undefined,
-  ): Change | undefined {
-    const others = joined.flatMap((other) => {
-      for (const beforeCommit of this.#hooks.beforeCommit) beforeCommit(other, noBytes);
-      return other.draft!.finish(this.#services.settings) ?? [];
-    });
-    if (others.length === 0) return own;
-    const all = own === undefined ? others : [own, ...others];
-    const bytes = all.reduce((sum, { delta }) => sum + delta.length, 0);
-    if (bytes > limits.transactionBytesMax) throw failures.transactionTooLarge(turn);
-    return all;
   }
 
   #encodeResult(turn: Turn, result: unknown): Uint8Array {
@@ -380,12 +342,9 @@ export class TurnRunner {
   }
 
   #commit(turn: Turn, change: Change): void {
-    const { store } = this.#services;
-    const { address } = turn.request;
-    if (!Array.isArray(change)) return store.commit(address, change, this.#commitAcks(turn), turn);
-    store.commitAll(address, change, this.#commitAcks(turn), turn);
-    for (const afterTurn of this.#hooks.afterTurn)
-      for (const other of turn.joined!) afterTurn(other);
+    const acks = this.#commitAcks(turn);
+    if (Array.isArray(change)) this.#transactions.commit(turn, change, acks);
+    else this.#services.store.commit(turn.request.address, change, acks, turn);
   }
 
   /** Enough copies hold what the turn did or saw, or the outcome is unknown. */
@@ -479,75 +438,6 @@ export class TurnRunner {
 
 const unconfirmed =
   "it ran, but too few copies confirmed it in time: its outcome is unknown; a protected retry is safe";
-
-/** A turn locks only its own entity, so it must be done with others before anything else runs. */
-function awaited(turn: Turn, result: PromiseLike<unknown>): Promise<unknown> {
-  const promise = Promise.resolve(result);
-  if (turn.joined === undefined) return promise;
-  promise.catch(() => undefined);
-  throw turn.refuse(failures.awaitsWhileJoined(turn));
-}
-
-/** The state that this node leads, or a follower's copy for a query that any owner can answer. */
-function openFor(turn: Turn, { store }: TurnServices): OpenEntity | undefined {
-  const { address, seen } = turn.request;
-  const { readFrom } = turn.request.metadata;
-  const isAnywhere = readFrom === "any" || readFrom === 1;
-  if (!isAnywhere || !turn.operation.isQuery) return store.open(address);
-  return store.openCopy(address, seen) ?? store.open(address);
-}
-
-/** Why it must not run on the opened state, if so. Nothing has taken effect then. */
-function refusalTo(turn: Turn, open: OpenEntity, services: TurnServices): TurnOutcome | undefined {
-  const { request, operation } = turn;
-  if (open.degraded) return degradedRefusal(turn);
-  if (open.heldBy !== undefined) return undefined;
-  const { seen, address } = request;
-  if (seen !== undefined && !services.store.hasSeen(address, seen)) {
-    return failed(failures.behindSession(turn));
-  }
-  if (operation.isQuery) return undefined;
-  if (turn.acks === "durable" && !request.metadata.outbox) {
-    return services.store.writesDisks(address) ? undefined : failed(failures.tooFewDisks(turn));
-  }
-  const { settings } = operation.function;
-  if (!settings.strictAcks) return undefined;
-  return copiesRefusal(turn, open, services);
-}
-
-function degradedRefusal(turn: Turn): TurnOutcome | undefined {
-  const { request, operation } = turn;
-  const { readFrom, inSession } = request.metadata;
-  if (turn.isOwn || readFrom === 1) return failed(failures.notServed(turn));
-  if (inSession) return failed(failures.degradedInSession(turn));
-  if (turn.acks === "durable" && !operation.isQuery) return failed(failures.splitRefused(turn));
-  const isLinearizable = operation.isQuery && readFrom === "linearizable";
-  if (isLinearizable) return failed(failures.unconfirmable(turn));
-  if (whenSplitFor(request.metadata, operation.function.settings.whenSplit) === "refuse") {
-    return failed(failures.splitRefused(turn));
-  }
-  return turn.isProtected && !request.degradedAllowed ? failures.degradedOffered : undefined;
-}
-
-function copiesRefusal(
-  turn: Turn,
-  { copiesMax }: OpenEntity,
-  { settings }: TurnServices,
-): TurnOutcome | undefined {
-  const wanted = typeof turn.acks === "number" ? turn.acks : settings.replicas;
-  return copiesMax >= wanted ? undefined : failed(failures.tooFewCopies(turn, copiesMax, wanted));
-}
-
-/** The draft that a turn runs on. @param hybridTime a new stamp */
-function draftOf(turn: Turn, open: OpenEntity, hybridTime: HybridTime, isEmpty = false): Draft {
-  const { entity, writer, usedUp } = open;
-  // Later than the state it overwrites, even if that was stamped by a clock ahead of this one.
-  const stamp = Math.max(hybridTime, entity.hybridTime + 1);
-  const { isInternal, function: registered } = turn.operation;
-  const { shape } = registered;
-  const code = isInternal ? undefined : registered.code;
-  return new Draft({ entity, shape, writer, usedUp, hybridTime: stamp, hasExpired: isEmpty, code });
-}
 
 function runOperation({ operation, span }: Turn, context: TurnContext, input: unknown): unknown {
   if (span === undefined) return operation.run(context, input);

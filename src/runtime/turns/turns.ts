@@ -12,7 +12,6 @@
  * table.
  */
 import { noBytes } from "../../model/empty.ts";
-import { assert } from "../../model/assert.ts";
 import { callId, type EntityName } from "../../model/ids.ts";
 import { acksFor } from "../../model/call-metadata.ts";
 import { LatticeError, ofCall } from "../../model/error.ts";
@@ -31,6 +30,7 @@ import { isInternalName } from "../registry/internal-name.ts";
 import { internalOperation } from "../registry/internal-operation.ts";
 import { Latencies } from "../metering/latencies.ts";
 import { StatelessStore } from "./stateless-store.ts";
+import { Transactions } from "./transaction.ts";
 import { Turn, type TurnWatcher } from "./turn.ts";
 import * as failures from "./turn-failures.ts";
 import { failed, named } from "./turn-failures.ts";
@@ -48,6 +48,7 @@ import type { TurnServices } from "./turn-services.ts";
 
 export class Turns implements TurnWatcher, TurnEnds {
   readonly meter: TurnMeter;
+  readonly transactions: Transactions;
   readonly latencies = new Latencies();
   readonly #services: TurnServices;
   readonly #hooks: HookLists;
@@ -78,9 +79,13 @@ export class Turns implements TurnWatcher, TurnEnds {
     this.#hooks = hooks;
     const { clock, timers } = services.platform;
     this.#wheel = new DeadlineWheel(clock, timers);
-    this.#runner = new TurnRunner(services, hooks, this);
+    this.transactions = new Transactions(services, hooks, {
+      turnOf: (request, operation) => this.#turnOf(request, operation),
+      holderOf: (name) => this.#queues.get(name)?.running,
+    });
+    this.#runner = new TurnRunner(services, hooks, this, this.transactions);
     const store = new StatelessStore(services.store);
-    this.#statelessRunner = new TurnRunner({ ...services, store }, hooks, this);
+    this.#statelessRunner = new TurnRunner({ ...services, store }, hooks, this, this.transactions);
     this.meter = new TurnMeter(services, hooks);
   }
 
@@ -108,7 +113,7 @@ export class Turns implements TurnWatcher, TurnEnds {
 
   /** Nested calls that were refused because they would have waited behind an older chain. */
   get abortedCount(): number {
-    return this.#abortedCount;
+    return this.#abortedCount + this.transactions.abortedCount;
   }
 
   /** Turns that wait for, or hold, `name` beyond one pass of the event loop. */
@@ -189,37 +194,8 @@ export class Turns implements TurnWatcher, TurnEnds {
     else this.#arrive(turn);
   }
 
-  /**
-   * Lets a turn that runs change another entity of its partition, in the same commit. Nothing waits for
-   * that entity, so nothing deadlocks.
-   * @returns a stand-in that has the entity's draft, and goes through the hooks as a turn does
-   * @throws LatticeError `aborted` if the entity is held, or as a call of it would fail
-   */
   join(turn: Turn, address: EntityAddress): Turn {
-    if (this.#queues.get(turn.name)?.running === turn) throw failures.awaitsWhileJoined(turn);
-    const { metadata, arrivedAt, deadlineAt } = turn.request;
-    if (metadata.chain.includes(address.name)) throw reentry(address.name, metadata.chain);
-    const name = "ctx.transact";
-    const registered = this.#services.registry.find(address.functionName);
-    const other = this.#turnOf(
-      ownTurn({
-        address,
-        operation: name,
-        input: noBytes,
-        metadata,
-        arrivedAt,
-        deadlineAt,
-        settle: neverSettled,
-      }),
-      { ...turn.operation, name, function: registered, mayCreate: true },
-    );
-    if (this.#queues.get(address.name)?.running !== undefined) {
-      this.#abortedCount += 1;
-      throw failures.isHeld(other);
-    }
-    this.#runner.join(other, this.#now());
-    turn.addJoined(other);
-    return other;
+    return this.transactions.join(turn, address);
   }
 
   /**
@@ -551,7 +527,3 @@ const alreadyOver: SubmittedTurn = Object.freeze({
     return;
   },
 });
-
-function neverSettled(): void {
-  assert(false, "a stand-in ends with the turn that it has joined");
-}

@@ -1,0 +1,150 @@
+/**
+ * The mechanism of `ctx.transact`: a running turn changes other entities of its partition in its own commit.
+ *
+ * Each other entity gets a stand-in: a turn that has a draft and passes through the hooks, but runs no
+ * handler. The handler must be synchronous, so no other entity is locked or waited for, and transactions
+ * cannot deadlock. A turn without stand-ins never enters this file.
+ */
+import type { Acks } from "../../model/acks.ts";
+import { assert } from "../../model/assert.ts";
+import { noBytes } from "../../model/empty.ts";
+import type { LatticeError } from "../../model/error.ts";
+import type { EntityName } from "../../model/ids.ts";
+import { limits } from "../../model/limits.ts";
+import type { StateCommit } from "../../state/commit.ts";
+import { reentry } from "../context/ask.ts";
+import type { HookLists } from "../hooks.ts";
+import type { RegisteredOperation } from "../registry/registry.ts";
+import type { EntityAddress } from "./entity-address.ts";
+import { nothing, notServed, splitRefused, turnError } from "./turn-failures.ts";
+import { admissionOf, draftOf, refusalTo } from "./turn-opening.ts";
+import { ownTurn, type TurnRequest } from "./turn-request.ts";
+import type { TurnServices } from "./turn-services.ts";
+import type { Turn } from "./turn.ts";
+import { checkUnsaved } from "./unsaved-changes.ts";
+
+/** The commit of a turn's own entity, or the commits of all entities in its transaction. */
+export type Change = StateCommit | StateCommit[];
+
+/** What transactions need from `Turns`. */
+interface TurnSource {
+  turnOf(request: TurnRequest, operation: RegisteredOperation): Turn;
+  /** The asynchronous turn that has locked an entity, if any. */
+  holderOf(name: EntityName): Turn | undefined;
+}
+
+export class Transactions {
+  /** The number of transactions that were refused because one of their entities was locked. */
+  abortedCount = 0;
+  readonly #services: TurnServices;
+  readonly #hooks: HookLists;
+  readonly #turns: TurnSource;
+
+  constructor(services: TurnServices, hooks: HookLists, turns: TurnSource) {
+    this.#services = services;
+    this.#hooks = hooks;
+    this.#turns = turns;
+  }
+
+  /**
+   * Adds an entity to the transaction of a running turn.
+   * @returns the stand-in that has the entity's draft
+   * @throws LatticeError `aborted` if the entity is locked, or the error that a call to it would get
+   */
+  join(turn: Turn, address: EntityAddress): Turn {
+    if (this.#turns.holderOf(turn.name) === turn) throw awaitsWhileJoined(turn);
+    const { chain } = turn.request.metadata;
+    if (chain.includes(address.name)) throw reentry(address.name, chain);
+    const standIn = this.#standInFor(turn, address);
+    if (this.#turns.holderOf(address.name) !== undefined) {
+      this.abortedCount += 1;
+      throw isHeld(standIn);
+    }
+    this.#begin(standIn);
+    turn.addJoined(standIn);
+    return standIn;
+  }
+
+  /** Fails a transaction whose handler returned a promise: other turns could change its entities meanwhile. */
+  refusePromise(turn: Turn, result: PromiseLike<unknown>): never {
+    Promise.resolve(result).catch(() => undefined);
+    throw turn.refuse(awaitsWhileJoined(turn));
+  }
+
+  checkUnsaved(turn: Turn): void {
+    for (const standIn of turn.joined!) checkUnsaved(standIn, this.#services);
+  }
+
+  /** Finishes the drafts of a turn's stand-ins, and adds their commits to the turn's own. */
+  finish(turn: Turn, own: StateCommit | undefined): Change | undefined {
+    const others = turn.joined!.flatMap((standIn) => {
+      for (const beforeCommit of this.#hooks.beforeCommit) beforeCommit(standIn, noBytes);
+      return standIn.draft!.finish(this.#services.settings) ?? [];
+    });
+    if (others.length === 0) return own;
+    const all = own === undefined ? others : [own, ...others];
+    const bytes = all.reduce((sum, { delta }) => sum + delta.length, 0);
+    if (bytes > limits.transactionBytesMax) throw transactionTooLarge(turn);
+    return all;
+  }
+
+  commit(turn: Turn, commits: readonly StateCommit[], acks: Acks): void {
+    this.#services.store.commitAll(turn.request.address, commits, acks, turn);
+    for (const afterTurn of this.#hooks.afterTurn)
+      for (const standIn of turn.joined!) afterTurn(standIn);
+  }
+
+  #standInFor(turn: Turn, address: EntityAddress): Turn {
+    const { metadata, arrivedAt, deadlineAt } = turn.request;
+    const name = "ctx.transact";
+    const registered = this.#services.registry.find(address.functionName);
+    const request = ownTurn({
+      address,
+      operation: name,
+      input: noBytes,
+      metadata,
+      arrivedAt,
+      deadlineAt,
+      settle: neverSettled,
+    });
+    const operation = { ...turn.operation, name, function: registered, mayCreate: true };
+    return this.#turns.turnOf(request, operation);
+  }
+
+  /** Gives a stand-in its draft, after the checks that any turn of its entity must pass. */
+  #begin(standIn: Turn): void {
+    const { store, platform } = this.#services;
+    const now = platform.clock.now();
+    const open = store.open(standIn.request.address);
+    if (open === undefined) throw notServed(standIn);
+    if (open.degraded) throw splitRefused(standIn);
+    const refusal = refusalTo(standIn, open, this.#services);
+    if (refusal?.type === "failed") throw refusal.error;
+    const admission = admissionOf(standIn, open, this.#hooks);
+    if (admission?.type === "refused") throw admission.error;
+    if (admission?.type === "prelude") throw isHeld(standIn);
+    standIn.phase = "running";
+    standIn.draft = draftOf(standIn, open, store.hybridTime(now), admission !== undefined);
+    for (const beforeHandler of this.#hooks.beforeHandler) beforeHandler(standIn, open.entity);
+  }
+}
+
+function neverSettled(): void {
+  assert(false, "a stand-in ends with the turn that it has joined");
+}
+
+function isHeld(standIn: Turn): LatticeError {
+  const why = "a handler that awaits something holds the key, or its onExpire is due";
+  return turnError(standIn, "aborted", `${why}; ${nothing}, try again`);
+}
+
+function awaitsWhileJoined(turn: Turn): LatticeError {
+  const why = "a handler that uses ctx.transact must be synchronous, and so must its schema";
+  const advice = "remove async and await, or do that work in an earlier call";
+  return turnError(turn, "invalid_argument", `${why}; ${nothing}: ${advice}`);
+}
+
+function transactionTooLarge(turn: Turn): LatticeError {
+  const why = `a transaction can write ${limits.transactionBytesMax} bytes`;
+  return turnError(turn, "too_large", `${why}; ${nothing}: change less at once`);
+}

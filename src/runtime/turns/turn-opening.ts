@@ -1,0 +1,90 @@
+/** The steps before a handler runs: open the entity, check that the turn may run on it, and make a draft. */
+import { whenSplitFor } from "../../model/call-metadata.ts";
+import type { HybridTime } from "../../model/time.ts";
+import { Draft } from "../../state/draft.ts";
+import type { Admission, HookLists } from "../hooks.ts";
+import type { OpenEntity } from "./entity-address.ts";
+import type { TurnOutcome } from "./ports.ts";
+import * as failures from "./turn-failures.ts";
+import { failed } from "./turn-failures.ts";
+import type { TurnServices } from "./turn-services.ts";
+import type { Turn } from "./turn.ts";
+
+/** The state that this node leads, or a follower's copy for a query that any owner can answer. */
+export function openFor(turn: Turn, { store }: TurnServices): OpenEntity | undefined {
+  const { address, seen } = turn.request;
+  const { readFrom } = turn.request.metadata;
+  const isAnywhere = readFrom === "any" || readFrom === 1;
+  if (!isAnywhere || !turn.operation.isQuery) return store.open(address);
+  return store.openCopy(address, seen) ?? store.open(address);
+}
+
+/** Why it must not run on the opened state, if so. Nothing has taken effect then. */
+export function refusalTo(
+  turn: Turn,
+  open: OpenEntity,
+  services: TurnServices,
+): TurnOutcome | undefined {
+  const { request, operation } = turn;
+  if (open.degraded) return degradedRefusal(turn);
+  if (open.heldBy !== undefined) return undefined;
+  const { seen, address } = request;
+  if (seen !== undefined && !services.store.hasSeen(address, seen)) {
+    return failed(failures.behindSession(turn));
+  }
+  if (operation.isQuery) return undefined;
+  if (turn.acks === "durable" && !request.metadata.outbox) {
+    return services.store.writesDisks(address) ? undefined : failed(failures.tooFewDisks(turn));
+  }
+  const { settings } = operation.function;
+  if (!settings.strictAcks) return undefined;
+  return copiesRefusal(turn, open, services);
+}
+
+function degradedRefusal(turn: Turn): TurnOutcome | undefined {
+  const { request, operation } = turn;
+  const { readFrom, inSession } = request.metadata;
+  if (turn.isOwn || readFrom === 1) return failed(failures.notServed(turn));
+  if (inSession) return failed(failures.degradedInSession(turn));
+  if (turn.acks === "durable" && !operation.isQuery) return failed(failures.splitRefused(turn));
+  const isLinearizable = operation.isQuery && readFrom === "linearizable";
+  if (isLinearizable) return failed(failures.unconfirmable(turn));
+  if (whenSplitFor(request.metadata, operation.function.settings.whenSplit) === "refuse") {
+    return failed(failures.splitRefused(turn));
+  }
+  return turn.isProtected && !request.degradedAllowed ? failures.degradedOffered : undefined;
+}
+
+function copiesRefusal(
+  turn: Turn,
+  { copiesMax }: OpenEntity,
+  { settings }: TurnServices,
+): TurnOutcome | undefined {
+  const wanted = typeof turn.acks === "number" ? turn.acks : settings.replicas;
+  return copiesMax >= wanted ? undefined : failed(failures.tooFewCopies(turn, copiesMax, wanted));
+}
+
+/** The draft that a turn runs on. @param hybridTime a new stamp */
+export function draftOf(
+  turn: Turn,
+  open: OpenEntity,
+  hybridTime: HybridTime,
+  isEmpty = false,
+): Draft {
+  const { entity, writer, usedUp } = open;
+  // Later than the state it overwrites, even if that was stamped by a clock ahead of this one.
+  const stamp = Math.max(hybridTime, entity.hybridTime + 1);
+  const { isInternal, function: registered } = turn.operation;
+  const { shape } = registered;
+  const code = isInternal ? undefined : registered.code;
+  return new Draft({ entity, shape, writer, usedUp, hybridTime: stamp, hasExpired: isEmpty, code });
+}
+
+/** The verdict of the first `admit` hook that has one, or `undefined` if the turn may run as usual. */
+export function admissionOf(turn: Turn, open: OpenEntity, hooks: HookLists): Admission | undefined {
+  for (const admit of hooks.admit) {
+    const admission = admit(turn, open.entity, open.degraded);
+    if (admission !== undefined) return admission;
+  }
+  return undefined;
+}
