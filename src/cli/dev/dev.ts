@@ -9,11 +9,12 @@ import { consoleAddress } from "../console-address.ts";
 import { exitCodes, type ExitCode } from "../exit-codes.ts";
 import type { Terminal } from "../terminal.ts";
 import type { RunVerb } from "../verb.ts";
+import type { Ending } from "../child-node.ts";
 import { copiesMade, copiesWaitMsMax } from "./copies-made.ts";
 import { planOf, type DevPlan } from "./dev-plan.ts";
 import { FileWatch } from "./file-watch.ts";
 import type { News, Ready } from "./messages.ts";
-import type { Ending, NodeProcess } from "./node-process.ts";
+import type { NodeProcess } from "./node-process.ts";
 import { Supervisor, type Fate, type SupervisorEvents } from "./supervisor.ts";
 
 const usualAddress = "ws://127.0.0.1:7400";

@@ -1,19 +1,19 @@
 /** A node of `dev` as the process that started it sees it. */
-import { fork, type ChildProcess } from "node:child_process";
 import type { NodeStatus } from "latticework/node";
+import { ChildNode, type Ending } from "../child-node.ts";
 import type { FromNode, News, Ready, Reloaded, ToNode } from "./messages.ts";
 
-/** The exit code, or the name of a signal. */
-export type Ending = number | string;
+interface ProcessEvents {
+  ready(ready: Ready): void;
+  heard(news: News): void;
+  ended(how: Ending, uptimeMs: number): void;
+}
 
 /** A reload waits so long for a node that a handler blocks: it may only be computing. */
 const blockedWaitMs = 3_000;
 
 export class NodeProcess {
-  readonly #child: ChildProcess;
-  /** Undefined if it ended before; it has then said why. */
-  readonly ready: Promise<Ready | undefined>;
-  readonly ended: Promise<Ending>;
+  readonly #child: ChildNode<ToNode, FromNode>;
   readonly #asked = new Map<number, (answer: unknown) => void>();
   #askedCount = 0;
   #isReady = false;
@@ -22,42 +22,33 @@ export class NodeProcess {
   #wasReplaced = false;
 
   /** @param words of the command that is the node */
-  constructor(words: readonly string[], heard: (news: News) => void) {
-    this.#child = fork(process.argv[1]!, words);
-    this.ended = new Promise((resolve) => {
-      // Unlike `exit`, this comes after its last message.
-      this.#child.once("close", (code, signal) => {
-        resolve(code ?? signal ?? 1);
-        for (const answered of this.#asked.values()) answered(undefined);
-      });
-    });
-    // It could not be started, or has died while a message was on its way: `close` follows.
-    this.#child.on("error", () => undefined);
-    this.ready = new Promise((resolve) => {
-      this.#child.on("message", (message: FromNode) => {
+  constructor(words: readonly string[], events: ProcessEvents) {
+    this.#child = new ChildNode(words, {
+      message: (message) => {
         if (message.type === "ready") {
           this.#isReady = true;
-          resolve(message);
+          events.ready(message);
         } else if (message.type === "answer") this.#asked.get(message.id)?.(message.answer);
         else if (message.type === "drained") this.#isDrained = true;
         else {
           if (message.type === "stall") this.#isBlocked = message.stall.phase !== "ended";
-          heard(message);
+          events.heard(message);
         }
-      });
-      void this.ended.then(() => {
-        resolve(undefined);
-      });
+      },
+      ended: (how, uptimeMs) => {
+        for (const answered of this.#asked.values()) answered(undefined);
+        events.ended(how, uptimeMs);
+      },
     });
   }
 
   get pid(): number {
-    return this.#child.pid ?? 0;
+    return this.#child.pid;
   }
 
   /** It has become ready, and has not ended. */
   get isServing(): boolean {
-    return this.#isReady && this.#child.connected;
+    return this.#isReady && this.#child.isConnected;
   }
 
   /** An operator has told it to stop. */
@@ -88,12 +79,12 @@ export class NodeProcess {
 
   /** Hands over and ends; at once if it is still starting or is blocked, and so cannot hand over. */
   leave(): void {
-    if (this.isServing && !this.#isBlocked) this.#child.send({ type: "leave" } satisfies ToNode);
+    if (this.isServing && !this.#isBlocked) this.#child.send({ type: "leave" });
     else this.kill();
   }
 
   kill(): void {
-    this.#child.kill("SIGKILL");
+    this.#child.kill();
   }
 
   /** Undefined unless it serves until it has answered. */
@@ -102,7 +93,7 @@ export class NodeProcess {
     const id = this.#askedCount++;
     const answer = await new Promise((resolve) => {
       this.#asked.set(id, resolve);
-      this.#child.send({ type, id } satisfies ToNode);
+      this.#child.send({ type, id });
     });
     this.#asked.delete(id);
     return answer as A | undefined;

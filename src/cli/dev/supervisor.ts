@@ -1,10 +1,11 @@
 /** Keeps the nodes of `dev` running: starts them, restarts those that die, and ends them all. */
 import type { NodeStatus } from "latticework/node";
+import { emptySlot, hasProcess, type Ending, type NodeSlot } from "../child-node.ts";
 import type { WatchedNodes } from "./copies-made.ts";
 import type { DevPlan } from "./dev-plan.ts";
 import { removeDevRecord, writeDevRecord } from "./dev-record.ts";
 import type { News, Ready, Reloaded } from "./messages.ts";
-import { NodeProcess, type Ending } from "./node-process.ts";
+import { NodeProcess } from "./node-process.ts";
 
 /** A node that dies so often in a row, each time soon after its start, waits for a change. */
 const crashesMax = 5;
@@ -23,15 +24,11 @@ export interface SupervisorEvents {
   restarted(address: string, node: NodeProcess, isStale: boolean): void;
 }
 
-/** One node over all its processes. */
-interface Slot {
+interface Slot extends NodeSlot<NodeProcess, Ready> {
   readonly words: readonly string[];
   /** 0 until its first process has picked one. */
   port: number;
-  process: NodeProcess | undefined;
-  ready: Ready | undefined;
   fate: Fate;
-  crashCount: number;
   /** Its last process was killed because it could not reload. */
   wasReplaced: boolean;
 }
@@ -55,10 +52,8 @@ export class Supervisor implements WatchedNodes {
     this.#events = events;
     this.#slots = plan.nodes.map((node) => ({
       ...node,
-      process: undefined,
-      ready: undefined,
+      ...emptySlot,
       fate: "restarts",
-      crashCount: 0,
       wasReplaced: false,
     }));
   }
@@ -133,7 +128,7 @@ export class Supervisor implements WatchedNodes {
 
   /** Starts what is missing. */
   #tend(): void {
-    const isAnyAlive = (): boolean => this.#slots.some((slot) => slot.process !== undefined);
+    const isAnyAlive = (): boolean => this.#slots.some(hasProcess);
     if (this.#phase === "ending") {
       if (!isAnyAlive()) this.#finished(this.#failure);
       return;
@@ -153,20 +148,16 @@ export class Supervisor implements WatchedNodes {
 
   #launch(slot: Slot, siblings: readonly string[]): void {
     const join = [...siblings, ...this.#plan.join].flatMap((address) => ["--join", address]);
-    const node = new NodeProcess([...slot.words, "--port", String(slot.port), ...join], (news) => {
-      this.#events.heard(news);
-    });
     // Only a reload is sure to end the quarantine that its data folder holds.
     const reloadCount = slot.wasReplaced && this.#plan.hasDisks ? -1 : this.#reloadCount;
-    const startedAt = performance.now();
-    slot.process = node;
     slot.ready = undefined;
-    void node.ready.then((ready) => {
-      if (ready !== undefined) this.#becameReady(slot, ready, reloadCount !== this.#reloadCount);
-    });
-    void node.ended.then((how) => {
-      slot.crashCount = performance.now() - startedAt < steadyMs ? slot.crashCount + 1 : 0;
-      this.#ended(slot, how);
+    slot.process = new NodeProcess([...slot.words, "--port", String(slot.port), ...join], {
+      ready: (ready) => this.#becameReady(slot, ready, reloadCount !== this.#reloadCount),
+      heard: (news) => this.#events.heard(news),
+      ended: (how, uptimeMs) => {
+        slot.crashCount = uptimeMs < steadyMs ? slot.crashCount + 1 : 0;
+        this.#ended(slot, how);
+      },
     });
   }
 

@@ -1,14 +1,11 @@
 /** The node processes of `start --scale`: starts them again when they die, and adds and removes them. */
-import { fork, type ChildProcess } from "node:child_process";
 import { renameSync, rmSync } from "node:fs";
 import type { Demand } from "latticework/node";
 import { fullJitterMs } from "../../model/back-off.ts";
 import type { Started } from "../start/announce.ts";
+import { ChildNode, emptySlot, hasProcess, type Ending, type NodeSlot } from "../child-node.ts";
 import type { FromNode, ToNode } from "./messages.ts";
 import type { ScalePlan } from "./scale-plan.ts";
-
-/** The exit code, or the name of a signal. */
-type Ending = number | string;
 
 export interface GroupEvents {
   ready(started: Started, isFirst: boolean): void;
@@ -19,12 +16,8 @@ export interface GroupEvents {
   ended(failure: Ending | undefined): void;
 }
 
-/** One node over all its processes. */
-interface Slot {
+interface Slot extends NodeSlot<ChildNode<ToNode, FromNode>, Started> {
   readonly number: number;
-  child: ChildProcess | undefined;
-  serving: Started | undefined;
-  crashCount: number;
 }
 
 const restartBackOff = { baseMs: 500, maxMs: 30_000 };
@@ -50,7 +43,7 @@ export class NodeGroup {
 
   /** `undefined` unless all nodes serve. */
   get ids(): readonly string[] | undefined {
-    const ids = [...this.#slots.values()].flatMap(({ serving }) => serving?.id ?? []);
+    const ids = [...this.#slots.values()].flatMap(({ ready }) => ready?.id ?? []);
     return this.#phase === "running" && ids.length === this.#slots.size ? ids : undefined;
   }
 
@@ -60,7 +53,7 @@ export class NodeGroup {
   }
 
   measure(): void {
-    tell(this.#slots.get(1), "measure");
+    this.#slots.get(1)?.process?.send("measure");
   }
 
   /** @returns its number */
@@ -75,23 +68,23 @@ export class NodeGroup {
   /** @returns its number */
   remove(): number {
     const slot = this.#slots.get(Math.max(...this.#slots.keys()))!;
-    slot.serving = undefined;
-    tell(slot, "retire");
+    slot.ready = undefined;
+    slot.process?.send("retire");
     return slot.number;
   }
 
   leave(): void {
     this.#phase = "ending";
-    for (const slot of this.#slots.values()) tell(slot, "leave");
+    for (const slot of this.#slots.values()) slot.process?.send("leave");
     this.#endIfEmpty();
   }
 
   kill(): void {
-    for (const { child } of this.#slots.values()) child?.kill("SIGKILL");
+    for (const slot of this.#slots.values()) slot.process?.kill();
   }
 
   #slotFor(number: number): Slot {
-    const slot = { number, child: undefined, serving: undefined, crashCount: 0 };
+    const slot = { ...emptySlot, number };
     this.#slots.set(number, slot);
     return slot;
   }
@@ -100,38 +93,35 @@ export class NodeGroup {
     if (this.#phase === "ending") return;
     const siblings = [...this.#slots.keys()].filter((number) => number !== slot.number);
     const flags = JSON.stringify(this.#plan.flagsOf(slot.number, siblings));
-    const child = fork(process.argv[1]!, [...this.#words, flags]);
-    const startedAt = performance.now();
     let isRetired = false;
-    slot.child = child;
-    // It could not be started, or has died while a message was on its way: `close` follows.
-    child.on("error", () => undefined);
-    child.on("message", (message: FromNode) => {
-      if (message.type === "demand") this.#measured(message.demand);
-      else if (message.type === "retired") isRetired = true;
-      else this.#becameReady(slot, message);
-    });
-    child.once("close", (code, signal) => {
-      slot.child = slot.serving = undefined;
-      if (performance.now() - startedAt > steadyMs) slot.crashCount = 0;
-      if (isRetired) {
-        this.#slots.delete(slot.number);
-        this.#retired = slot.number;
-      } else this.#died(slot, code ?? signal ?? 1);
-      this.#endIfEmpty();
+    slot.process = new ChildNode([...this.#words, flags], {
+      message: (message) => {
+        if (message.type === "demand") this.#measured(message.demand);
+        else if (message.type === "retired") isRetired = true;
+        else this.#becameReady(slot, message);
+      },
+      ended: (how, uptimeMs) => {
+        slot.process = slot.ready = undefined;
+        if (uptimeMs > steadyMs) slot.crashCount = 0;
+        if (isRetired) {
+          this.#slots.delete(slot.number);
+          this.#retired = slot.number;
+        } else this.#died(slot, how);
+        this.#endIfEmpty();
+      },
     });
   }
 
   #becameReady(slot: Slot, started: Started): void {
-    if (this.#phase === "ending") return tell(slot, "leave");
-    slot.serving = started;
+    if (this.#phase === "ending") return slot.process?.send("leave");
+    slot.ready = started;
     if (this.#phase === "running") return this.#events.ready(started, false);
     // The first address that is shown must be one that stays.
     if (slot.number !== 1) return;
     this.#phase = "running";
     this.#events.ready(started, true);
-    for (const { number, serving } of this.#slots.values()) {
-      if (number !== 1 && serving !== undefined) this.#events.ready(serving, false);
+    for (const { number, ready } of this.#slots.values()) {
+      if (number !== 1 && ready !== undefined) this.#events.ready(ready, false);
     }
   }
 
@@ -172,11 +162,7 @@ export class NodeGroup {
   }
 
   #endIfEmpty(): void {
-    const isEmpty = [...this.#slots.values()].every(({ child }) => child === undefined);
+    const isEmpty = ![...this.#slots.values()].some(hasProcess);
     if (this.#phase === "ending" && isEmpty) this.#events.ended(this.#failure);
   }
-}
-
-function tell(slot: Slot | undefined, message: ToNode): void {
-  if (slot?.child?.connected === true) slot.child.send(message);
 }
