@@ -10,7 +10,7 @@ export interface Address {
 const portMax = 65_535;
 const pattern = /^(?:(wss?):\/\/)?(\[[0-9a-f:.]+(?:%[\w.-]+)?\]|[\w.-]+)(?::(\d{1,5}))?\/?$/i;
 
-/** `undefined` for anything else. */
+/** Parses `[ws[s]://]host[:port]`. Returns `undefined` if the text is not such an address. */
 export function parseAddress(text: string): Address | undefined {
   const [, scheme, host, digits] = pattern.exec(text) ?? [];
   if (host === undefined) return undefined;

@@ -5,7 +5,10 @@ import { isLoopbackHost } from "./loopback.ts";
 export const hostDefault = "127.0.0.1";
 const portMax = 65_535;
 
-/** @throws `permission_denied` for any address that other machines can reach */
+/**
+ * Checks that a listening host is loopback.
+ * @throws `permission_denied` for any address that other machines can reach
+ */
 export function checkHost(host: string): void {
   if (isLoopbackHost(host)) return;
   throw new LatticeError(
@@ -16,7 +19,7 @@ export function checkHost(host: string): void {
   );
 }
 
-/** @throws `invalid_argument` */
+/** Checks that a port is an integer from 0 to 65,535. @throws `invalid_argument` */
 export function checkPort(port: number): void {
   if (Number.isInteger(port) && port >= 0 && port <= portMax) return;
   throw new LatticeError("invalid_argument", `port ${port}: use 0 (any free port) to ${portMax}`);

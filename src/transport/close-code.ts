@@ -9,10 +9,10 @@ import { assert } from "../model/assert.ts";
 /** The code that `close` handlers get for a connection that ended without a handshake. */
 export const abnormalCode = 1006;
 const normalCode = 1000;
-/** A text frame arrived, but only binary ones are allowed. */
+/** The close code for a text frame, because only binary frames are allowed. */
 export const unsupportedDataCode = 1003;
 export const tooLargeCode = 1009;
-/** A close frame without a code. */
+/** The close code that is reported when the peer's close frame had none. */
 export const noStatusCode = 1005;
 
 const reasonBytesMax = 123;

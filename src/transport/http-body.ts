@@ -1,9 +1,12 @@
-/** What the readers of bodies have in common, whatever the body comes from. */
+/** Helpers for reading HTTP request bodies, shared by all kinds of server. */
 import { LatticeError } from "../model/error.ts";
 
 const decoder = new TextDecoder("utf-8", { fatal: true });
 
-/** @throws LatticeError `invalid_argument` unless it is UTF-8 */
+/**
+ * Decodes a request body as text.
+ * @throws LatticeError `invalid_argument` unless it is valid UTF-8
+ */
 export function bodyText(body: Uint8Array): string {
   try {
     return decoder.decode(body);
@@ -16,7 +19,7 @@ export function bodyTooLarge(bytesMax: number): LatticeError {
   return new LatticeError("too_large", `the body has more than ${bytesMax} bytes`);
 }
 
-/** The chunks as one; a single chunk is not copied. */
+/** Concatenates chunks. A single chunk is returned without being copied. */
 export function joined(chunks: readonly Uint8Array[]): Uint8Array {
   if (chunks.length === 1) return chunks[0]!;
   const whole = new Uint8Array(chunks.reduce((length, chunk) => length + chunk.length, 0));

@@ -4,37 +4,40 @@
  * web's Fetch API unless it came by them.
  */
 
-/** By names in lower case, as Node.js has them. */
+/** HTTP headers by lower-case name, as in Node.js. */
 export type HttpHeaders = Readonly<Record<string, string | string[] | undefined>>;
 
 export interface HttpRequest {
-  /** In capitals. */
+  /** The HTTP method, in upper case. */
   readonly method: string;
-  /** Path and query, below the path at which an application has mounted the node. */
+  /**
+   * The request's path and query, relative to the path at which an application has mounted the
+   * node.
+   */
   readonly target: string;
-  /** Path and query as sent, including that mount path. */
+  /** The request's path and query as sent, including the path at which the node is mounted. */
   readonly originalTarget: string;
   readonly headers: HttpHeaders;
-  /** Such as "1.1"; absent if an application has passed the request on. */
+  /** The HTTP version, such as "1.1". It is absent if an application has passed the request on. */
   readonly httpVersion?: string;
-  /** `host:port`, or "" if an application has passed it on, and knows who sent it. */
+  /** The sender's `host:port`, or "" if an application has passed the request on. */
   readonly remoteAddress: string;
   /**
-   * The body; to be called once.
-   * @param onChunk is told the size of each piece before it is kept, and can refuse it by throwing
-   * @throws LatticeError `too_large` as soon as it is known to exceed `bytesMax`, `cancelled` if it
-   *   breaks off
+   * Reads the whole body. Call this at most once.
+   * @param onChunk receives the size of each chunk before it is kept, and can refuse it by throwing
+   * @throws LatticeError `too_large` as soon as the body is known to exceed `bytesMax`; `cancelled`
+   *   if the request is aborted
    */
   readBody(bytesMax: number, onChunk?: (byteCount: number) => void): Promise<Uint8Array>;
 }
 
 export interface HttpAnswer {
   readonly status: number;
-  /** By names in lower case; `content-length` is added. */
+  /** The response headers, by lower-case name. `content-length` is added automatically. */
   readonly headers: Readonly<Record<string, string>>;
   /**
-   * A text, bytes, or pieces of text that are sent as they come. A piece is only asked for when the
-   * reader has taken the one before; `return` is called if he leaves.
+   * The response body: text, bytes, or a stream of text. A stream is read only as fast as the
+   * client reads, and its `return` is called if the client disconnects.
    */
   readonly body: string | Uint8Array | AsyncIterable<string>;
 }

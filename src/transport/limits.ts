@@ -4,39 +4,51 @@
  */
 import { limits } from "../model/limits.ts";
 
-/** Frames above it close the connection with 1009. */
+/** The default size limit of a frame. A larger frame closes the connection with code 1009. */
 export const maxFrameBytesDefault = 16 * 1024 * 1024;
 export const dialTimeoutMsDefault = 5000;
-/** If more bytes than this wait and the peer reads nothing, it is dropped within seconds. */
+/** A peer with more unsent bytes than this is disconnected within seconds if it reads nothing. */
 export const maxBufferedBytesDefault = limits.unreadBytesMax;
-/** A peer that reads none of the waiting bytes for so long is dropped. */
+/** A peer that reads none of its pending bytes for this long is disconnected. */
 export const stuckMsDefault = 10_000;
-/** An event stream on which nothing moves for so long is dropped; see `keepAliveMs` of the gateway. */
+/**
+ * An event stream with no traffic for this long is closed. This must exceed the gateway's
+ * `keepAliveMs`.
+ */
 export const streamSilenceMsMax = 45_000;
 /** How long a request may take to arrive whole. */
 export const requestTimeoutMs = 30_000;
-/** After so long without any message, the peer is pinged. */
+/** A peer that has sent nothing for this long is pinged. */
 export const silentMsDefault = 15_000;
 /** A peer that does not answer the ping within this time is dropped. */
 export const pongTimeoutMsDefault = 10_000;
 /** How long a close handshake may take, and a connection may outlive its node. */
 export const closeTimeoutMs = 3000;
-/** Accepted sockets per node that have not finished the HTTP handshake; the oldest make room. */
+/**
+ * The maximum number of sockets that have not finished the HTTP handshake. Beyond it, the oldest
+ * are closed.
+ */
 export const unfinishedHandshakeCountMax = 1024;
 /** How long the HTTP handshake may take. */
 export const handshakeTimeoutMs = 5000;
-/** Open connections per listener; more are answered 503. */
+/** The maximum number of open connections per listener. Further ones get status 503. */
 export const connectionCountMax = 10_000;
-/** Twice what nginx passes on by default; cookies and tokens of large organizations come close to that. */
+/**
+ * The size limit of a request's headers: twice nginx's default, which the cookies and tokens of
+ * large organizations come close to.
+ */
 export const maxHeaderBytes = 64 * 1024;
 /**
- * An idle connection is closed after so long. Proxies keep theirs for one or two minutes, and answer
- * 502 if the node closes one just as they use it again.
+ * How long an idle HTTP connection stays open. Proxies keep theirs for one or two minutes, and
+ * answer 502 if the node closes one just as they reuse it.
  */
 export const idleConnectionMs = 125_000;
-/** Our own ends send a frame in one piece; browsers may fragment large ones. */
+/**
+ * The maximum number of fragments in one WebSocket message. Nodes never fragment, but browsers may.
+ */
 export const fragmentCountMax = 1024;
 /**
- * A chunk is the result of one read of the socket; 512 bytes are less than a packet of any network.
+ * The smallest average size of the socket reads that make up a large frame, which limits how many
+ * are buffered. It is below the packet size of any network.
  */
 export const chunkBytesMin = 512;

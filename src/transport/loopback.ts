@@ -9,28 +9,28 @@
  */
 
 const loopbackNames: ReadonlySet<string> = new Set(["127.0.0.1", "localhost", "::1"]);
-/** `name`, `name:port`, `[v6]` or `[v6]:port`. */
+/** Matches a Host header: `name`, `name:port`, `[v6]` or `[v6]:port`. */
 const hostPattern = /^(?:\[([0-9a-f:]+)\]|([^:[\]/?#@\s]+))(?::\d{1,5})?$/;
 
-/** `host` as given to `listen`: 127.0.0.1, localhost or ::1 (with or without brackets). */
+/** Whether a host is 127.0.0.1, localhost or ::1 (with or without brackets). */
 export function isLoopbackHost(host: string): boolean {
   const name = host.toLowerCase();
   return loopbackNames.has(name) || name === "[::1]";
 }
 
-/** An IP address as sockets have it, which includes the whole of 127.0.0.0/8. */
+/** Whether a socket's IP address is loopback: ::1, or any address in 127.0.0.0/8. */
 export function isLoopbackAddress(address: string): boolean {
   return /^(::ffff:)?127\.|^::1$/.test(address);
 }
 
-/** The value of a Host header: a loopback name with an optional port. */
+/** Whether a Host header is a loopback name, with an optional port. */
 export function isLoopbackHostHeader(header: string | undefined): boolean {
   const match = hostPattern.exec(header?.toLowerCase() ?? "");
   const name = match?.[1] ?? match?.[2];
   return name !== undefined && loopbackNames.has(name);
 }
 
-/** The value of an Origin header: a page served by this machine. */
+/** Whether an Origin header names a page served from a loopback host. */
 export function isLoopbackOrigin(origin: string): boolean {
   const match = /^https?:\/\/([^/]+)$/.exec(origin.toLowerCase());
   return match !== null && isLoopbackHostHeader(match[1]);

@@ -26,7 +26,7 @@ export interface MemoryEndOptions {
   readonly timers: Timers;
   readonly remoteAddress: string;
   readonly frameBytesMax: FrameBytesMax;
-  /** Keep a copy of sent frames, to detect later writes to them. */
+  /** Whether to check that a frame is not modified after it was sent. */
   readonly verifyFrames: boolean;
   readonly ended: (end: MemoryConnection) => void;
 }
@@ -39,7 +39,7 @@ export class MemoryConnection implements Connection {
   #peer: MemoryConnection | undefined;
   #state: Connection["state"] = "opening";
   #hasOpened = false;
-  /** The limit for the next frame. */
+  /** The size limit for the next incoming frame. */
   #frameBytesMax: number;
   #isAboveHighWater = false;
   #heardAt = 0;
@@ -62,18 +62,18 @@ export class MemoryConnection implements Connection {
     return this.#out?.bufferedBytes ?? 0;
   }
 
-  /** @internal The other end and the way to it. */
+  /** @internal Joins this end of the connection to its peer, through the outgoing pipe. */
   connect(out: MemoryPipe, peer: MemoryConnection): void {
     this.#out = out;
     this.#peer = peer;
   }
 
-  /** @internal */
+  /** @internal Sets the handlers that receive this connection's events. */
   attach(handlers: ConnectionHandlers): void {
     this.#handlers = handlers;
   }
 
-  /** @internal The accepting end is open from the start. */
+  /** @internal Marks the connection as open, and starts its keep-alive checks. */
   open(): void {
     this.#state = "open";
     this.#hasOpened = true;
@@ -124,7 +124,7 @@ export class MemoryConnection implements Connection {
     this.#drop("terminated by this side");
   }
 
-  /** @internal Reports the end to the handler, once. */
+  /** @internal Ends the connection, and calls its `close` handler once. */
   end(code: number, reason: CloseReason): void {
     const handlers = this.#handlers;
     if (this.#state === "closed") return;
@@ -134,7 +134,7 @@ export class MemoryConnection implements Connection {
     handlers?.close(code, reason);
   }
 
-  /** @internal The process of this end died: calls no handlers. */
+  /** @internal Ends the connection without calling any handler, as when its process dies. */
   abandon(): void {
     this.#state = "closed";
     this.#aliveTimer?.cancel();
@@ -144,7 +144,7 @@ export class MemoryConnection implements Connection {
     this.#options.ended(this);
   }
 
-  /** @internal Something arrived from the other end. */
+  /** @internal Handles a frame or control signal from the other end. */
   receive(item: PipeItem): void {
     if (this.#state === "closed") return;
     this.#heardAt = this.#options.clock.now();
@@ -175,11 +175,14 @@ export class MemoryConnection implements Connection {
     }
   }
 
-  /** @internal The other end has read some of our bytes. */
+  /**
+   * @internal Called when the peer has read a frame. Signals `drain` once a full buffer has room
+   *   again.
+   */
   drained(): void {
     if (!this.#isAboveHighWater || this.bufferedBytes >= lowWaterBytes) return;
     this.#isAboveHighWater = false;
-    // On this host's own timers: it may be paused, or dead.
+    // This uses the host's own timers, because the host may be paused or dead.
     this.#options.timers.after(0, () => {
       if (this.#state === "open") this.#handlers?.drain?.();
     });
@@ -223,7 +226,7 @@ export class MemoryConnection implements Connection {
     });
   }
 
-  /** After a pause of this process the pong, which came first, is read before this fires. */
+  /** Drops the connection unless the peer answers a ping in time. */
   #awaitPong(): void {
     const { clock, timers } = this.#options;
     const pingedAt = clock.now();

@@ -32,13 +32,13 @@ import type {
 const firstFreePort = 49_152;
 
 export interface MemoryNetworkOptions {
-  /** Clock and timers of the network itself: never paused or stopped. */
+  /** The network's own clock, which keeps running when hosts are paused or stopped. */
   readonly clock: Clock;
   readonly timers: Timers;
   readonly random: Random;
-  /** @default `fastLink` */
+  /** The initial delay and bandwidth between any two hosts. @default `fastLink` */
   readonly link?: LinkModel;
-  /** Throws if a frame is written to after it was sent. @default true */
+  /** Whether to throw if a frame is modified after it was sent. @default true */
   readonly verifyFrames?: boolean;
 }
 
@@ -94,7 +94,9 @@ export class MemoryNetwork {
     };
   }
 
-  /** Drops everything in both directions. Connections seem open; dials time out. */
+  /**
+   * Blocks all traffic between two hosts. Their connections still seem open, and dials time out.
+   */
   cut(a: string, b: string): void {
     this.cutOneWay(a, b);
     this.cutOneWay(b, a);
@@ -104,7 +106,10 @@ export class MemoryNetwork {
     this.#path(from, to).cut();
   }
 
-  /** Ends `cut`. Held-back data arrives now, on connections that are still open. */
+  /**
+   * Restores traffic between two hosts after `cut`. Held-back data arrives on connections that are
+   * still open.
+   */
   heal(a: string, b: string): void {
     this.healOneWay(a, b);
     this.healOneWay(b, a);
@@ -159,7 +164,7 @@ export class MemoryNetwork {
     });
   }
 
-  /** Kills the machine of a host: peers are not told. */
+  /** Simulates a power failure of a host. Unlike in a crash, its peers get no reset. */
   powerOff(name: string): void {
     this.#stop(name, "off", (out) => {
       out.clear();
@@ -228,7 +233,10 @@ export class MemoryNetwork {
     return connection;
   }
 
-  /** The first packet. A host that is down cannot run timers: the network carries it and its refusal. */
+  /**
+   * Sends a dial's first packet. It runs on the network's timers, because a host that is down
+   * cannot run any.
+   */
   #knock(host: Host, connection: MemoryConnection, target: Target): void {
     const { timers, clock, random } = this.#options;
     const knock = new MemoryPipe({
@@ -315,7 +323,7 @@ export class MemoryNetwork {
     this.#ends.set(end, { host, peerHost, out, peer });
   }
 
-  /** A restarted machine resets connections from before. */
+  /** Resets a connection to a host that has since restarted, as its operating system would. */
   #answerForTheDead(host: Host, sender: MemoryConnection): void {
     if (this.#hosts.get(host.name)?.state !== "up") return;
     const { clock, random } = this.#options;

@@ -22,7 +22,10 @@ interface Batch {
 
 const noEntries: Entries = [];
 
-/** What this process has sent, until its receipt comes or the link breaks. */
+/**
+ * The batches of deltas that this process has sent, kept until their receipt arrives or the link
+ * breaks.
+ */
 export class OpenBatches {
   readonly #open = new Map<ProcessId, Batch[]>();
   #count = 0;
@@ -37,7 +40,10 @@ export class OpenBatches {
     return { entries, batch: batch.number };
   }
 
-  /** The entries of a batch. Earlier ones that are still open were never sent, or lost. */
+  /**
+   * Removes and returns the entries of an acknowledged batch. Earlier open batches are discarded,
+   * because they were lost or never sent.
+   */
   close(from: ProcessId, number: number): Entries {
     const open = this.#open.get(from) ?? [];
     while ((open[0]?.number ?? Infinity) < number) open.shift();

@@ -25,7 +25,7 @@ export class ReplicaTicks {
     this.#dueAt = new Float64Array(options.partitionCount).fill(Infinity);
   }
 
-  /** @param at in milliseconds of the clock; `Infinity`: none is wanted. */
+  /** Sets the monotonic time of a partition's next tick, or `Infinity` for none. */
   note(partition: PartitionId, at: number): void {
     this.#dueAt[partition] = at;
     if (at < this.#timerAt) this.#arm(at);

@@ -1,21 +1,27 @@
 /**
- * Lets handlers finish before their partition is handed over: on the next primary they would run again.
+ * Lets handlers finish before their partition is handed over: on the next primary they would run
+ * again.
  *
- * A handover waits for a moment in which none runs. Where slow handlers overlap, that moment may never
- * come, so the partition _closes_: a call that would outlast those that are running is told to try again,
- * and then finds the next primary. All other calls go on.
+ * A handover waits for a moment in which none runs. Where slow handlers overlap, that moment may
+ * never come, so the partition _closes_: a call that would outlast the running ones is asked to
+ * retry, and then finds the next primary. All other calls run as usual.
  */
 import type { Moves } from "../turns/ports.ts";
 import type { PartitionId } from "../../model/ids.ts";
 import type { Clock, Timers } from "../../platform/platform.ts";
 
-/** A node that stays waits so long for a quiet moment before it closes a partition. */
+/**
+ * How long a handover waits for running handlers before the partition starts refusing slow calls. A
+ * leaving node does not wait.
+ */
 const patienceMs = 10_000;
-/** Calls that were turned away come back after this at the latest. */
+/** The longest retry delay for a call that is refused because of a pending handover. */
 const retryMsMax = 250;
-/** What a call needs besides the time of its handler: to come back, and to be answered. */
+/**
+ * The time that a call must have left, beyond its handler's usual duration, to be asked to retry.
+ */
 const marginMs = 2_000;
-/** The longest run of a handler is forgotten by this factor with each shorter one. */
+/** The factor by which the estimate of a handler's longest run shrinks with each shorter run. */
 const decay = 0.9;
 
 export interface RunningHandlersOptions {
@@ -34,11 +40,14 @@ interface Run {
 export class RunningHandlers implements Moves {
   readonly #options: RunningHandlersOptions;
   readonly #running: (Map<object, Run> | undefined)[];
-  /** How long each handler takes that has ever awaited something. */
+  /** The estimated duration of each handler that has ever awaited something. */
   readonly #takesMs = new WeakMap<object, number>();
-  /** When the partitions whose handover waits are closed. */
+  /** The time at which each partition with a pending handover starts refusing slow calls. */
   readonly #closesAt = new Map<PartitionId, number>();
-  /** Until when a node that leaves can wait. */
+  /**
+   * The time at which a leaving node stops waiting for handlers, or `Infinity` if it is not
+   * leaving.
+   */
   #leavesAt = Infinity;
 
   constructor(options: RunningHandlersOptions) {
@@ -46,12 +55,18 @@ export class RunningHandlers implements Moves {
     this.#running = new Array<undefined>(options.partitionCount).fill(undefined);
   }
 
-  /** This node leaves: partitions close at once, and are handed over at `at` whatever runs. */
+  /**
+   * Marks this node as leaving. Pending handovers refuse slow calls immediately, and proceed at
+   * time `at` even if handlers are still running.
+   */
   leaveBy(at: number): void {
     this.#leavesAt = at;
   }
 
-  /** Whether no handler runs on the partition; if one does, `look` is called when none does. */
+  /**
+   * Whether a handover may begin, because no handler is running on the partition. If not, `look` is
+   * called when the last one ends.
+   */
   mayHandOver(partition: PartitionId): boolean {
     const now = this.#options.clock.now();
     if ((this.#running[partition]?.size ?? 0) === 0 || now >= this.#leavesAt) return true;
@@ -59,7 +74,10 @@ export class RunningHandlers implements Moves {
     return false;
   }
 
-  /** This node no longer leads it, so what still runs on it takes no effect. */
+  /**
+   * Forgets the running handlers of a partition that this node no longer leads. They can no longer
+   * commit.
+   */
   partitionEnded(partition: PartitionId): void {
     this.#running[partition] = undefined;
     this.#closesAt.delete(partition);
@@ -96,7 +114,10 @@ export class RunningHandlers implements Moves {
     return takesMs < leftMs ? 0 : Math.min(retryMsMax, Math.ceil(leftMs) + 1);
   }
 
-  /** A guess of when the last one ends. One that is overdue is taken to need as long again. */
+  /**
+   * Estimates the time until the partition's last running handler ends. An overdue handler is
+   * assumed to need as much more time as it is overdue.
+   */
   #leftMs(partition: PartitionId, now: number): number {
     let leftMs = 0;
     for (const { handler, beganAt } of this.#running[partition]?.values() ?? []) {
@@ -105,7 +126,10 @@ export class RunningHandlers implements Moves {
     return leftMs;
   }
 
-  /** The partition opens again, unless a handover is still due and has to wait. */
+  /**
+   * Retries a partition's handover. Slow calls are accepted again, unless the handover still has to
+   * wait.
+   */
   #lookAgain(partition: PartitionId): void {
     const closesAt = this.#closesAt.get(partition);
     if (closesAt === undefined) return;

@@ -9,13 +9,12 @@
 import type { PartitionId, ProcessId } from "../../model/ids.ts";
 import type { Clock, Timer, Timers } from "../../platform/platform.ts";
 
-/** Snapshots in flight to one process. */
+/** The maximum number of snapshots in flight to one process. */
 export const snapshotsUnderWayMax = 8;
-/** An unanswered snapshot makes room for others after this. */
+/** An unanswered snapshot stops counting as in flight after this time. */
 const unansweredMs = 5_000;
 /**
- * While a process answers other snapshots, silence about one is normal until so long after the last
- * answer.
+ * A process counts as making progress on its snapshots for this long after it last answered one.
  */
 const quietMs = 1_000;
 /** How often waiting partitions are reviewed if no answer comes. */
@@ -24,19 +23,24 @@ const reviewMs = 1_000;
 export interface SnapshotFlowOptions {
   readonly clock: Clock;
   readonly timers: Timers;
-  /** @default `snapshotsUnderWayMax` */
+  /** The maximum number of snapshots in flight to one process. @default `snapshotsUnderWayMax` */
   readonly underWayMax?: number | undefined;
-  /** While it says so, nobody is invited: elections and calls would wait behind the snapshots. */
+  /**
+   * Whether snapshots for new owners are postponed, because they would delay elections and calls
+   * after a restart.
+   */
   readonly isHeld?: ((isWhole: boolean) => boolean) | undefined;
   /** A snapshot of this partition, which had to wait, may be sent now. */
   look(partition: PartitionId): void;
 }
 
-/** The snapshots to one process. */
+/** The snapshots that are in flight to one process, or waiting to be sent to it. */
 interface Flow {
   /** When each snapshot was sent. */
   readonly underWay: Map<PartitionId, number>;
-  /** And whether each is for a process that has nothing of it. */
+  /**
+   * The partitions that are waiting to send a snapshot, each with whether it must be a full one.
+   */
   readonly waiting: Map<PartitionId, boolean>;
   answeredAt: number;
 }
@@ -75,7 +79,7 @@ export class SnapshotFlow {
     return flow;
   }
 
-  /** The process has answered about this partition. */
+  /** Records that a process has answered a partition's snapshot, which makes room for the next. */
   answered(from: ProcessId, partition: PartitionId): void {
     const flow = this.#flows.get(from);
     if (flow?.underWay.delete(partition) !== true) return;
@@ -84,8 +88,8 @@ export class SnapshotFlow {
   }
 
   /**
-   * This snapshot is not answered yet, but the process is answering others, so it is making
-   * progress.
+   * Whether the partition's snapshot is unanswered while the process is still making progress on
+   * others.
    */
   isMoving(to: ProcessId, partition: PartitionId): boolean {
     const flow = this.#flows.get(to);
@@ -103,7 +107,7 @@ export class SnapshotFlow {
     this.#flows.clear();
   }
 
-  /** Lets as many waiting partitions go as there is room for. */
+  /** Lets waiting partitions send their snapshots, up to the limit for this process. */
   #lookOn(process: ProcessId, flow: Flow): void {
     const { underWayMax = snapshotsUnderWayMax } = this.#options;
     let room = underWayMax - flow.underWay.size;

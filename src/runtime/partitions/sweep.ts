@@ -7,16 +7,19 @@ import type { Timers } from "../../platform/platform.ts";
 import { PacedScan, type Pace } from "../scheduler/paced-scan.ts";
 
 const pace: Pace = { sliceSize: 16, pauseMs: 4 };
-/** Fewer at once, so that the first calls need not wait for the last. */
+/**
+ * The pace for partitions with waiting calls. Its slices are small, so that the first calls need
+ * not wait for the last.
+ */
 const awaitedPace: Pace = { sliceSize: 4, pauseMs: 1, firstPauseMs: 0 };
 
 export interface SweepOptions {
-  /** Closed when the node stops. */
+  /** Timers that are cancelled when the node stops. */
   readonly timers: Timers;
   readonly partitionCount: number;
   /** Whether calls are waiting for the partition. */
   isAwaited(partition: PartitionId): boolean;
-  /** False if there was nothing to do. */
+  /** Updates one partition. Returns false if there was nothing to do. */
   visit(partition: PartitionId): boolean;
 }
 
@@ -33,9 +36,9 @@ export class Sweep {
   }
 
   /**
-   * Visits all partitions once, including those visited just now.
-   * @param urgent go first, in this order, after those with waiting calls; they are visited again
-   *   with the others
+   * Schedules a visit to every partition, even one that was just visited.
+   * @param urgent partitions that get an extra visit first, starting with those that have waiting
+   *   calls
    */
   start(urgent: readonly PartitionId[] = []): void {
     for (const partition of urgent) {
@@ -52,7 +55,7 @@ export class Sweep {
     if (!this.#all.isIdle) this.#awaited.add(partition);
   }
 
-  /** Ends the slice that is running, too. */
+  /** Cancels all pending visits, including the rest of the running slice. */
   stop(): void {
     this.#all.clear();
     this.#awaited.clear();

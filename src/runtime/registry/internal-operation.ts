@@ -4,7 +4,10 @@ import type { RegisteredFunction, RegisteredOperation, Registry } from "./regist
 import type { Turn } from "../turns/turn.ts";
 import { UserCode } from "./user-code.ts";
 
-/** Works on entities of functions that this node does not know, too. */
+/**
+ * Wraps an internal change as an operation that a turn can run, even if this node lacks the
+ * entity's function.
+ */
 export function internalOperation(
   registry: Registry,
   functionName: string,

@@ -1,20 +1,23 @@
 /**
- * What other nodes say of their functions. During a deploy they run other code than this node: what they
- * have and it lacks is not a mistake of whoever calls it, and works once all run the same.
+ * The functions that other nodes report. During a deploy they run different code. Calling a
+ * function that only they have is not the caller's mistake, and works once all nodes run the same
+ * version.
  */
 import type { NodeId } from "../../model/ids.ts";
 import type { FunctionOfNode } from "./function-listing.ts";
 
 interface Told {
   readonly functions: readonly FunctionOfNode[];
-  /** The same as text. */
+  /** The list of functions as JSON, used to find identical lists. */
   readonly text: string;
 }
 
 export class OtherFunctions {
   readonly #byNode = new Map<NodeId, Told>();
 
-  /** Different ones: in a cluster that is not being deployed all nodes have the same. */
+  /**
+   * The distinct lists of functions on other nodes. Except during a deploy, there is at most one.
+   */
   get lists(): ReadonlySet<readonly FunctionOfNode[]> {
     return new Set([...this.#byNode.values()].map(({ functions }) => functions));
   }
@@ -25,17 +28,18 @@ export class OtherFunctions {
 
   learn(node: NodeId, functions: readonly FunctionOfNode[]): void {
     const text = JSON.stringify(functions);
-    // One list for all that have the same, because a large cluster would keep hundreds.
+    // Nodes with identical lists share one object, because a large cluster would otherwise keep
+    // hundreds.
     const same = [...this.#byNode.values()].find((told) => told.text === text);
     this.#byNode.set(node, same ?? { functions, text });
   }
 
-  /** @returns whether it had said something */
+  /** Forgets a node's functions. Returns whether it had reported a list. */
   forget(node: NodeId): boolean {
     return this.#byNode.delete(node);
   }
 
-  /** A node that has this function or, if it is named, this operation of it. */
+  /** Returns another node that has the function and, if given, the operation. */
   whoHas(functionName: string, operation?: string): NodeId | undefined {
     for (const [node, { functions }] of this.#byNode) {
       const found = functions.find(({ name }) => name === functionName);
@@ -51,7 +55,7 @@ export class OtherFunctions {
     );
   }
 
-  /** Whether one of them keeps this operation from clients. */
+  /** Whether any other node hides this operation from clients. */
   hides(functionName: string, operation: string): boolean {
     return [...this.lists].some((functions) =>
       functions.some(({ name, internal }) => name === functionName && internal.includes(operation)),

@@ -30,26 +30,34 @@ import { isInternalName } from "./internal-name.ts";
 import { OtherFunctions } from "./other-functions.ts";
 import { UserCode } from "./user-code.ts";
 
-/** How the wire writes "every owner". */
+/** The number that encodes `acks: "all"` on the wire. */
 const allOwners = 255;
-/** A deploy takes a while. */
+/** The retry delay for a call to a function that only other nodes have, as during a deploy. */
 const elsewhereRetryMs = 100;
 
 export class Registry {
   readonly userCode = new UserCode();
   #functions: ReadonlyMap<string, RegisteredFunction>;
-  /** Names of operations that clients cannot call, of any function: few, so asking costs nothing. */
+  /**
+   * The names of all operations that any function hides from clients. Most calls pass the check
+   * with one lookup in this set.
+   */
   #hidden: ReadonlySet<string>;
   readonly #showsStates: boolean;
-  /** What other nodes have; see `learnOthers`. */
+  /** The functions that other nodes have reported. */
   readonly #others = new OtherFunctions();
-  /** Replaced definitions keep their names, because turns that still run refer to them. */
+  /**
+   * The name of each definition. Replaced definitions keep theirs, because running turns still
+   * refer to them.
+   */
   readonly #names = new WeakMap<AnyFunction, string>();
 
   /**
-   * @throws LatticeError `invalid_argument` for a name that cannot be used, a value that did not
-   * come from `defineFunction`, or one definition under two names.
-   * @param showsStates whether clients may watch the whole state of functions that do not say
+   * Registers a node's functions.
+   * @param showsStates the default of `watchState`: whether clients may watch a function's whole
+   *   state
+   * @throws LatticeError `invalid_argument` for an invalid name, a value that did not come from
+   *   `defineFunction`, or one definition under two names
    */
   constructor(functions: Functions, showsStates = true) {
     this.#showsStates = showsStates;
@@ -59,8 +67,9 @@ export class Registry {
   }
 
   /**
-   * @throws LatticeError as the constructor does, and `failed_precondition` for a field that would be
-   *   of another kind: what is stored in it would be out of reach
+   * Checks that these functions can replace the current ones.
+   * @throws LatticeError `invalid_argument` for invalid definitions; `failed_precondition` if a
+   *   state field changes its kind, which would make its data unreachable
    */
   checkReplacement(functions: Functions): void {
     for (const { name, shape } of registerAll(functions, this.userCode).values()) {
@@ -70,8 +79,8 @@ export class Registry {
   }
 
   /**
-   * Takes other definitions. State is found again by the names of functions and fields.
-   * @throws LatticeError as the constructor does; the present ones then stay
+   * Replaces all definitions. Existing state is matched by function and field name.
+   * @throws LatticeError `invalid_argument` for invalid definitions, and then nothing is replaced
    */
   replace(functions: Functions): void {
     this.#functions = registerAll(functions, this.userCode);
@@ -79,15 +88,17 @@ export class Registry {
     this.#learnNames(functions);
   }
 
-  /** Another node says what it runs. What it has and this node lacks is `unavailable`, not `not_found`. */
+  /**
+   * Records another node's functions. Calls to those that this node lacks fail with `unavailable`
+   * instead of `not_found`.
+   */
   learnOthers(node: NodeId, functions: readonly FunctionOfNode[]): void {
     this.#others.learn(node, functions);
     this.#hidden = this.#hiddenNames();
   }
 
   /**
-   * Nodes that will not come back count no more.
-   * @returns whether any of them had said something
+   * Forgets the functions of nodes that will not return. Returns whether any node was forgotten.
    */
   forgetOthers(isGone: (node: NodeId) => boolean): boolean {
     const gone = [...this.#others.nodes].filter(isGone);
@@ -100,7 +111,7 @@ export class Registry {
     return this.#functions.size;
   }
 
-  /** In the order in which they were given. */
+  /** The names of this node's functions, in the order in which they were registered. */
   get names(): readonly string[] {
     return [...this.#functions.keys()];
   }
@@ -110,12 +121,15 @@ export class Registry {
     return this.#functions.has(functionName);
   }
 
-  /** Of a function that only other nodes have: "serve", since these offer that only if it is so. */
+  /**
+   * Returns a function's `whenSplit` setting, or "serve" if this node lacks the function. That is
+   * safe, because its owners offer degraded service only if the setting allows it.
+   */
   whenSplitOf(functionName: string): WhenSplit {
     return this.#functions.get(functionName)?.settings.whenSplit ?? "serve";
   }
 
-  /** `undefined` for a function that this node does not have. */
+  /** Returns a function's `deadlineMs` setting, or `undefined` if this node lacks the function. */
   deadlineMsOf(functionName: string): number | undefined {
     return this.#functions.get(functionName)?.settings.deadlineMs;
   }
@@ -125,7 +139,9 @@ export class Registry {
   }
 
   /**
-   * @throws LatticeError `not_found`, with the names that exist; `unavailable` if another node has it
+   * Looks up a function by name.
+   * @throws LatticeError `not_found`, with the names that exist; `unavailable` if another node has
+   *   it
    */
   find(functionName: string): RegisteredFunction {
     const found = this.#functions.get(functionName);
@@ -142,8 +158,9 @@ export class Registry {
   }
 
   /**
-   * @throws LatticeError `not_found`, with the handlers and queries that exist; `unavailable` if another
-   *   node has it
+   * Looks up a handler or query by name.
+   * @throws LatticeError `not_found`, with the names that exist; `unavailable` if another node has
+   *   it
    */
   operation(functionName: string, operation: string): RegisteredOperation {
     const registered = this.find(functionName);
@@ -156,8 +173,8 @@ export class Registry {
   }
 
   /**
-   * To be asked before a client's call, query or watch is served. An internal operation gets the
-   * same answer as one that does not exist: the client library gives it too, from the catalogue.
+   * Checks that an operation is not hidden from clients, before a client's call or watch is served.
+   * A hidden operation gets the same error as a missing one, as it does in the client library.
    * @throws LatticeError `not_found`, with the operations that clients can call
    */
   checkForClients(functionName: string, operation: string): void {
@@ -172,7 +189,7 @@ export class Registry {
   }
 
   /**
-   * Whether an operation is a query; also of one that only other nodes have, to which a call is passed on.
+   * Whether an operation is a query, even if only other nodes have it.
    * @throws LatticeError `not_found` if no node has it
    */
   isQuery(functionName: string, operation: string): boolean {
@@ -184,7 +201,10 @@ export class Registry {
       : this.#others.isQuery(functionName, operation);
   }
 
-  /** What a client needs to call it. @throws LatticeError as `isQuery` does */
+  /**
+   * Returns the permission that a client needs to call an operation.
+   * @throws LatticeError `not_found` if no node has the operation
+   */
   permissionFor(functionName: string, operation: string): Permission {
     const here = this.#functions.get(functionName)?.operations.get(operation);
     if (here?.permission !== undefined) return here.permission;
@@ -197,7 +217,7 @@ export class Registry {
   }
 
   /**
-   * To be asked before a client is shown a whole state.
+   * Checks that clients may see a function's whole state.
    * @throws LatticeError `permission_denied`, with the queries to watch instead
    */
   checkStateForClients(functionName: string): void {
@@ -232,7 +252,7 @@ export class Registry {
     );
   }
 
-  /** For people. */
+  /** Lists the functions with their fields and operations, for display. */
   summary(): readonly FunctionSummary[] {
     return [...this.#functions.values()].map((registered) => {
       const { name, isStateless, forClients, shape } = registered;
@@ -241,7 +261,10 @@ export class Registry {
     });
   }
 
-  /** What this node tells others of its functions. @param acksDefault where a function sets none */
+  /**
+   * Describes this node's functions for other nodes.
+   * @param acksDefault the `acks` of functions that set none
+   */
   ofThisNode(acksDefault: Acks): readonly FunctionOfNode[] {
     return [...this.#functions.values()].map((registered) => ({
       name: registered.name,
@@ -256,8 +279,8 @@ export class Registry {
   }
 
   /**
-   * What clients without the definitions need to know: also what only other nodes have, for a client
-   * need not know which node will run its call.
+   * Lists the cluster's functions for clients that lack the definitions. It includes those that
+   * only other nodes have, because any node may end up running a call.
    */
   catalogue(acksDefault: Acks): readonly FunctionListing[] {
     const listings = new Map<string, FunctionListing>();
@@ -287,13 +310,16 @@ export interface RegisteredFunction {
   readonly isStateless: boolean;
   readonly settings: FunctionSettings;
   readonly code: Code;
-  /** Features read what it declares for them. Empty for a function that this node lacks. */
+  /**
+   * The user's definition, from which features read their settings. It is empty for a function that
+   * this node lacks.
+   */
   readonly definition: Partial<AnyFunction> & Connections;
-  /** Features run the code of the definition through this. */
+  /** Runs the definition's callbacks under the quarantine's watchdog, on behalf of features. */
   readonly userCode: UserCode;
   readonly handlers: readonly string[];
   readonly queries: readonly string[];
-  /** Those that clients can call. */
+  /** The names of the handlers and queries that clients can call. */
   readonly forClients: OperationNames;
   readonly operations: ReadonlyMap<string, RegisteredOperation>;
 }
@@ -302,26 +328,32 @@ export interface RegisteredOperation {
   readonly function: RegisteredFunction;
   readonly name: string;
   readonly isQuery: boolean;
-  /** Not written by the user: `run` gets the draft and the turn. */
+  /**
+   * Whether the operation is built in rather than user code. If so, `run` receives the draft and
+   * the turn.
+   */
   readonly isInternal: boolean;
-  /** False for those that the user marked with `internal`. */
+  /** Whether clients can call the operation. False if it is built in or marked with `internal`. */
   readonly isForClients: boolean;
-  /** Absent for internal ones. */
+  /** The permission that a client needs to call the operation. Built-in operations have none. */
   readonly permission?: Permission;
-  /** It may write a key that has no state yet. */
+  /** Whether the operation may write to a key that has no state yet. */
   readonly mayCreate: boolean;
   readonly run: (ctx: unknown, input: unknown) => unknown;
   readonly schema: StandardSchema | undefined;
-  /** How many of its last runs in a row were quick, and can be timed together (`TurnMeter`). */
+  /**
+   * The number of consecutive quick runs of this operation. After enough of them, `TurnMeter` times
+   * its turns in groups.
+   */
   quickRuns: number;
 }
 
 export interface FunctionSummary {
   readonly name: string;
   readonly isStateless: boolean;
-  /** Of its state. */
+  /** The names of the function's state fields. */
   readonly fields: readonly string[];
-  /** Those that clients can call. */
+  /** The names of the handlers that clients can call. */
   readonly handlers: readonly string[];
   readonly queries: readonly string[];
   /** Handlers and queries that only functions can call. */
@@ -413,7 +445,7 @@ function internalNames({ handlers, queries, forClients }: RegisteredFunction): r
   return [...handlers, ...queries].filter((operation) => !callable.has(operation));
 }
 
-/** The first one, with the operations that only the other has. */
+/** Merges two listings of a function: the settings of the first, and the operations of both. */
 function joined(one: FunctionListing, other: FunctionListing): FunctionListing {
   const known = new Set([...one.handlers, ...one.queries]);
   const isNew = (operation: string): boolean => !known.has(operation);
@@ -424,7 +456,9 @@ function joined(one: FunctionListing, other: FunctionListing): FunctionListing {
   };
 }
 
-/** Where a deploy is under way, this passes. */
+/**
+ * The retryable error for a function or operation that only another node has, as during a deploy.
+ */
 function elsewhere(functionName: string, what: string, node: NodeId): LatticeError {
   return new LatticeError(
     "unavailable",

@@ -10,7 +10,10 @@ export interface CodeSite {
   readonly entity: string | undefined;
   /** The name that operators see. Square brackets set it apart from handlers: `[index]`. */
   readonly operation: `[${string}]`;
-  /** Given for code that may await. What the code leaves behind is not blamed on it once it is over. */
+  /**
+   * Tracks when asynchronous code ends. Callbacks that it leaves behind are not blamed on it after
+   * that.
+   */
   readonly lifetime?: { readonly isOver: boolean };
 }
 
@@ -22,10 +25,13 @@ export class UserCode {
   refusal: (site: CodeSite, deadlineAt?: number) => LatticeError | undefined = () => undefined;
   /** Runs code so that it is blamed if it blocks or ends the process. */
   watch: <T>(site: CodeSite, code: () => T) => T = (_, code) => code();
-  /** These are called whenever a quarantine has ended, so that refused work can go on. */
+  /** Callbacks that run whenever a quarantine ends, so that refused work can resume. */
   readonly onRelease: (() => void)[] = [];
 
-  /** @throws LatticeError `unavailable` if the code is quarantined; whatever the code throws */
+  /**
+   * Runs user code under the watchdog.
+   * @throws LatticeError `unavailable` if the code is quarantined; whatever the code throws
+   */
   run<T>(site: CodeSite, code: () => T): T {
     const refusal = this.refusal(site);
     if (refusal !== undefined) throw refusal;

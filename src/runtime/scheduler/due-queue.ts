@@ -3,10 +3,13 @@
  * them can be removed. Adding and removing costs the logarithm of the length.
  */
 
-/** An item; it is in one queue at most, and its `wakeAt` does not change while it is. */
+/**
+ * An item of a `DueQueue`. It is in at most one queue, and its `wakeAt` must not change while it is
+ * queued.
+ */
 export interface QueueItem {
   readonly wakeAt: number;
-  /** Owned by the queue; initially `notQueued`. */
+  /** The item's index in the heap, maintained by the queue. It starts as `notQueued`. */
   queueIndex: number;
 }
 
@@ -24,7 +27,7 @@ export class DueQueue<T extends QueueItem> {
     return this.#heap[0];
   }
 
-  /** In no particular order. */
+  /** All queued items, in no particular order. */
   get items(): readonly T[] {
     return this.#heap;
   }

@@ -5,11 +5,17 @@
 import type { Timers } from "../../platform/platform.ts";
 
 export interface Pace {
-  /** Work in one slice, in the unit that `visit` returns. */
+  /**
+   * The amount of work between two pauses, in the unit that the scan's `visit` function returns.
+   */
   readonly sliceSize: number;
-  /** Between two slices. */
+  /** The pause between two slices of work. */
   readonly pauseMs: number;
-  /** Before the first slice; 0: at the end of this turn of the event loop. @default pauseMs */
+  /**
+   * The pause before the first slice of work. With 0, it runs at the end of this turn of the event
+   * loop.
+   * @default pauseMs
+   */
   readonly firstPauseMs?: number;
 }
 
@@ -21,7 +27,10 @@ export class PacedScan<T> {
   readonly #waiting = new Set<T>();
   #isDue = false;
 
-  /** @param visit returns the work that it has done, and adds its item again if some is left */
+  /**
+   * @param visit processes an item and returns the amount of work done; it must add the item again
+   *   if work remains
+   */
   constructor(
     timers: Pick<Timers, "after" | "defer">,
     pace: Pace,
@@ -36,13 +45,16 @@ export class PacedScan<T> {
     return this.#waiting.size === 0 && this.#urgent.size === 0;
   }
 
-  /** An item that is already waiting keeps its place. */
+  /** Queues an item for a visit. An item that is already queued keeps its place. */
   add(item: T): void {
     this.#waiting.add(item);
     this.#begin();
   }
 
-  /** Visits an item before those of `add`, and again if it is among them. */
+  /**
+   * Queues an item ahead of the ordinary ones. If it was also queued with `add`, it is visited
+   * twice.
+   */
   addUrgent(item: T): void {
     this.#urgent.add(item);
     this.#begin();

@@ -5,13 +5,19 @@
 import type { Timer, Timers } from "../../platform/platform.ts";
 import { DueQueue, notQueued, type QueueItem } from "./due-queue.ts";
 
-/** Work for a time of the cluster's clock. The fields belong to the scheduler: start as `newJob` does. */
+/**
+ * Work to run at a given cluster time. The scheduler maintains its fields; initialize them as
+ * `newJob` does.
+ */
 export interface Job extends QueueItem {
-  /** `Infinity` while it is not scheduled. */
+  /** The cluster time at which the job is due, or `Infinity` if it is not scheduled. */
   dueAt: number;
-  /** Its place in the queue; earlier than `dueAt` if it was postponed. */
+  /**
+   * The time by which the job is sorted in the queue. It is earlier than `dueAt` if the job was
+   * postponed.
+   */
   wakeAt: number;
-  /** It can wait until the node runs again for some other reason. */
+  /** Whether the job is housekeeping, for which a sleeping node need not be woken. */
   readonly isUpkeep?: boolean;
   run(): void;
 }
@@ -21,9 +27,15 @@ export function newJob(run: () => void): Job {
   return { dueAt: Infinity, wakeAt: Infinity, queueIndex: notQueued, run };
 }
 
-/** While the scheduler sleeps, the cluster's clock may be slewed by up to a thousandth of this. */
+/**
+ * The longest time that the scheduler sleeps. The cluster's clock may drift by a thousandth of this
+ * in the meantime.
+ */
 const sleepMsMax = 60_000;
-/** With the next one: so that work which is always due leaves time for calls. */
+/**
+ * The shortest pause between two batches of jobs, so that jobs that are always due leave time for
+ * calls.
+ */
 const sleepMsMin = 1;
 const jobsAtOnce = 256;
 
@@ -35,7 +47,10 @@ export class Scheduler implements Timers {
   /** One platform timer serves all jobs. */
   #alarm: Timer | undefined = undefined;
   #alarmAt = Infinity;
-  /** While jobs run: those that they schedule wait until then, even if they are due. */
+  /**
+   * While a batch of jobs runs, the earliest time of the next batch. Jobs that are scheduled
+   * meanwhile wait until then, even if they are due.
+   */
   #nextRoundAt = -Infinity;
   #isClosed = false;
 
@@ -50,7 +65,7 @@ export class Scheduler implements Timers {
     return this.#jobs.first?.wakeAt ?? Infinity;
   }
 
-  /** When the first job is due that is no upkeep. Looks at all of them. */
+  /** Returns the time at which the first job other than housekeeping is due. It scans all jobs. */
   nextDueAt(): number {
     let first = Infinity;
     for (const { dueAt, isUpkeep } of this.#jobs.items)
@@ -71,7 +86,7 @@ export class Scheduler implements Timers {
     this.#setAlarm(time);
   }
 
-  /** Does nothing for a job that is not scheduled. */
+  /** Removes a job from the schedule, if it is on it. */
   cancel(job: Job): void {
     job.dueAt = Infinity;
     this.#jobs.remove(job);
@@ -109,7 +124,7 @@ export class Scheduler implements Timers {
     });
   }
 
-  /** Nothing runs from now on, whenever it is scheduled. */
+  /** Cancels all timers and jobs. Anything scheduled later never runs. */
   close(): void {
     this.#isClosed = true;
     for (const timer of this.#running) timer.cancel();

@@ -1,7 +1,10 @@
 /** Starts work in order of arrival, with a bounded number of items under way at once. */
 import type { Timers } from "../../platform/platform.ts";
 
-/** Work may end as it starts. After so many such starts, calls get their turn. */
+/**
+ * The queue yields to the event loop after starting this many items, because items that finish
+ * synchronously could otherwise block it.
+ */
 const startsAtOnce = 1_024;
 
 export class WorkQueue<T> {
@@ -9,30 +12,38 @@ export class WorkQueue<T> {
   readonly #underWayMax: number;
   readonly #start: (item: T) => void;
   #waiting: T[] = [];
-  /** The next to start, last first: `shift` would copy a long array. */
+  /** The next items to start, in reverse order, because `shift` would copy a long array. */
   #next: T[] = [];
   #underWayCount = 0;
   #isRunning = false;
 
-  /** @param start must lead to one call of `ended`, possibly before it returns */
+  /**
+   * @param start begins an item's work, which must call `ended` exactly once, possibly
+   *   synchronously
+   */
   constructor(timers: Pick<Timers, "after">, underWayMax: number, start: (item: T) => void) {
     this.#timers = timers;
     this.#underWayMax = underWayMax;
     this.#start = start;
   }
 
-  /** Starts nothing yet, so that the caller can finish its bookkeeping first: see `run`. */
+  /**
+   * Queues an item without starting it, so that the caller can finish its bookkeeping before it
+   * calls `run`.
+   */
   add(item: T): void {
     this.#waiting.push(item);
   }
 
-  /** One item is no longer under way. */
+  /** Records that an item has finished, and starts the next. */
   ended(): void {
     this.#underWayCount -= 1;
     this.run();
   }
 
-  /** Starts what there is room for. Called from within a start, it leaves that to the running loop. */
+  /**
+   * Starts queued items, up to the concurrency limit. A nested call leaves that to the outer one.
+   */
   run(): void {
     if (this.#isRunning) return;
     this.#isRunning = true;

@@ -19,7 +19,10 @@ import {
   type Transport,
 } from "../transport.ts";
 
-/** The part of the browser's WebSocket that is used here; `ws` has the same. */
+/**
+ * The part of the browser's WebSocket API that this transport uses. The `ws` package implements it
+ * too.
+ */
 export interface BrowserSocket {
   binaryType: string;
   readonly bufferedAmount: number;
@@ -38,14 +41,14 @@ declare const WebSocket: BrowserSocketConstructor;
 
 /** How often a full buffer is polled. */
 const drainCheckMs = 10;
-/** Pages cannot send codes from 1001 to 2999, so those are sent with 3000 added. */
+/** Browsers cannot send close codes from 1001 to 2999, so this offset is added to them. */
 const browserCodeOffset = 3000;
 
 export class BrowserWebSocketTransport implements Transport {
   readonly #timers: Timers;
   readonly #socketConstructor: BrowserSocketConstructor;
 
-  /** @param socket @default the global WebSocket */
+  /** @param socket the WebSocket class to use; by default, the global one */
   constructor(timers: Timers, socket?: BrowserSocketConstructor) {
     this.#timers = timers;
     this.#socketConstructor = socket ?? WebSocket;
@@ -59,7 +62,7 @@ export class BrowserWebSocketTransport implements Transport {
     });
   }
 
-  /** @throws `failed_precondition`: browsers cannot listen */
+  /** Always rejects with `failed_precondition`, because browsers cannot listen. */
   listen(): Promise<Listener> {
     return Promise.reject(
       new LatticeError("failed_precondition", "a browser cannot listen: dial a node instead"),
@@ -172,7 +175,10 @@ class BrowserConnection implements Connection {
       : { type: "lost", message: "the connection broke" };
   }
 
-  /** A browser cannot drop a connection at once: it is detached, and closes by itself. */
+  /**
+   * Ends the connection without waiting for the peer. Browsers cannot abort a socket, so it is
+   * detached and closes in the background.
+   */
   #drop(code: number, reason: CloseReason): void {
     const socket = this.#socket;
     if (socket !== undefined) {
