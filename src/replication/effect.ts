@@ -8,8 +8,8 @@ export type ReplicationEffect =
   /** The answer that waits under `token` can be sent, or its outcome will never be known. */
   | { readonly type: "confirmation"; readonly token: unknown; readonly outcome: Confirmation }
   /**
-   * The known-committed part of these entities moved on, or in degraded service their fork: for
-   * watchers, replica reads, outboxes.
+   * These entities have new committed state (in degraded service, new fork state), which watchers,
+   * replica reads and outboxes may now see.
    */
   | { readonly type: "committed"; readonly entities: readonly EntityName[] }
   /** The copy was replaced as a whole: any entity may have changed or gone. */
@@ -17,7 +17,7 @@ export type ReplicationEffect =
   | RoleChange
   | { readonly type: "owners-changed"; readonly owners: Owners }
   | Divergence
-  /** This primary forgets so many entities that were deleted long ago. */
+  /** This primary is finally removing `count` entities that were deleted long ago. */
   | { readonly type: "reaped"; readonly count: number }
   /** A fork changed entities that were deleted and reaped meanwhile: these changes are dropped. */
   | {
@@ -25,10 +25,16 @@ export type ReplicationEffect =
       readonly from: ProcessId;
       readonly entities: readonly EntityName[];
     }
-  /** So many degraded commits of this process are part of the stream now. */
+  /**
+   * This number of commits that this process made in degraded service has been merged and
+   * committed.
+   */
   | { readonly type: "fork-merged"; readonly commits: number };
 
-/** Equal positions held different state: a defect; the copy is being replaced. */
+/**
+ * Reports a defect: this copy differs from the primary's, or cannot apply a commit. It is being
+ * replaced.
+ */
 export interface Divergence {
   readonly type: "diverged";
   readonly primary: ProcessId;
@@ -37,7 +43,7 @@ export interface Divergence {
   readonly error?: unknown;
 }
 
-/** Role, term, primary or way of serving changed. */
+/** Reports a change of this replica's role, term, known primary or way of serving. */
 export interface RoleChange {
   readonly type: "role-changed";
   readonly role: Role;
@@ -47,8 +53,8 @@ export interface RoleChange {
 }
 
 /**
- * `absent`: no copy. `removed`: a copy, but not in the owner set that it knows (a future owner, or
- * a former one).
+ * This process's role in a partition. `absent`: it has no copy. `removed`: it has a copy but is not
+ * in the owner set, as a former or future owner.
  */
 export type Role = "absent" | "removed" | "follower" | "candidate" | "primary";
 
@@ -59,7 +65,7 @@ export type Confirmation =
   | {
       readonly type: "ok";
       readonly copies: number;
-      /** It is known to be on the disks of a majority. */
+      /** Whether the confirmed state is known to be on the disks of a majority of the owners. */
       readonly synced: boolean;
       readonly degraded: boolean;
     }

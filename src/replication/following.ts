@@ -1,4 +1,4 @@
-/** How a copy follows a primary's stream: rules 1–3, and the removed one's side of 14. */
+/** How a copy follows a primary's stream (rules 1–3), and what a removed owner does (rule 14). */
 import { compareTerms, sameTerm, type Term } from "../model/term.ts";
 import type { ProcessId } from "../model/ids.ts";
 import type { LogPosition } from "../model/log-position.ts";
@@ -16,9 +16,9 @@ import { timing } from "./timing.ts";
 type Message<T extends PartitionMessage["type"]> = Extract<PartitionMessage, { type: T }>;
 
 /**
- * Rule 1: answers a message whose term is below the promised one; true if it was such a message. A
- * primary of an idle partition sends only digests and offers of a handover, so these must be
- * answered too: it may have missed everything else.
+ * Replies `stale` and returns true if a message's term is below the promised one (rule 1). This
+ * must cover digests and handover requests too, as the primary of an idle partition sends nothing
+ * else.
  */
 export function answersStale(s: PartitionState, from: ProcessId, term: Term): boolean {
   if (compareTerms(term, s.promised) >= 0) return false;
@@ -26,7 +26,7 @@ export function answersStale(s: PartitionState, from: ProcessId, term: Term): bo
   return true;
 }
 
-/** Rule 2: a snapshot replaces the copy. */
+/** Handles a primary's snapshot, which replaces this process's copy (rule 2). */
 export function onSnapshot(
   s: PartitionState,
   from: ProcessId,
@@ -79,7 +79,7 @@ function install(s: PartitionState, image: CopyImage): void {
   s.outlet.emit({ type: "owners-changed", owners: copy.owners });
 }
 
-/** Rule 3: a delta extends the copy by one position. */
+/** Handles a primary's delta, which extends this process's copy by one position (rule 3). */
 export function onDelta(
   s: PartitionState,
   from: ProcessId,
@@ -103,7 +103,9 @@ export function onDelta(
   s.outlet.send(from, { type: "ack", term, position: copy.position });
 }
 
-/** Notes whether this process follows, and holds nothing whose fate is open (`isSteady`). */
+/**
+ * Recomputes `isSteady` for a non-primary: it must follow a primary and hold nothing uncommitted.
+ */
 export function noteFollowing(s: PartitionState): void {
   const { copy, primary } = s;
   s.isSteady =
@@ -145,7 +147,7 @@ export function onCommitted(
   learnCommitted(s, Math.min(committed, s.copy.position + 1), now);
 }
 
-/** Rule 27: replaced owner sets do not count any more. */
+/** Handles `sets-dropped`: the replaced owner sets no longer count in quorums (rule 27). */
 export function onSettled(
   s: PartitionState,
   { term, position }: Message<"sets-dropped">,
@@ -158,7 +160,7 @@ export function onSettled(
   if (s.infers) learnCommitted(s, copy.position + 1, now);
 }
 
-/** Tells the primary how much of its stream is on disk here, where it has asked. */
+/** Reports to the primary how much of its stream is known to be on this follower's disk. */
 export function tellSynced(s: PartitionState): void {
   const { holds } = s.disk;
   if (holds === undefined || s.leadership !== undefined || !sameTerm(holds.synced, s.promised))
@@ -167,7 +169,10 @@ export function tellSynced(s: PartitionState): void {
   s.outlet.send(term.process, { type: "synced", term, position });
 }
 
-/** Anti-entropy within a term: equal positions must hold equal state, and know it to be committed. */
+/**
+ * Compares this copy with the primary's checksum of the same position, and requests a full snapshot
+ * if they differ.
+ */
 export function onDigest(
   s: PartitionState,
   from: ProcessId,
@@ -178,7 +183,7 @@ export function onDigest(
   const { copy } = s;
   if (s.leadership !== undefined || copy === undefined || !sameTerm(copy.synced, term)) return;
   s.isFollowing = true;
-  // Nobody asks twice, and the first answer may have been lost.
+  // The primary does not ask twice, and the first report may have been lost.
   tellSynced(s);
   // Digests are of committed positions: a follower that missed the commit learns of it here.
   learnCommitted(s, Math.min(position, copy.position) + 1, now);
@@ -188,7 +193,10 @@ export function onDigest(
   replaceCopy(s, from, { type: "diverged", primary: from, position }, now);
 }
 
-/** Rule 14: all owners have what this removed process holds. */
+/**
+ * Handles `removed`: all owners hold this former owner's data, so it schedules dropping its copy
+ * (rule 14).
+ */
 export function onRemoved(
   s: PartitionState,
   from: ProcessId,
@@ -207,8 +215,9 @@ export function onRemoved(
 }
 
 /**
- * The removed one's side of rule 14: the primary that should dismiss it may have handed over, or
- * died, before all owners had acknowledged. Nobody else knows that it waits, so it asks who leads.
+ * Makes a removed owner ask who leads, at growing intervals, until it is dismissed (rule 14). The
+ * primary that removed it may have died or handed over, and no other process knows that it is
+ * waiting.
  */
 export function awaitDismissal(s: PartitionState, now: number): void {
   if (!s.isNeeded) {
@@ -232,9 +241,9 @@ export function askWhetherFollowing(s: PartitionState): void {
 }
 
 /**
- * A caller has seen what this follower lacks, so it asks for it and does not wait for the primary
- * to notice. It asks whoever leads the term of that position. Positions come from callers and
- * are not trusted: they cause one question per `timing.resyncMs` at most, to reachable processes only.
+ * Requests a position that a caller has seen and this follower lacks, from the primary of that
+ * term. Callers are not trusted, so this sends at most one request per `timing.resyncMs`, and only
+ * to reachable processes.
  */
 export function catchUp(s: PartitionState, { term, position }: LogPosition, now: number): void {
   const { copy, role } = s;
@@ -252,7 +261,10 @@ function askWhoLeads(s: PartitionState): void {
   else for (const process of presentProcesses(s.table, s.self, peers)) s.hello(process);
 }
 
-/** The retention of rule 14 is over: only the term and the owners are remembered. */
+/**
+ * Drops a removed owner's copy after its retention time. Only the term and the owners are
+ * remembered (rule 14).
+ */
 export function dropCopy(s: PartitionState): void {
   s.dropAt = Infinity;
   if (s.isOwner) return;
@@ -273,7 +285,7 @@ function learnCommitted(s: PartitionState, count: number, now: number): void {
       if (s.infers) copy.advance(copy.position + 1, touched);
     }
   } catch (error) {
-    // A commit that cannot be applied here stays in the log, and whoever leads may have use for it.
+    // A commit that cannot be applied here stays in the log, as a later primary may need it.
     replaceCopy(
       s,
       s.primary,
@@ -285,14 +297,14 @@ function learnCommitted(s: PartitionState, count: number, now: number): void {
   if (touched.length > 0) s.outlet.emit({ type: "committed", entities: touched });
 }
 
-/** Something is wrong with the copy: asks for a whole one. */
+/** Reports that this copy has diverged, and requests a full snapshot. */
 function replaceCopy(s: PartitionState, from: ProcessId, why: Divergence, now: number): void {
   if (s.copy === undefined || now < s.needAt) return;
   s.outlet.emit(why);
   need(s, from, { term: s.copy.synced, have: undefined }, now);
 }
 
-/** Somebody leads: no election, no degraded service. */
+/** Starts or continues following `primary`, which ends any election and degraded service here. */
 function follow(s: PartitionState, primary: ProcessId, now: number): void {
   s.primary = primary;
   s.isFollowing = true;

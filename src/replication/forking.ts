@@ -6,7 +6,7 @@ import { presentProcesses } from "./primary/owner-changes.ts";
 import type { PartitionState } from "./partition-state.ts";
 import { limits, timing } from "./timing.ts";
 
-/** Sends the next part of the fork to whoever leads, or asks who does. */
+/** Sends the fork's next commits to the primary for merging, or asks who the primary is. */
 export function flushFork(s: PartitionState, now: number): void {
   s.forkAt = Infinity;
   if (s.degraded !== undefined && s.leadership === undefined) askPrimary(s, now);
@@ -25,7 +25,10 @@ export function flushFork(s: PartitionState, now: number): void {
   for (const process of presentProcesses(s.table, s.self, peers)) s.hello(process);
 }
 
-/** Degraded although its primary is reachable: the primary sends a snapshot, or says who leads. */
+/**
+ * Contacts the primary if it is reachable while this process serves degraded. The reply is a
+ * snapshot, or says who leads.
+ */
 export function askPrimary(s: PartitionState, now: number): void {
   const { peers } = s.options;
   s.forkAt = now + timing.forkRetryMs;
@@ -33,7 +36,10 @@ export function askPrimary(s: PartitionState, now: number): void {
   else s.forkAt = Infinity;
 }
 
-/** A primary takes a fork's commits into its stream; a full one waits for the retry. */
+/**
+ * Merges a fork's commits into this primary's stream. If the log is full they are ignored, and the
+ * sender retries.
+ */
 export function onForked(
   s: PartitionState,
   from: ProcessId,
@@ -49,7 +55,7 @@ export function onForked(
   leadership.merge(from, commits, commits.map(commitId), now);
 }
 
-/** They are committed: only now may the fork forget them. */
+/** Drops commits from the fork once the primary has committed them, and sends the next ones. */
 export function onMerged(s: PartitionState, commits: readonly CommitId[], now: number): void {
   if (s.fork === undefined) return;
   const count = s.fork.merged(commits);

@@ -4,30 +4,32 @@ import type { Journal } from "./copy/journal.ts";
 import type { Peers } from "./peers.ts";
 import type { EntityFactory, ReplicatedEntity } from "./replicated-entity.ts";
 
-/** Fixed for the life of a replica. */
+/** The settings and dependencies of a replica, which are fixed for its lifetime. */
 export interface ReplicaOptions<E extends ReplicatedEntity<E>> {
   readonly partition: PartitionId;
-  /** This process. */
+  /** The id of this process. */
   readonly self: ProcessId;
   readonly peers: Peers;
   readonly random: Random;
   readonly entities: EntityFactory<E>;
-  /** The table's owners of this partition, first one first; `tableChanged` tells of later ones. */
+  /**
+   * The nodes that the placement table initially names for this partition, the preferred primary
+   * first.
+   */
   readonly table: readonly NodeId[];
   /**
-   * Owners in a table when there are enough nodes. A shorter table that lacks an owner whom nobody
-   * holds dead comes from a node that does not know the others yet, so it does not drop that owner.
-   * 0: every table is believed.
+   * The configured number of owners per partition. A shorter placement table may come from a node
+   * that does not know the others yet, so it removes only dead or leaving owners. With 0, every
+   * table is trusted.
    * @default 0
    */
   readonly replicas?: number;
-  /** @default nothing is held back */
+  /** Paces snapshots, elections and handovers. Without it, none of them is delayed. */
   readonly flow?: Flow;
-  /** Where to write down what the copy holds. @default nowhere */
+  /** The journal that persists the copy. Without it, the copy is only in memory. */
   readonly journal?: Journal;
   /**
-   * Every message is held against all rules, also where it can concern the stream alone. What happens
-   * is the same, which the tests compare.
+   * Disables the steady-state fast path, so that tests can check that both paths behave the same.
    * @default false
    */
   readonly shunsShortcut?: boolean;
@@ -36,17 +38,20 @@ export interface ReplicaOptions<E extends ReplicatedEntity<E>> {
 /** How the driver paces snapshots, elections and handovers; nothing but the pace depends on its answers. */
 export interface Flow {
   /**
-   * What was sent to this process is still leaving. Then its silence says nothing, and another
+   * Whether data for the process is still queued. Its silence then means nothing, and another
    * snapshot would only queue behind the first.
    */
   isSending(to: ProcessId): boolean;
   /**
-   * A process that is to be an owner may be sent a copy now; if not, `peersChanged` tells when.
-   * @param isWhole it is not known to have an older one
+   * Whether a future owner may be sent its copy now. If not, the driver calls `peersChanged` later.
+   * @param isWhole whether it needs a full copy, as it is not known to have an older one
    */
   mayInvite(to: ProcessId, isWhole: boolean): boolean;
-  /** Its turn in an election may be fixed now; if not, `peersChanged` tells when. */
+  /**
+   * Whether this process may schedule its candidacy in an election now. If not, the driver calls
+   * `peersChanged` later.
+   */
   mayStand(): boolean;
-  /** A handover that is due may begin now; if not, `peersChanged` tells when. */
+  /** Whether a due handover may begin now. If not, the driver calls `peersChanged` later. */
   mayHandOver(): boolean;
 }

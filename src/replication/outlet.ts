@@ -4,16 +4,15 @@ import type { PartitionMessage } from "../wire/replication-messages.ts";
 import type { ReplicationEffect } from "./effect.ts";
 
 /**
- * Collects the effects of one event; hands out the shared empty list when there were none. A commit
- * has one or two: they are kept apart, because V8 reserves room for 17 elements in an array that is
- * pushed to.
+ * Collects the effects of one event. A commit has only one or two, which are kept in fields,
+ * because V8 reserves room for 17 elements in an array that is pushed to.
  */
 export class Outlet {
   #first: ReplicationEffect | undefined;
   #second: ReplicationEffect | undefined;
   #others: ReplicationEffect[] | undefined;
 
-  /** Effects that wait to be taken. */
+  /** The number of effects collected since the last `take`. */
   get count(): number {
     if (this.#first === undefined) return 0;
     return this.#second === undefined ? 1 : 2 + (this.#others?.length ?? 0);

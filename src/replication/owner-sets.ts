@@ -20,20 +20,24 @@ function count(set: Set, test: Test): number {
   return found;
 }
 
-/** More than half of `set` does. */
+/** Whether `does` is true for more than half of `set`. */
 export function hasMajority(set: Set, does: Test): boolean {
   return count(set, does) >= majority(set.length);
 }
 
 /**
- * Rule 8: a majority does; or half does, and proven dead members make up the majority; or all do
- * that may still be heard.
+ * Whether the owners for which `does` is true form a quorum (rule 8). They must be a majority; or
+ * half, with proven dead members making up a majority; or all except dead members that left no
+ * disk.
  */
 export function agrees(set: Set, does: Test, peers: Peers): boolean {
   return fills(set, does, (process) => peers.provenDead(process)) || allHeard(set, does, peers);
 }
 
-/** Half of them do, and `missing` ones make up the majority. */
+/**
+ * Whether `does` is true for a majority of `set`, or for half of it with `missing` members making
+ * up a majority.
+ */
 function fills(set: Set, does: Test, missing: Test): boolean {
   const present = count(set, does);
   if (present >= majority(set.length)) return true;
@@ -43,7 +47,9 @@ function fills(set: Set, does: Test, missing: Test): boolean {
   );
 }
 
-/** Nobody is left who could say otherwise, not even by a disk. */
+/**
+ * Whether `does` is true for every member, except those that are proven dead and have left no disk.
+ */
 function allHeard(set: Set, does: Test, peers: Peers): boolean {
   return set.every((process) => does(process) || isGone(process, peers));
 }
@@ -52,36 +58,48 @@ function isGone(process: ProcessId, peers: Peers): boolean {
   return peers.provenDead(process) && peers.diskOf(process).type === "gone";
 }
 
-/** Rule 28: the living cannot decide for this set any more, but its disks may. */
+/**
+ * Whether a majority of the owner set is proven dead and the set has disks, which must then decide
+ * in their place (rule 28).
+ */
 export function disksDecide(set: Set, peers: Peers): boolean {
   return hasMajority(set, (process) => peers.provenDead(process)) && hasDisks(set, peers);
 }
 
-/** Rule 29: enough disks for every quorum of the set to be among them. */
+/**
+ * Whether `does` is true for enough of the owners' disks to intersect every majority of the set
+ * (rule 29).
+ */
 export function disksAgree(set: Set, does: Test, peers: Peers): boolean {
   const isLost = (process: ProcessId): boolean =>
     peers.provenDead(process) && peers.diskOf(process).type !== "kept";
   return fills(set, does, isLost) || allHeard(set, does, peers);
 }
 
-/** Some of them keep a disk. */
+/** Whether any member of the owner set persists its data on disk. */
 export function hasDisks(set: Set, peers: Peers): boolean {
   return set.some((process) => peers.keepsDisk(process));
 }
 
-/** It keeps a disk, and cannot write to it now. */
+/** Whether the process has a disk but cannot write to it now. */
 export function diskFails(process: ProcessId, peers: Peers): boolean {
   return peers.keepsDisk(process) && !peers.writesDisk(process);
 }
 
-/** Rule 30: its disk fails, and no other disk has a say. */
+/**
+ * Whether `self` may lead without writing its term to disk: its disk is failing, and every owner is
+ * either itself or an earlier process of that disk (rule 30).
+ */
 export function leadsFromMemory(owners: Owners, self: ProcessId, peers: Peers): boolean {
   return (
     diskFails(self, peers) && everyOwner(owners).every((owner) => voiceOf(owner, peers) === self)
   );
 }
 
-/** The living process that speaks for this one: itself, or whoever goes on with its disk. */
+/**
+ * The process that votes for `process`: itself or, if it is proven dead, the successor that has its
+ * disk.
+ */
 export function voiceOf(process: ProcessId, peers: Peers): ProcessId | undefined {
   if (!peers.provenDead(process)) return process;
   const disk = peers.diskOf(process);
@@ -89,8 +107,8 @@ export function voiceOf(process: ProcessId, peers: Peers): ProcessId | undefined
 }
 
 /**
- * Rule 7: may the owner of these promises take over from a copy with these owners?
- * @param peers without them nobody counts as dead
+ * Whether enough of `owners` have promised for a candidate to take over (rule 7).
+ * @param peers if `undefined`, no owner counts as dead
  */
 export function mayTakeOver(owners: Owners, promised: Test, peers: Peers | undefined): boolean {
   const agree = (set: Set): boolean =>
@@ -103,7 +121,10 @@ export function mayTakeOver(owners: Owners, promised: Test, peers: Peers | undef
   });
 }
 
-/** Rule 28: the same where disks speak for dead owners. */
+/**
+ * Whether enough of `owners` have promised in a leap, where a dead owner's successor votes with its
+ * disk (rule 28).
+ */
 export function mayLeap(owners: Owners, promised: Test, peers: Peers): boolean {
   const isHeard = (process: ProcessId): boolean => {
     const voice = voiceOf(process, peers);
@@ -116,7 +137,7 @@ export function mayLeap(owners: Owners, promised: Test, peers: Peers): boolean {
   );
 }
 
-/** Everybody that a set or one of its unsettled predecessors names, each once. */
+/** The distinct members of the newest owner set and of the replaced sets that still count. */
 export function everyOwner(owners: Owners): readonly ProcessId[] {
   if (owners.previous.length === 0) return owners.processes;
   const all = new Set(owners.processes);
@@ -124,7 +145,10 @@ export function everyOwner(owners: Owners): readonly ProcessId[] {
   return [...all];
 }
 
-/** Forgets predecessors whose replacement is committed, but for those that disks remember. */
+/**
+ * Drops the replaced owner sets whose replacement is committed. Sets with disks stay until it is on
+ * disk too (rule 27).
+ */
 export function withoutCommittedSets(owners: Owners, committed: number): Owners {
   if (owners.previous.length === 0) return owners;
   return withPrevious(
@@ -133,7 +157,7 @@ export function withoutCommittedSets(owners: Owners, committed: number): Owners 
   );
 }
 
-/** Forgets predecessors that were replaced up to this position (rule 27). */
+/** Drops the earlier owner sets that were replaced at or before position `upTo` (rule 27). */
 export function withoutSetsUpTo(owners: Owners, upTo: number): Owners {
   return withPrevious(
     owners,

@@ -28,60 +28,81 @@ export class PartitionState<E extends ReplicatedEntity<E> = AnyEntity> {
 
   /** Identity of the bootstrap that this partition's history began with; "" while unknown. */
   genesis = "";
-  /** Highest term promised or followed; never lowered within one genesis. */
+  /**
+   * The highest term that this process has promised or followed. It never decreases, unless the
+   * process joins a separately bootstrapped cluster (rules 1 and 20).
+   */
   promised: Term | undefined;
-  /** Highest term number seen anywhere; outlives a change of genesis. */
+  /**
+   * The highest term number seen anywhere. It never decreases, and each election picks a number
+   * above it.
+   */
   highest = 0;
   copy: Copy<E> | undefined;
-  /** Promises that may be told once they are on disk (rule 28). */
+  /** Election promises that must not be sent until their journal mark is on disk (rule 28). */
   unsaid: {
     readonly mark: number;
     readonly to: ProcessId;
     readonly message: PartitionMessage;
   }[] = [];
-  /** What is left of a copy that was dropped after its removal (rule 14). */
+  /** The term and owner set that a removed owner remembers after dropping its copy (rule 14). */
   remembered: { readonly synced: Term; readonly owners: readonly ProcessId[] } | undefined;
-  /** Whom it follows or is; "" when it knows none. A hint. */
+  /**
+   * The process believed to be the primary, possibly this one; "" if unknown. It is only a hint.
+   */
   primary: ProcessId = "";
-  /** A later owner set without this process exists (rule 12). */
+  /**
+   * Whether a later owner set is known to exclude this process, which then must not be a candidate
+   * (rule 12).
+   */
   excluded = false;
-  /** Something of the primary's stream has come since the last slow round. */
+  /** Whether the primary has been heard from since the last periodic comparison of copies. */
   isFollowing = false;
-  /** What this process and the primary hold is committed. */
+  /**
+   * Whether this follower and the primary form a majority, so that everything the follower holds is
+   * committed (rule 4).
+   */
   infers = false;
   /**
-   * The owners follow their primary, and nobody moves. Until that changes, commits, what acknowledges
-   * them and reads concern the stream alone, and none of the other rules has to be looked at. Noted
-   * after every other event.
+   * Whether the fast path applies: there is a primary and the owners are not changing, so commits,
+   * acknowledgments and reads skip the other rules. It is recomputed after every other event.
    */
   isSteady = false;
 
   leadership: Leadership<E> | undefined;
   handover: Handover | undefined;
-  /** The owner set is on its way to the table's. */
+  /** Whether the primary may still have to change the owner set to match the placement table. */
   isMoving = false;
-  /** Removed processes that are to be told that their copy is not needed, and since which position. */
+  /**
+   * The removed owners that await dismissal, each with the position that all owners must hold first
+   * (rule 14).
+   */
   readonly departed = new Map<ProcessId, number>();
 
   election: Election | undefined;
   /** When to become a candidate; `Infinity` while there is a primary. */
   attemptAt = Infinity;
-  /** That is so late because disks are missing. */
+  /** Whether the next election is being delayed to let the disks of missing owners return. */
   awaitsDisks = false;
-  /** Elections in a row that nobody refused, and that somebody refused. */
+  /**
+   * The number of election attempts that were not refused, since this process last followed or led.
+   */
   attempts = 0;
   refusals = 0;
-  /** While there are `refusals`: no new election before this time. */
+  /** After a refused election, no new one starts before this time. */
   refusedUntil = -Infinity;
-  /** Only a leap can win the next election (rule 28). */
+  /** Whether the next election must be a leap, in which the disks of dead owners vote (rule 28). */
   needsLeap = false;
-  /** When this process last handed over. */
+  /** When this process last handed over the primary role. */
   gaveAwayAt = -Infinity;
-  /** Who refused last. */
+  /** The process that most recently refused this process's candidacy. */
   refusedBy: ProcessId = "";
   /** When a snapshot may be asked for again. */
   needAt = -Infinity;
-  /** When it may ask again for what somebody else has seen. */
+  /**
+   * The earliest time of the next request for a position that a caller has seen and this follower
+   * lacks.
+   */
   catchUpAt = -Infinity;
 
   fork: Fork<E> | undefined;
@@ -90,9 +111,9 @@ export class PartitionState<E extends ReplicatedEntity<E> = AnyEntity> {
   forkAt = Infinity;
   /** When a removed process asks who may dismiss it; `Infinity` while it is not waiting for that. */
   askAt = Infinity;
-  /** How often it has asked. */
+  /** How often this removed owner has asked to be dismissed. The interval grows with the count. */
   asked = 0;
-  /** When the copy of a removed process goes. */
+  /** When this removed owner drops its copy; `Infinity` until the primary has dismissed it. */
   dropAt = Infinity;
 
   constructor(options: ReplicaOptions<E>) {
@@ -102,7 +123,10 @@ export class PartitionState<E extends ReplicatedEntity<E> = AnyEntity> {
     this.disk = new OwnDisk(options.journal);
   }
 
-  /** Has this copy from now on. @param isThere its disk holds it already */
+  /**
+   * Makes `copy` this process's copy of the partition, and journals it.
+   * @param isThere whether the journal already holds the copy
+   */
   adopt(copy: Copy<E>, isThere = false): Copy<E> {
     this.copy = copy;
     if (!isThere) this.writeImage({ isNews: true });
@@ -110,13 +134,15 @@ export class PartitionState<E extends ReplicatedEntity<E> = AnyEntity> {
     return copy;
   }
 
-  /** Has no copy any more. */
+  /** Drops this process's copy of the partition, and records that in the journal. */
   drop(): void {
     this.copy = undefined;
     this.writeImage();
   }
 
-  /** Writes all that there is down, so that nothing before is needed any more. */
+  /**
+   * Writes the partition's full state to the journal, which makes all earlier entries unnecessary.
+   */
   writeImage({ isNews = false } = {}): void {
     const { journal } = this.options;
     const { copy, promised } = this;
@@ -130,12 +156,15 @@ export class PartitionState<E extends ReplicatedEntity<E> = AnyEntity> {
     return this.copy?.owners.processes.includes(this.self) ?? false;
   }
 
-  /** It is one of these, or goes on with the disk of one. */
+  /** Whether this process is one of `owners`, or has taken over the disk of one. */
   speaksForOne(owners: readonly ProcessId[]): boolean {
     return owners.some((owner) => voiceOf(owner, this.options.peers) === this.self);
   }
 
-  /** Rule 28: of one of the sets that count, only disks can tell what it held. */
+  /**
+   * Whether an owner set that still counts has a dead majority, so that its disks must decide (rule
+   * 28).
+   */
   disksDecide({ processes, previous }: Owners): boolean {
     const { peers } = this.options;
     return (
@@ -143,7 +172,7 @@ export class PartitionState<E extends ReplicatedEntity<E> = AnyEntity> {
     );
   }
 
-  /** Others count on this copy (`Replica.isNeeded`). */
+  /** Whether other owners may still depend on this process's copy (see `Replica.isNeeded`). */
   get isNeeded(): boolean {
     const { copy, self, dropAt } = this;
     return copy !== undefined && dropAt === Infinity && everyOwner(copy.owners).includes(self);
@@ -181,7 +210,10 @@ export class PartitionState<E extends ReplicatedEntity<E> = AnyEntity> {
     if (term !== undefined && term.number > this.highest) this.highest = term.number;
   }
 
-  /** Rule 15. */
+  /**
+   * Starts degraded service: without a majority, commits go into a fork that is merged later (rule
+   * 15).
+   */
   beginDegraded(): void {
     if (this.copy === undefined || this.degraded !== undefined) return;
     this.degraded = {};
@@ -192,7 +224,7 @@ export class PartitionState<E extends ReplicatedEntity<E> = AnyEntity> {
     this.forkAt = Infinity;
   }
 
-  /** Rule 17: the fork waits to be merged. */
+  /** Ends degraded service, and schedules the merge of its commits (rule 17). */
   endDegraded(now: number): void {
     if (this.degraded === undefined) return;
     this.degraded = undefined;

@@ -6,34 +6,43 @@ import type { NodeId, ProcessId } from "../model/ids.ts";
  * `Replica.peersChanged` is called after any of them changed.
  */
 export interface Peers {
-  /** Linked in both directions and not suspected. */
+  /** Whether the process is linked in both directions and not suspected. */
   reachable(process: ProcessId): boolean;
   /**
-   * Rule 6: its link is lost and a re-dial was refused or unanswered for 250 ms, or it is held dead or
-   * leaving, or it is suspect, silent for 2 s and owes a pong. Also true of every earlier life.
+   * Whether the process seems to have failed, which justifies an election (rule 6): a redial was
+   * refused or unanswered for 250 ms; or it is listed as dead, left or gone; or it is suspect,
+   * silent for 2 s and owes a pong. This is also true for every earlier boot of a node.
    */
   lost(process: ProcessId): boolean;
-  /** Rule 8: its node is linked with a newer boot, or an operator declared it gone. Never suspicion. */
+  /**
+   * Whether the process is certainly dead: its node is linked with a newer boot, or an operator
+   * declared it gone. Suspicion is never proof (rule 8).
+   */
   provenDead(process: ProcessId): boolean;
-  /** The reachable process of a node, this node's own for itself. */
+  /**
+   * The process that now runs on the node, if it is reachable. For the local node, that is this
+   * process.
+   */
   presentOf(node: NodeId): ProcessId | undefined;
-  /** The membership holds the node dead or gone. A belief, not a proof. */
+  /** Whether membership lists the node as dead or gone. This is a belief, not a proof. */
   holdsDead(node: NodeId): boolean;
-  /** The node has announced that it leaves. */
+  /** Whether the node has announced that it is leaving the cluster. */
   isLeaving(node: NodeId): boolean;
-  /** Whether this process is to write down what its copies hold. */
+  /** Whether the process is configured to persist its copies on disk. */
   keepsDisk(process: ProcessId): boolean;
-  /** Whether it can. */
+  /** Whether the process has a disk and can currently write to it. */
   writesDisk(process: ProcessId): boolean;
-  /** Where the disk of a proven dead process is. */
+  /** What became of the disk of a proven dead process. */
   diskOf(dead: ProcessId): DiskFate;
 }
 
-/** Rule 25: a dead process cannot speak, but whoever goes on with its disk speaks for it. */
+/**
+ * What became of a dead process's disk. A successor that has the disk votes in its place (rule 25).
+ */
 export type DiskFate =
-  /** This linked process read it when it started. */
+  /** The linked process `by` read the dead process's disk when it started. */
   | { readonly type: "kept"; readonly by: ProcessId }
-  /** The node is back without it: what only this disk held is lost. */
+  /** The node has restarted without its disk, so anything that only this disk held is lost. */
   | { readonly type: "lost" }
-  /** There is nothing to wait for: the process kept none, or an operator has given it up. */
+  /** There is no disk to wait for: the dead process had none, or an operator has given it up. */
   | { readonly type: "gone" };

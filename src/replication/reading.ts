@@ -22,14 +22,17 @@ function hasSeen({ copy, leadership }: PartitionState, { term, position }: LogPo
   return order > 0 ? copy.committed > 0 : order === 0 && copy.committed > position;
 }
 
-/** What whoever is shown the newest state of the entity here has seen of the partition. */
+/** The stream position that a caller has seen once it is shown the entity's newest state. */
 function logPositionOf({ copy }: PartitionState, name: EntityName): LogPosition | undefined {
   const slot = copy?.slot(name);
   if (slot !== undefined) return { term: slot.touchedIn, position: slot.touchedAt };
   return copy && { term: copy.synced, position: Math.max(0, copy.committed - 1) };
 }
 
-/** See `Replica.servedSlot`. */
+/**
+ * The slot of an existing entity, if this process serves as the primary. Callers may cache it while
+ * it `isServed`.
+ */
 export function servedSlot<E extends ReplicatedEntity<E>>(
   { leadership, copy }: PartitionState<E>,
   name: EntityName,
@@ -41,14 +44,17 @@ export function servedSlot<E extends ReplicatedEntity<E>>(
   return slot;
 }
 
-/** Owners that hold the known-committed part of a follower, itself among them; else 0. */
+/**
+ * How many owners are known to hold a follower's committed state; 0 if this process is not a
+ * readable follower.
+ */
 function readableCopies(s: PartitionState): number {
   const { copy, role } = s;
   if (copy === undefined || role !== "follower" || copy.committed === 0) return 0;
   return majority(copy.owners.processes.length);
 }
 
-/** What of a follower's copy may be read, and how new that is. */
+/** Tells whether this process's copy may be read, and how recent it is. */
 export class Reads {
   readonly #state: PartitionState;
 
@@ -56,27 +62,30 @@ export class Reads {
     this.#state = state;
   }
 
-  /** Owners that hold the known-committed part of a follower, which may be read then; else 0. */
+  /**
+   * How many owners are known to hold this follower's committed state; 0 if this process is not a
+   * readable follower.
+   */
   get readableCopies(): number {
     return readableCopies(this.#state);
   }
 
-  /** Whether what is served here, or may be read of a follower, is as new as `seen`. */
+  /** Whether the state that can be read here is at least as new as `seen`. */
   hasSeen(seen: LogPosition): boolean {
     return hasSeen(this.#state, seen);
   }
 
-  /** Whether this follower has a copy to be read, as new as `seen`. */
+  /** Whether this process is a follower with a readable copy that is at least as new as `seen`. */
   canRead(seen: LogPosition | undefined): boolean {
     return this.readableCopies > 0 && (seen === undefined || this.hasSeen(seen));
   }
 
-  /** What whoever is shown the newest state of the entity here has seen of the partition. */
+  /** The stream position that a caller has seen once it is shown the entity's newest state. */
   logPositionOf(name: EntityName): LogPosition | undefined {
     return logPositionOf(this.#state, name);
   }
 
-  /** The last entry of the log, if there is one. */
+  /** The position of the last entry in the uncommitted log; `undefined` if the log is empty. */
   get held(): LogPosition | undefined {
     const { copy } = this.#state;
     const last = copy?.log().at(-1);
@@ -93,14 +102,17 @@ export class Reads {
     return { term: copy.synced, position: Math.max(0, copy.committed - 1) };
   }
 
-  /** Where the newest owner set was set: equal for equal sets. */
+  /**
+   * The stream position of the newest owner set. Copies that report the same position have the same
+   * owners.
+   */
   get ownersSetAt(): LogPosition | undefined {
     const { copy } = this.#state;
     return copy && { term: copy.synced, position: copy.owners.position };
   }
 }
 
-/** Releases `waiter` when a majority has confirmed since this call that no higher term exists. */
+/** Confirms `waiter` once a majority has shown, after this call, that no higher term exists. */
 export function confirmTerm(s: PartitionState, waiter: Waiter, now: number): void {
   const { leadership, outlet, handover } = s;
   if (leadership !== undefined && s.degraded === undefined && handover?.isUnderWay !== true) {

@@ -1,6 +1,6 @@
 /**
- * One partition in one process: the state machine of `README.md`, rules 1–21. It takes events and
- * the time and returns effects; it never waits, reads a clock or draws a random number.
+ * One partition in one process: the state machine that `README.md` specifies. It takes events and
+ * the time and returns effects; it never waits, and has no clock or randomness of its own.
  *
  *   absent ──snapshot──▶ removed ──owners──▶ follower ──primary lost──▶ candidate ──rule 7──▶ primary
  *      ▲                   │ 60 s               ▲                              │  ▲               │
@@ -43,7 +43,7 @@ import type { Waiter } from "./primary/waiters.ts";
 type Effects = readonly ReplicationEffect[];
 
 export class Replica<E extends ReplicatedEntity<E>> {
-  /** What of it may be read while somebody else leads. */
+  /** Tells whether this replica's copy may be read, and how recent it is. */
   readonly reads: reading.Reads;
   readonly #state: PartitionState<E>;
   #toldRole: Role = "absent";
@@ -57,9 +57,8 @@ export class Replica<E extends ReplicatedEntity<E>> {
   }
 
   /**
-   * Rule 19: the one process that creates a cluster creates each partition with itself as the
-   * owner. Where two clusters meet, the smaller `genesis` wins: begin it with the time, so that the
-   * older cluster does.
+   * Creates a partition of a new cluster, with this process as its only owner (rule 19). If two
+   * clusters meet, the smaller `genesis` id wins, so it should start with a timestamp.
    */
   static bootstrap<E extends ReplicatedEntity<E>>(
     options: ReplicaOptions<E>,
@@ -76,12 +75,17 @@ export class Replica<E extends ReplicatedEntity<E>> {
     return replica;
   }
 
-  /** A process without a copy: it waits for a primary to send one and never starts empty. */
+  /**
+   * Creates a replica without a copy. It waits for a primary to send one, and never starts empty.
+   */
   static absent<E extends ReplicatedEntity<E>>(options: ReplicaOptions<E>): Replica<E> {
     return new Replica(options);
   }
 
-  /** Rule 24: a new process that goes on with what a disk holds. */
+  /**
+   * Creates a replica from what was read from disk. The restarted process is not an owner yet (rule
+   * 24).
+   */
   static restored<E extends ReplicatedEntity<E>>(
     options: ReplicaOptions<E>,
     { copy, promised }: Restored<E>,
@@ -102,7 +106,9 @@ export class Replica<E extends ReplicatedEntity<E>> {
   get serving(): Serving {
     return this.#state.serving;
   }
-  /** Takes no more commits for now: refuse calls with `overloaded` before running them. */
+  /**
+   * Whether the log or fork is full. Calls must then be refused as `overloaded` before they run.
+   */
   get isFull(): boolean {
     const { degraded, fork, leadership } = this.#state;
     if (degraded !== undefined) return fork?.isFull ?? false;
@@ -115,22 +121,28 @@ export class Replica<E extends ReplicatedEntity<E>> {
   get term(): Term | undefined {
     return this.#state.leadership?.term ?? this.#state.copy?.synced;
   }
-  /** Whom to ask, as far as known; "" when unknown. */
+  /** The process believed to be the primary; "" if unknown. */
   get primary(): ProcessId {
     return this.#state.primary;
   }
-  /** Who keeps refusing this candidate: it reaches a primary that this process cannot reach. */
+  /**
+   * An owner that can reach the primary while this process cannot, as its repeated refusals of
+   * elections show.
+   */
   get wayToPrimary(): ProcessId | undefined {
     const { election, refusals, refusedBy } = this.#state;
     return election !== undefined && refusals >= timing.refusalsOfLiving ? refusedBy : undefined;
   }
-  /** After a crash of most owners: this process goes on with the disk of one, and may lead. */
+  /**
+   * Whether there is no primary and this process has a dead owner's disk, so that it may be the
+   * next to lead.
+   */
   get isHeir(): boolean {
     return takeover.isHeir(this.#state);
   }
   /**
-   * After a crash of most owners: the nodes whose disks are missing, of which one at least has to be
-   * back, or given up, before anybody can lead.
+   * The nodes whose disks are missing after most owners crashed. At least one must return, or be
+   * given up, before a primary can be elected.
    */
   get awaitedNodes(): readonly NodeId[] {
     return takeover.awaitedNodes(this.#state);
@@ -138,43 +150,58 @@ export class Replica<E extends ReplicatedEntity<E>> {
   get owners(): Owners | undefined {
     return this.#state.copy?.owners;
   }
-  /** Numbers the commits made here now; new with every term and fork. 0 when nothing is served. */
+  /**
+   * The writer id for commits made here now. It is new for every term and fork, and 0 without
+   * either.
+   */
   get writer(): WriterId {
     const { degraded, fork, leadership } = this.#state;
     return (degraded !== undefined ? fork?.writer : leadership?.writer) ?? 0;
   }
-  /** Up to here numbers of `writer` may have been used on what was reaped. */
+  /**
+   * The highest sequence number that `writer` used on entities that were since reaped. New entities
+   * must continue above it.
+   */
   get usedUp(): number {
     const { degraded, leadership } = this.#state;
     return degraded === undefined ? (leadership?.usedUp ?? 0) : 0;
   }
-  /** Before this time no protected call runs here: in milliseconds of the cluster's time. */
+  /** Protected calls that expire before this cluster time, in milliseconds, are refused as late. */
   get watermark(): number {
     return this.#state.copy?.calls.watermark.time ?? 0;
   }
-  /** Calls that ended before it are forgotten, though not everywhere at the same moment. */
+  /** Records of calls that expired before this cluster time may have been dropped. */
   get forgottenBefore(): number {
     return this.#state.copy?.calls.committed ?? 0;
   }
-  /** No call that an entity here has sent ends after it, whoever led it. */
+  /**
+   * The cluster time by which all outbox deliveries from this partition expire, whichever primary
+   * made them.
+   */
   get deliveryDeadline(): number {
     return this.#state.copy?.calls.watermark.deliveryDeadline ?? 0;
   }
-  /** Up to here calls that an entity here sends may end now. */
+  /**
+   * The newest committed delivery deadline: the latest expiry that a delivery from an outbox may be
+   * given.
+   */
   get committedDeliveryDeadline(): number {
     return this.#state.copy?.calls.committedDeliveryDeadline ?? 0;
   }
-  /** Estimated bytes that are remembered of calls that may come again. */
+  /** The estimated size of the call records that this partition keeps for answering retries. */
   get retryBytes(): number {
     return this.#state.copy?.calls.retryBytes ?? 0;
   }
-  /** Changes with every term led here, and whenever degraded service begins. */
+  /**
+   * An opaque token that changes with every term led here, and whenever degraded service begins or
+   * ends.
+   */
   get leadership(): object | undefined {
     return this.#state.degraded ?? this.#state.leadership;
   }
   /**
-   * Others count on this copy: the owner set names this process, or one does whose replacement is
-   * not known to be committed, and this process has not been dismissed yet (rule 14).
+   * Whether other owners may depend on this copy: an owner set that still counts names this
+   * process, and it has not been dismissed (rule 14).
    */
   get isNeeded(): boolean {
     return this.#state.isNeeded;
@@ -187,17 +214,20 @@ export class Replica<E extends ReplicatedEntity<E>> {
     const { copy } = this.#state;
     return copy && { position: copy.position, committed: copy.committed };
   }
-  /** Whether a majority of the owners writes down what it holds, so that answers can be durable. */
+  /** Whether a majority of the owners has working disks, so that answers can be durable. */
   get diskState(): DiskState {
     return this.#state.leadership?.diskState ?? "none";
   }
-  /** All that is held of this entity is on enough disks to outlast any crash. */
+  /** Whether the entity's latest change is known to be on enough disks to survive any crash. */
   isDurable(name: EntityName): boolean {
     const { leadership, copy } = this.#state;
     const slot = copy?.slot(name);
     return leadership !== undefined && slot !== undefined && leadership.isDurable(slot);
   }
-  /** A primary with so many owners at least, all of them reachable and holding what is committed. */
+  /**
+   * Whether this is the primary of at least `ownerCount` owners, all reachable and holding
+   * everything committed.
+   */
   isReplicated(ownerCount: number): boolean {
     const { leadership, copy, options } = this.#state;
     if (leadership === undefined || copy === undefined) return false;
@@ -208,8 +238,8 @@ export class Replica<E extends ReplicatedEntity<E>> {
     return processes.length >= ownerCount && processes.every(holds);
   }
   /**
-   * A primary that reaches half of the owners, and has committed what it inherited: as far as it can tell, its
-   * committed state has all that was acknowledged.
+   * Whether the committed state here should include every acknowledged write: this process is a
+   * primary that reaches half of the owners and has committed what it inherited.
    */
   get showsAll(): boolean {
     const { serving, copy, options } = this.#state;
@@ -223,11 +253,14 @@ export class Replica<E extends ReplicatedEntity<E>> {
     }
     return false;
   }
-  /** Degraded commits that wait to be merged. */
+  /** The number of commits from degraded service that wait to be merged. */
   get forkCommits(): number {
     return this.#state.fork?.commitCount ?? 0;
   }
-  /** Of the known-committed part; equal for equal sets of commits. Costs one pass. */
+  /**
+   * A checksum of the known-committed entities, equal for equal sets of commits. It costs a pass
+   * over them.
+   */
   get digest(): number {
     return this.#state.copy?.digest() ?? 0;
   }
@@ -239,8 +272,9 @@ export class Replica<E extends ReplicatedEntity<E>> {
   }
 
   /**
-   * The state that handlers and queries run on: the newest of a primary, committed part and fork of a
-   * degraded process, `undefined` when nothing is served. With `create`, an empty one for a new name.
+   * The entity state that handlers and queries run on: a primary's newest state or, in degraded
+   * service, the committed state plus the fork; otherwise `undefined`. With `create`, a missing
+   * entity is returned empty.
    */
   tip(name: EntityName, create: boolean): E | undefined {
     const { degraded, fork, copy, leadership } = this.#state;
@@ -255,36 +289,46 @@ export class Replica<E extends ReplicatedEntity<E>> {
     return reading.servedSlot(this.#state, name);
   }
 
-  /** What watchers and replica reads may see. Read only. */
+  /**
+   * The entity's known-committed state, which watchers and replica reads may see. Do not change it.
+   */
   committedEntity(name: EntityName): E | undefined {
     return this.#state.copy?.entity(name);
   }
 
-  /** The same, unless it is packed. */
+  /**
+   * The entity's known-committed state; `undefined` if the entity is missing or packed as bytes.
+   */
   awakeEntity(name: EntityName): E | undefined {
     return this.#state.copy?.slots().peek(name)?.committed;
   }
 
-  /** The same, to be read and let go: a packed entity stays packed. */
+  /** The entity's known-committed state, for a brief read. A packed entity stays packed. */
   glance(name: EntityName): E | undefined {
     return this.#state.copy?.glance(name);
   }
 
-  /** See `Copy.freeze`. Throws `internal` unless this process serves as the primary. */
+  /**
+   * Takes a point-in-time view of the partition (see `Copy.freeze`). Throws `internal` unless this
+   * process serves as the primary.
+   */
   freeze(grew: (bytes: number) => void): FrozenCopy<E> {
     const { serving, copy } = this.#state;
     assert(serving === "primary" && copy !== undefined, "only a primary's copy is frozen");
     return copy.freeze(grew);
   }
 
-  /** Estimated bytes of what users keep in an entity that is served here. */
+  /** The estimated size of the user's state in an entity that is served here. */
   stateBytes(name: EntityName): number {
     const { copy, degraded } = this.#state;
     if (degraded !== undefined) return this.tip(name, false)?.stateBytes ?? 0;
     return copy?.stateBytes(name) ?? 0;
   }
 
-  /** The known-committed form of every entity but the packed ones, of which nothing waits. */
+  /**
+   * The known-committed state of every entity that is not packed. Packed entities have no pending
+   * work.
+   */
   awakeEntities(): Iterable<E> {
     return this.#state.copy?.awake() ?? [];
   }
@@ -293,15 +337,15 @@ export class Replica<E extends ReplicatedEntity<E>> {
     return this.#state.copy?.entityCount ?? 0;
   }
 
-  /** Entities that have a commit here, committed or not. */
+  /** The names of all entities, including those that have only uncommitted changes. */
   entityNames(): Iterable<EntityName> {
     return this.#state.copy?.entityNames() ?? [];
   }
 
   /**
-   * Gives a turn's change its place. The tip shows it on return; `waiter` is released when enough
-   * copies hold it. Throws `internal` if this process does not lead (compare `leadership` before
-   * and after a turn).
+   * Appends and replicates a handler's change. `tip` shows it on return, and `waiter` is confirmed
+   * when enough copies hold it. Throws `internal` if this process does not lead (compare
+   * `leadership` before and after a turn).
    */
   commit(commit: Commit, waiter: Waiter | undefined, now: number): Effects {
     const s = this.#state;
@@ -318,13 +362,13 @@ export class Replica<E extends ReplicatedEntity<E>> {
     );
     s.leadership.commit(commit, now, waiter?.acks === "durable");
     if (waiter !== undefined) s.leadership.wait(waiter, s.outlet, now);
-    // Others have to acknowledge it first.
+    // Nothing can be committed until followers acknowledge it.
     if (s.isSteady) return s.outlet.take();
     leading.lead(s, now);
     return this.#effects();
   }
 
-  /** Releases `waiter` when the present state of the tip is committed (rule 5). */
+  /** Confirms `waiter` once everything appended so far is committed (rule 5). */
   confirm(waiter: Waiter, now: number): Effects {
     const s = this.#state;
     if (s.degraded !== undefined) {
@@ -339,8 +383,8 @@ export class Replica<E extends ReplicatedEntity<E>> {
   }
 
   /**
-   * The same for a linearizable read: releases `waiter` once a majority has confirmed, after this
-   * call, that no higher term exists. Indeterminate if this process does not lead or is handing
+   * Confirms the `waiter` of a linearizable read once a majority has shown, after this call, that
+   * no higher term exists. The outcome is indeterminate if this process does not lead or is handing
    * over.
    */
   confirmTerm(waiter: Waiter, now: number): Effects {
@@ -360,14 +404,18 @@ export class Replica<E extends ReplicatedEntity<E>> {
   }
 
   /**
-   * Takes the next commit of a steady stream without any effect: the driver acknowledges it, and treats
-   * it as `committed`. Returns false, with nothing done, for a delta that has to go to `receive`.
+   * A follower's fast path: applies the next commit and emits no effects, so the driver must
+   * acknowledge it and treat it as committed. Returns false, with nothing done, if the delta must
+   * go to `receive`.
    */
   follow(from: ProcessId, delta: steady.Delta): boolean {
     return steady.follow(this.#state, from, delta);
   }
 
-  /** An `ack`, or its share of a receipt. Without effects, `nextTickAt` has not come closer. */
+  /**
+   * Handles a follower's acknowledgment of `held`. If there are no effects, `nextTickAt` has not
+   * moved earlier.
+   */
   acknowledged(from: ProcessId, held: LogPosition, now: number): Effects {
     const s = this.#state;
     const isNews = steady.acknowledge(s, from, held, now);
@@ -380,17 +428,20 @@ export class Replica<E extends ReplicatedEntity<E>> {
     return this.#effects();
   }
 
-  /** Brings what the steady state needs into the cache. The number has no meaning. */
+  /** Pulls the objects that the fast path needs into the CPU cache. The result has no meaning. */
   prefetch(): number {
     return steady.prefetch(this.#state);
   }
 
-  /** The slot of an entity that is not packed, to bring it into the cache. */
+  /**
+   * The entity's slot, for prefetching into the CPU cache; `undefined` if the entity is missing or
+   * packed.
+   */
   peek(name: EntityName): Slot<E> | undefined {
     return this.#state.copy?.peek(name);
   }
 
-  /** All that the journal wrote up to this mark is on disk. */
+  /** Reports that the journal is on disk up to `mark`. */
   onDisk(mark: number, now: number): Effects {
     const s = this.#state;
     const hasNews = s.disk.advance(mark);
@@ -417,7 +468,10 @@ export class Replica<E extends ReplicatedEntity<E>> {
     return this.#effects();
   }
 
-  /** An answer of `peers` has changed. */
+  /**
+   * Reports a change in what `Peers` says about other processes, such as which are reachable or
+   * dead.
+   */
   peersChanged(now: number): Effects {
     const s = this.#state;
     if (s.leadership !== undefined) {
@@ -430,7 +484,10 @@ export class Replica<E extends ReplicatedEntity<E>> {
     return this.#effects();
   }
 
-  /** The table has other owners now, first one first. */
+  /**
+   * Reports the nodes that the placement table now names for this partition, the preferred primary
+   * first.
+   */
   tableChanged(owners: readonly NodeId[], now: number): Effects {
     const s = this.#state;
     s.table = owners;
@@ -439,7 +496,10 @@ export class Replica<E extends ReplicatedEntity<E>> {
     return this.#effects();
   }
 
-  /** A link to this process is up: tell it how this one stands. Then call `peersChanged`. */
+  /**
+   * Sends this replica's term and position to a newly linked process. Call `peersChanged`
+   * afterwards.
+   */
   linkUp(process: ProcessId): Effects {
     const s = this.#state;
     if (s.promised !== undefined || s.fork !== undefined) s.hello(process);
@@ -457,10 +517,10 @@ export class Replica<E extends ReplicatedEntity<E>> {
   }
 
   /**
-   * The driver's slow round, every 15 s with jitter: an idle primary tells its followers its
-   * digest (anti-entropy), and a copy that no stream reaches asks who leads.
-   * @param round number of the round; each also compares one share of the contents, which costs
-   *   more than digests. Without it only digests are compared
+   * Runs anti-entropy, about every 15 s: an idle primary sends its followers a digest, and a copy
+   * that has not heard from a primary asks who leads.
+   * @param round the round's number, which selects a share of the entities whose contents are
+   *   compared too. Without it, only the cheaper digests are compared.
    */
   compareCopies(round?: number): Effects {
     const share = round === undefined ? undefined : round % limits.contentShares;
@@ -475,7 +535,7 @@ export class Replica<E extends ReplicatedEntity<E>> {
     return this.#effects();
   }
 
-  /** Keeps what nobody has changed for a while as bytes. Nothing follows from it but less memory. */
+  /** Packs entities that have not changed for a while as bytes. This only saves memory. */
   passivate(isBusy: Forgetting["isBusy"]): Effects {
     const { copy, leadership } = this.#state;
     copy?.passivate(isBusy, (name) => leadership?.tips.unite(name));
@@ -483,9 +543,9 @@ export class Replica<E extends ReplicatedEntity<E>> {
   }
 
   /**
-   * In the same round, a primary forgets calls that can no longer be retried, and deleted entities.
-   * The latter only while all owners are up to date: reaping rules out partial images for those
-   * behind. Costs one pass.
+   * A primary's periodic cleanup of expired call records and deleted entities. Entities are reaped
+   * only while all owners are up to date, as lagging ones would then need a full image. It costs a
+   * pass over the entities.
    */
   forget(what: Forgetting, now: number): Effects {
     const s = this.#state;
@@ -496,14 +556,19 @@ export class Replica<E extends ReplicatedEntity<E>> {
     return this.#effects();
   }
 
-  /** Calls that entities here send are to end up to `time`; a majority has to agree first. */
+  /**
+   * Lets outbox deliveries expire as late as `time`, once a majority has committed that deadline.
+   */
   extendDeliveryDeadline(time: number, now: number): Effects {
     extendDeliveryDeadline(this.#state, time, now);
     leading.lead(this.#state, now);
     return this.#effects();
   }
 
-  /** The usual messages while `isSteady`, which stays true; false for all others. */
+  /**
+   * The fast path for `delta` and `synced` in the steady state. Returns false if the message needs
+   * the full rules.
+   */
   #streams(from: ProcessId, message: PartitionMessage, now: number): boolean {
     const s = this.#state;
     if (message.type === "synced") leading.onSynced(s, from, message, now);
@@ -571,7 +636,10 @@ export class Replica<E extends ReplicatedEntity<E>> {
     });
   }
 
-  /** The effects of the event, with a change of role if there was one. */
+  /**
+   * Finishes an event: recomputes the fast-path flags and returns the effects, including any change
+   * of role.
+   */
   #effects(): Effects {
     const s = this.#state;
     const { role, serving, primary } = s;

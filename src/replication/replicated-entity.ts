@@ -8,53 +8,71 @@ import type { Commit } from "../wire/replication-messages.ts";
 
 /** One entity's state. All methods are synchronous and deterministic. */
 export interface ReplicatedEntity<Self> {
-  /** Equal for equal sets of commits; a whole number of 53 bits at most. */
+  /** A checksum of at most 53 bits, which is equal for entities with equal sets of commits. */
   readonly digest: number;
   /**
-   * A hash of the contents: equal wherever `digest` is, unless there is a defect.
-   * @param watermark calls that ended before it do not count
+   * A hash of the entity's contents. It is equal whenever `digest` is, unless there is a defect.
+   * @param watermark records of calls that expired before this time are left out
    */
   stateHash(watermark: number): number;
-  /** Estimated bytes that it remembers of calls that may come again, beyond a small constant. */
+  /**
+   * The estimated size of the call records that the entity keeps for retries, beyond a small
+   * constant.
+   */
   readonly retryBytes: number;
   /** Forgets calls that ended before this time: they cannot run any more. */
   expireCalls(watermark: number): void;
-  /** Counts its lives and deaths: odd while it is deleted. Commits of a lower one change nothing. */
+  /**
+   * Counts the entity's creations and deletions, and is odd while it is deleted. Commits of a lower
+   * incarnation have no effect.
+   */
   readonly incarnation: number;
-  /** Adds one commit; false when it was known. */
+  /** Applies one commit. Returns false if the entity already contained it. */
   apply(commit: Commit): boolean;
-  /** Joins a whole encoded entity (rule 20); false when it brought nothing new. */
+  /** Merges a whole encoded entity into this one (rule 20). Returns false if that added nothing. */
   join(image: Uint8Array): boolean;
   /**
-   * The delta that a fork's commit needs here, if what it changed has been replaced meanwhile;
-   * `undefined`: its own. Only for whoever adds it to a stream, or to a state of its own.
+   * Rewrites the delta of a fork's commit if the data that it changed has since been replaced;
+   * `undefined` if it fits as it is. Only primaries and forks call this, never followers.
    */
   refit(commit: Commit): Uint8Array | undefined;
   includes(writer: WriterId, sequence: number): boolean;
-  /** The highest sequence of `writer` that is in; 0 for none. */
+  /** The highest sequence number of `writer` that the entity contains; 0 for none. */
   sequenceOf(writer: WriterId): number;
-  /** Estimated bytes of what users keep in it. */
+  /** The estimated size of the user's state in the entity. */
   readonly stateBytes: number;
-  /** It is small, and nothing of it waits: it may be kept as bytes until somebody looks at it. */
+  /**
+   * Whether the entity is small and has no pending work, so that it may be kept as bytes until it
+   * is needed.
+   */
   readonly mayBePacked: boolean;
-  /** It was deleted before `time`, and nothing of it waits. */
+  /**
+   * Whether the entity was deleted before `time` and has no pending work, so that it may be removed
+   * permanently.
+   */
   mayBeReaped(time: HybridTime): boolean;
-  /** Whether a call that ran on it may come again, where none runs that ended before `watermark`. */
+  /**
+   * Whether a call that ran on the entity may still be retried, given that calls expiring before
+   * `watermark` are refused.
+   */
   mayComeAgain(watermark: number): boolean;
-  /** A clone costs less than applying a commit. */
+  /** Whether cloning the entity costs less than applying a commit to it. */
   readonly isCheapToClone: boolean;
   clone(): Self;
   encode(): Uint8Array;
 }
 
-/** For the rules, which hand no entity out and so need not know its type. */
+/** An entity of any type, for protocol code that never returns entities to its caller. */
 export interface AnyEntity extends ReplicatedEntity<AnyEntity> {
   clone(): AnyEntity;
 }
 
-/** Makes entities. */
+/** Creates empty entities and decodes stored ones. */
 export interface EntityFactory<E> {
-  /** @param incarnation of its first commit; without it that is told by the commit */
+  /**
+   * Creates an empty entity. Without `incarnation`, it takes the incarnation of the first commit
+   * applied to it.
+   */
   create(name: EntityName, incarnation?: number): E;
   decode(name: EntityName, image: Uint8Array): E;
 }

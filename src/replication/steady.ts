@@ -1,12 +1,13 @@
 /**
- * The steady state: the owners follow their primary, and nobody moves (`PartitionState.isSteady`).
- * A commit then takes these three steps, which skip all rules about roles, elections and owners:
+ * The steady state: the owners follow their primary, and their set is not changing
+ * (`PartitionState.isSteady`). A commit then takes these three steps, which skip all rules about
+ * roles, elections and owners:
  *
  *     primary   commit ─▶ delta ─┐                ┌─▶ acknowledge ─▶ the answer
  *     follower                   └─▶ follow ─▶ ack, or a receipt for many
  *
  * None of them ends the steady state. Every other event goes through all the rules, and then
- * `isSteady` is computed anew.
+ * `isSteady` is recomputed.
  */
 import type { ProcessId } from "../model/ids.ts";
 import type { LogPosition } from "../model/log-position.ts";
@@ -17,8 +18,10 @@ import type { PartitionState } from "./partition-state.ts";
 export type Delta = Extract<PartitionMessage, { readonly type: "delta" }>;
 
 /**
- * Rule 3, without the `ack`. The follower and its primary are a majority, so the commit is committed.
- * @returns false, with nothing done, unless this is the next commit of a steady stream, and of one entity
+ * Applies a delta on a follower's fast path, without sending `ack` (rule 3). The follower and its
+ * primary are a majority, so the commit is committed at once.
+ * @returns false, with nothing done, unless this is the next single-entity commit in the steady
+ *   state
  */
 export function follow(s: PartitionState, from: ProcessId, delta: Delta): boolean {
   const { copy } = s;
@@ -32,7 +35,10 @@ export function follow(s: PartitionState, from: ProcessId, delta: Delta): boolea
   return true;
 }
 
-/** Rule 4: a follower holds the stream up to this position. @returns whether that is news */
+/**
+ * Records that a follower holds the stream up to a position (rule 4).
+ * @returns whether that position is newly acknowledged
+ */
 export function acknowledge(
   { leadership, copy }: PartitionState,
   from: ProcessId,
@@ -46,13 +52,16 @@ export function acknowledge(
   return true;
 }
 
-/** Commits what is acknowledged, and answers. Mostly the slower follower's `ack` changes nothing. */
+/**
+ * Commits what is acknowledged and confirms the waiting answers. The slower follower's `ack`
+ * usually changes nothing.
+ */
 export function advance({ leadership }: PartitionState, position: number, now: number): void {
   if (leadership === undefined) return;
   if (position >= leadership.committed || leadership.waiters.size > 0) leadership.advance(now);
 }
 
-/** Reads what the steps above need, to bring it into the cache. The number has no meaning. */
+/** Pulls the objects that the fast path needs into the CPU cache. The result has no meaning. */
 export function prefetch({ leadership, copy, outlet }: PartitionState): number {
   const ofPrimary = leadership === undefined ? 0 : leadership.prefetchStream() + outlet.count;
   return ofPrimary + (copy?.prefetch() ?? 0);

@@ -1,91 +1,119 @@
-/** Times of the protocol, in milliseconds. No safety rule depends on any of them. */
+/** The timeouts and backoff factors of replication. No safety rule depends on any of them. */
 export const timing = {
-  /** Without a majority for so long, a process with a copy serves degraded (rule 15). */
+  /** How long a candidate or primary waits for a majority before it serves degraded (rule 15). */
   takeoverWaitMs: 500,
-  /** An answer waits so long for its copies, and longer while others before it are sent. */
+  /**
+   * How long an answer waits for replication that makes no progress, before it becomes
+   * indeterminate.
+   */
   standstillMs: 2000,
-  /** A candidate gives up after this, up to twice as long by chance, and asks again. */
+  /** How long a candidate's first election attempt lasts. Jitter makes it up to twice as long. */
   attemptMs: 500,
   /**
-   * A refused candidate asks again after this, up to twice as long by chance, and after each further
-   * refusal half as long again: owners notice a crash some milliseconds apart.
+   * The first retry delay of a refused candidate, before jitter; it grows by half with each
+   * refusal. It is short because owners notice a crash only milliseconds apart.
    */
   refusedMs: 20,
   /**
-   * After so many refusals in a row, which takes a fifth of a second at least, the primary is alive
-   * and only this process cannot reach it.
+   * After this many consecutive refusals, a candidate concludes that the primary is alive and only
+   * it cannot reach it.
    */
   refusalsOfLiving: 4,
-  /** Each attempt lasts longer than the one before, up to so many times `attemptMs`. */
+  /** Each election attempt lasts longer than the one before, up to this multiple of `attemptMs`. */
   attemptGrowthMax: 8,
-  /**
-   * Each reachable owner that comes first in table order gets so long before this process starts an
-   * election.
-   */
+  /** How long a process delays its election for each reachable owner before it in table order. */
   rankDelayMs: 1000,
   /**
-   * The table's first owner gets the role back no sooner than this after it joined, and a process
-   * that handed over no sooner than this after it did.
+   * How long after becoming an owner, or after handing over, the preferred owner gets the primary
+   * role back.
    */
   homeAfterMs: 30_000,
   /**
-   * An empty partition is handed over so long after its term began: while tables differ it would go
-   * back and forth.
+   * How long a primary keeps an empty partition before handing it over. Without a delay, the role
+   * would bounce while placement tables differ.
    */
   homeEmptyAfterMs: 250,
-  /** A handover that has not happened by then is given up (rule 11); twice: draining and asking. */
+  /**
+   * The timeout of each phase of a handover: draining calls, and waiting for the target to lead
+   * (rule 11).
+   */
   handoverWaitMs: 500,
-  /** A failed handover is tried again after this; a leaving node after a tenth. */
+  /** The delay before a failed handover is retried. A leaving node waits a tenth of it. */
   handoverRetryMs: 5000,
-  /** A removed process keeps its data so long after all owners have the current position (rule 14). */
+  /** How long a removed owner keeps its copy after the primary has dismissed it (rule 14). */
   retentionMs: 60_000,
-  /** A removed process that nobody dismisses asks after this, twice as long each time, as below. */
+  /**
+   * How long a removed owner waits for its dismissal before asking who leads. The wait doubles each
+   * time.
+   */
   dismissalMs: 1000,
   /**
-   * After a crash of a majority, whoever speaks for an owner waits so long for the disks of the
-   * others: they may hold more of what was answered from memory.
+   * After a majority crashed, how long a restarted owner waits for the others' disks, which may
+   * hold more of the writes answered from memory.
    */
   missingDisksMs: 2000,
-  /** Many partitions wait for the same disks then, so that elections take so many times longer. */
+  /**
+   * Elections after a majority crashed get this many times longer, because many partitions wait for
+   * the same disks.
+   */
   leapPatience: 4,
-  /** A peer that acknowledges nothing for so long gets a snapshot. */
+  /** The base timeout after which a follower that acknowledges nothing is sent a snapshot. */
   resyncMs: 1000,
-  /** Each repetition waits twice as long, up to so many times `resyncMs`. */
+  /**
+   * The cap on the exponential backoff of repeated snapshots and dismissal requests, as a multiple
+   * of their base delay.
+   */
   resyncGrowthMax: 16,
-  /** An unmerged fork is sent again after this. */
+  /** The delay before a fork's unconfirmed commits are sent to the primary again. */
   forkRetryMs: 1000,
   /**
-   * Followers that cannot conclude by themselves that a position is committed are told after this.
+   * How long the primary waits for a delta to carry the committed position, before announcing it
+   * separately.
    */
   tellCommittedMs: 20,
 } as const;
 
 /** Bounds of what one partition keeps; beyond them it refuses work rather than forgetting. */
 export const limits = {
-  /** Unacknowledged bytes towards one peer; beyond them it gets a snapshot when it has caught up. */
+  /**
+   * The maximum unacknowledged bytes per follower. Beyond it, deltas stop, and the follower later
+   * gets a snapshot.
+   */
   windowBytes: 4 * 1024 * 1024,
-  /** Commits that are not known to be committed. */
+  /** The maximum number of commits in a partition's uncommitted log. */
   logEntries: 65_536,
   forkCommits: 10_000,
   forkBytes: 16 * 1024 * 1024,
-  /** Of one `forked` message. */
+  /** The maximum number of commits in one `forked` message. */
   forkChunkCommits: 256,
   forkChunkBytes: 1024 * 1024,
-  /** Entities that keep a second form for uncommitted state while they are idle. */
+  /**
+   * The maximum number of idle entities for which a primary keeps separate newest and committed
+   * states.
+   */
   idleTips: 1024,
-  /** Entities that were opened and have no commit yet. */
+  /** The maximum number of cached new entities that have no commit yet. */
   nascent: 1024,
   /**
-   * Entities are divided into so many shares by name; each round compares the contents of one, so
-   * all are compared in 16 minutes.
+   * The number of shares into which entities are hashed for anti-entropy. Each round compares the
+   * contents of one, so all are compared in 16 minutes.
    */
   contentShares: 64,
-  /** Deleted entities that one partition forgets at once; a quarter of a larger one. */
+  /**
+   * How many deleted entities a partition removes per round, or a quarter of its entities if that
+   * is more.
+   */
   reaped: 256,
-  /** Entities that one partition packs at once, in about a millisecond; an eighth of a larger one. */
+  /**
+   * How many entities a partition packs per round (about a millisecond), or an eighth of them if
+   * that is more.
+   */
   passivated: 128,
-  /** Owner sets whose replacement is not committed yet; the wire carries as many. */
+  /**
+   * The maximum number of replaced owner sets that still count in quorums. The wire format has the
+   * same limit.
+   */
   previousOwners: 8,
-  /** Streams that a partial image can build upon. */
+  /** How many recent terms a copy remembers as possible bases for a partial image. */
   lineage: 4,
 } as const;

@@ -19,9 +19,12 @@ import HashRing from "hashring";
 import { assert } from "../model/assert.ts";
 import type { NodeId, PartitionId } from "../model/ids.ts";
 
-/** Per unit of weight; each makes 4 points. */
+/** The number of virtual nodes per unit of a member's weight. Each puts 4 points on the ring. */
 const virtualNodesPerWeight = 40;
-/** The option of pitfall 2; no server may have as many. */
+/**
+ * The value passed as hashring's `vnode count` option. A server with exactly this count would hit a
+ * rounding error, so none may have it.
+ */
 const forbiddenVirtualNodes = 1;
 const idPrefix = "n:";
 

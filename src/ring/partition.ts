@@ -8,8 +8,8 @@ import { assert } from "../model/assert.ts";
 import type { PartitionId } from "../model/ids.ts";
 
 /**
- * Q, fixed for the life of a cluster. Fewer are faster on a few nodes, but the default must stay: a
- * running client refuses a node that has come back with another number.
+ * The default number of partitions. Fewer are faster on a few nodes, but the default must not
+ * change: a running client refuses a node that has come back with another number.
  */
 export const defaultPartitionCount = 1024;
 
@@ -20,9 +20,7 @@ export function isPartitionCount(count: number): boolean {
 
 const seed = 0;
 
-/**
- * @param partitionCount a power of two
- */
+/** The partition that a function's key hashes to. `partitionCount` must be a power of two. */
 export function partitionOf(
   functionName: string,
   key: string,

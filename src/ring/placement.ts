@@ -15,10 +15,13 @@ import type { NodeId, PartitionId } from "../model/ids.ts";
 import { Candidates } from "./candidates.ts";
 import { defaultPartitionCount } from "./partition.ts";
 
-/** Must change whenever a different version would compute different tables; part of HELLO. */
+/**
+ * The version of the placement algorithm, which nodes compare when they connect. Raise it with any
+ * change that yields different tables.
+ */
 export const placementVersion = 1;
 
-/** In `Placement.owners`: no member. */
+/** Marks an unused entry of `Placement.owners`. */
 export const noOwner = 0xffff;
 
 const candidatesMax = 24;
@@ -30,24 +33,18 @@ export interface PlacementMember {
   readonly id: NodeId;
   /** Share of the load relative to others: a multiple of 0.1, 0.1 … 1000. */
   readonly weight: number;
-  /** "" if unknown; replicas are spread over different zones. */
+  /** The member's zone, or "" if unknown. Replicas are spread over different zones. */
   readonly zone: string;
 }
 
 export interface PlacementSettings {
-  /**
-   * Q, a power of two, fixed for the life of a cluster.
-   * @default 1024
-   */
+  /** The number of partitions: a power of two, fixed for the life of a cluster. @default 1024 */
   readonly partitionCount?: number;
-  /**
-   * R, 1 … 64.
-   * @default 3
-   */
+  /** The number of owners per partition, 1 … 64. @default 3 */
   readonly replicas?: number;
   /**
-   * How much more than its fair share a member may get: its cap is `ceil((1 + ε) · Q · w / Σw)`
-   * primaries. A smaller one balances better, but moves more data when members join or leave.
+   * The fraction by which a member may exceed its weighted share of the partitions. A smaller value
+   * balances better, but moves more data when members join or leave.
    * @default 0.25
    */
   readonly epsilon?: number;
@@ -58,19 +55,20 @@ export interface Placement {
   readonly tableId: number;
   readonly partitionCount: number;
   readonly replicas: number;
-  /** Sorted by id. */
+  /** The members that partitions are spread over, sorted by id. */
   readonly members: readonly PlacementMember[];
   /**
    * Indexes into `members`, `replicas` of them per partition, the primary first; `noOwner` where
    * there are fewer members than replicas.
    */
   readonly owners: Uint16Array;
-  /** The same array for every call with the same partition. */
+  /** The partition's owners, the primary first. Repeated calls return the same array. */
   ownersOf(partition: PartitionId): readonly NodeId[];
 }
 
 /**
- * A cache: when a member comes back, an earlier table applies again, and computing one takes long.
+ * A cache of recent placement tables. They are slow to compute, and an earlier one applies again
+ * when a member returns.
  */
 const lately = new Map<string, Placement>();
 const keptMax = 16;
@@ -91,7 +89,7 @@ export function placementOf(
   return placement;
 }
 
-/** Everything that the table depends on. */
+/** Serializes all inputs of a placement table, for its cache key and its id. */
 function inputsOf(members: readonly PlacementMember[], settings: ResolvedSettings): string {
   const { partitionCount, replicas, epsilon } = settings;
   const inputs = members.map(({ id, weight, zone }) => [id, Math.round(weight * 10), zone]);
@@ -116,7 +114,10 @@ function compute(
   return new ComputedPlacement(sorted, table, settings, hash53(inputs));
 }
 
-/** By UTF-16 code units, because the order of locales differs between machines. */
+/**
+ * Validates the members and sorts them by the UTF-16 code units of their ids, as locale order
+ * differs between machines.
+ */
 function sortMembers(members: readonly PlacementMember[]): readonly PlacementMember[] {
   assert(members.length < membersMax, `${members.length} members are too many`);
   const sorted = members
@@ -140,7 +141,7 @@ class Table {
   readonly #replicaCaps: Uint32Array;
   readonly #primaries: Uint32Array;
   readonly #held: Uint32Array;
-  /** Zone of each member as a number, and how many replicas of one partition a zone may hold. */
+  /** Each member's zone, as a number. */
   readonly #zones: Uint16Array;
   readonly #zoneCap: number;
 
@@ -151,7 +152,7 @@ class Table {
     this.owners = new Uint16Array(partitionCount * replicas).fill(noOwner);
     this.#primaries = new Uint32Array(members.length);
     this.#held = new Uint32Array(members.length);
-    // In tenths, because floating-point sums depend on their order.
+    // Weights are summed as whole tenths, because floating-point sums depend on their order.
     const tenths = members.map(({ weight }) => Math.round(weight * 10));
     const sum = tenths.reduce((total, weight) => total + weight, 0);
     this.#primaryCaps = Uint32Array.from(tenths, (weight) =>
@@ -164,7 +165,10 @@ class Table {
     this.#zoneCap = Math.ceil(replicas / Math.max(1, zones.size));
   }
 
-  /** @param candidates member indexes in the order of the ring */
+  /**
+   * Chooses the owners of a partition.
+   * @param candidates member indexes in the order of the ring
+   */
   place(partition: PartitionId, candidates: readonly number[]): void {
     const start = partition * this.#replicas;
     const count = Math.min(this.#replicas, this.#members.length);
@@ -202,7 +206,7 @@ class Table {
     return false;
   }
 
-  /** Owners so far in the zone of `member`. */
+  /** How many of the owners chosen so far for a partition are in the same zone as `member`. */
   #zoneCount(start: number, slot: number, member: number): number {
     let count = 0;
     for (let at = start; at < start + slot; at += 1) {

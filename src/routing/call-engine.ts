@@ -19,19 +19,25 @@ import { noneTried } from "./target.ts";
 import { UnsettledCalls, type UnsettledCall } from "./unsettled-calls.ts";
 
 /**
- * The engine's lists run through the driver's own objects, so that a call is one allocation.
- * @typeParam Target how the driver names a node
+ * The fields that the call engine needs on each call. Its linked lists run through the driver's own
+ * objects, so a call is one allocation. @typeParam Target how the driver names a node
  */
 export interface Call<Self, Target> extends UnsettledCall<Self> {
-  /** From `nextNumber`; 0 if it is unprotected, or bears a name that somebody else gave. */
+  /**
+   * The call's sequence number for deduplication, from `nextNumber`; 0 if the call is unprotected
+   * or was given its identity elsewhere.
+   */
   readonly number: number;
-  /** It leaves when the earlier ordered calls to its entity are over. */
+  /** Whether the call is sent only after the earlier ordered calls to its entity have ended. */
   readonly isOrdered: boolean;
   readonly deadlineAt: number;
-  /** Made when it is first asked for: almost every call is answered at its first attempt. */
+  /**
+   * The call's retry state. It is created on demand, as almost every call succeeds at its first
+   * attempt.
+   */
   attemptsSoFar(): CallProgress;
 
-  // Written by the engine.
+  // Whether the call has ended. Only the call engine sets this.
   isOver: boolean;
   /** Nodes asked since the last back-off. */
   tried: readonly Target[];
@@ -47,7 +53,9 @@ export class CallEngine<C extends Call<C, Target>, Target> {
   readonly #budget = new RetryBudget();
   readonly #policy: RetryPolicy;
   readonly #unsettled = new UnsettledCalls<C>();
-  /** The first has left, and the others wait for it. */
+  /**
+   * The queue of ordered calls to each entity. The first has been sent, and the others wait for it.
+   */
   readonly #ordered = new Map<EntityName, { first: C; last: C }>();
   #newest: C | undefined;
   #oldestNumbered: C | undefined;
@@ -59,17 +67,17 @@ export class CallEngine<C extends Call<C, Target>, Target> {
     this.#policy = new RetryPolicy(random, this.#budget);
   }
 
-  /** For the call that begins next. One that never begins holds nothing up. */
+  /** Allocates the sequence number of the next call. A number that is never used blocks nothing. */
   nextNumber(): number {
     return ++this.#lastNumber;
   }
 
-  /** All calls with a lower number are over. */
+  /** The number below which all of this caller's calls have ended. */
   get settled(): number {
     return this.#oldestNumbered?.number ?? this.#lastNumber + 1;
   }
 
-  /** All calls with a lower number to the entity of this numbered call are over. */
+  /** The number below which all of this caller's calls to the same entity as `call` have ended. */
   received(call: C): number {
     return this.#unsettled.received(call);
   }
@@ -81,7 +89,10 @@ export class CallEngine<C extends Call<C, Target>, Target> {
     return calls.reverse();
   }
 
-  /** Whether it may leave now. If not, the `end` of another call returns it. */
+  /**
+   * Registers a call, and returns whether it may be sent now. If not, `end` returns it when its
+   * turn comes.
+   */
   begin(call: C): boolean {
     if (call.number > 0) {
       assert(call.number === this.#lastNumber, "calls begin in the order of their numbers");
@@ -95,7 +106,10 @@ export class CallEngine<C extends Call<C, Target>, Target> {
     return !call.isOrdered || this.#enqueue(call);
   }
 
-  /** What to do after an attempt at `target`, or one that found no node. */
+  /**
+   * Decides how to continue after a failed attempt. `target` is `undefined` if no node was
+   * available.
+   */
   failed(call: C, target: Target | undefined, failure: AttemptFailure, now: number): Decision {
     const triedBefore = call.tried;
     if (target !== undefined) call.tried = [...triedBefore, target];
@@ -111,7 +125,10 @@ export class CallEngine<C extends Call<C, Target>, Target> {
     return decision;
   }
 
-  /** Once for each call that began. Returns the call that has waited for it, which may leave now. */
+  /**
+   * Ends a call; required once for each `begin`. Returns the next ordered call to its entity, which
+   * may be sent now.
+   */
   end(call: C): C | undefined {
     const { previous, next } = call;
     call.isOver = true;
@@ -141,7 +158,10 @@ export class CallEngine<C extends Call<C, Target>, Target> {
     return false;
   }
 
-  /** Calls that end while they wait are passed over when their turn comes. */
+  /**
+   * Removes an ended call from the head of its entity's queue, and returns the next call that has
+   * not ended.
+   */
   #dequeue(call: C): C | undefined {
     const name = entityName(call.functionName, call.key);
     const queue = this.#ordered.get(name);

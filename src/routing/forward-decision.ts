@@ -5,13 +5,13 @@
  */
 import type { NodeId } from "../model/ids.ts";
 
-/** Network hops of a call, the first one included. */
+/** The maximum number of network hops of a call, including the first. */
 export const maxHops = 3;
 
 export interface ArrivedCall {
   /** Hops so far, including the one to this node: 1 … 3. */
   readonly hop: number;
-  /** The node it came from, "" for a client. */
+  /** The node that the call came from; "" for a client. */
   readonly from: NodeId;
   readonly self: NodeId;
   /** The role of this node for the partition. */
@@ -20,17 +20,20 @@ export interface ArrivedCall {
   readonly primary: NodeId;
   /** An owner that is known to reach the primary while this node cannot, or "". */
   readonly way: NodeId;
-  /** Owners in table order. */
+  /** The partition's owners, in the order of the placement table. */
   readonly owners: readonly NodeId[];
   /** Whether a live link to a node exists. */
   readonly isLinked: (node: NodeId) => boolean;
 }
 
 export type ForwardDecision =
-  /** Run it, or let replication refuse it (degraded service, no copy yet, election in progress). */
+  /**
+   * Handle the call on this node, where replication may still refuse it, such as during an
+   * election.
+   */
   | { readonly type: "local" }
   | { readonly type: "forward"; readonly to: NodeId }
-  /** Answer `not_owner` with what is known. */
+  /** Answer `not_owner`, and name the primary if it is known. */
   | { readonly type: "not_owner"; readonly primary: NodeId };
 
 const local: ForwardDecision = { type: "local" };
@@ -50,7 +53,10 @@ export function decideForward(call: ArrivedCall): ForwardDecision {
   return { type: "not_owner", primary: call.primary };
 }
 
-/** The primary, or a node that may reach it if the path from this node is broken. */
+/**
+ * The node to forward the call to: the primary or, without a link to it, an owner that may reach
+ * it.
+ */
 function nextLeg(call: ArrivedCall): NodeId | undefined {
   if (call.hop >= maxHops) return undefined;
   const passable = (node: NodeId): boolean =>

@@ -5,16 +5,16 @@
  * Source: token bucket of gRPC retry throttling (gRFC A6) and Finagle's `RetryBudget`.
  */
 
-/** Share of a retry that every call earns. */
+/** The fraction of a retry that each new call adds to the retry budget. */
 const retryShare = 0.1;
-/** Retries that can be saved up; a new caller starts with as many. */
+/** The number of retries in a new caller's budget. */
 export const retryReserve = 10;
 const reserveMax = 100;
 
 export class RetryBudget {
   #tokens = retryReserve;
 
-  /** Every first attempt of a call. */
+  /** Adds a fraction of a retry to the budget. It is called once for each new call. */
   earn(): void {
     if (this.#tokens < reserveMax) this.#tokens += retryShare;
   }

@@ -30,36 +30,53 @@ import type { FailureCode } from "../wire/messages.ts";
 import { callBackOff, fullJitterMs } from "../model/back-off.ts";
 import type { RetryBudget } from "./retry-budget.ts";
 
-/** Most attempts in a row without a back-off, in case two nodes keep naming each other. */
+/**
+ * The maximum number of consecutive attempts without a back-off, in case two nodes keep naming each
+ * other.
+ */
 export const maxAttemptsAtOnce = 4;
 
-/** The policy's state for one call; part of the caller's record of it. */
+/** The state that the retry policy keeps for one call. */
 export interface CallProgress {
   /** A query changes nothing, so its outcome is never unknown. */
   readonly isQuery: boolean;
-  /** Protected by (caller, number). Meaningless for queries. */
+  /**
+   * Whether the call is deduplicated by caller id and number, which makes retries safe. It is
+   * ignored for queries.
+   */
   readonly isProtected: boolean;
   readonly whenSplit: WhenSplit;
-  /** Refusals are reported to the caller instead of being retried here. */
+  /**
+   * Whether `aborted`, `overloaded` and `late` fail the call instead of being retried, as for calls
+   * from a handler or an outbox.
+   */
   readonly isSole: boolean;
   /** An attempt ended with an unknown outcome, so every later failure is indeterminate. */
   mayHaveRun: boolean;
-  /** Its handler may have started somewhere, without effect. */
+  /**
+   * Whether the call's handler may have started in an earlier attempt, without committing anything.
+   */
   mayHaveBegun: boolean;
   /**
    * The caller has agreed to degraded service: every later answer is reported as degraded (rule
    * 16).
    */
   degradedAllowed: boolean;
-  /** Degraded service was offered before: the next offer is taken. */
+  /**
+   * Whether an offer of degraded service was already passed over to try another owner. That happens
+   * only once per call.
+   */
   wasOffered: boolean;
-  /** Refused by wait–die once: keeps its age from now on. */
+  /**
+   * Whether deadlock prevention (wait–die) has aborted the call. Its retries then keep the first
+   * attempt's age, so it eventually wins.
+   */
   keepsAge: boolean;
   attemptsAtOnce: number;
   backOffs: number;
 }
 
-/** Of a call whose first attempt has not ended yet. */
+/** The initial retry state of a call. */
 export function noProgress(
   call: Pick<CallProgress, "isQuery" | "isProtected" | "whenSplit">,
 ): CallProgress {
@@ -81,7 +98,10 @@ export function noProgress(
 /** How one attempt ended. */
 export interface AttemptEnd {
   readonly code: FailureCode | "not_sent" | "link_lost";
-  /** As stated in the failure message; ignored for codes whose outcome is known. */
+  /**
+   * Whether the failure message says that the call may have run. It is ignored for codes whose
+   * outcome is known.
+   */
   readonly indeterminate: boolean;
   readonly retryAfterMs: number;
   /** Whether another owner can be asked now that was not asked since the last back-off. */
@@ -91,20 +111,25 @@ export interface AttemptEnd {
 }
 
 export type Decision =
-  /** The call is over. */
+  /** Do not retry: the call fails. */
   | { readonly type: "settle" }
-  /** Send it to another owner now. */
+  /** Send the call to another owner now. */
   | { readonly type: "elsewhere" }
-  /** Send it to the same node now: with `degradedAllowed`, or with a new end. */
+  /**
+   * Resend the call to the same node now, with consent to degraded service or with a later expiry.
+   */
   | { readonly type: "agree" }
-  /** Send it again after `delayMs`, to the best owner then. */
+  /** Resend the call after `delayMs`, to whichever owner is best by then. */
   | { readonly type: "wait"; readonly delayMs: number };
 
 const settle: Decision = { type: "settle" };
 const elsewhere: Decision = { type: "elsewhere" };
 const agree: Decision = { type: "agree" };
 
-/** Codes of a turn that had no effect, but may have called other entities. */
+/**
+ * The failure codes after which a handler may have started and called other entities, although it
+ * committed nothing.
+ */
 const hasPerhapsBegun: ReadonlySet<AttemptEnd["code"]> = new Set([
   "unavailable",
   "aborted",
@@ -120,7 +145,7 @@ export class RetryPolicy {
     this.#budget = budget;
   }
 
-  /** Decides, and notes in `call` what later decisions depend on. */
+  /** Decides whether and how to retry a failed attempt, and updates `call` for later decisions. */
   decide(call: CallProgress, end: AttemptEnd): Decision {
     if (outcomeUnknown(end)) {
       if (!call.isQuery) call.mayHaveRun = true;
@@ -153,8 +178,9 @@ export class RetryPolicy {
   }
 
   /**
-   * The call has not run, so it can get a later end. The exception is a call whose handler may have
-   * started: the calls made by that are only remembered until the original end.
+   * Handles a call that was refused as expired. It may be resent with a later expiry, unless its
+   * handler may have started: the calls that the handler made are remembered only until the
+   * original expiry.
    */
   #late(call: CallProgress, end: AttemptEnd): Decision {
     if (call.mayHaveBegun) call.mayHaveRun = true;
@@ -165,7 +191,9 @@ export class RetryPolicy {
     return agree;
   }
 
-  /** Another owner may reach a majority: all are asked once before the caller agrees. */
+  /**
+   * Handles an offer of degraded service. Another owner is tried first, as it may reach a majority.
+   */
   #offered(call: CallProgress, end: AttemptEnd): Decision {
     if (!call.wasOffered && end.othersLeft && call.attemptsAtOnce < maxAttemptsAtOnce) {
       call.wasOffered = true;

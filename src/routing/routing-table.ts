@@ -17,7 +17,7 @@ import type { CatalogueEntry, TableMessage } from "../wire/messages.ts";
 
 /** Owners kept per partition: the highest `replicas` plus one that is being added. */
 export const maxOwnersKept = 8;
-/** Slots a table can hold; an index must fit a signed 16-bit integer. */
+/** The maximum number of members in a routing table. An index must fit a signed 16-bit integer. */
 export const maxTableMembers = 8_192;
 /** Bounds the memory that a table message can make its receiver allocate. */
 export const maxPartitionCount = 65_536;
@@ -29,11 +29,11 @@ export interface TableMember {
   readonly boot: number;
 }
 
-/** What `apply` found different from before. */
+/** What changed in the routing table when a table message was applied. */
 export interface TableChange {
   /** A member joined, left, changed its address or restarted. */
   readonly members: boolean;
-  /** Some partition has another primary. */
+  /** Whether the primary of any partition has changed. */
   readonly primaries: boolean;
 }
 
@@ -50,12 +50,15 @@ export class RoutingTable {
     return this.#tableId;
   }
 
-  /** 0 before the first table, then a power of two that never changes. */
+  /**
+   * The cluster's number of partitions: 0 before the first table, then a power of two that never
+   * changes.
+   */
   get partitionCount(): number {
     return this.#partitionCount;
   }
 
-  /** Slots in use are below it. */
+  /** The number of member slots, including free ones. Every slot index is below it. */
   get slotCount(): number {
     return this.#members.length;
   }

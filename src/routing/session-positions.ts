@@ -13,7 +13,7 @@ export class SessionPositions {
   /** Partition count of the cluster that the token is from; 0 for none. */
   readonly #partitionCount: number;
 
-  /** @param token of a session to continue; "" for none */
+  /** @param token the token of a session to continue, or "" to start a new session */
   constructor(token: string) {
     const { positions, partitionCount } = token === "" ? nothing : readToken(token);
     this.#positions = new Map(positions);
@@ -21,9 +21,8 @@ export class SessionPositions {
   }
 
   /**
-   * Call this once the cluster is known.
-   * @throws LatticeError `invalid_argument` for a token of another cluster, as far as that can be
-   *   detected
+   * Checks the session's token against the cluster, once its partition count is known.
+   * @throws LatticeError `invalid_argument` if the token is from a cluster with another count
    */
   checkCluster(partitionCount: number): void {
     const own = this.#partitionCount;
@@ -51,7 +50,7 @@ export class SessionPositions {
   }
 }
 
-/** The token of one answer alone. */
+/** A session token that covers only the positions seen in one answer. */
 export function tokenOf(partitionCount: number, seen: readonly SeenPosition[]): string {
   const positions = new SessionPositions("");
   positions.note(seen);

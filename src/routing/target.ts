@@ -6,18 +6,18 @@ import type { PartitionId } from "../model/ids.ts";
 import { randomBelow, type Random } from "../model/random.ts";
 import { maxOwnersKept, type RoutingTable } from "./routing-table.ts";
 
-/** The standing of a node with a caller; kept in an array by slot of the routing table. */
+/** The states of a caller's connection to a node, which decide whether calls are sent there. */
 export const standings = {
   /** No link yet, and no known problem. */
   unknown: 0,
   linked: 1,
-  /** Slow, leaving or slow to connect: asked only if no other owner can be. */
+  /** The node is slow, leaving or slow to connect, so it is asked only if no other owner can be. */
   demoted: 2,
-  /** Dialling failed; backing off. */
+  /** Dialling the node failed, and the caller is backing off. */
   down: 3,
 } as const;
 
-/** Shared by all calls that have asked no node since their last back-off. */
+/** The empty list of tried nodes, shared between calls to save an allocation. */
 export const noneTried: readonly never[] = Object.freeze([]);
 
 /** The slot of a random healthy owner; -1 if there is none. */

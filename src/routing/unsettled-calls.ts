@@ -16,21 +16,27 @@ import { hashText } from "../model/hash-text.ts";
 export interface UnsettledCall<Call> {
   readonly functionName: string;
   readonly key: string;
-  /** Rises with every call of the caller. */
+  /** The call's sequence number, which increases with every call of its caller. */
   readonly number: number;
-  /** Neighbours among the unsettled calls of the entity, in order of their numbers; owned by the table. */
+  /** The previous unsettled call to the same entity. Only `UnsettledCalls` writes these links. */
   older: Call | undefined;
   newer: Call | undefined;
-  /** Valid in the oldest call only: the other end of the list, `undefined` if it is alone. */
+  /**
+   * The newest unsettled call to the same entity. It is set only on the oldest call, and only if
+   * there are several.
+   */
   newest: Call | undefined;
-  /** Valid in the oldest call only: that of another entity in the same bucket. */
+  /**
+   * The oldest call to the next entity in the same hash bucket. It is set only on an entity's
+   * oldest call.
+   */
   neighbour: Call | undefined;
   keyHash: number;
 }
 
 /**
- * A power of two. With the most calls that a client can have in flight, chains are 64 long on
- * average.
+ * The size of the hash table, a power of two. At a client's limit of calls in flight, chains
+ * average 64 entries.
  */
 const bucketCount = 4_096;
 
@@ -39,7 +45,7 @@ export class UnsettledCalls<Call extends UnsettledCall<Call>> {
 
   /** Adds a call whose number is higher than all others. */
   begin(call: Call): void {
-    // With a sign, V8 keeps it in the field itself.
+    // V8 stores a signed integer in the field itself, without allocating.
     call.keyHash = hashText(call.key) | 0;
     const oldest = this.#oldest(call);
     if (oldest === undefined) {
@@ -54,7 +60,10 @@ export class UnsettledCalls<Call extends UnsettledCall<Call>> {
     oldest.newest = call;
   }
 
-  /** Below it, the caller has the answers of all its calls to the entity of this one. */
+  /**
+   * The number below which the caller has the answers to all its calls to the same entity as
+   * `call`.
+   */
   received(call: Call): number {
     return call.older === undefined ? call.number : (this.#oldest(call) ?? call).number;
   }
@@ -98,7 +107,10 @@ export class UnsettledCalls<Call extends UnsettledCall<Call>> {
     if (before !== undefined) before.neighbour = instead;
   }
 
-  /** The newest call of an entity is gone: `newest` takes its place. */
+  /**
+   * Makes `newest` the tail of an entity's list of calls, after the previous tail `gone` has
+   * settled.
+   */
   #shorten(gone: Call, newest: Call): void {
     const oldest = this.#oldest(gone);
     if (oldest !== undefined) oldest.newest = oldest === newest ? undefined : newest;

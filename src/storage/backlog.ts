@@ -1,21 +1,21 @@
 /**
- * What waits for the disk, as groups: a group is written and synced as a whole, and all that is
- * appended meanwhile is the next one.
+ * The records that wait for the disk, in groups. A group is written and synced as a whole, and the
+ * records appended meanwhile form the next group.
  */
 import { ByteWriter } from "../codec/byte-writer.ts";
 import { recordKinds, type RecordKind } from "./records.ts";
 
-/** A group to be written. */
+/** A batch of log records that is written and synced as a whole. */
 export interface Group {
   readonly number: number;
-  /** Its records, in pieces. */
+  /** The group's encoded records, in chunks that need not end at record boundaries. */
   readonly records: readonly Uint8Array[];
   readonly bytes: number;
-  /** Of its last record. */
+  /** The mark (place in the log) of the group's last record. */
   readonly mark: number;
 }
 
-/** Smaller ones are gathered; the others are copied to memory of their own. */
+/** Data below this size is gathered in a shared buffer. Larger data is copied to its own array. */
 const pieceBytes = 64 * 1024;
 const codes: Readonly<Record<RecordKind, number>> = {
   plain: recordKinds.indexOf("plain"),
@@ -27,7 +27,7 @@ const codes: Readonly<Record<RecordKind, number>> = {
 export class Backlog {
   readonly #groupBytes: number;
   readonly #writer = new ByteWriter(2 * pieceBytes);
-  /** Of the open group, without what is in the writer. */
+  /** The finished chunks of the group being filled. Its remaining bytes are still in `#writer`. */
   #pieces: Uint8Array[] = [];
   #piecesBytes = 0;
   #closed: Group[] = [];
@@ -38,8 +38,8 @@ export class Backlog {
   largestRecordBytes = 0;
 
   /**
-   * @param nextGroup its number
-   * @param groupBytes a group that has as many is closed
+   * @param nextGroup the number of the first group of records
+   * @param groupBytes the size at which a group is closed
    */
   constructor(nextGroup: number, groupBytes: number) {
     this.#openGroup = nextGroup;
@@ -81,7 +81,7 @@ export class Backlog {
     return length;
   }
 
-  /** Takes out the next group, if anything waits. */
+  /** Removes and returns the next group of records to write, if there is one. */
   take(): Group | undefined {
     if (this.#closed.length === 0 && this.#openBytes > 0) this.#close();
     const group = this.#closed.shift();
@@ -89,7 +89,7 @@ export class Backlog {
     return group;
   }
 
-  /** Forgets all that waits. */
+  /** Discards all records that wait to be written. */
   clear(): void {
     if (this.#openBytes > 0) this.#close();
     this.#closed = [];

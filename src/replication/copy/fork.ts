@@ -16,7 +16,10 @@ export interface CommitId {
 }
 
 export class Fork<E extends ReplicatedEntity<E>> {
-  /** Numbers the commits of the present degraded service and nothing else. */
+  /**
+   * The writer id of the current period of degraded service. Each period gets a new id, so no
+   * sequence number is reused.
+   */
   writer: WriterId;
   readonly #factory: EntityFactory<E>;
   #commits: Commit[] = [];
@@ -32,12 +35,14 @@ export class Fork<E extends ReplicatedEntity<E>> {
   get commitCount(): number {
     return this.#commits.length;
   }
-  /** Takes no more commits. */
+  /**
+   * Whether the fork has reached its limit of commits or bytes, so further calls must be refused.
+   */
   get isFull(): boolean {
     return this.#commits.length >= limits.forkCommits || this.#bytes >= limits.forkBytes;
   }
 
-  /** State of degraded service: what is known to be committed, and this fork. */
+  /** The entity as degraded service sees it: its known-committed state plus this fork's commits. */
   tip(copy: Copy<E>, name: EntityName, create: boolean): E | undefined {
     const known = this.#tips.get(name);
     if (known !== undefined) return known;
@@ -49,7 +54,7 @@ export class Fork<E extends ReplicatedEntity<E>> {
     return this.#build(committed, name, own);
   }
 
-  /** Adds a commit made on the tip. */
+  /** Adds a commit to the fork, and applies it to the entity's newest state. */
   add(copy: Copy<E>, commit: Commit): void {
     const name = commit.entity;
     const own = this.#byEntity.get(name) ?? [];
@@ -61,9 +66,9 @@ export class Fork<E extends ReplicatedEntity<E>> {
   }
 
   /**
-   * Takes in a whole copy, its log included, because another genesis has won (rule 20). Not
-   * bounded: it replaces the copy, which took as much memory. `writer` must be fresh: it numbers
-   * only these commits. They come first, because the degraded commits of the fork build on them.
+   * Turns a whole copy, including its log, into commits of this fork, because a separately
+   * bootstrapped cluster has won (rule 20). They go first, as the fork's other commits build on
+   * them. No limit applies: the copy took as much memory. `writer` must be a fresh id.
    */
   addCopy(copy: Copy<E>, writer: WriterId): void {
     const logs = new Map<EntityName, Commit[]>();
@@ -84,7 +89,7 @@ export class Fork<E extends ReplicatedEntity<E>> {
     this.dropTips();
   }
 
-  /** Degraded service has ended for now: its state is rebuilt if it begins again. */
+  /** Drops the cached entity states when degraded service ends. They are rebuilt on demand. */
   dropTips(): void {
     this.#tips.clear();
   }
@@ -102,7 +107,10 @@ export class Fork<E extends ReplicatedEntity<E>> {
     return chunk;
   }
 
-  /** These are part of the stream and committed (rule 17); returns how many were this fork's. */
+  /**
+   * Drops the commits that the primary has merged and committed (rule 17), and returns how many
+   * there were.
+   */
   merged(ids: readonly CommitId[]): number {
     const gone = new Set(ids.map(commitKey));
     const left = this.#commits.filter((commit) => !gone.has(commitKey(commit)));
@@ -136,12 +144,15 @@ export class Fork<E extends ReplicatedEntity<E>> {
   }
 }
 
-/** What identifies a commit on its way into the stream. */
+/** The id by which the primary confirms that it has merged a fork's commit. */
 export function commitId({ entity, writer, sequence }: Commit): CommitId {
   return { entity, writer, sequence };
 }
 
-/** Tells whoever merges it that the entity is new, and not one that was reaped meanwhile. */
+/**
+ * Marks a fork's commit as creating its entity, so that the primary does not mistake it for a
+ * change to an entity that was deleted and reaped.
+ */
 function beginning({ entity, writer, sequence, delta }: Commit): Commit {
   return { entity, writer, sequence, delta, kind: "begin" };
 }

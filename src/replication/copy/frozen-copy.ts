@@ -7,22 +7,25 @@ import type { EntityName } from "../../model/ids.ts";
 import type { EntityFactory, ReplicatedEntity } from "../replicated-entity.ts";
 import type { Slots } from "./slots.ts";
 
-/** What an image takes in memory besides its bytes. */
+/** The estimated memory that a saved entity image takes in addition to its own bytes. */
 const imageOverheadBytes = 200;
 
 export interface FrozenCopyOptions<E extends ReplicatedEntity<E>> {
   readonly factory: EntityFactory<E>;
   readonly slots: Pick<Slots<E>, "names" | "glance" | "image">;
-  /** Whether the copy has taken no commit since. */
+  /** Whether the copy has received no commit since it was frozen. */
   readonly isCurrent: () => boolean;
-  /** Is told the estimated bytes of each image that is set aside. */
+  /** Called with the estimated size of each entity image that the frozen copy saves. */
   readonly grew: (bytes: number) => void;
   readonly released: () => void;
 }
 
 export class FrozenCopy<E extends ReplicatedEntity<E>> {
   readonly #options: FrozenCopyOptions<E>;
-  /** Of the entities that have changed; `undefined` for those that did not exist. */
+  /**
+   * The saved images of entities that changed after the freeze; `undefined` if the entity did not
+   * exist then, or was already taken.
+   */
   readonly #images = new Map<EntityName, Uint8Array | undefined>();
 
   constructor(options: FrozenCopyOptions<E>) {
@@ -34,12 +37,15 @@ export class FrozenCopy<E extends ReplicatedEntity<E>> {
     return this.#options.isCurrent();
   }
 
-  /** Of all its entities, and of some that were created later. */
+  /** The names of all entities at the time of the freeze, and of some that were created later. */
   names(): ReadonlySet<EntityName> {
     return new Set([...this.#options.slots.names(), ...this.#images.keys()]);
   }
 
-  /** To be read at once and let go: it may be the entity of the copy. */
+  /**
+   * The entity as it was at the freeze. Do not keep it: it may be the live object, which can
+   * change.
+   */
   glance(name: EntityName): E | undefined {
     const { slots, factory } = this.#options;
     if (!this.#images.has(name)) return slots.glance(name);
@@ -47,7 +53,9 @@ export class FrozenCopy<E extends ReplicatedEntity<E>> {
     return image && factory.decode(name, image);
   }
 
-  /** Encodes these entities one by one. Each is forgotten once it is read, and never set aside again. */
+  /**
+   * Encodes the named entities one by one, as they were at the freeze. Each can be read only once.
+   */
   *takeImages(names: readonly EntityName[]): Generator<{ name: EntityName; image: Uint8Array }> {
     for (const name of names) {
       const image = this.#images.has(name)
@@ -58,12 +66,15 @@ export class FrozenCopy<E extends ReplicatedEntity<E>> {
     }
   }
 
-  /** For the copy: this entity is about to change. */
+  /**
+   * Saves the entity's state, unless it is already saved. The live copy calls this before changing
+   * the entity.
+   */
   preserve(name: EntityName): void {
     if (!this.#images.has(name)) this.set(name, this.#options.slots.glance(name));
   }
 
-  /** For the copy: this is the entity at the frozen position. */
+  /** Saves `entity` as the state that this name had at the freeze. */
   set(name: EntityName, entity: E | undefined): void {
     // A view would keep the whole buffer of the encoder alive.
     const image = entity?.encode().slice();
@@ -71,7 +82,7 @@ export class FrozenCopy<E extends ReplicatedEntity<E>> {
     this.#options.grew(imageOverheadBytes + name.length + (image?.length ?? 0));
   }
 
-  /** Nobody reads it any more. */
+  /** Ends the freeze, so that the live copy stops saving old states. */
   release(): void {
     this.#options.released();
   }

@@ -1,6 +1,6 @@
 /**
- * What a copy was told, written down in the same order, so that it outlives the process (rule 22).
- * `replay.ts` makes a copy of it again.
+ * The journal records every change of a copy, in order, so that the copy outlives the process (rule
+ * 22). `replay.ts` rebuilds a copy from it.
  */
 import type { Term } from "../../model/term.ts";
 import type {
@@ -15,30 +15,41 @@ export type JournalEntry =
   | {
       readonly type: "image";
       readonly image: CopyImage;
-      /** See `promised`: a whole image stands for all that was written before it. */
+      /**
+       * The highest promised term. It is repeated here because a full image replaces all earlier
+       * journal entries.
+       */
       readonly promised: Term | undefined;
     }
-  /** The next position: a commit, an owner set, a watermark, or nothing. */
+  /**
+   * The next position of the stream, which holds a commit, an owner set, a watermark, or nothing.
+   */
   | {
       readonly type: "position";
-      /** Positions below it were known to be committed then, itself perhaps among them. */
+      /**
+       * All positions below this number were known to be committed when the entry was written. They
+       * may include the entry's own.
+       */
       readonly committed: number;
       readonly commit: Commit | undefined;
       readonly owners: Owners | undefined;
       readonly watermark: Watermark | undefined;
     }
-  /** The copy became the snapshot of this term. */
+  /** This process became the primary of `term`, and its copy became position 0 of that term. */
   | {
       readonly type: "begin";
-      /** Positions below it were known to be committed before. */
+      /** How many positions of the previous term were known to be committed. */
       readonly committed: number;
       readonly term: Term;
       readonly owners: Owners;
     }
   | { readonly type: "sets-dropped"; readonly position: number }
-  /** No copy any more. */
+  /** This process no longer has a copy of the partition. */
   | { readonly type: "dropped"; readonly promised: Term | undefined }
-  /** A promise that counts after a restart too (rule 28). */
+  /**
+   * This process promised a term in an election, and must keep the promise after a restart (rule
+   * 28).
+   */
   | { readonly type: "promised"; readonly term: Term };
 
 export type ImageEntry = Extract<JournalEntry, { readonly type: "image" }>;
@@ -56,8 +67,8 @@ export interface LazyImage {
 export interface Journal {
   write(entry: JournalEntry): void;
   /**
-   * Like `write`, for a journal that can spread a large image over time.
-   * @param isNews false if the image only repeats what the journal has
+   * Writes a full image, if the journal can spread that work over time.
+   * @param isNews false if the image only repeats what the journal already holds
    */
   writeLazily?(image: LazyImage, isNews: boolean): void;
   /**
@@ -67,23 +78,29 @@ export interface Journal {
   mark(): number;
 }
 
-/** Open questions, of which a failed disk answers none. Beyond them the newest stands for the last. */
+/**
+ * The maximum number of positions that wait for a disk sync, which a failed disk never completes.
+ * At the limit, a new position replaces the latest one.
+ */
 const askedMax = 256;
 
-/** How much of the present stream is on this process's disk, as far as somebody has asked. */
+/**
+ * Tracks how much of the partition's stream is on this process's disk, for the positions passed to
+ * `ask`.
+ */
 export class OwnDisk {
   readonly #journal: Journal | undefined;
   readonly #asked: { readonly mark: number; readonly at: StreamPosition }[] = [];
-  /** What is known to be on disk. */
+  /** The latest stream position that is known to be on this process's disk. */
   holds: StreamPosition | undefined;
-  /** The latest position that somebody wants to know about. */
+  /** The latest stream position for which a confirmation from the disk was requested. */
   awaited: StreamPosition | undefined;
 
   constructor(journal: Journal | undefined) {
     this.#journal = journal;
   }
 
-  /** `advance` will tell when a copy that stands here now is on disk. */
+  /** Requests confirmation, through `advance`, once the copy's current position `at` is on disk. */
   ask(at: StreamPosition): void {
     if (this.#journal === undefined) return;
     this.awaited = at;
@@ -91,7 +108,10 @@ export class OwnDisk {
     this.#asked.push({ mark: this.#journal.mark(), at });
   }
 
-  /** All up to this mark is on disk; true if that answers a question. */
+  /**
+   * Notes that the journal is on disk up to `mark`. Returns true if that confirms an awaited
+   * position.
+   */
   advance(mark: number): boolean {
     const before = this.holds;
     while ((this.#asked[0]?.mark ?? Infinity) <= mark) this.holds = this.#asked.shift()!.at;

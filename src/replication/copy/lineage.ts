@@ -8,11 +8,11 @@ import { limits } from "../timing.ts";
 
 interface Stretch {
   readonly synced: Term;
-  /** From here on it is known where entities were touched. */
+  /** The earliest position of this term on which a partial image can build. */
   readonly since: number;
-  /** Last position of this stream that the next one inherited; meaningless for the newest. */
+  /** The last position of this term that the next term inherited; unused for the newest term. */
   end: number;
-  /** Positions below it are known to be committed. Of the newest, the copy itself knows. */
+  /** How many positions of this term are known to be committed; unused for the newest term. */
   committed: number;
 }
 
@@ -28,7 +28,10 @@ export class Lineage {
     this.#stretches = [{ synced, since, end: 0, committed: 0 }];
   }
 
-  /** A new term goes on from `end` of the newest stream, of which `committed` positions are safe. */
+  /**
+   * Records that the term `synced` continues from position `end` of the previous term, in which
+   * `committed` positions were known to be committed.
+   */
   begin(synced: Term, end: number, committed: number): void {
     const newest = this.#stretches[this.#stretches.length - 1]!;
     newest.end = end;
@@ -37,7 +40,10 @@ export class Lineage {
     if (this.#stretches.length > limits.lineage) this.#stretches.shift();
   }
 
-  /** The newest snapshot is committed, and with it everything before. */
+  /**
+   * Records that the newest term's snapshot is committed, and with it all that it inherited from
+   * earlier terms.
+   */
   inheritedIsCommitted(): void {
     for (const stretch of this.#stretches.slice(0, -1)) stretch.committed = stretch.end + 1;
   }

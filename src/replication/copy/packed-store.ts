@@ -1,9 +1,10 @@
 /**
- * Packed entities: those that nobody has changed for a while, and those that came in bulk, from a disk or
- * in a whole image. They are bytes, an image or a commit, side by side in one buffer: objects for each take
- * three times the memory, work for the garbage collector, and most of the time of a start. A commit may lie
- * on top of earlier bytes of the same entity. An entity is known by the offset of its topmost part; in the
- * lowest, `below` is the part's own offset.
+ * Packed entities: those that have not changed for a while, and those that arrived in bulk, from a
+ * disk or in a full image. They are stored as bytes, side by side in one buffer: as objects they
+ * would take three times the memory, burden the garbage collector and dominate startup time.
+ *
+ * An entity is a stack of parts, each an image or a commit, and is identified by the offset of its
+ * top part. In the bottom part, `below` is the part's own offset.
  *
  *     touched at f64 · writer f64 (0: an image) · sequence f64 · touched in u32 · below u32 · length u32 ·
  *     state bytes i32 (−1: not known) · bytes
@@ -14,9 +15,15 @@ import type { Commit } from "../../wire/replication-messages.ts";
 import type { EntityFactory, ReplicatedEntity } from "../replicated-entity.ts";
 import type { Touched } from "./slot.ts";
 
-/** A commit, or an image in place of the delta of writer 0. */
+/**
+ * One stored part of a packed entity: a commit or, if `writer` is 0, the whole encoded entity in
+ * `delta`.
+ */
 export interface PackedPart extends Pick<Commit, "writer" | "sequence" | "delta"> {
-  /** Those of the whole entity, if it was looked into. @default `notKnown` */
+  /**
+   * The estimated size of the whole entity's user state, if it has been decoded.
+   * @default `notKnown`
+   */
   readonly stateBytes?: number;
 }
 
@@ -28,7 +35,10 @@ const lengthAt = 32;
 const stateBytesAt = 36;
 const headBytes = 40;
 const notKnown = -1;
-/** Large, because buffers are slow to make, and `trim` follows at once. */
+/**
+ * The buffer's growth factor. It is large because allocating is slow, and `trim` soon frees the
+ * excess.
+ */
 const growth = 4;
 
 export class PackedStore<E extends ReplicatedEntity<E>> {
@@ -47,14 +57,17 @@ export class PackedStore<E extends ReplicatedEntity<E>> {
     return this.#bytes.length;
   }
 
-  /** A quarter of it is of no more use. */
+  /**
+   * Whether more than a quarter of the stored bytes have been freed, so that compacting is
+   * worthwhile.
+   */
   get isSparse(): boolean {
     return this.#freedBytes > this.#end / 4;
   }
 
   /**
-   * @param below the offset of what this commit is applied to
-   * @returns its offset
+   * Stores one part of an entity, and returns its offset.
+   * @param below the offset of the entity's previous part, to which this commit applies
    */
   put(
     { writer, sequence, delta, stateBytes = notKnown }: PackedPart,
@@ -78,7 +91,7 @@ export class PackedStore<E extends ReplicatedEntity<E>> {
     return offset;
   }
 
-  /** No more will come. */
+  /** Shrinks the buffer to its contents, after a batch of `put` calls. */
   trim(): void {
     if (this.#end < this.#bytes.length) this.#resize(this.#end);
   }
@@ -89,7 +102,7 @@ export class PackedStore<E extends ReplicatedEntity<E>> {
     if (below !== undefined) this.free(below);
   }
 
-  /** Of how many parts this entity is made. */
+  /** The number of stacked parts that make up the entity at `offset`. */
   height(offset: number): number {
     const below = this.#below(offset);
     return below === undefined ? 1 : 1 + this.height(below);

@@ -1,24 +1,27 @@
-/** The replay of any beginning of a journal is a copy that this process once had (rule 22). */
+/** Replaying any prefix of a journal yields a copy that this process once had (rule 22). */
 import { compareTerms, type Term } from "../../model/term.ts";
 import { Copy } from "./copy.ts";
 import type { JournalEntry } from "./journal.ts";
 import type { EntityFactory, ReplicatedEntity } from "../replicated-entity.ts";
 import type { PackedDigest } from "./slots.ts";
 
-/** What a disk says of one partition. */
+/** The copy and the promised term of one partition, as read from disk. */
 export interface Restored<E extends ReplicatedEntity<E>> {
   readonly copy: Copy<E> | undefined;
   readonly promised: Term | undefined;
 }
 
-/** Makes a copy of what was written. */
+/** Rebuilds a partition's copy from its journal entries. */
 export class Replay<E extends ReplicatedEntity<E>> implements Restored<E> {
   readonly #factory: EntityFactory<E>;
   readonly #packedDigest: PackedDigest | undefined;
   copy: Copy<E> | undefined;
   promised: Term | undefined;
 
-  /** @param packedDigest with it, call `Copy.endReplay` after the last entry */
+  /**
+   * @param packedDigest if given, entities stay undecoded where possible, and `Copy.endReplay` must
+   *   be called after the last entry
+   */
   constructor(factory: EntityFactory<E>, packedDigest?: PackedDigest) {
     this.#factory = factory;
     this.#packedDigest = packedDigest;
@@ -29,7 +32,8 @@ export class Replay<E extends ReplicatedEntity<E>> implements Restored<E> {
       case "image":
         this.#note(entry.promised);
         if (this.copy === undefined && entry.image.from !== undefined) {
-          // A difference alone would pass for a whole copy, and might win an election.
+          // A partial image without its base would pass for a whole copy, and might win an
+          // election.
           this.#note(entry.image.synced);
           return;
         }

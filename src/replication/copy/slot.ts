@@ -8,7 +8,7 @@ import type { WriterId } from "../../model/ids.ts";
 import { compareTerms, type Term } from "../../model/term.ts";
 import type { Commit, StreamPosition } from "../../wire/replication-messages.ts";
 
-/** What a slot needs of the leadership that serves its entity. */
+/** The part of a primary's `Leadership` that an entity's slot uses. */
 export interface Service<E> {
   readonly isServing: boolean;
   readonly canCommitLocally: boolean;
@@ -22,7 +22,7 @@ export interface Service<E> {
   prefetch(): number;
 }
 
-/** In which stream and where an entity was touched last. */
+/** The term and position at which an entity was last changed. */
 export interface Touched {
   readonly touchedIn: Term;
   readonly touchedAt: number;
@@ -34,17 +34,32 @@ export function touchedAfter({ touchedIn, touchedAt }: Touched, at: StreamPositi
 }
 
 export class Slot<E> {
-  /** The known-committed form; `undefined` until its first commit is committed. */
+  /** The entity's known-committed state; `undefined` until its first commit is committed. */
   committed: E | undefined = undefined;
-  /** The newest form, where it is ahead of the committed one (`tips.ts`). */
+  /**
+   * The entity's newest state, including uncommitted changes, if a primary keeps it apart from
+   * `committed`.
+   */
   tip: E | undefined = undefined;
-  /** The tip becomes the committed form as soon as nothing is pending. */
+  /**
+   * Whether `tip` will replace `committed` once no commit is pending, so that each commit is
+   * applied only once.
+   */
   isTipBrief = false;
-  /** Its commits in the log. */
+  /**
+   * The number of this entity's commits in the uncommitted log. The slot cannot be packed unless it
+   * is 0.
+   */
   pending = 0;
-  /** What the committed form remembers for retries, as last counted (`../primary/call-memory.ts`). */
+  /**
+   * The size of the call records that the committed entity keeps for retries, as `CallMemory` last
+   * counted it.
+   */
   retryBytes = 0;
-  /** The newest of them reaps the entity: the committed form is out of date. */
+  /**
+   * Whether a commit in the log reaps (finally removes) the entity, which makes `committed` out of
+   * date.
+   */
   isGone = false;
   touchedIn: Term;
   touchedAt: number;
@@ -55,17 +70,20 @@ export class Slot<E> {
     this.touchedAt = touchedAt;
   }
 
-  /** From now on this leadership serves it, for as long as it `isServing`. */
+  /**
+   * Ties the slot to the current primary's leadership. Callers may cache the slot while that
+   * `isServing`.
+   */
   serveBy(leadership: Service<E>): void {
     this.#leadership = leadership;
   }
 
-  /** The newest form; `undefined` where it has no commit, or has been reaped. */
+  /** The entity's newest state; `undefined` if it has no commit or has been reaped. */
   get newest(): E | undefined {
     return this.tip ?? (this.isGone ? undefined : this.committed);
   }
 
-  /** Whoever keeps this slot has to look it up again. */
+  /** Invalidates cached references to this slot: their holders must look the entity up again. */
   endService(): void {
     this.#leadership = undefined;
   }
@@ -73,11 +91,14 @@ export class Slot<E> {
   get leadership(): Service<E> {
     return this.#leadership!;
   }
-  /** False once the leadership that it was looked up in is over, handing over or degraded. */
+  /**
+   * Whether calls may still use this slot. It is false once the primary steps down, hands over or
+   * serves degraded.
+   */
   get isServed(): boolean {
     return this.#leadership?.isServing ?? false;
   }
-  /** The newest form: what handlers run on. Only while it is served. */
+  /** The entity's newest state, which handlers run on. It is valid only while `isServed`. */
   get entity(): E {
     return this.tip ?? this.committed!;
   }
@@ -87,35 +108,40 @@ export class Slot<E> {
   get usedUp(): number {
     return this.leadership.usedUp;
   }
-  /** Degraded service uses a fork and no slots. */
+  /**
+   * Always false while the slot is served, because degraded service uses a fork instead of slots.
+   */
   get degraded(): boolean {
     return this.#leadership === undefined;
   }
   get copiesMax(): number {
     return this.leadership.livingCount;
   }
-  /** Calls that end before it do not run. */
+  /** Protected calls that expire before this cluster time are refused as late. */
   get watermark(): number {
     return this.leadership.watermark;
   }
-  /** Takes no more commits for now. */
+  /** Whether the partition's uncommitted log is full, so that new commits must be refused. */
   get isFull(): boolean {
     return !this.leadership.canCommitLocally && this.leadership.isFull;
   }
 
-  /** Rule 5 holds for its state as it is: one copy, in memory, with everything committed. */
+  /**
+   * Whether an answer about this entity needs no wait: there is one owner, everything is committed,
+   * and nothing has been made durable.
+   */
   get isAlone(): boolean {
     return this.isServed && this.leadership.canCommitLocally && this.leadership.durable === 0;
   }
 
-  /** Brings what a commit needs into the cache; the number has no meaning. */
+  /** Pulls the objects that a commit needs into the CPU cache. The result has no meaning. */
   prefetch(): number {
     return this.retryBytes + this.leadership.prefetch();
   }
 
   /**
-   * Commits at once if there is nothing else to do (`Leadership.canCommitLocally`); otherwise does nothing
-   * and returns false.
+   * Commits immediately if this process is the only owner and nothing is pending
+   * (`Leadership.canCommitLocally`). Otherwise it does nothing and returns false.
    */
   commitAlone(commit: Commit): boolean {
     const { leadership } = this;

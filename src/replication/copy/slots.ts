@@ -1,9 +1,9 @@
 /**
- * The entities of a copy by name. Packed ones (`packed-store.ts`) get their slot when it is asked for.
+ * The entities of a copy, by name. A packed entity (`packed-store.ts`) gets a slot on demand.
  *
  * The store holds only entities that may be packed, except while it is *unread*: a replay stacks
- * there what the disk says without looking into it, since a follower serves sooner that way and
- * needs few of them at first.
+ * the bytes from disk there without decoding them. A follower is ready sooner that way, and needs
+ * few entities at first.
  */
 import type { EntityName } from "../../model/ids.ts";
 import type { Commit, CopyImage, StreamPosition } from "../../wire/replication-messages.ts";
@@ -13,17 +13,23 @@ import type { EntityFactory, ReplicatedEntity } from "../replicated-entity.ts";
 import { PackedStore, type PackedPart } from "./packed-store.ts";
 import { Slot, touchedAfter, type Touched } from "./slot.ts";
 
-/** The digest of an entity that has only this commit, if it is sure that it may be packed. */
+/**
+ * Computes the digest of an entity that consists of this one commit, without building the entity.
+ * It returns `undefined` unless the entity can certainly stay packed.
+ */
 export type PackedDigest = (commit: Commit) => number | undefined;
 
-/** What is stacked of one entity is applied in microseconds, and takes little memory until then. */
+/**
+ * A replay stores at most this many unapplied parts per entity, so that applying them later takes
+ * only microseconds.
+ */
 const stackedPartsMax = 16;
 const stackedPartBytesMax = 1024;
 
 export class Slots<E extends ReplicatedEntity<E>> {
   readonly #factory: EntityFactory<E>;
   readonly #calls: CallMemory<E>;
-  /** A number is an offset in the packed store. */
+  /** Each entity's slot or, if the entity is packed, its offset in the packed store. */
   readonly #places = new Map<EntityName, Slot<E> | number>();
   #store: PackedStore<E> | undefined = undefined;
   #packedSum = 0;
@@ -37,7 +43,10 @@ export class Slots<E extends ReplicatedEntity<E>> {
   get size(): number {
     return this.#places.size;
   }
-  /** What the packed entities add to `Copy.digest`, once the store is read. */
+  /**
+   * The packed entities' contribution to `Copy.digest`. After a replay, it is valid only once
+   * `read` has run.
+   */
   get packedSum(): number {
     return this.#packedSum;
   }
@@ -49,54 +58,57 @@ export class Slots<E extends ReplicatedEntity<E>> {
     return this.#places.keys();
   }
 
-  /** Without the packed ones. */
+  /** Iterates over the slots of the entities that are not packed. */
   *[Symbol.iterator](): IterableIterator<readonly [EntityName, Slot<E>]> {
     for (const [name, place] of this.#places) if (typeof place !== "number") yield [name, place];
   }
 
-  /** Unpacks it if it is packed. */
+  /** The entity's slot. A packed entity is unpacked first. */
   get(name: EntityName): Slot<E> | undefined {
     const place = this.#places.get(name);
     return typeof place === "number" ? this.#unpack(name, place) : place;
   }
 
-  /** `undefined` also if it is packed. */
+  /** The entity's slot; `undefined` if the entity is missing or packed. */
   peek(name: EntityName): Slot<E> | undefined {
     const place = this.#places.get(name);
     return typeof place === "number" ? undefined : place;
   }
 
-  /** For a name that has no place. */
+  /** Adds the slot of an entity, which must not be stored here yet. */
   set(name: EntityName, slot: Slot<E>): void {
     this.#places.set(name, slot);
   }
 
-  /** Drops its slot; a packed entity stays. */
+  /** Drops the entity's slot. A packed entity is not affected. */
   delete(name: EntityName): void {
     if (this.peek(name) !== undefined) this.#places.delete(name);
   }
 
-  /** The known-committed form, to be read and let go: wakes nobody. */
+  /** The entity's known-committed state, for a brief read. A packed entity stays packed. */
   glance(name: EntityName): E | undefined {
     const place = this.#places.get(name);
     if (typeof place === "number") return this.#store!.entity(name, place);
     return place?.committed;
   }
 
-  /** Of its known-committed form; wakes nobody. */
+  /** The size of the entity's known-committed state. A packed entity stays packed. */
   stateBytes(name: EntityName): number {
     const place = this.#places.get(name);
     if (typeof place === "number") return this.#store!.stateBytes(name, place);
     return place?.committed?.stateBytes ?? 0;
   }
 
-  /** The encoded known-committed form. A packed entity stays packed. */
+  /** The entity's known-committed state, encoded. A packed entity stays packed. */
   image(name: EntityName): Uint8Array | undefined {
     const place = this.#places.get(name);
     return typeof place === "number" ? this.#store!.image(name, place) : place?.committed?.encode();
   }
 
-  /** The known-committed forms of those that were touched after `from`; without it, of all. */
+  /**
+   * Encodes the known-committed entities that changed after `from`, or all if `from` is
+   * `undefined`.
+   */
   images(from: StreamPosition | undefined): CopyImage["entities"] {
     const images = [];
     for (const [name, place] of this.#places) {
@@ -108,7 +120,9 @@ export class Slots<E extends ReplicatedEntity<E>> {
     return images;
   }
 
-  /** For an entity that may be packed, and has no slot or an empty one. Call `tidy` after the last. */
+  /**
+   * Stores a packable entity as bytes, replacing its slot if it has one. Call `tidy` after a batch.
+   */
   pack(name: EntityName, entity: E, image: Uint8Array, touched: Touched): void {
     const bytes = { writer: 0, sequence: 0, delta: image, stateBytes: entity.stateBytes };
     this.#store ??= new PackedStore(this.#factory);
@@ -116,7 +130,10 @@ export class Slots<E extends ReplicatedEntity<E>> {
     this.#packedSum = addModulo(this.#packedSum, digestPart(name, entity.digest));
   }
 
-  /** The same for one that has a slot, with no tip and nothing in the log. */
+  /**
+   * Packs an entity as bytes and invalidates its slot, which must have no tip and no pending
+   * commits.
+   */
   passivate(name: EntityName, slot: Slot<E>): void {
     const entity = slot.committed!;
     this.pack(name, entity, entity.encode(), slot);
@@ -126,8 +143,8 @@ export class Slots<E extends ReplicatedEntity<E>> {
   }
 
   /**
-   * Puts an entity's next bytes into the store unread, in place of a slot that waits for nothing else.
-   * False if they have to be applied instead. Call `tidy` after the last.
+   * Stores an entity's next commit or image without decoding it, during a replay. Returns false if
+   * the caller has to apply it instead. Call `tidy` after a batch.
    */
   stack(name: EntityName, bytes: PackedPart, touched: Touched): boolean {
     if (bytes.delta.length > stackedPartBytesMax) return false;
@@ -143,7 +160,10 @@ export class Slots<E extends ReplicatedEntity<E>> {
     return true;
   }
 
-  /** Reads an unread store, and unpacks the entities that may not stay packed. */
+  /**
+   * Computes the digests of the entities that a replay left undecoded, and unpacks those that may
+   * not stay packed.
+   */
   read(packedDigest: PackedDigest): void {
     if (!this.#isUnread) return;
     let sum = 0;
@@ -167,7 +187,10 @@ export class Slots<E extends ReplicatedEntity<E>> {
     return entity.mayBePacked ? entity.digest : undefined;
   }
 
-  /** Makes an entity of its parts, and puts it back as one image if it may be packed: then its digest. */
+  /**
+   * Builds an entity from its stored parts. If it is packable, repacks it as one image and returns
+   * its digest.
+   */
   #rebuild(name: EntityName, offset: number): number | undefined {
     const slot = this.#unpack(name, offset);
     const entity = slot.committed!;

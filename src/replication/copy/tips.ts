@@ -1,12 +1,12 @@
 /**
- * The newest state of the entities of a primary: the committed part plus the log. Handlers run on
- * it. Most entities have nothing in the log, and one form serves as both.
+ * The *tip* of an entity is its newest state on a primary: the committed part plus the log.
+ * Handlers run on it. Most entities have nothing in the log, and one object serves as both.
  *
- * The form that handlers were given keeps its identity when it moves ahead; the *committed* side
- * gets a clone. For a small entity that clone is dropped once the tip is committed, so each commit is
- * applied once. A larger one keeps both forms, because cloning it costs more than applying twice.
- * A tip stands in the slot of its entity, so that finding the one is finding the other; it belongs
- * to the leadership that made it, and goes with it.
+ * The object that handlers were given keeps its identity when it moves ahead; the *committed* side
+ * gets a clone. A small entity has a *brief* tip: the clone is dropped once the tip is committed,
+ * so each commit is applied once. A larger entity keeps both objects, because cloning it costs more
+ * than applying twice. A tip is stored in its entity's slot, so one lookup finds both. It is
+ * dropped when the leadership that made it ends.
  */
 import type { EntityName } from "../../model/ids.ts";
 import type { Commit } from "../../wire/replication-messages.ts";
@@ -18,29 +18,41 @@ import { limits } from "../timing.ts";
 export class Tips<E extends ReplicatedEntity<E>> {
   readonly #factory: EntityFactory<E>;
   readonly #copy: Copy<E>;
-  /** The slots that have a tip which is not brief, in the order in which they got it. */
+  /**
+   * The slots whose newest state stays separate from their committed state between commits, oldest
+   * first.
+   */
   readonly #ahead = new Map<EntityName, Slot<E>>();
-  /** Those of them whose entity is being reaped. */
+  /** The slots whose entity is being reaped (finally removed) by a commit in the log. */
   readonly #buried = new Map<EntityName, Slot<E>>();
-  /** The size of `#ahead`, which is mostly empty and then not worth a look into memory. */
+  /** The size of `#ahead`, cached to avoid a memory access, as that map is usually empty. */
   #aheadCount = 0;
   readonly #nascent = new Map<EntityName, E>();
-  /** See `CopyImage.newIncarnation`; of reapings that are in the log. */
+  /**
+   * The lowest incarnation for a new entity: above that of every entity reaped in this term,
+   * committed or not.
+   */
   #newIncarnation = 0;
 
-  /** Applies the log of `copy`. */
+  /** Builds the newest state of each entity by applying the uncommitted log of `copy`. */
   constructor(factory: EntityFactory<E>, copy: Copy<E>) {
     this.#factory = factory;
     this.#copy = copy;
     for (const { commit, slot } of copy.log()) this.apply(commit, slot);
   }
 
-  /** Entities whose newest form is not their committed one, or was not lately. */
+  /**
+   * The number of entities whose newest state stays separate from their committed state between
+   * commits.
+   */
   get aheadCount(): number {
     return this.#aheadCount;
   }
 
-  /** The newest state; with `create` an empty one that is kept once it has a commit. */
+  /**
+   * The entity's newest state. With `create`, a missing entity is returned empty, and is kept once
+   * it has a commit.
+   */
   get(name: EntityName, create: boolean): E | undefined {
     const known = this.#held(name) ?? this.#nascent.get(name);
     if (known !== undefined || !create) return known;
@@ -58,23 +70,32 @@ export class Tips<E extends ReplicatedEntity<E>> {
     return entity;
   }
 
-  /** The state already holds this commit. Of a whole entity only joining it can tell. */
+  /**
+   * Whether the newest state already contains this commit. It is always false for a commit that
+   * carries a whole entity.
+   */
   holds(commit: Commit): boolean {
     if (commit.kind === "whole") return false;
     return this.#held(commit.entity)?.includes(commit.writer, commit.sequence) ?? false;
   }
 
-  /** A fork's commit on an entity that it had and that is no more: it was deleted, and reaped. */
+  /** Whether a fork's commit changes an entity that has since been deleted and reaped. */
   isLate({ kind, entity }: Commit): boolean {
     return kind === undefined && this.#held(entity) === undefined;
   }
 
-  /** A fork's commit, adapted to the stream. */
+  /**
+   * Adapts a fork's commit to the newest state of its entity, which may have changed since the
+   * fork.
+   */
   refit(commit: Commit): Commit {
     return refitCommit(this.#held(commit.entity), commit);
   }
 
-  /** Applies a commit that is in the log, or will be next. */
+  /**
+   * Applies a commit to its entity's newest state. The commit is in the log, or about to be
+   * appended.
+   */
   apply(commit: Commit, slot: Slot<E>): void {
     if (commit.kind === "reap") {
       this.#bury(commit.entity, slot);
@@ -84,7 +105,10 @@ export class Tips<E extends ReplicatedEntity<E>> {
     addCommit(tip, commit);
   }
 
-  /** Makes the newest form the committed one, as a single owner has it. */
+  /**
+   * Makes the entity's newest state its committed state, so that one object remains. None of its
+   * commits may be pending.
+   */
   unite(name: EntityName): void {
     const slot = this.#ahead.size === 0 ? undefined : this.#ahead.get(name);
     if (slot !== undefined) {
@@ -94,7 +118,9 @@ export class Tips<E extends ReplicatedEntity<E>> {
     if (this.#nascent.size > 0) this.#nascent.delete(name);
   }
 
-  /** Commits have left the log. */
+  /**
+   * Drops the separate newest states that are no longer needed, after log entries were committed.
+   */
   settle(): void {
     if (this.#aheadCount === 0) return;
     for (const [name, slot] of this.#buried) {
@@ -105,14 +131,17 @@ export class Tips<E extends ReplicatedEntity<E>> {
     if (this.#ahead.size > limits.idleTips + this.#copy.logLength) this.#evict();
   }
 
-  /** The leadership is over, and the fate of the log is open. */
+  /**
+   * Drops all uncommitted entity states when the leadership ends, as the next primary may discard
+   * the log.
+   */
   close(): void {
     for (const [name, slot] of this.#ahead) this.#drop(name, slot);
     for (const { commit, slot } of this.#copy.log()) this.#drop(commit.entity, slot);
     this.#nascent.clear();
   }
 
-  /** What has a commit. */
+  /** The entity's newest state, if it has at least one commit. */
   #held(name: EntityName): E | undefined {
     return this.#copy.slot(name)?.newest;
   }
@@ -152,7 +181,10 @@ export class Tips<E extends ReplicatedEntity<E>> {
     this.#aheadCount = this.#ahead.size;
   }
 
-  /** Halves the idle ones, oldest first. */
+  /**
+   * Drops the separate newest states of idle entities, oldest first, down to half of
+   * `limits.idleTips`.
+   */
   #evict(): void {
     let excess = this.#ahead.size - limits.idleTips / 2;
     for (const [name, slot] of this.#ahead) {

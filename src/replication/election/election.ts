@@ -15,27 +15,38 @@ export interface Offer extends StreamPosition {
 
 export class Election {
   readonly term: Term;
-  /** The primary asked for it, so a live primary does not refuse (rule 11). */
+  /**
+   * Whether the primary requested this election, in which case owners do not refuse it (rule 11).
+   */
   readonly handover: boolean;
-  /** Rule 28: the disks of dead owners speak, because the living cannot decide. */
+  /**
+   * Whether this election is a leap: most owners are dead, so the processes that took over their
+   * disks vote for them (rule 28).
+   */
   readonly leap: boolean;
   readonly startedAt: number;
-  /** When it is given up. */
+  /** When this election attempt is abandoned. */
   endsAt: number;
-  /** Somebody follows a live primary, so this candidate must not serve degraded (rule 15). */
+  /**
+   * Whether a process refused because a primary is alive. The candidate must then not serve
+   * degraded (rule 15).
+   */
   refused = false;
   /**
-   * Rule 28: a leap is won when the candidate's own promise is on disk. Its mark until then, and 0
-   * afterwards; `undefined` before it has promised.
+   * The journal mark of the candidate's own promise, which must be on disk before it wins a leap
+   * (rule 28). It is `undefined` before the promise is written, and 0 once it is on disk.
    */
   ownMark: number | undefined;
-  /** The best copy cannot be added to this process's own. */
+  /**
+   * Whether the best copy must be fetched in full, because a partial image did not fit the
+   * candidate's copy.
+   */
   needsAll = false;
-  /** Whose copy was asked for. */
+  /** The process from which the candidate is fetching the best copy. */
   fetching: ProcessId | undefined;
   readonly #promises = new Map<ProcessId, PromiseMessage>();
   readonly #asked = new Set<ProcessId>();
-  /** Asked, and known to have no better copy. */
+  /** The processes that answered the candidate without a promise, because they have no copy. */
   readonly #ignorant = new Set<ProcessId>();
 
   constructor(
@@ -62,7 +73,7 @@ export class Election {
     this.#promises.set(from, message);
   }
 
-  /** It has no copy, and no promise of its own that stands against this election. */
+  /** Records that the process has no copy, and has made no promise that blocks this election. */
   knowsNothing(process: ProcessId): void {
     this.#ignorant.add(process);
   }
@@ -72,7 +83,7 @@ export class Election {
     return isOwn || this.#promises.has(process) || this.#ignorant.has(process);
   }
 
-  /** Where the copy of a process that promised stands. */
+  /** The term and position of the process's copy, as reported in its promise. */
   standsAt(process: ProcessId): StreamPosition | undefined {
     const promise = this.#promises.get(process);
     if (promise?.synced === undefined) return undefined;
@@ -83,7 +94,10 @@ export class Election {
     return process === this.term.process || this.#promises.has(process);
   }
 
-  /** Rule 7: the highest `(synced, position)` among its own copy and the promised ones. */
+  /**
+   * The most advanced copy, by term and then position, among the candidate's and those reported in
+   * promises (rule 7).
+   */
   best(own: Offer): Offer {
     let best = own;
     for (const [process, { synced, position, owners }] of this.#promises) {
@@ -97,8 +111,8 @@ export class Election {
   }
 
   /**
-   * Enough owners of the best copy promised.
-   * @param peers without them nobody counts as dead
+   * Whether enough of `owners` have promised for the candidate to win.
+   * @param peers if `undefined`, no owner counts as dead
    */
   isComplete(owners: Owners, peers: Peers | undefined): boolean {
     const promised = (process: ProcessId): boolean => this.hasPromised(process);

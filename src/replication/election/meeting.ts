@@ -7,7 +7,7 @@ import { endLeadership, welcome } from "../primary/leading.ts";
 import { disksDecide, everyOwner } from "../owner-sets.ts";
 import type { PartitionState } from "../partition-state.ts";
 
-/** Two processes have met, or one asks who leads. */
+/** Handles `hello`, which a process sends when a link comes up or to ask who leads. */
 export function onHello(s: PartitionState, from: ProcessId, standing: Standing, now: number): void {
   if (!sameGenesis(s, from, standing, now)) return;
   learnOwners(s, standing, now);
@@ -20,11 +20,12 @@ export function onHello(s: PartitionState, from: ProcessId, standing: Standing, 
   }
   learnPrimary(s, from, standing);
   const asks = standing.primary === "" && s.primary !== "" && s.primary !== from;
-  // Or it still takes this process for the primary, and would refuse every candidate.
+  // Also reply if the sender mistakes this process for the primary, as it would refuse every
+  // candidate.
   if (asks || standing.primary === s.self) s.hello(from);
 }
 
-/** Rule 10: somebody promised a higher term than this primary's. */
+/** Ends this primary's leadership because another process has promised a higher term (rule 10). */
 export function stepDown(s: PartitionState, standing: Standing, now: number): void {
   const owners = s.copy === undefined ? [] : everyOwner(s.copy.owners);
   endLeadership(s, now);
@@ -32,14 +33,18 @@ export function stepDown(s: PartitionState, standing: Standing, now: number): vo
   for (const process of owners) s.hello(process);
 }
 
-/** Rule 12: learns of a later owner set, and whether this process is in it. */
+/**
+ * Learns of a later owner set from another process. If a later term's set excludes this process, it
+ * stops its election and degraded service (rule 12).
+ */
 export function learnOwners(s: PartitionState, standing: Standing, now: number): void {
   s.see(standing.promised);
   if (s.leadership !== undefined || s.copy === undefined) return;
   const order = compareTerms(standing.synced, s.copy.synced);
   if (order < 0 || (order === 0 && standing.position <= s.copy.position)) return;
   if (s.speaksForOne(standing.owners)) {
-    // Rule 28: the living owners that its own copy names were removed, and will not stand.
+    // Rule 28: the live owners named in this process's copy were removed, and will not be
+    // candidates.
     s.needsLeap ||= !s.disksDecide(s.copy.owners) && disksDecide(standing.owners, s.options.peers);
     return;
   }
@@ -62,7 +67,10 @@ export function learnPrimary(s: PartitionState, from: ProcessId, standing: Stand
   if (primary === from || isUnknown) s.primary = primary;
 }
 
-/** What it heard of the primary may be as old as its copy, whatever it has promised since. */
+/**
+ * Whether the sender's knowledge of the primary is older than this process's. Hearsay may be as old
+ * as the sender's copy, whatever it has promised since.
+ */
 function isOlder(
   s: PartitionState,
   from: ProcessId,
@@ -73,8 +81,9 @@ function isOlder(
 }
 
 /**
- * Rule 20: where two clusters were bootstrapped apart, the smaller genesis id wins. False when the
- * other process has to give way.
+ * Checks that the sender belongs to the same bootstrap of the cluster. If not, the smaller genesis
+ * id wins (rule 20): either this process switches over, or the sender must, and the result is
+ * false.
  */
 export function sameGenesis(
   s: PartitionState,
@@ -91,7 +100,10 @@ export function sameGenesis(
   return true;
 }
 
-/** Rule 20: this process joins the other history, and what it held becomes a fork. */
+/**
+ * Joins the history of a separately bootstrapped cluster. This process's copy becomes a fork, to be
+ * merged (rule 20).
+ */
 function switchGenesis(s: PartitionState, genesis: string, now: number): void {
   endLeadership(s, now);
   s.endDegraded(now);

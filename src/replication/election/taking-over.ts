@@ -24,7 +24,10 @@ import { limits, timing } from "../timing.ts";
 
 type Message<T extends PartitionMessage["type"]> = Extract<PartitionMessage, { type: T }>;
 
-/** Rule 9: promise or refuse. A promise reports the copy in the same step. */
+/**
+ * Answers a candidate's `prepare` by promising or refusing. A promise reports the copy's position
+ * in the same step (rule 9).
+ */
 export function onPrepare(
   s: PartitionState,
   from: ProcessId,
@@ -44,12 +47,15 @@ export function onPrepare(
 
 function refuse(s: PartitionState, from: ProcessId, { term, leap }: Message<"prepare">): void {
   s.outlet.send(from, { type: "refuse", term, standing: s.standing() });
-  // It may only have heard of that primary, so it asks whether it still leads. A leap waits for
-  // everybody, so this refusal would hold it up even if the primary itself has promised.
+  // This process may know the primary only by hearsay, so it asks whether it still leads. A leap
+  // waits for all answers, so this refusal would block it even if the primary itself has promised.
   if (s.leadership === undefined && (leap || s.promised?.process !== s.primary)) s.hello(s.primary);
 }
 
-/** Two leaps would give way to each other: the one for the higher term goes on. */
+/**
+ * Whether this process is a candidate in a leap (rule 28) for a term above `term`. It then
+ * withholds its promise, or two candidates would yield to each other.
+ */
 function standsAbove({ election }: PartitionState, term: Term): boolean {
   return election?.leap === true && compareTerms(term, election.term) < 0;
 }
@@ -74,15 +80,15 @@ function promise(
 }
 
 /**
- * Each leap that came to nothing makes the next one likelier to succeed. Where nodes or disks are slow,
- * candidates would else take the promises from each other for ever.
+ * The factor by which to lengthen the wait for the candidate of a leap (rule 28). It grows with
+ * each failed leap, or slow candidates would take promises from each other forever.
  */
 function patienceWith({ copy }: PartitionState, leap: Term): number {
   const failed = Math.max(0, eraOf(leap) - eraOf(copy?.synced) - 1);
   return timing.leapPatience * Math.min(timing.attemptGrowthMax, 1.5 ** failed);
 }
 
-/** What a process without a copy promises. */
+/** The empty position and owner set that a process without a copy reports in its promise. */
 const nothing = {
   synced: undefined,
   position: 0,
@@ -90,13 +96,19 @@ const nothing = {
   owners: { processes: [], position: 0, previous: [] },
 } as const;
 
-/** Rule 28: a process that restarts must not promise twice. @returns the mark to wait for */
+/**
+ * Writes a promise to the journal, so that a restarted node cannot promise twice (rule 28).
+ * @returns the journal mark to wait for
+ */
 function writePromise({ options: { journal } }: PartitionState, term: Term): number | undefined {
   journal?.write({ type: "promised", term });
   return journal?.mark();
 }
 
-/** All that was written up to this mark is on disk: what had to wait for it goes on. */
+/**
+ * Sends the promises that are now on disk, up to `mark`, and resumes an election that waited for
+ * its own.
+ */
 export function tellPromises(s: PartitionState, mark: number, now: number): void {
   const { election } = s;
   if (s.unsaid.length > 0) {
@@ -148,8 +160,8 @@ export function onRefuse(
 }
 
 /**
- * Rule 6, "retry with jittered delay": soon, because whoever refused may not have noticed the crash
- * yet.
+ * Schedules the retry of a refused election, with jitter and backoff. It comes soon at first, as
+ * the refusing owner may not have noticed the crash yet (rule 6).
  */
 function refused(s: PartitionState, election: Election, now: number): void {
   election.refused = true;
@@ -161,7 +173,7 @@ function refused(s: PartitionState, election: Election, now: number): void {
   s.refusedUntil = election.endsAt;
 }
 
-/** Rule 1's answer: the other one has promised a higher term. */
+/** Handles `stale`: the sender has promised a term at least as high, or has no copy (rule 1). */
 export function onStale(
   s: PartitionState,
   from: ProcessId,
@@ -183,7 +195,10 @@ export function onStale(
   countPromises(s, now);
 }
 
-/** A candidate wants this copy, which has not changed since it was promised. */
+/**
+ * Sends this copy to the candidate that it was promised to. The copy cannot have changed since the
+ * promise.
+ */
 export function onFetch(
   s: PartitionState,
   from: ProcessId,
@@ -198,8 +213,8 @@ export function onFetch(
 }
 
 /**
- * Rule 7: the best copy has come. It is installed only if it is still the best and enough owners
- * have promised.
+ * Handles the copy that this candidate fetched. It is installed only if it is still the best and
+ * enough owners have promised (rule 7).
  */
 export function onCopy(
   s: PartitionState,
@@ -227,7 +242,7 @@ export function onCopy(
   countPromises(s, now);
 }
 
-/** Rule 11: the primary wants this process to take over. */
+/** Starts an election because the primary has asked this process to take over (rule 11). */
 export function onHandover(
   s: PartitionState,
   from: ProcessId,
@@ -241,7 +256,10 @@ export function onHandover(
   startElection(s, true, now);
 }
 
-/** Rule 6: looks whether there is a primary, and becomes a candidate when it is this one's turn. */
+/**
+ * Checks whether there is a primary. If not, this process becomes a candidate when its turn comes
+ * (rule 6).
+ */
 export function watchPrimary(s: PartitionState, now: number): void {
   if (s.leadership !== undefined) return;
   const isVoice = s.copy !== undefined && !s.excluded && mayStand(s, s.copy);
@@ -262,20 +280,29 @@ export function watchPrimary(s: PartitionState, now: number): void {
   }
 }
 
-/** An owner, or whoever speaks for a dead one where disks have to decide. */
+/**
+ * Whether this process may be a candidate: it is an owner or, after most owners died, it has an
+ * owner's disk.
+ */
 function mayStand(s: PartitionState, copy: Copy): boolean {
   if (s.isOwner) return true;
   return (s.needsLeap || s.disksDecide(copy.owners)) && s.speaksForOne(copy.owners.processes);
 }
 
-/** Nobody leads, and this process goes on with the disk of an owner: it may be the next to lead. */
+/**
+ * Whether there is no primary and this process has a dead owner's disk, so that it may be the next
+ * to lead.
+ */
 export function isHeir(s: PartitionState): boolean {
   const { copy } = s;
   if (copy === undefined || s.isOwner || s.excluded || !isLeaderless(s)) return false;
   return s.speaksForOne(copy.owners.processes);
 }
 
-/** Nobody can serve before one of these nodes is back, or given up: their disks may know more. */
+/**
+ * The nodes whose disks are missing after most owners died. The partition cannot serve until one of
+ * them is back or given up, as they may hold newer data.
+ */
 export function awaitedNodes(s: PartitionState): readonly NodeId[] {
   const { peers } = s.options;
   const isMissing = (owner: ProcessId): boolean => {
@@ -307,7 +334,9 @@ function waitForTurn(s: PartitionState, now: number): void {
   if (s.refusals > 0) s.attemptAt = Math.max(s.attemptAt, s.refusedUntil);
 }
 
-/** When `watchPrimary` has something to do. */
+/**
+ * When `watchPrimary` must next run, to start or retry an election or to begin degraded service.
+ */
 export function watchAt(s: PartitionState): number {
   const { election } = s;
   if (election === undefined) return s.attemptAt;
@@ -317,7 +346,10 @@ export function watchAt(s: PartitionState): number {
   return Math.min(election.endsAt, degradedAt);
 }
 
-/** A member may have been proven dead since the promises came. */
+/**
+ * Recounts the promises of a running election, as an owner may have been proven dead since they
+ * came.
+ */
 export function reconsider(s: PartitionState, now: number): void {
   if (s.election !== undefined) countPromises(s, now);
 }
@@ -328,8 +360,8 @@ function isLeaderless(s: PartitionState): boolean {
 }
 
 /**
- * "First reachable in table order": each reachable owner that comes earlier gets some time to go
- * first.
+ * How many milliseconds this process waits before starting an election. Each reachable owner before
+ * it in table order gets time to go first.
  */
 function turnDelay(s: PartitionState): number {
   const { peers, random } = s.options;
@@ -347,7 +379,7 @@ function turnDelay(s: PartitionState): number {
   const before = present.filter(
     (process) => comesFirst(process) && !peers.isLeaving(nodeOf(process)),
   ).length;
-  // Whoever is proven dead here has no voice: its disk is lost or given up, and will not turn up.
+  // A process that is still proven dead here has no successor: its disk is lost or given up.
   const mayCome = others.filter((process) => !peers.provenDead(process));
   s.awaitsDisks = present.length < mayCome.length && !s.isOwner;
   const waitMs = s.awaitsDisks ? timing.missingDisksMs : 0;
@@ -358,11 +390,12 @@ function turnDelay(s: PartitionState): number {
 function startElection(s: PartitionState, handover: boolean, now: number): void {
   const { copy } = s;
   if (copy === undefined) return;
-  // Above the term of a leap that failed only another leap is heard.
+  // After a failed leap, only another leap can get above its term.
   const isLate = eraOf({ number: s.highest, process: "" }) > eraOf(copy.synced);
   const leap = isLate || s.needsLeap || s.disksDecide(copy.owners);
   const { peers } = s.options;
-  // Rule 30: it could not win, and would take the promises from those who can.
+  // Rule 30: with a failing disk this process could not win, and would take promises from those
+  // that can.
   if (leap && diskFails(s.self, peers) && !leadsFromMemory(copy.owners, s.self, peers)) {
     s.election = undefined;
     waitForPrimary(s, now);
@@ -412,7 +445,7 @@ function countPromises(s: PartitionState, now: number): void {
   }
 }
 
-/** Those that were not asked yet. */
+/** Sends `prepare` to the members of these owner sets that have not been asked yet. */
 function askOwners(s: PartitionState, election: Election, sets: readonly Owners[]): void {
   for (const owners of sets) {
     for (const owner of everyOwner(owners)) {
@@ -433,7 +466,7 @@ function mayLead(s: PartitionState, election: Election, best: Offer): boolean {
   if (!leap || s.options.journal === undefined) return true;
   if (leadsFromMemory(best.owners, s.self, s.options.peers)) return true;
   if (hasPromised) return ownMark === 0;
-  // Its own promise comes last: until then, it can follow whoever is quicker.
+  // The candidate's own promise comes last, so that until then it can follow a quicker candidate.
   s.promised = term;
   election.ownMark = writePromise(s, term);
   return false;
@@ -456,7 +489,7 @@ function askWitnesses(s: PartitionState, election: Election, owners: Owners): bo
   let isAnswered = true;
   for (const process of presentProcesses([...nodes], s.self, s.options.peers)) {
     ask(s, election, process);
-    // Rule 30: its promise cannot come.
+    // Rule 30: a process with a failing disk cannot promise in a leap.
     if (election.leap && diskFails(process, s.options.peers)) continue;
     isAnswered &&= election.hasAnswerOf(process);
   }
@@ -467,7 +500,10 @@ function ownOffer(s: PartitionState, copy: Copy): Offer {
   return { process: s.self, synced: copy.synced, position: copy.position, owners: copy.owners };
 }
 
-/** Rule 7: the copy becomes the snapshot that the new term starts from. */
+/**
+ * Makes this process the primary after it won the election. Its copy becomes the new term's
+ * snapshot (rule 7).
+ */
 function takeOver(s: PartitionState, copy: Copy, election: Election, now: number): void {
   const { owners, at: before } = copy;
   const giver = election.handover ? before.synced.process : undefined;
@@ -492,8 +528,9 @@ function takeOver(s: PartitionState, copy: Copy, election: Election, now: number
 }
 
 /**
- * The owners of the new term. Proven dead ones leave the set. Where disks are kept they keep their
- * seat instead (rule 26), for the sake of those disks, unless whoever speaks for them has promised.
+ * The owner set of the new term. Without disks, proven dead owners are dropped. With disks they
+ * stay in the set (rule 26), except that in a leap each is replaced by the process with its disk,
+ * if that has promised.
  */
 function heirs(
   { options: { peers } }: PartitionState,

@@ -1,16 +1,15 @@
 /**
- * The watermark of a partition: a time that is part of its stream and only rises. No protected call
- * runs that ends before it, whoever leads, so that once it is committed nobody has to remember such
- * a call. It stays some seconds behind the clock of the primary that sets it; safety does not
- * depend on any clock.
+ * The watermark of a partition is a time in its stream that only increases. No primary runs a
+ * protected call that expires before it, so once it is committed, such calls can be forgotten. It
+ * stays some seconds behind the primary's clock; safety does not depend on any clock.
  *
- * Whoever leads an entity retries the calls in its outbox for as long as it takes. So that targets
- * can forget them one day, each attempt has an end, and none ends after the partition's *delivery
- * deadline*, as far as that is known to be committed: a later primary can tell from its copy when
- * all attempts of its predecessors are over.
+ * A primary retries the calls in an entity's outbox for as long as it takes. So that targets can
+ * eventually forget them, each attempt expires, and none after the partition's committed *delivery
+ * deadline*. A later primary can thus tell from its copy when all attempts of its predecessors are
+ * over.
  *
- * This file also tracks what a copy remembers for retries: which entities remember more than their
- * last call, and how many bytes that takes.
+ * This file also tracks which entities keep records of more than their last call, and how many
+ * bytes those take.
  */
 import type { EntityName } from "../../model/ids.ts";
 import type { WatermarkEntry } from "../../wire/replication-messages.ts";
@@ -22,32 +21,38 @@ export class CallMemory<E extends ReplicatedEntity<E>> {
   #committed = 0;
   #committedDeliveryDeadline = 0;
   #retryBytes = 0;
-  /** Something waits for the watermark to move: a remembered call, or a deleted entity. */
+  /** Whether advancing the watermark could free something: a call record or a deleted entity. */
   isDue = false;
-  /** Entities that remember more than the last call. */
+  /** The entities that keep retry records for more than their last call. */
   readonly #remembering = new Map<EntityName, Slot<E>>();
 
-  /** The newest one with its place in the stream, committed or not. */
+  /** The newest watermark with its stream position, whether committed or not. */
   get watermark(): WatermarkEntry {
     return this.#watermark;
   }
 
-  /** Before it no call runs: in milliseconds of the cluster's time. */
+  /**
+   * The newest watermark, in milliseconds of cluster time. Protected calls that expire before it do
+   * not run.
+   */
   get time(): number {
     return this.#watermark.time;
   }
 
-  /** The newest one that is known to be committed: calls that ended before it are forgotten. */
+  /** The time of the newest committed watermark. Calls that expired before it may be forgotten. */
   get committed(): number {
     return this.#committed;
   }
 
-  /** Calls that an entity here sends may end up to here. */
+  /**
+   * The newest committed delivery deadline: the latest expiry that a delivery from an outbox may be
+   * given.
+   */
   get committedDeliveryDeadline(): number {
     return this.#committedDeliveryDeadline;
   }
 
-  /** Estimated bytes that the known-committed part remembers of calls that may come again. */
+  /** The estimated size of the call records that committed entities keep for answering retries. */
   get retryBytes(): number {
     return this.#retryBytes;
   }
@@ -57,7 +62,7 @@ export class CallMemory<E extends ReplicatedEntity<E>> {
     this.isDue = false;
   }
 
-  /** The known-committed form of an entity has changed. */
+  /** Recounts the size of an entity's call records after its committed state has changed. */
   note(name: EntityName, slot: Slot<E>): void {
     const bytes = slot.committed?.retryBytes ?? 0;
     if (bytes === slot.retryBytes) return;
@@ -69,20 +74,23 @@ export class CallMemory<E extends ReplicatedEntity<E>> {
     } else this.#remembering.delete(name);
   }
 
-  /** An entity was packed while the watermark moved: it forgets what it would have. */
+  /** Drops the call records that expired while the entity was packed. */
   catchUp(name: EntityName, slot: Slot<E>): void {
     if (slot.committed!.retryBytes === 0) return;
     slot.committed!.expireCalls(this.#committed);
     this.note(name, slot);
   }
 
-  /** The entities that `advance` may change. */
+  /** The entities whose call records may expire once the positions below `count` are committed. */
   aboutToForget(count: number): Iterable<EntityName> {
     const { time, position } = this.#watermark;
     return position < count && time > this.#committed ? this.#remembering.keys() : [];
   }
 
-  /** Positions below `count` are committed: forgets calls that can no longer run. */
+  /**
+   * Notes that the positions below `count` are committed. If they include a new watermark, expired
+   * call records are dropped.
+   */
   advance(count: number): void {
     const { time, deliveryDeadline, position } = this.#watermark;
     if (position >= count) return;
@@ -97,7 +105,7 @@ export class CallMemory<E extends ReplicatedEntity<E>> {
     if (this.#retryBytes > 0) this.isDue = true;
   }
 
-  /** All entities are replaced by others. */
+  /** Resets the accounting of call records, because a full image replaces all entities. */
   clear(): void {
     this.#remembering.clear();
     this.#retryBytes = 0;

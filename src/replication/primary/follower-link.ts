@@ -9,17 +9,32 @@ import { limits, timing } from "../timing.ts";
 
 export class FollowerLink {
   readonly process: ProcessId;
-  /** Highest position acknowledged in this term; −1: none. */
+  /**
+   * The highest position that the follower has acknowledged in this term, or −1. It never decreases
+   * and never exceeds `sent`.
+   */
   acked = -1;
-  /** Highest position of this term that it has told to be on its disk; −1: none. */
+  /**
+   * The highest position of this term that the follower has reported as on its disk, or −1. It
+   * never decreases.
+   */
   synced = -1;
-  /** Highest position sent in this term; −1: none. */
+  /**
+   * The highest position sent to the follower in this term, or −1. The next delta must be for `sent
+   * + 1`.
+   */
   sent = -1;
-  /** Where its copy stood before this term, as far as known. */
+  /**
+   * The position of the follower's copy before this term, if known. The first snapshot builds on
+   * it.
+   */
   before: StreamPosition | undefined;
-  /** When something was last sent to it after silence, or acknowledged by it. */
+  /**
+   * When the wait for the follower's next acknowledgment began. The resend timeout counts from
+   * here.
+   */
   progressAt = -Infinity;
-  /** Snapshots sent since it last acknowledged anything. */
+  /** The number of snapshots sent since the follower last acknowledged anything new. */
   #repeats = 0;
   #unackedBytes = 0;
   #lagging = false;
@@ -29,7 +44,10 @@ export class FollowerLink {
     this.before = before;
   }
 
-  /** It was sent everything before `position` and has room for it. */
+  /**
+   * Whether the follower can be sent the delta at `position`: it was sent all earlier ones, and its
+   * window has room.
+   */
   takes(position: number): boolean {
     return this.sent === position - 1 && !this.#lagging;
   }
@@ -49,11 +67,14 @@ export class FollowerLink {
     this.#lagging = false;
   }
 
-  /** Returns false for what was known already. */
+  /**
+   * Records the follower's acknowledgment. Returns false if the position was already acknowledged.
+   */
   ack(position: number, now: number): boolean {
     if (position <= this.acked) return false;
     const open = this.sent - this.acked;
-    // Estimated by the share of positions, which is exact at both ends and needs no list of sizes.
+    // The bytes are estimated from the share of positions, which is exact at both ends and needs no
+    // list of sizes.
     const left = Math.max(0, this.sent - position);
     if (open > 0) this.#unackedBytes = Math.floor((this.#unackedBytes * left) / open);
     this.acked = position;
@@ -63,12 +84,12 @@ export class FollowerLink {
     return true;
   }
 
-  /** When silence has lasted long enough for another snapshot. */
+  /** When a follower that stays silent is due another snapshot. */
   get resyncAt(): number {
     return this.progressAt + timing.resyncMs * Math.min(timing.resyncGrowthMax, 2 ** this.#repeats);
   }
 
-  /** It has everything that it was sent, but there is more. */
+  /** Whether the follower has acknowledged all that it was sent, but is still behind `position`. */
   needsSnapshot(position: number): boolean {
     return this.acked === this.sent && this.sent < position;
   }

@@ -10,17 +10,20 @@ import type { AnyEntity } from "../replicated-entity.ts";
 import type { Slot } from "../copy/slot.ts";
 import { limits } from "../timing.ts";
 
-/** What a primary is to forget. */
+/** The cutoffs for a primary's periodic cleanup of deleted entities and call records. */
 export interface Forgetting {
-  /** Entities that were deleted before it. */
+  /** Entities that were deleted before this time may be removed permanently. */
   readonly deletedBefore: HybridTime;
-  /** Calls that ended before it, in milliseconds of the cluster's time. */
+  /** Calls that expired before this cluster time, in milliseconds, may be forgotten. */
   readonly endedBefore: number;
-  /** Whether somebody works on this entity. */
+  /** Whether the entity is in use, so that cleanup must skip it. */
   readonly isBusy: (name: EntityName) => boolean;
 }
 
-/** Forgets deleted entities, some at a time: one commit each. Costs one pass. */
+/**
+ * Permanently removes a limited number of deleted entities, with one commit each. It costs a pass
+ * over the entities.
+ */
 export function reap(
   { leadership, copy, outlet }: PartitionState,
   { deletedBefore, isBusy }: Omit<Forgetting, "endedBefore">,
@@ -53,14 +56,17 @@ function deletedIn(slot: Slot<AnyEntity>, before: HybridTime): AnyEntity | undef
   return newest?.mayBeReaped(before) === true ? newest : undefined;
 }
 
-/** Moves the watermark if something waits for it. @param time to which */
+/** Advances the watermark to `time`, if that lets call records or deleted entities be forgotten. */
 export function forgetCalls({ leadership, copy }: PartitionState, time: number, now: number): void {
   if (leadership === undefined || copy === undefined) return;
   const { isDue, watermark } = copy.calls;
   if (isDue && time > watermark.time) leadership.moveWatermark({ ...watermark, time }, now);
 }
 
-/** See `Replica.extendDeliveryDeadline`. */
+/**
+ * Appends a later deadline for outbox deliveries to the stream, if this process serves as the
+ * primary.
+ */
 export function extendDeliveryDeadline(
   { leadership, copy }: PartitionState,
   deliveryDeadline: number,

@@ -24,9 +24,9 @@ export interface HandoverSurroundings {
 /** How the leadership began. */
 interface Beginning {
   readonly now: number;
-  /** Who gave the role to this process, if it was given. */
+  /** The previous primary, if it handed the role to this process. */
   readonly giver: ProcessId | undefined;
-  /** When this process itself gave it away last. */
+  /** When this process last handed over the primary role. */
   readonly gaveAwayAt: number;
 }
 
@@ -40,7 +40,9 @@ export class Handover {
   #target: ProcessId | undefined;
   #nextTickAt = Infinity;
   #notBefore: number;
-  /** This node leaves: any other owner will do, at once. */
+  /**
+   * Whether this node is leaving, so that the primary role should go to any other owner at once.
+   */
   #leaving = false;
 
   constructor(leadership: Leadership, copy: Copy, { now, giver, gaveAwayAt }: Beginning) {
@@ -48,17 +50,18 @@ export class Handover {
     this.#copy = copy;
     this.#startedAt = now;
     this.#giver = giver;
-    // It leads again, so the last target did not get the role, or lost it.
+    // This process leads again, so the last target did not get the role, or lost it.
     this.#notBefore = gaveAwayAt + timing.handoverRetryMs;
     this.noteOwners(now);
   }
 
-  /** No new calls are to be run meanwhile. */
+  /** Whether a handover is in progress. No new calls may run during it. */
   get isUnderWay(): boolean {
     return this.#phase !== "idle";
   }
   /**
-   * The target compares the position it was told of: nothing may be appended after it meanwhile.
+   * Whether the target has been asked to take over. Nothing may be appended meanwhile, so that its
+   * copy stays complete.
    */
   get isAsked(): boolean {
     return this.#phase === "asked";
@@ -72,7 +75,7 @@ export class Handover {
     if (this.#phase === "idle") this.#notBefore = now;
   }
 
-  /** Remembers when each owner became one. */
+  /** Records when each owner joined the owner set. */
   noteOwners(now: number): void {
     const { processes } = this.#copy.owners;
     for (const process of this.#joinedAt.keys()) {
@@ -83,7 +86,10 @@ export class Handover {
     }
   }
 
-  /** To be called when something that it depends on may have changed, and at `nextTickAt`. */
+  /**
+   * Starts, advances or abandons the handover. Call it at `nextTickAt`, and when owners, peers or
+   * acknowledgments change.
+   */
   step(around: HandoverSurroundings, outlet: Outlet, now: number): void {
     if (this.#phase === "idle") this.#plan(around, now);
     if (this.#phase === "idle") return;
@@ -116,8 +122,8 @@ export class Handover {
 
   #dueAt(target: ProcessId, table: readonly NodeId[]): number {
     if (this.#leaving) return 0;
-    // By the table of the process that handed over, it belongs here: until the tables are equal,
-    // the role would go back and forth.
+    // The previous primary's table put the role here. Until the tables agree, it would go back and
+    // forth.
     if (target === this.#giver) return this.#startedAt + timing.homeAfterMs;
     if (this.#copy.isEmpty) return this.#startedAt + timing.homeEmptyAfterMs;
     if (!table.includes(nodeOf(this.#leadership.term.process))) return 0;

@@ -1,7 +1,7 @@
 /**
- * A primary's leadership of one partition, from the completion of rule 7 until a higher term: who
- * follows, how far each has got, what waits for them. Each term that is won makes a new object, so
- * its identity tells whether the same term still lasts.
+ * A primary's leadership of one partition, from winning an election (rule 7) until it sees a higher
+ * term: its followers, their progress, and the answers that wait for them. Each term gets a new
+ * object, so comparing objects tells whether a term still lasts.
  */
 import { majority } from "../../model/acks.ts";
 import type { EntityName, ProcessId, WriterId } from "../../model/ids.ts";
@@ -61,21 +61,35 @@ export interface LeadershipOptions<E extends ReplicatedEntity<E>> {
 export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Progress, Service<E> {
   readonly term: Term;
   readonly writer: WriterId;
-  /** Calls may run on its state now; kept by the replica, after every event. */
+  /**
+   * Whether calls may run on this primary's state now. The replica updates it after every event.
+   */
   isServing = false;
   /**
-   * There is one owner, and nothing waits or moves: then a commit is committed at once and has no
-   * other effect. Kept by the replica after every event; such commits preserve it.
+   * Whether a commit is committed at once and has no other effect, because there is one owner and
+   * nothing is pending. The replica updates it after every event; such commits keep it true.
    */
   canCommitLocally = false;
-  /** Before it no call runs; kept likewise. */
+  /**
+   * Protected calls that expire before this cluster time are refused. The replica updates it after
+   * every event.
+   */
   watermark: number;
-  /** Disks decide, so that no degraded service is due; kept likewise. */
+  /**
+   * Whether most owners are dead and their disks must decide, which rules out degraded service. The
+   * replica updates it after every event.
+   */
   awaitsDisks = false;
-  /** The highest number of `writer` that was used on entities which have been reaped since. */
+  /**
+   * The highest sequence number that `writer` used on any entity that has since been reaped. New
+   * entities continue above it, so no number names two commits.
+   */
   usedUp = 0;
   readonly waiters = new Waiters();
-  /** Where the copies of processes stood that came with one. */
+  /**
+   * The position that each process with a copy last reported in `hello`. Its first snapshot can
+   * build on that.
+   */
   readonly stands = new Map<ProcessId, StreamPosition>();
   readonly tips: Tips<E>;
   readonly #copy: Copy<E>;
@@ -83,32 +97,53 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
   readonly #outlet: Outlet;
   readonly #flow: Flow | undefined;
   readonly #disk: OwnDisk;
-  /** So few that a search is faster than a map. */
+  /** The primary's record of each follower. There are so few that an array is faster than a map. */
   #links: readonly FollowerLink[] = [];
-  /** The links of the owners other than this process, for the count of acknowledgements. */
+  /**
+   * The followers that are in the newest owner set, whose acknowledgments count towards its
+   * majority.
+   */
   #ownerLinks: readonly FollowerLink[] = [];
   #merges: Merge[] = [];
-  /** Since when nothing more was committed; `Infinity` while nothing is uncommitted. */
+  /**
+   * Since when uncommitted positions have waited without progress; `Infinity` while all are
+   * committed.
+   */
   stuckSince = Infinity;
-  /** When more was last committed, or on enough disks. */
+  /** When the committed position last advanced. */
   committedAt = -Infinity;
   durableAt = -Infinity;
   /** When to tell followers what is committed, if they cannot conclude it themselves. */
   tellAt = Infinity;
   #told = 0;
-  /** Every follower can conclude by itself what is committed. */
+  /**
+   * Whether each follower forms a majority with the primary, and so needs no message to know what
+   * is committed.
+   */
   #followersKnow = true;
-  /** The last barrier: a position that was taken for reads alone. */
+  /**
+   * The last empty position appended for linearizable reads, or −1. At most one is uncommitted at a
+   * time.
+   */
   #barrier = -1;
-  /** Positions below it are on enough disks (rule 23), as far as somebody has asked. */
+  /**
+   * All positions below this number are known to be on a majority of disks (rule 23). It never
+   * decreases, and may lag, as disks report only on request.
+   */
   durable = 0;
-  /** Dead owners keep their seat (rule 26), so that the living ones alone may be no majority. */
+  /**
+   * Whether the owner set includes proven dead members (rule 26), so that the live ones alone may
+   * not be a majority.
+   */
   #hasDeadSeats = false;
-  /** Commits wait for disks, or replaced owner sets do. */
+  /**
+   * Whether every delta must request a disk sync, because committing, or dropping a replaced owner
+   * set, depends on disks.
+   */
   #needsDisks = false;
   #setsDroppedUpTo: number | undefined;
   readonly #beganInMemory: boolean;
-  /** When acknowledgements must be looked at again. */
+  /** When to check next for silent followers that need another snapshot. */
   resyncAt = Infinity;
 
   constructor({ term, writer, copy, peers, outlet, entities, flow, disk }: LeadershipOptions<E>) {
@@ -125,31 +160,31 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
     if (this.#beganInMemory) disk.ask(copy.at);
   }
 
-  /** Owners that are not proven dead. */
+  /** The number of owners that are not proven dead. */
   livingCount = 1;
-  /** Whether a majority of the owners writes down what it holds. */
+  /** Whether a majority of the owners has disks, and whether those work. */
   diskState: DiskState = "none";
   get committed(): number {
     return this.#copy.committed;
   }
-  /** Nothing waits: no answer, no merge, no uncommitted position. */
+  /** Whether nothing is pending: no answer, no merge of a fork and no uncommitted position. */
   get isQuiet(): boolean {
     return this.waiters.size === 0 && this.#merges.length === 0 && this.isCommitted;
   }
   get isCommitted(): boolean {
     return this.#copy.committed > this.#copy.position;
   }
-  /** No other owner, and nobody follows. */
+  /** Whether this primary is the only owner and has no followers. */
   get isAlone(): boolean {
     const { processes, previous } = this.#copy.owners;
     return this.#links.length === 0 && processes.length === 1 && previous.length === 0;
   }
-  /** There are other owners, and no change of their set is open. */
+  /** Whether the partition has several owners and no change of the owner set is pending. */
   get isShared(): boolean {
     const { processes, previous } = this.#copy.owners;
     return processes.length > 1 && previous.length === 0;
   }
-  /** The log is full: no more commits until some of it is committed. */
+  /** Whether the uncommitted log is full, so that new commits must be refused. */
   get isFull(): boolean {
     return this.#copy.logLength >= limits.logEntries;
   }
@@ -159,7 +194,10 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
   link(process: ProcessId): FollowerLink | undefined {
     return this.#links.find((link) => link.process === process);
   }
-  /** Highest position it acknowledged in this term; this process has them all. */
+  /**
+   * The highest position that the process has acknowledged in this term, or −1. The primary itself
+   * holds all.
+   */
   ackedBy(process: ProcessId): number {
     if (process === this.term.process) return this.#copy.position;
     return this.link(process)?.acked ?? -1;
@@ -177,32 +215,35 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
     return hasMajority(processes, (process) => this.#peers.writesDisk(process)) ? "works" : "fails";
   }
 
-  /** What is held of this entity is on enough disks. */
+  /** Whether the entity's latest change is known to be on the disks of a majority. */
   isDurable({ touchedIn, touchedAt }: Slot<E>): boolean {
     return (sameTerm(touchedIn, this.term) ? touchedAt : 0) < this.durable;
   }
 
-  /** Whether its own disk holds the present owner set; if not, it asks to hear when it does. */
+  /** Whether the primary's own disk holds the current owner set. If not, this requests a sync. */
   syncOwners(): boolean {
     if (this.#ownPosition >= this.#copy.owners.position) return true;
     this.#disk.ask(this.#copy.at);
     return false;
   }
 
-  /** Up to where this process's own disk holds this term. */
+  /** The highest position of this term that is known to be on this process's disk, or −1. */
   get #ownPosition(): number {
     const { holds } = this.#disk;
     return holds !== undefined && sameTerm(holds.synced, this.term) ? holds.position : -1;
   }
 
-  /** Rule 30: a crash would leave no trace of this term, so no other process may get a copy of it. */
+  /**
+   * Whether this term began on a failing disk and is not on disk yet. A crash would leave no trace
+   * of it, so no other process may get a copy (rule 30).
+   */
   get #isInMemory(): boolean {
     return this.#beganInMemory && this.#ownPosition < 0;
   }
 
   /**
-   * The link to a follower, made if there is none; `before`: where its copy stands, as far as
-   * known.
+   * The link to a follower, which is created if necessary.
+   * @param before the position of the follower's copy, if known
    */
   follow(process: ProcessId, before = this.stands.get(process)): FollowerLink {
     let link = this.link(process);
@@ -238,7 +279,7 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
     this.#followersKnow = others.every((process) => twoAreEnough(owners, process, self));
   }
 
-  /** Sends full snapshots to those who do not follow yet. */
+  /** Sends a first snapshot to each wanted process that is not a follower yet. */
   invite(wanted: readonly ProcessId[], now: number): void {
     if (this.#isInMemory) return;
     for (const process of wanted) {
@@ -264,7 +305,10 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
     this.sendSnapshot(link, acked < 0 ? before : { synced: this.term, position: acked }, now);
   }
 
-  /** Rule 4: gives a commit the next position. @param sync its answer waits for disks */
+  /**
+   * Gives a commit the next position, and sends it to the followers (rule 4).
+   * @param sync whether its answer waits for disks
+   */
   commit(commit: Commit, now: number, sync = false): void {
     if (commit.parts !== undefined) return this.#transact(commit, commit.parts, now, sync);
     if (this.isAlone && this.isCommitted) {
@@ -274,14 +318,14 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
       this.#outlet.emit({ type: "committed", entities: [commit.entity] });
       return;
     }
-    // First what may throw: only what can be applied takes a position.
+    // Apply first, as that may throw: a commit that cannot be applied must not take a position.
     const slot = this.#copy.place(commit.entity);
     this.tips.apply(commit, slot);
     this.#copy.append(commit, slot);
     this.#stream({ commit, sync }, commit.delta.byteLength, now);
   }
 
-  /** Rule 32: all parts take one position. */
+  /** Appends a transaction. All its commits share one position, which makes it atomic (rule 32). */
   #transact(commit: Commit, parts: readonly Commit[], now: number, sync: boolean): void {
     const copy = this.#copy;
     if (!this.isAlone || !this.isCommitted) {
@@ -298,25 +342,34 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
     this.#outlet.emit({ type: "committed", entities });
   }
 
-  /** Rule 4 while `canCommitLocally`, for an entity that has commits. */
+  /**
+   * The fast path for committing to an existing entity on a sole owner. It requires
+   * `canCommitLocally`.
+   */
   commitAlone(slot: Slot<E>, commit: Commit): void {
     this.#copy.appendCommittedTo(slot, commit);
   }
 
-  /** See `Slot.prefetch`. */
+  /** Pulls the objects that a commit needs into the CPU cache. The result has no meaning. */
   prefetch(): number {
     const ofStream = this.canCommitLocally ? 0 : this.prefetchStream();
     return this.writer + this.watermark + this.#copy.prefetch() + ofStream;
   }
 
-  /** The same for what a commit with followers needs besides. */
+  /**
+   * Pulls the objects needed for replicating to followers into the CPU cache. The result has no
+   * meaning.
+   */
   prefetchStream(): number {
     let sum = this.waiters.size + this.tips.aheadCount + this.#ownerLinks.length;
     for (const link of this.#links) sum += link.acked;
     return sum + this.#copy.owners.processes.length + this.#copy.logLength;
   }
 
-  /** Rule 4: gives a change of the owner set the next position. */
+  /**
+   * Appends a new owner set to the stream. The replaced set counts in quorums at least until that
+   * is committed (rule 13).
+   */
   changeOwners(processes: readonly ProcessId[], now: number): Owners {
     const { owners, position } = this.#copy;
     const isKept = hasDisks(owners.processes, this.#peers);
@@ -328,7 +381,7 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
     return this.#copy.owners;
   }
 
-  /** Rule 5: the answer waits for the present position. */
+  /** Holds an answer until enough owners have the current position (rule 5). */
   wait(waiter: Waiter, outlet: Outlet, now: number): void {
     if (waiter.acks === 1 && this.#copy.owners.processes.length > 1) {
       const outcome = { type: "ok", copies: 1, synced: false, degraded: false } as const;
@@ -336,7 +389,7 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
       return;
     }
     if (waiter.acks === "durable" && !this.#isAsked) {
-      // Nobody will tell when the present position is on disk, so it waits for one more.
+      // No disk report was requested for the current position, so append one that requests it.
       this.#copy.appendBarrier();
       this.#stream({ sync: true }, 0, now);
     }
@@ -344,10 +397,10 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
   }
 
   /**
-   * Rule 5 for a linearizable read: the answer waits for a barrier, a position taken after the read
-   * arrived. Whoever acknowledges it has promised no higher term by then, so nobody else could have
-   * committed anything. One barrier is in flight at a time; reads that arrive meanwhile share the
-   * next.
+   * Holds the answer to a linearizable read until a barrier, an empty position appended after the
+   * read arrived, is committed (rule 5). Owners that acknowledge it had promised no higher term, so
+   * no other primary can have committed anything. One barrier is in flight at a time; reads that
+   * arrive meanwhile share the next.
    */
   waitForTerm(waiter: Waiter, outlet: Outlet, now: number): void {
     const { processes, previous } = this.#copy.owners;
@@ -359,7 +412,7 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
     this.#takeBarrier(now);
   }
 
-  /** Everybody tells when the present position is on disk. */
+  /** Whether the owners have already been asked to report when the current position is on disk. */
   get #isAsked(): boolean {
     const { awaited } = this.#disk;
     const { position } = this.#copy;
@@ -376,7 +429,10 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
     this.#stream({ sync }, 0, now);
   }
 
-  /** Rule 17: gives unknown commits of a fork a position; `to` is told when all are committed. */
+  /**
+   * Appends those commits of a fork that the stream lacks. `to` is notified once all are committed
+   * (rule 17).
+   */
   merge(to: ProcessId, commits: readonly Commit[], ids: readonly CommitId[], now: number): void {
     if (this.#merges.some((merge) => merge.to === to)) return;
     const late: EntityName[] = [];
@@ -388,7 +444,7 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
     this.#merges.push({ to, commits: ids, position: this.#copy.position });
   }
 
-  /** Gives a later watermark the next position. */
+  /** Appends a later dedupe watermark to the stream, and sends it to the followers. */
   moveWatermark(watermark: Watermark, now: number): void {
     this.#copy.appendWatermark(watermark);
     this.#stream({ sync: false }, 0, now);
@@ -398,12 +454,12 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
     return this.#merges.some(({ to }) => to === from);
   }
 
-  /** Forks are being merged. */
+  /** Whether any commits from forks still wait to be confirmed as merged. */
   get hasMerges(): boolean {
     return this.#merges.length > 0;
   }
 
-  /** Merges whose last position is committed, each returned once. */
+  /** Removes and returns the fork merges whose commits are now all committed. */
   takeMerged(): readonly Merge[] {
     if (this.#merges.length === 0) return noEffects;
     const done = this.#merges.filter(({ position }) => position < this.committed);
@@ -435,7 +491,10 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
     return count > before;
   }
 
-  /** Rule 3: a follower that acknowledges nothing gets a snapshot. Also tells what is committed. */
+  /**
+   * Runs the primary's timeouts: expires waiting answers, announces what is committed, and resends
+   * snapshots to silent followers.
+   */
   tick(now: number): void {
     this.waiters.expire(now, this.#outlet, this);
     if (now >= this.tellAt) this.#tell();
@@ -455,13 +514,16 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
     return Math.min(this.waiters.deadlineAt, this.tellAt, this.resyncAt);
   }
 
-  /** Its disk holds so much of this term. */
+  /** Records that the follower's disk holds this term up to `position`. */
   synced(process: ProcessId, position: number): void {
     const link = this.link(process);
     if (link !== undefined && position > link.synced) link.synced = position;
   }
 
-  /** Up to where the disk of an owner holds this term, whoever goes on with it now. */
+  /**
+   * The highest position of this term on the owner's disk, or −1. A dead owner's successor reports
+   * for it.
+   */
   #onDisk(owner: ProcessId): number {
     const voice = voiceOf(owner, this.#peers);
     return voice === undefined ? -1 : this.#syncedBy(voice);
@@ -472,18 +534,24 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
     return this.link(process)?.synced ?? -1;
   }
 
-  /** For what is not written down anywhere, its memory has to do. */
+  /** Whether the owner has `position` on disk or, if it has no disk, in memory. */
   #isKept(owner: ProcessId, position: number): boolean {
     const keeps = this.#peers.keepsDisk(owner);
     return (keeps ? this.#onDisk(owner) : this.ackedBy(owner)) >= position;
   }
 
-  /** Rule 29 for an owner set that was replaced, or most of whose members are dead. */
+  /**
+   * Whether enough disks hold `position`, in an owner set that was replaced or is mostly dead (rule
+   * 29).
+   */
   #disksHold(set: readonly ProcessId[], position: number): boolean {
     return disksAgree(set, (owner) => this.#isKept(owner, position), this.#peers);
   }
 
-  /** Rule 27: replaced owner sets whose replacement is on enough of their disks do not count. */
+  /**
+   * Drops the replaced owner sets whose replacement is committed and on enough of their disks (rule
+   * 27).
+   */
   #settle(committed: number): void {
     const { previous } = this.#copy.owners;
     if (!previous.some((set) => set.hasDisks)) return;
@@ -498,7 +566,7 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
     for (const { process } of this.#links) this.tellSetsDropped(process);
   }
 
-  /** Rule 27: owner sets that were replaced up to there do not count any more. */
+  /** Notifies a follower of the replaced owner sets that no longer count in quorums (rule 27). */
   tellSetsDropped(process: ProcessId): void {
     if (this.#setsDroppedUpTo === undefined) return;
     this.#outlet.send(process, {
@@ -537,7 +605,7 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
     this.watchAcks(now);
   }
 
-  /** Looks at acknowledgements again after a while. */
+  /** Schedules a check for followers that do not acknowledge, unless one is already scheduled. */
   watchAcks(now: number): void {
     if (this.resyncAt === Infinity && this.#links.length > 0) this.resyncAt = now + timing.resyncMs;
   }
@@ -552,7 +620,10 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
     }
   }
 
-  /** How many positions a majority of the owners holds, and of each uncommitted predecessor. */
+  /**
+   * How many positions can be committed: a majority of the owners holds them, and each replaced set
+   * that still counts agrees.
+   */
   #committedCount(): number {
     if (this.#isInMemory) return this.#copy.position + 1;
     const { owners, position } = this.#copy;
@@ -566,7 +637,10 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
     return best + 1;
   }
 
-  /** The highest position up to `limit` that a set with dead members agrees to, or −1. */
+  /**
+   * The highest position up to `limit` that a quorum of `set` holds, allowing for dead members; −1
+   * if none.
+   */
   #agreed(set: readonly ProcessId[], limit: number): number {
     const peers = this.#peers;
     const steps = [limit, ...set.map((process) => Math.min(limit, this.ackedBy(process)))];
@@ -582,8 +656,8 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
   }
 
   /**
-   * Rule 23: how many positions are on the disks of a majority, and of enough of each old set. True if
-   * they are more than before.
+   * Recomputes how many positions are on the disks of a majority, and on enough disks of each
+   * replaced set (rule 23). Returns true if that number grew.
    */
   noteDurable(now: number): boolean {
     const before = this.durable;

@@ -1,4 +1,7 @@
-/** What a primary does: rules 4, 5, 10, 11, 13 and the primary's side of 14 and 17. */
+/**
+ * What a primary does: it commits and answers, steps down, hands over, changes and dismisses
+ * owners, and merges forks (rules 4, 5, 10, 11, 13, 14 and 17).
+ */
 import type { ProcessId } from "../../model/ids.ts";
 import { sameTerm } from "../../model/term.ts";
 import type { Owners, PartitionMessage, Standing } from "../../wire/replication-messages.ts";
@@ -14,8 +17,8 @@ import { termWriter } from "../../model/writer.ts";
 import type { Copy } from "../copy/copy.ts";
 
 /**
- * Starts to lead, from a copy that has become the snapshot of its own term.
- * @param giver the primary that handed over
+ * Makes this process the primary. `copy` must already be at position 0 of the new term.
+ * @param giver the previous primary, if it handed over
  */
 export function beginLeadership(
   s: PartitionState,
@@ -45,7 +48,7 @@ export function beginLeadership(
   s.needsLeap = false;
   s.askAt = Infinity;
   s.departed.clear();
-  // The predecessor may not have told those whose removal was uncommitted.
+  // The previous primary may not have dismissed the owners whose removal was uncommitted.
   const { processes } = copy.owners;
   for (const process of everyOwner(copy.owners)) {
     if (!processes.includes(process)) s.departed.set(process, copy.position);
@@ -59,7 +62,7 @@ export function beginLeadership(
   return leadership;
 }
 
-/** Rule 10: a higher term exists. Calls that ran but were not answered have an unknown outcome. */
+/** Stops being the primary. Calls that ran but were not answered become indeterminate (rule 10). */
 export function endLeadership(s: PartitionState, now: number): void {
   if (s.leadership === undefined || s.copy === undefined) return;
   s.leadership.waiters.abandon(s.outlet);
@@ -75,7 +78,10 @@ export function endLeadership(s: PartitionState, now: number): void {
   waitForPrimary(s, now);
 }
 
-/** Notes what a primary's calls can rely on until the next event (`Slot`, `isSteady`). */
+/**
+ * Recomputes the flags that a primary's fast paths rely on until the next event, such as
+ * `isServing` and `isSteady`.
+ */
 export function noteService(s: PartitionState): void {
   const { leadership, copy } = s;
   if (leadership === undefined || copy === undefined) return;
@@ -89,13 +95,16 @@ export function noteService(s: PartitionState): void {
     isSteady && leadership.isAlone && leadership.isQuiet && leadership.tips.aheadCount === 0;
 }
 
-/** Gives whoever is about to become primary time to do so. */
+/** Postpones this process's next election, to give another candidate time to win. */
 export function waitForPrimary(s: PartitionState, now: number, patience = 1): void {
   s.awaitsDisks = false;
   s.attemptAt = now + patience * timing.attemptMs * (1 + s.options.random());
 }
 
-/** Commits what can be committed, and does what had to wait for it. */
+/**
+ * Commits what enough owners hold, then continues the merges, owner changes and handover that
+ * waited for it.
+ */
 export function lead(s: PartitionState, now: number): void {
   const { leadership, copy } = s;
   if (leadership === undefined || copy === undefined) return;
@@ -109,7 +118,10 @@ export function lead(s: PartitionState, now: number): void {
   if (s.handover?.isUnderWay === true) stepHandover(s, now);
 }
 
-/** Rule 17: tells whose forks are merged, and goes on with this process's own. */
+/**
+ * Confirms finished fork merges to their senders, and continues merging this primary's own fork
+ * (rule 17).
+ */
 function mergeForks(s: PartitionState, leadership: Leadership, now: number): void {
   if (leadership.hasMerges) {
     for (const { to, commits } of leadership.takeMerged()) {
@@ -153,11 +165,15 @@ export function moveOwners(s: PartitionState, now: number): void {
 
 function mayChange(s: PartitionState, leadership: Leadership, next: readonly ProcessId[]): boolean {
   if (s.handover?.isAsked === true) return false;
-  // Rule 28: only the heir of a sole owner can lead, and it needs a copy in which it speaks for an owner.
+  // Rule 28: after a crash, only a sole owner's successor can lead, so the copy on its disk must
+  // name that owner.
   return next.length > 1 || s.options.journal === undefined || leadership.syncOwners();
 }
 
-/** Whoever goes on with the disk of a dead owner follows the stream as well: that disk may be needed. */
+/**
+ * The processes that have taken over dead owners' disks. They follow the stream too, as a quorum
+ * may need those disks.
+ */
 function voices({ processes, previous }: Owners, peers: Peers): readonly ProcessId[] {
   const found: ProcessId[] = [];
   for (const set of [processes, ...previous.map((replaced) => replaced.processes)]) {
@@ -169,7 +185,7 @@ function voices({ processes, previous }: Owners, peers: Peers): readonly Process
   return found;
 }
 
-/** Rule 14: tells removed processes once all owners have what they had. */
+/** Lets removed owners drop their copies, once all current owners hold the same data (rule 14). */
 function dismiss(s: PartitionState): void {
   const { leadership, copy } = s;
   if (leadership === undefined || copy === undefined || copy.owners.previous.length > 0) return;
@@ -179,7 +195,7 @@ function dismiss(s: PartitionState): void {
       s.departed.delete(process);
       continue;
     }
-    // It may be about to become an owner again.
+    // The process may be about to become an owner again.
     if (leadership.link(process) !== undefined) continue;
     if (owners.processes.every((owner) => leadership.ackedBy(owner) >= position)) {
       s.departed.delete(process);
@@ -194,7 +210,9 @@ function stepHandover(s: PartitionState, now: number): void {
   s.handover?.step({ peers, flow, table: s.table }, s.outlet, now);
 }
 
-/** Time passes for a primary. */
+/**
+ * Runs a primary's timeouts, and starts degraded service if commits have been stuck for too long.
+ */
 export function tickPrimary(s: PartitionState, now: number): void {
   const { leadership } = s;
   if (leadership === undefined) return;
@@ -206,12 +224,14 @@ export function tickPrimary(s: PartitionState, now: number): void {
   lead(s, now);
 }
 
-/** While disks decide, nobody serves without authority. */
+/**
+ * Whether most owners are dead and their disks must decide. There is no degraded service meanwhile.
+ */
 function isAwaitingDisks(s: PartitionState): boolean {
   return s.copy !== undefined && s.disksDecide(s.copy.owners);
 }
 
-/** When `tickPrimary` has something to do. */
+/** When the primary's next timeout is due; `Infinity` if there is none. */
 export function primaryTickAt(s: PartitionState): number {
   const { leadership, handover } = s;
   if (leadership === undefined || handover === undefined) return Infinity;
@@ -227,7 +247,7 @@ export function primaryTickAt(s: PartitionState): number {
     : leadership.nextTickAt;
 }
 
-/** Its disk holds everything up to this position. */
+/** Handles a follower's report that its disk holds everything up to a position. */
 export function onSynced(
   s: PartitionState,
   from: ProcessId,
@@ -240,7 +260,10 @@ export function onSynced(
   onDurable(s, now);
 }
 
-/** The disk of an owner holds more. */
+/**
+ * Recomputes what is durable after an owner's disk has advanced, and confirms the answers that
+ * waited for it.
+ */
 export function onDurable(s: PartitionState, now: number): void {
   const { leadership } = s;
   if (leadership === undefined) return;
@@ -260,8 +283,8 @@ export function onNeed(
 }
 
 /**
- * Anti-entropy: tells followers that should be equal what it holds, and once more which owners count. Costs one
- * pass over the entities.
+ * Sends the primary's checksum to all caught-up followers, for anti-entropy, and repeats
+ * `sets-dropped`. It costs a pass over the entities.
  */
 export function sendDigests(s: PartitionState, share: number | undefined): void {
   const { leadership, copy } = s;
@@ -281,7 +304,10 @@ export function sendDigests(s: PartitionState, share: number | undefined): void 
   }
 }
 
-/** A process that holds a copy has turned up: it is brought up to date, dismissed, or told who leads. */
+/**
+ * Answers `hello` as the primary: the sender is brought up to date, dismissed, or informed who
+ * leads.
+ */
 export function welcome(
   s: PartitionState,
   from: ProcessId,

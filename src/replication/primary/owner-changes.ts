@@ -1,4 +1,6 @@
-/** Rule 13: the way from the present owner set to the one of the table, one step at a time. */
+/**
+ * Plans the steps from the current owner set to the one that the placement table names (rule 13).
+ */
 import { nodeOf, type NodeId, type ProcessId } from "../../model/ids.ts";
 import type { Copy } from "../copy/copy.ts";
 import { agrees, diskFails, hasDisks, hasMajority } from "../owner-sets.ts";
@@ -7,20 +9,26 @@ import type { Leadership } from "./leadership.ts";
 import { limits } from "../timing.ts";
 
 export interface OwnersPlan {
-  /** Present processes of the table's owners, in table order. */
+  /** The reachable processes on the nodes that the placement table names, in table order. */
   readonly wanted: readonly ProcessId[];
-  /** The set to propose now. */
+  /** The owner set to propose now; `undefined` if no change is needed or possible yet. */
   readonly next: readonly ProcessId[] | undefined;
-  /** The owner set differs from `wanted`: look again after the next acknowledgement. */
+  /**
+   * Whether the owner set differs from the wanted one, so planning must run again after the next
+   * acknowledgment.
+   */
   readonly isMoving: boolean;
 }
 
 export interface Surroundings {
   readonly peers: Peers;
   readonly table: readonly NodeId[];
-  /** Owners of a full table. */
+  /** The configured number of owners per partition. */
   readonly replicas: number;
-  /** Only proven dead members may be dropped, and only where no disks are kept. */
+  /**
+   * Whether the primary serves degraded. It may then only drop proven dead owners, and only from a
+   * set without disks.
+   */
   readonly degraded: boolean;
 }
 
@@ -76,8 +84,9 @@ function nextOwners(
 }
 
 /**
- * Rule 30: a disk that fails may lack the id of its process. So half of a set with such a member must have
- * sound disks. Where disks failed in place, a change must at least make it no worse.
+ * Whether the owner set `next` is safe despite failing disks, which may lack their process's id
+ * (rule 30). Adding such a member requires half of the set to have sound disks. No other change may
+ * take the set below that half, or further below it.
  */
 function sparesFailing(
   present: readonly ProcessId[],
@@ -93,14 +102,14 @@ function sparesFailing(
   return margin(next) >= (addsFailing ? 0 : Math.min(0, margin(present)));
 }
 
-/** The last change is committed, and no earlier set counts. */
+/** Whether the last change of the owner set is committed, and no replaced set still counts. */
 function hasStableOwners({ owners, committed }: Copy): boolean {
   return committed > owners.position && owners.previous.length === 0;
 }
 
 /**
- * The sets without one of those that may go.
- * @param ready those of the table that have caught up: nobody goes before they are all there
+ * The owner sets that result from removing one unwanted owner.
+ * @param ready the wanted owners that have caught up; no owner is removed until all have
  */
 function smaller(
   present: readonly ProcessId[],
@@ -114,7 +123,9 @@ function smaller(
   return present.filter(mayGo).map((gone) => present.filter((owner) => owner !== gone));
 }
 
-/** Rule 26: a dead owner keeps its seat until somebody takes it, best whoever has its disk. */
+/**
+ * The owner set with `heir` in place of a dead owner, preferably one from the same node (rule 26).
+ */
 function seated(
   heir: ProcessId,
   present: readonly ProcessId[],
@@ -125,14 +136,14 @@ function seated(
   return present.map((process) => (process === seat ? heir : process));
 }
 
-/** An owner that the table does not name, and that is not removed for that. */
+/** Whether an owner must stay although the placement table does not name it. */
 function isStaying(
   process: ProcessId,
   present: readonly ProcessId[],
   { peers, table, replicas }: Surroundings,
 ): boolean {
-  // A newcomer's first table names itself and whom it met: if it lacks an owner whom nobody holds
-  // dead, the table is incomplete and the owner is not gone.
+  // A new node's first table names only the nodes that it has met. If it lacks an owner that is not
+  // considered dead, the table is incomplete.
   const node = nodeOf(process);
   const isGone = peers.holdsDead(node) || peers.isLeaving(node);
   if (table.length < replicas && !isGone) return true;
@@ -140,8 +151,8 @@ function isStaying(
 }
 
 /**
- * Rule 26: whoever has a disk may be back with it, so that nobody is removed only to have fewer owners
- * than there should be, unless an operator has given it up.
+ * Whether an owner with a disk stays in a set that has no surplus owners. It may return with that
+ * disk, so it stays unless an operator has given it up (rule 26).
  */
 function keepsSeat(
   process: ProcessId,
@@ -153,7 +164,10 @@ function keepsSeat(
   return !peers.provenDead(process) || peers.diskOf(process).type !== "gone";
 }
 
-/** The processes that live on these nodes now, `self` on its own; unreachable ones are left out. */
+/**
+ * The reachable processes that now run on the nodes in `table`, including `self` if its node is
+ * listed.
+ */
 export function presentProcesses(
   table: readonly NodeId[],
   self: ProcessId,

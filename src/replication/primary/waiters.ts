@@ -1,6 +1,6 @@
 /**
- * Answers that wait for their position (rule 5), in the order in which they were computed. The usual
- * case, a majority, releases from the front; those that asked for more copies wait in a second list,
+ * Answers that wait for their position (rule 5), in the order in which they were computed. Most
+ * need a majority and leave from the front. Those that asked for more copies wait in a second list,
  * and those that wait for disks (rule 23) in a third.
  */
 import { majority, type Acks } from "../../model/acks.ts";
@@ -10,17 +10,20 @@ import { timing } from "../timing.ts";
 /** An answer that is sent once enough copies hold its position. */
 export interface Waiter {
   /**
-   * Below a majority counts as a majority, except 1: answered before replication. `"durable"`: a
-   * majority has it on disk.
+   * How many copies the answer waits for. 1 answers before replication; any other number means at
+   * least a majority. `"durable"` waits for a majority of disks.
    */
   readonly acks: Acks;
-  /** Comes back in the `release` effect. */
+  /** An opaque value that identifies the answer in the `confirmation` effect. */
   readonly token: unknown;
-  /** When it becomes indeterminate, unless the answers before it are still being sent. */
+  /**
+   * When the waiting answer becomes indeterminate. The wait is extended while replication makes
+   * progress.
+   */
   readonly deadlineAt: number;
 }
 
-/** When something was last added to what is committed, or durable. */
+/** When the committed position and the durable position last advanced. */
 export interface Movement {
   readonly committedAt: number;
   readonly durableAt: number;
@@ -30,26 +33,29 @@ interface Entry extends Waiter {
   readonly position: number;
 }
 
-/** How far each owner is, as the primary knows. */
+/** The progress of replication, as the primary knows it. */
 export interface Progress {
-  /** Owners that are not proven dead. */
+  /** The number of owners that are not proven dead. */
   readonly livingCount: number;
-  /** Positions below it are committed. */
+  /** All positions below this number are committed. */
   readonly committed: number;
-  /** Positions below it are on enough disks. */
+  /** All positions below this number are on the disks of a majority. */
   readonly durable: number;
-  /** Owners that hold `position`, the primary included. */
+  /** The number of owners that hold `position`, including the primary. */
   copiesAt(position: number): number;
 }
 
 export class Waiters {
   #front: Entry[] = [];
   #head = 0;
-  /** The other lists are mostly empty, and then not worth a look into memory. */
+  /**
+   * False only if all lists except `#front` are empty. They usually are, and the flag saves reading
+   * them.
+   */
   #hasOthers = false;
   #greedy: Entry[] = [];
   #durable: Entry[] = [];
-  /** Those whose position is not taken yet. */
+  /** The linearizable reads that have not been assigned a stream position yet. */
   #held: Waiter[] = [];
   #earliestDeadlineAt = Infinity;
 
@@ -69,7 +75,7 @@ export class Waiters {
     return this.#held.some(({ acks }) => acks === "durable");
   }
 
-  /** When `expire` must run next. */
+  /** When the next waiting answer may time out, so that `expire` must run. */
   get deadlineAt(): number {
     return this.#earliestDeadlineAt;
   }
@@ -87,20 +93,20 @@ export class Waiters {
     if (deadlineAt < this.#earliestDeadlineAt) this.#earliestDeadlineAt = deadlineAt;
   }
 
-  /** Keeps an answer whose position is yet to be taken. */
+  /** Keeps an answer waiting until `place` assigns it a stream position. */
   hold(waiter: Waiter): void {
     this.#held.push(waiter);
     this.#hasOthers = true;
     this.#earliestDeadlineAt = Math.min(this.#earliestDeadlineAt, waiter.deadlineAt);
   }
 
-  /** Gives all answers that are held this position. */
+  /** Assigns `position` to all answers that were waiting without one (see `hold`). */
   place(position: number): void {
     for (const waiter of this.#held) this.add(position, waiter);
     this.#held = [];
   }
 
-  /** Sends what is held by enough owners. */
+  /** Confirms the waiting answers whose position enough owners now hold. */
   release(progress: Progress, outlet: Outlet): void {
     const front = this.#front;
     while (this.#head < front.length) {
@@ -144,8 +150,8 @@ export class Waiters {
   }
 
   /**
-   * Those whose time is up have an unknown outcome. While their line moves they stay: whoever has to ask again
-   * only makes it longer.
+   * Reports overdue answers as indeterminate. They keep waiting while their queue advances, as
+   * retries would only lengthen it.
    */
   expire(now: number, outlet: Outlet, { committedAt, durableAt }: Movement): void {
     if (now < this.#earliestDeadlineAt) return;
@@ -171,7 +177,10 @@ export class Waiters {
     this.#earliestDeadlineAt = earliest;
   }
 
-  /** The leadership is over (rule 10). */
+  /**
+   * Reports all waiting answers as indeterminate, because this process is no longer the primary
+   * (rule 10).
+   */
   abandon(outlet: Outlet): void {
     this.expire(Infinity, outlet, { committedAt: 0, durableAt: 0 });
   }
@@ -196,7 +205,7 @@ function releaseOne(entry: Waiter, position: number, progress: Progress, outlet:
 
 function copiesWanted(acks: Acks, owners: number): number {
   if (acks === "all") return owners;
-  // Whoever waits for disks has looked at them.
+  // The disks were already counted for a durable answer.
   if (acks === "durable") return 0;
   return Math.min(owners, Math.max(acks, majority(owners)));
 }
