@@ -9,7 +9,9 @@ import { LatticeError } from "../model/error.ts";
 import { randomBelow, type Random } from "../model/random.ts";
 import type { Clock, Timer, Timers } from "../platform/platform.ts";
 
-/** The behavior of a path, drawn again for every frame. */
+/**
+ * The delay and bandwidth of a simulated network path. The delay is drawn again for every frame.
+ */
 export interface LinkModel {
   /** One-way delay in milliseconds. */
   readonly delayMs: (random: Random) => number;
@@ -39,7 +41,7 @@ export class MemoryPath {
     return this.#isCut;
   }
 
-  /** From now on nothing arrives, except data already in flight. */
+  /** Blocks the path. Only data that is already in flight still arrives. */
   cut(): void {
     this.#isCut = true;
   }
@@ -108,7 +110,7 @@ export class MemoryPipe {
     }
   }
 
-  /** The path is whole again. */
+  /** Sends the items that were held back while the path was cut. */
   release(): void {
     const held = this.#held;
     this.#held = [];
@@ -116,7 +118,8 @@ export class MemoryPipe {
   }
 
   /**
-   * The sender died: waiting data is lost, and a random part of the data in flight, from its end.
+   * Simulates the sender's death: drops all held-back data, and a random tail of the data in
+   * flight.
    */
   truncate(): void {
     const { random, path } = this.#options;
@@ -130,7 +133,7 @@ export class MemoryPipe {
     path.forget(this);
   }
 
-  /** The receiver is gone. */
+  /** Drops all undelivered data, as when the receiver dies. */
   clear(): void {
     for (const { timer } of this.#flying) timer.cancel();
     this.#flying = [];

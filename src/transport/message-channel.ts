@@ -24,27 +24,33 @@ import {
   type Transport,
 } from "./transport.ts";
 
-/** A frame with so many messages is sent before the turn of the event loop ends. */
+/**
+ * A frame that reaches this many messages is sent without waiting for the end of the event loop's
+ * turn.
+ */
 const batchMessagesMax = 256;
 /**
- * So many answers to one frame are sent as soon as that frame has been processed, so that the other
- * end can work on them while this one processes the next frame. Fewer wait for the end of the turn,
- * because an extra frame would cost more than it gains.
+ * If an incoming frame produces this many answers, they are sent immediately, so that the peer can
+ * work on them in parallel. Fewer wait for the end of the event loop's turn, because an extra frame
+ * would cost more than it gains.
  */
 const answersWorthAFrame = 32;
 /**
- * Calls are passed on together so that their waits for memory overlap. With more, what was fetched
- * for the last has left the processor's nearest caches again before it runs.
+ * The maximum number of calls that are prefetched together. With more, the last call's data would
+ * leave the processor's nearest caches before it runs.
  */
 const callsTogetherMax = 16;
 
 export interface MessageHandlers {
-  /** Only for dialled channels. */
+  /** Called when a dialled channel opens. Accepted channels are open from the start. */
   open?(): void;
   message(message: Message): void;
-  /** A few consecutive calls of a frame; without this handler each is passed to `message`. */
+  /**
+   * Receives a few consecutive calls of one frame together. Without this handler, each goes to
+   * `message`.
+   */
   readonly calls?: ((calls: readonly CallMessage[]) => void) | undefined;
-  /** Called exactly once. */
+  /** Called exactly once, when the channel has closed or failed to open. */
   closed(code: number, reason: CloseReason): void;
   /** The peer has caught up after `bufferedBytes` had been above the high-water mark. */
   drain?(): void;
@@ -53,7 +59,7 @@ export interface MessageHandlers {
 export interface ChannelOptions {
   readonly timers: Timers;
   readonly limits: FrameLimits;
-  /** The table in which incoming calls find their `keySlot`. */
+  /** The table of recently called keys, in which the decoder looks up each incoming call. */
   readonly keys?: CallKeys;
   readonly handlers: MessageHandlers;
 }
@@ -90,11 +96,14 @@ export class MessageChannel {
     drain: () => this.#handlers.drain?.(),
     isKnown: () => this.isKnown,
   };
-  /** False while it is being found out who is at the other end; see `ConnectionHandlers`. */
+  /**
+   * Whether the peer is identified. It is false while a client is being authenticated, which limits
+   * how much of its input is buffered.
+   */
   isKnown = true;
   #connection: Connection | undefined;
   #flushDue = false;
-  /** Messages since the last frame. */
+  /** The number of messages written since the last frame was sent. */
   #batched = 0;
 
   private constructor(options: ChannelOptions) {
@@ -136,17 +145,17 @@ export class MessageChannel {
     return this.#connection?.remoteAddress ?? "";
   }
 
-  /** See `Connection`. */
+  /** Whether the peer has proved that it knows the cluster's secret. */
   get isProven(): boolean {
     return this.#connection?.isProven === true;
   }
 
-  /** See `Connection`. */
+  /** Whether the connection came from a web page, or through a proxy or an application's server. */
   get isRelayed(): boolean {
     return this.#connection?.isRelayed === true;
   }
 
-  /** See `Connection`. */
+  /** The headers of the HTTP request that opened an accepted connection; otherwise empty. */
   get headers(): HttpHeaders {
     return this.#connection?.headers ?? {};
   }
@@ -166,7 +175,7 @@ export class MessageChannel {
     return this.#encoder.pendingBytes + (this.#connection?.bufferedBytes ?? 0);
   }
 
-  /** Whether it takes more now; if not, `drain` is called when it does. */
+  /** Whether the channel can take more messages now. If not, `drain` is called when it can. */
   hasRoom(): boolean {
     if (this.bufferedBytes <= highWaterBytes) return true;
     // `drain` is only called for bytes that are in the connection itself.
@@ -183,7 +192,7 @@ export class MessageChannel {
     this.#encoder.become(kinds.outgoing);
   }
 
-  /** Whose calls arrive from now on, on a client's channel; nobody's before that. */
+  /** Sets the principal id that is attached to all later calls on a client's channel. */
   set principal(id: string) {
     this.#decoder.principal = id;
   }
@@ -200,8 +209,8 @@ export class MessageChannel {
   }
 
   /**
-   * Adds a table that was encoded for many channels.
-   * @throws LatticeError `too_large` as `send` does
+   * Sends a routing table that was encoded once for many channels.
+   * @throws LatticeError `too_large`
    */
   sendTable(table: EncodedTable): void {
     if (this.#connection?.state !== "open") return;

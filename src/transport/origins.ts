@@ -7,7 +7,7 @@ import { isLoopbackHostHeader, isLoopbackOrigin } from "./loopback.ts";
 
 /** The option `allowedOrigins`, compared the way browsers write origins. */
 export class AllowedOrigins {
-  /** Entries that no origin can match. */
+  /** The entries of `allowedOrigins` that no origin can match. */
   readonly unusable: readonly string[];
   readonly #patterns: readonly RegExp[];
 
@@ -22,7 +22,9 @@ export class AllowedOrigins {
   }
 }
 
-/** Well above the 253 characters of a domain name. */
+/**
+ * The longest Origin header that can be allowed, well above the 253 characters of a domain name.
+ */
 const originLengthMax = 512;
 
 /** Whether the request comes from a page of the host that it was sent to. */
@@ -46,7 +48,7 @@ export function isTrustedPage(headers: HttpHeaders, allowed: AllowedOrigins | un
   return isLoopbackOrigin(origin) && isLoopbackHostHeader(host);
 }
 
-/** What the sender of a refused request is told. */
+/** The response text for a request from a web page whose origin is not allowed. */
 export const foreignPageText =
   "Pages of this origin may not call this node: add it to the option allowedOrigins. " +
   "If this is the node's own page, have the proxy pass on the Host header.\n";
@@ -63,14 +65,20 @@ function isOfHost(origin: string, host: HttpHeaders[string]): boolean {
   return scheme !== undefined && typeof host === "string" && webOrigin(scheme + host) === origin;
 }
 
-/** In lower case and ASCII, without the default port; `undefined` if it is more than an origin. */
+/**
+ * Normalizes an origin to lower-case ASCII without the default port. Returns `undefined` if the
+ * text is not just an origin.
+ */
 function webOrigin(text: string): string | undefined {
   if (!URL.canParse(text)) return undefined;
   const { origin, href } = new URL(text);
   return href === `${origin}/` ? origin : undefined;
 }
 
-/** `undefined` if no origin can match. A `*` may stand for the port. */
+/**
+ * Compiles an entry of `allowedOrigins`, in which `*` may stand for the port. Returns `undefined`
+ * if no origin can match it.
+ */
 function patternOf(entry: string): RegExp | undefined {
   const hasAnyPort = entry.endsWith(":*");
   const written = hasAnyPort ? entry.slice(0, -":*".length) : entry;
@@ -82,9 +90,9 @@ function patternOf(entry: string): RegExp | undefined {
 }
 
 /**
- * One `*` may stand in the first label; `*.example.org` covers subdomains of any depth. Only the
- * scheme of an app may have it as its whole host: Firefox gives an extension another id in every
- * installation.
+ * Converts an allowed host into a regular expression. Its first label may contain one `*`, and
+ * `*.example.org` covers subdomains of any depth. Only non-web schemes may use `*` as the whole
+ * host, because Firefox gives an extension a different id in every installation.
  */
 function hostPatternOf(host: string, isWeb: boolean): string | undefined {
   const [before = "", after, ...more] = host.split("*");

@@ -9,8 +9,8 @@ export interface Transport {
   /** Opens a connection; the outcome arrives through `handlers`. Returns it in state "opening". */
   dial(address: string, handlers: ConnectionHandlers, options?: DialOptions): Connection;
   /**
-   * The addresses to dial for one that may stand for several nodes; never rejects.
-   * @default each address stands for one
+   * Expands an address that may stand for several nodes into the addresses to dial. Never rejects.
+   * @default each address is dialled as it is
    */
   resolve?(address: string): Promise<readonly string[]>;
   /** Accepts connections. Rejects with `LatticeError` (port in use, address refused …). */
@@ -18,21 +18,25 @@ export interface Transport {
 }
 
 export interface DialOptions {
-  /** Default 5,000. */
+  /** How long to wait for the connection to open. @default 5,000 */
   readonly timeoutMs?: number;
-  /** Frames above it close the connection with 1009. Default 16 MiB. */
+  /**
+   * The size limit of incoming frames. A larger frame closes the connection with code 1009.
+   * @default 16 MiB
+   */
   readonly maxFrameBytes?: number;
 }
 
 export interface ListenOptions {
-  /** Default "127.0.0.1". */
+  /** The host address to listen on. @default "127.0.0.1" */
   readonly host?: string;
-  /** 0 picks a free one. */
+  /** The port to listen on, or 0 for any free port. */
   readonly port: number;
   readonly maxFrameBytes?: number;
   /**
-   * Like `maxFrameBytes`, for the first frame of every connection, when the peer is still unknown.
-   * Hardly more of it is ever buffered. Default `maxFrameBytes`.
+   * The size limit of a connection's first frame, while the peer is still unknown. Little more than
+   * this is ever buffered.
+   * @default `maxFrameBytes`
    */
   readonly maxFirstFrameBytes?: number;
 }
@@ -41,22 +45,24 @@ export interface ListenOptions {
 export type Accept = (connection: Connection) => ConnectionHandlers;
 
 export interface Listener {
-  /** `ws://host:port` as bound. */
+  /** The address that the listener is bound to, as `ws://host:port`. */
   readonly address: string;
   /** Stops accepting; open connections stay. */
   close(): Promise<void>;
 }
 
 export interface ConnectionHandlers {
-  /** Only for dialled connections. */
+  /** Called when a dialled connection opens. Accepted connections are open from the start. */
   open?(): void;
-  /** `frame` can be kept: it is never written to again. */
+  /** Receives a frame. The handler may keep it, because its bytes are never overwritten. */
   frame(frame: Uint8Array): void;
-  /** Called exactly once, also if dialling failed (`reason` says how) and after `close`. */
+  /**
+   * Called exactly once when the connection ends, even if dialling failed or this side closed it.
+   */
   close(code: number, reason: CloseReason): void;
   /**
-   * Whether it is known who is at the other end of an accepted connection. Until then little of what
-   * it sends is buffered. Absent: with its first frame.
+   * Whether the peer of an accepted connection is identified. Until then, little of its input is
+   * buffered. Without this handler, a peer counts as identified after its first frame.
    */
   isKnown?(): boolean;
   /** `bufferedBytes` fell below the low-water mark after having been above the high one. */
@@ -76,20 +82,27 @@ export interface CloseReason {
 export interface Connection {
   readonly state: "opening" | "open" | "closing" | "closed";
   readonly remoteAddress: string;
-  /** Of the request by which it was opened, for accepted connections over HTTP. */
+  /** The headers of the HTTP request that opened an accepted connection. */
   readonly headers?: HttpHeaders | undefined;
   /** Bytes accepted by `send` but not yet passed to the operating system. */
   readonly bufferedBytes: number;
   /** The other end has proved that it knows the cluster's secret: it is a node, or belongs to one. */
   readonly isProven?: boolean;
-  /** It came from a web page, through a proxy or through an application: a node only if proven. */
+  /**
+   * Whether the connection came from a web page, or through a proxy or an application. Such a peer
+   * counts as a node only if it proves the cluster's secret.
+   */
   readonly isRelayed?: boolean;
-  /** The connection keeps a reference: the caller must not write to these bytes again. Ignored unless open. */
+  /**
+   * Sends a frame, or drops it if the connection is not open. The bytes are not copied, so the
+   * caller must not modify them afterwards.
+   */
   send(frame: Uint8Array): void;
   /**
-   * Close handshake with a code (1000, 4000–4999, and 1001, 1008, 1009, 1011–1013, which travel as
-   * 3000 more from browsers) and a reason, cut at 123 bytes. On a connection that is still opening,
-   * it abandons the dial; `close` follows with this code. Frames that arrive later are dropped.
+   * Starts the closing handshake, or abandons a dial in progress. The `close` handler is then
+   * called, and frames that arrive later are dropped.
+   * @param code 1000 or 4000–4999; or 1001, 1008, 1009 or 1011–1013, to which browsers add 3000
+   * @param reason truncated to 123 bytes
    * @throws `internal` for any other code
    */
   close(code: number, reason: string): void;
@@ -97,6 +110,6 @@ export interface Connection {
   terminate(): void;
 }
 
-/** Water marks on `bufferedBytes`; above `high` a sender stops queueing until `drain`. */
+/** When a connection's `bufferedBytes` exceeds this, its sender should wait for `drain`. */
 export const highWaterBytes = 1024 * 1024;
 export const lowWaterBytes = 256 * 1024;

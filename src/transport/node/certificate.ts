@@ -1,21 +1,21 @@
 /**
- * The certificate of a node, which its clients see. Given as PEM texts or as files, which are read
- * again and again, so that a renewed certificate is used without a restart. One that cannot be used
- * is logged, and the present one stays.
+ * The TLS certificate that a node shows its clients, given as PEM text or files. Files are reread
+ * periodically, so that a renewed certificate is used without a restart. If the new one is
+ * unusable, that is logged and the current one stays.
  */
 import { readFileSync } from "node:fs";
 import { createSecureContext } from "node:tls";
 import { LatticeError } from "../../model/error.ts";
 import type { Logger, Platform, Timer, Timers } from "../../platform/platform.ts";
 
-/** PEM texts, or paths of PEM files. */
+/** A TLS key and certificate, each as PEM text or the path of a PEM file. */
 export interface CertificateSource {
   readonly key: string;
-  /** With the certificates in between, if there are any. */
+  /** The certificate, followed by any intermediate certificates. */
   readonly cert: string;
 }
 
-/** PEM texts. */
+/** A TLS key and certificate as PEM text. */
 export interface KeyPair {
   readonly key: string;
   readonly cert: string;
@@ -30,10 +30,13 @@ export class Certificate {
   #pair: KeyPair;
   #renewed: ((pair: KeyPair) => void) | undefined;
   #timer: Timer | undefined;
-  /** Of the last look: each is logged once. */
+  /** The last error in reloading the certificate, kept so that it is logged only once. */
   #problem = "";
 
-  /** @throws LatticeError `invalid_argument` if it cannot be read or used */
+  /**
+   * Loads the key and certificate.
+   * @throws LatticeError `invalid_argument` if they cannot be read or used
+   */
   constructor(source: CertificateSource, world: Pick<Platform, "timers" | "logger">) {
     this.#source = source;
     this.#timers = world.timers;
@@ -48,7 +51,7 @@ export class Certificate {
     }
   }
 
-  /** The one in use. */
+  /** The key and certificate currently in use. */
   get pair(): KeyPair {
     return this.#pair;
   }
@@ -71,7 +74,9 @@ export class Certificate {
     });
   }
 
-  /** Reads the files again. */
+  /**
+   * Rereads the key and certificate files, and switches to them if they have changed and are valid.
+   */
   look(): void {
     const { key, cert } = this.#source;
     try {
@@ -94,7 +99,10 @@ export class Certificate {
   }
 }
 
-/** They are small, and read every few seconds: that takes less time than a call. */
+/**
+ * Returns PEM text as it is, or reads it from a file. The files are small, so a synchronous read is
+ * cheap.
+ */
 function textOf(source: string): string {
   return isPem(source) ? source : readFileSync(source, "utf8");
 }

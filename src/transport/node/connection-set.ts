@@ -13,7 +13,10 @@ export interface ConnectionTimes {
 }
 
 const roundMsMax = 1000;
-/** Rounds per shortest time limit, so that limits are kept to within a quarter. */
+/**
+ * How often connections are checked within the shortest timeout, so that timeouts are accurate to a
+ * quarter.
+ */
 const roundsPerLimit = 4;
 
 export class ConnectionSet {

@@ -14,11 +14,12 @@ export function ending(type: CloseReason["type"], message: string, code = abnorm
   return { code, reason: { type, message } };
 }
 
-/** The peer accepted, but hung up before the connection was open. */
+/** The system error codes for a peer that accepted a connection but hung up before it was open. */
 const hungUpCodes: ReadonlySet<string> = new Set(["ECONNRESET", "EPIPE", "ECONNABORTED"]);
 
 /**
- * Why a dial failed. `refused` only if every address refused, because that counts as hard evidence.
+ * Classifies a failed dial. It is `refused` only if every address refused, because that counts as
+ * hard evidence of a crash.
  */
 export function dialFailure(address: string, error: Error): Ending {
   const codes = errorCodes(error);

@@ -2,9 +2,9 @@
  * Limits the memory that an unidentified connection can take. `ws` has one limit for all frames of
  * a server, and buffers a frame until it is complete. So this counts the bytes of the socket
  * itself: a first frame above the limit is refused as soon as the chunk that exceeds it has arrived
- * (64 KiB at most), whatever length the frame claims. So are later ones for as long as it is being
- * found out who sends them. Then nothing of this remains in the path of frames. A connection that is refused because of its first frame stays under
- * the limit until it is closed.
+ * (64 KiB at most), whatever length the frame claims. The limit also covers later frames until the
+ * peer is authenticated, and then the guard removes itself. A connection that is refused because of
+ * its first frame stays under the limit until it is closed.
  */
 import type { Socket } from "node:net";
 import { closeCodes } from "../../wire/close-codes.ts";
@@ -22,7 +22,9 @@ const tooLargeText = "the first frame is above its limit";
 export interface Guard {
   readonly socket: Socket;
   readonly bytesMax: number;
-  /** What a node has to prove before its first frame counts. */
+  /**
+   * Verifies the cluster's secret before any frame is passed on, if the peer claims to be a node.
+   */
   readonly proof: AcceptingProof | undefined;
 }
 
@@ -65,7 +67,7 @@ export function attachGuarded(
         return;
       }
       hasBegun = true;
-      // Twice as much in all, since the first frame may have taken everything.
+      // Later frames get their own allowance, because the first may have used up the limit.
       bytes -= bytesMax;
       connection.attach(handlers);
       handlers.frame(frame);

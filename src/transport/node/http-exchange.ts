@@ -8,8 +8,8 @@ import type { HttpHandler, HttpHeaders, HttpRequest } from "../http.ts";
 import { stuckMsDefault, streamSilenceMsMax } from "../limits.ts";
 
 /**
- * Ends the response with what `handler` says. A peer that takes nothing of a stream, or of an
- * answer, for long is dropped.
+ * Answers a `node:http` request with the result of `handler`. A client that stops reading the
+ * response is disconnected.
  */
 export async function answerExchange(
   handler: HttpHandler,
@@ -26,7 +26,7 @@ export async function answerExchange(
     if (response.writableLength > 0) response.setTimeout(stuckMsDefault);
     return;
   }
-  // When it ends, the reader has to dial again, and so finds a node that runs.
+  // When the stream ends, the client has to reconnect, and so finds a running node.
   if (headers["content-type"] === "text/event-stream") response.shouldKeepAlive = false;
   response.writeHead(status, headers);
   if (request.method === "HEAD") {
@@ -39,7 +39,7 @@ export async function answerExchange(
   try {
     await pipeline(Readable.from(body, { highWaterMark: 1 }), response);
   } catch {
-    // The reader left, which is how most streams end; `pipeline` has told the source.
+    // The client disconnected, which is how most streams end. `pipeline` has closed the source.
     response.destroy();
   }
 }

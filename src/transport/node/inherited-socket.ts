@@ -1,6 +1,6 @@
 /**
- * A listening socket that the parent process has bound, as with systemd's socket activation. The parent
- * keeps it open, so whoever connects while no node runs waits in the kernel's queue.
+ * A listening socket that the parent process has bound, as with systemd's socket activation. The
+ * parent keeps it open, so connections wait in the kernel's queue while no node is running.
  */
 import { createServer, type AddressInfo, type Server, type Socket } from "node:net";
 import { LatticeError } from "../../model/error.ts";
@@ -21,7 +21,10 @@ export class InheritedSocket {
     });
   }
 
-  /** @throws LatticeError `invalid_argument` unless it is a TCP socket that can listen */
+  /**
+   * Starts listening on an inherited file descriptor.
+   * @throws LatticeError `invalid_argument` unless it is a TCP socket that can listen
+   */
   static async take(fd: number): Promise<InheritedSocket> {
     const server = createServer({ pauseOnConnect: true, allowHalfOpen: true, noDelay: true });
     const problem = await new Promise<Error | undefined>((resolve) => {
@@ -37,14 +40,14 @@ export class InheritedSocket {
     });
   }
 
-  /** Its connections are for this server, which does not listen itself. */
+  /** Passes the inherited socket's connections to `server`, which does not listen itself. */
   feed(server: Server): void {
     this.#take = (socket) => server.emit("connection", socket);
-    // It watches its time limits from then on.
+    // An HTTP server enforces its timeouts only after this event.
     server.emit("listening");
   }
 
-  /** Connections are served from now on. */
+  /** Starts serving connections, beginning with those that were held. */
   open(): void {
     const held = this.#held ?? [];
     this.#held = undefined;

@@ -21,13 +21,16 @@ import { nodeTlsOptions } from "./port.ts";
 import type { WebSocketConnection } from "./websocket-connection.ts";
 
 export const proofHeader = "lattice-proof";
-/** RFC 9266. */
+/** The label for exporting a TLS channel binding (RFC 9266). */
 const channelLabel = "EXPORTER-Channel-Binding";
 const channelBytes = 32;
-/** The present secret and the previous one; more than two proofs are not looked at. */
+/**
+ * The maximum number of proofs checked per peer: one for the current secret, and one for the
+ * previous.
+ */
 const proofsMax = 2;
 
-/** The dialling side of one connection. */
+/** The dialling node's side of the exchange in which two nodes prove the cluster's secret. */
 export class DiallingProof {
   readonly #nonce: string;
   readonly #secret: ClusterSecret;
@@ -39,7 +42,9 @@ export class DiallingProof {
     this.#nonce = secret.nonce();
   }
 
-  /** For the upgrade request and the TLS below it. */
+  /**
+   * The WebSocket options for the dial: the TLS settings of nodes, and the header with the nonce.
+   */
   get dialOptions(): ClientOptions {
     return { ...nodeTlsOptions, headers: { [proofHeader]: this.#nonce } };
   }
@@ -57,7 +62,10 @@ export class DiallingProof {
     }
   }
 
-  /** Handlers until the connection is open, when this side either proves itself or hangs up. */
+  /**
+   * Wraps the handlers so that, when the connection opens, this node sends its proof, or closes if
+   * the peer's proof was invalid.
+   */
   guard(connection: WebSocketConnection, handlers: ConnectionHandlers): ConnectionHandlers {
     return {
       open: () => {
@@ -71,7 +79,7 @@ export class DiallingProof {
         handlers.open?.();
       },
       frame() {
-        // Said before this side has proved itself: nothing to rely on.
+        // Frames that arrive before the proofs are exchanged cannot be trusted.
       },
       close: (code, reason) => {
         handlers.close(code, reason);
@@ -80,9 +88,11 @@ export class DiallingProof {
   }
 }
 
-/** The accepting side of one connection. */
+/** The accepting node's side of the exchange in which two nodes prove the cluster's secret. */
 export class AcceptingProof {
-  /** For the answer to the upgrade request. */
+  /**
+   * The value of the `lattice-proof` response header: this node's nonce, followed by its proofs.
+   */
   readonly header: string;
   readonly #secret: ClusterSecret;
   readonly #facts: ProofFacts;

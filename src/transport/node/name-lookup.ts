@@ -1,5 +1,5 @@
 /**
- * What names stand for, looked up anew each time: machines get other addresses, and a name may stand
+ * Resolves DNS names without caching, because machines change their addresses. One name may stand
  * for several nodes, such as all pods of a service.
  */
 import { lookup, type LookupAddress, type LookupOptions } from "node:dns";
@@ -12,9 +12,9 @@ import { isLoopbackHost } from "../loopback.ts";
 const servicePrefix = "dns+srv://";
 
 /**
- * The addresses to dial for a join address; itself if its name stands for one machine, or for nothing
- * just now.
- * @param scheme for `dns+srv://` names, whose records say nothing of it
+ * Expands a join address into one address per machine. A host name with one IP address, or none, is
+ * returned unchanged.
+ * @param scheme the scheme for `dns+srv://` names, whose records have none
  */
 export async function addressesBehind(
   address: string,
@@ -43,7 +43,7 @@ function hostOf({ address, family }: LookupAddress): string {
 
 type Found = (error: Error | null, address: string | LookupAddress[], family?: number) => void;
 
-/** As `dns.lookup`, for dials of nodes: link-local addresses are not found. */
+/** Works like `dns.lookup`, but omits link-local addresses, which nodes never dial. */
 export function lookupReachable(name: string, options: LookupOptions, found: Found): void {
   lookup(name, { ...options, all: true }, (error, addresses) => {
     const reachable = error === null ? addresses.filter((each) => !isLinkLocal(each.address)) : [];

@@ -25,14 +25,14 @@ import { proofHeader } from "./link-proof.ts";
 
 export interface PortPolicy {
   readonly secret?: ClusterSecret | undefined;
-  /** Whether protection that is missing does not matter. */
+  /** Whether to serve other machines even without TLS or authentication. */
   readonly insecure?: boolean | undefined;
-  /** For clients that come over TLS; nodes need none. */
+  /** The certificate for clients that connect over TLS. Links between nodes need none. */
   readonly certificate?: Certificate | undefined;
   /** Whether clients of other machines are served. */
   readonly servesClients?: boolean | undefined;
   readonly allowedOrigins?: AllowedOrigins | undefined;
-  /** Is told of every request that is refused, with the text of the answer. */
+  /** Called for every refused request, with the text of the response. */
   readonly onRefused?: ((headers: IncomingHttpHeaders, text: string) => void) | undefined;
 }
 
@@ -62,15 +62,21 @@ const noClients: Refusal = {
 };
 const foreignPage: Refusal = { status: "403 Forbidden", text: foreignPageText };
 
-/** Where a request arrived. */
+/** The listening host at which a request arrived, and whether the request opens a link. */
 interface Place {
-  /** What the port is bound to. */
+  /** The host address that the port is bound to. */
   readonly host: string;
-  /** It asks for a link, so that a node has to prove what it is before anything else. */
+  /**
+   * Whether the request is a WebSocket upgrade of `/`, on which a node can prove the cluster's
+   * secret.
+   */
   readonly isLink: boolean;
 }
 
-/** Why a request is refused before anybody looks at it, if it is. */
+/**
+ * Returns a refusal if the port's policy forbids the request's sender or origin. This runs before
+ * any handler.
+ */
 export function refusalOf(
   request: IncomingMessage,
   place: Place,
@@ -93,7 +99,10 @@ function senderRefusal(
   return isHere || policy.servesClients === true ? undefined : foreignHost;
 }
 
-/** Requests of programs have no Origin. */
+/**
+ * Returns a refusal for a request from a web page that may not call this node. Other programs send
+ * no Origin header, and pass.
+ */
 function pageRefusal(
   { headers, socket, url }: IncomingMessage,
   policy: PortPolicy,
@@ -112,8 +121,8 @@ function pageRefusal(
 }
 
 /**
- * Senders of CloudEvents 1.0 put their bare domain name in the Origin of a webhook's requests. No web
- * page can: its origin has a scheme, or is "null".
+ * Whether a request comes from a sender of CloudEvents 1.0 webhooks, which puts its bare domain
+ * name in the Origin header. A web page cannot: its origin has a scheme, or is "null".
  */
 function isEventSender(origin: string, url = ""): boolean {
   return url.startsWith("/webhooks/") && origin.includes(".") && !origin.includes(":");
@@ -125,9 +134,8 @@ function isServed(headers: IncomingHttpHeaders, place: Place, policy: PortPolicy
 }
 
 /**
- * The same for what came through the server of an application, which has a port, TLS and names of
- * its own. A browser may send that application's cookies along, so only its own pages may come, and
- * allowed ones.
+ * Applies the port's policy to a request that came through an application's own server. Browsers
+ * may send that application's cookies along, so only its own pages and allowed origins may call.
  */
 export function refusalThrough(
   { socket, headers, url }: IncomingMessage,

@@ -30,10 +30,13 @@ const tlsByte = 22;
 const openIdentity = "latticework";
 const openKey = Buffer.alloc(32);
 
-/** For the dialling side of a node. Who is at the other end its proof shows, not its certificate. */
+/**
+ * The TLS options with which a node dials another. The peer is authenticated by its proof of the
+ * cluster's secret, not by a certificate.
+ */
 export const nodeTlsOptions = {
   minVersion: "TLSv1.3",
-  // A key that both ends have is bound to the hash of its cipher.
+  // A pre-shared key is bound to the hash function of its cipher.
   ciphers: "TLS_AES_128_GCM_SHA256",
   rejectUnauthorized: false,
   pskCallback: () => ({ psk: openKey, identity: openIdentity }),
@@ -46,13 +49,16 @@ const acceptingTlsOptions: TlsOptions = {
 };
 
 export interface Port {
-  /** What binds the port. */
+  /** The server that binds the TCP port. */
   readonly server: PortServer;
-  /** What requests and upgrades come from. */
+  /** The HTTP server, and the HTTPS server if there is one, which emit requests and upgrades. */
   readonly speakers: readonly Server[];
-  /** Stops accepting; what was upgraded and running responses stay. */
+  /** Stops accepting connections. WebSockets and responses in progress stay open. */
   readonly close: () => void;
-  /** After `close`: ends each connection when it falls idle, and the rest within seconds. */
+  /**
+   * Ends each remaining connection when it becomes idle, and all within seconds. Call this after
+   * `close`.
+   */
   readonly hangUp: (timers: Timers) => void;
 }
 
@@ -76,7 +82,7 @@ export function openPort(hasTls: boolean, certificate: Certificate | undefined):
   });
   const speakers = [plain, encrypted];
   server.once("listening", () => {
-    // They watch their time limits from then on.
+    // HTTP servers enforce their timeouts only after this event.
     for (const speaker of speakers) speaker.emit("listening");
   });
   return portOf(server, speakers, forget);
@@ -105,7 +111,7 @@ function portOf(server: PortServer, speakers: readonly Server[], closed?: () => 
   };
 }
 
-/** Passes a connection on as soon as it has said something. */
+/** Passes a connection to the HTTP or the HTTPS server, depending on its first byte. */
 function dispatch(socket: Socket, plain: Server, encrypted: Server): void {
   const giveUp = (): void => {
     socket.destroy();
@@ -127,8 +133,8 @@ function dispatch(socket: Socket, plain: Server, encrypted: Server): void {
 }
 
 /**
- * Protects against a flood of sockets that never finish their handshake: beyond the limit the oldest
- * has to go, because it had the most time. Returns those sockets.
+ * Limits the number of sockets that have not finished their handshake, by closing the oldest.
+ * Returns the live map of unfinished sockets.
  */
 function limitUnfinished(
   server: PortServer,
@@ -158,7 +164,10 @@ function limitUnfinished(
   return unfinished;
 }
 
-/** Tells a connection from others, also through TLS. */
+/**
+ * Identifies a connection by its remote address and port, which a TLS socket shares with its TCP
+ * socket.
+ */
 export function peerOf({ remoteAddress = "", remotePort = 0 }: Socket): string {
   return `${remoteAddress} ${remotePort}`;
 }

@@ -1,8 +1,8 @@
 /**
- * Takes what comes below one path out of the server that an application has already.
+ * Serves the requests below one path of an application's existing server.
  *
- * A server tells its listeners of everything by `emit`, so that is where it is taken out: none of
- * them sees it, whenever it was registered, and two never answer one request.
+ * They are intercepted in the server's `emit`, so that none of the application's listeners sees
+ * them, whenever it was registered, and no request is answered twice.
  */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Duplex } from "node:stream";
@@ -32,7 +32,7 @@ export interface HttpServer {
   listenerCount(event: string, listener?: (...args: unknown[]) => void): number;
 }
 
-/** Who takes what. Urls begin after the path, as on the node's own port. */
+/** The node's handlers for requests on a shared server. They see URLs without the mount path. */
 export interface Takers {
   readonly policy: PortPolicy;
   readonly onRequest: RequestHandler | undefined;
@@ -41,8 +41,9 @@ export interface Takers {
 }
 
 /**
+ * Routes the requests and upgrades below `path` of an application's server to the node.
  * @param path begins with a slash and does not end with one
- * @returns a function that gives the path back, and ends what is in use within seconds
+ * @returns a function that releases the path, and closes its connections within seconds
  */
 export function shareServer(
   server: HttpServer,
@@ -57,7 +58,7 @@ export function shareServer(
     if (event !== "request" && event !== "upgrade") return emit(event, ...args);
     const request = args[0] as IncomingMessage;
     const url = below(path, request.url ?? "");
-    // The application's 404 would end an EventSource for good, before the next node is attached.
+    // The application's 404 would stop an EventSource from reconnecting to the next attached node.
     if (url === undefined || !(isShared || acceptsEvents(request))) return emit(event, ...args);
     Object.assign(request, { url, originalUrl: request.url });
     inUse.add(args[1] as ServerResponse | Duplex);
@@ -65,7 +66,7 @@ export function shareServer(
     else takeUpgrade(takers, request, args[1] as Duplex, args[2] as Buffer);
     return true;
   };
-  // Without a listener Node.js upgrades nothing; with one, somebody has to answer the others.
+  // Node.js upgrades nothing without a listener, and with one, unclaimed upgrades need an answer.
   server.on("upgrade", refuseUntaken);
   ignoreUpgrades(server, (request) => {
     if (!isShared || isWebSocket(request)) return false;
@@ -83,7 +84,10 @@ function hasOwnUpgrades(server: HttpServer): boolean {
   return server.listenerCount("upgrade") > server.listenerCount("upgrade", refuseUntaken);
 }
 
-/** Registered once for each node that shares the server. */
+/**
+ * Answers an upgrade with 404, unless the application has an upgrade listener of its own. Each node
+ * on the server registers this once.
+ */
 function refuseUntaken(this: HttpServer, ...args: unknown[]): void {
   const socket = args[1] as Duplex;
   if (hasOwnUpgrades(this) || socket.writableEnded) return;
@@ -116,7 +120,7 @@ function takeUpgrade(
     refuseUpgrade(socket, "503 Service Unavailable", fullText);
 }
 
-/** The url after the path, if it is below it. */
+/** Strips the mount path from a URL. Returns `undefined` if the URL is not below that path. */
 function below(path: string, url: string): string | undefined {
   if (!url.startsWith(path)) return undefined;
   const rest = url.slice(path.length);

@@ -25,8 +25,8 @@ export class Stragglers {
   }
 
   /**
-   * Destroys what is still open after `closeTimeoutMs`.
-   * @param sweep closes what has become idle; called until then
+   * Waits `leftMs` for the sockets and responses to close, then destroys the rest.
+   * @param sweep called repeatedly in the meantime, to close idle connections
    */
   end(timers: Timers, sweep?: () => void, leftMs = closeTimeoutMs): void {
     sweep?.();

@@ -1,4 +1,7 @@
-/** Who uses a port, for a node that stops when nobody does. Health checks and scrapes do not count. */
+/**
+ * Tracks the use of a port, for a node that stops when it is idle. Health checks and metric scrapes
+ * do not count.
+ */
 import type { Server as HttpServer } from "node:http";
 import type { Server, Socket } from "node:net";
 import { peerOf } from "./port.ts";
@@ -6,12 +9,14 @@ import { peerOf } from "./port.ts";
 const probe = /^\/(healthz\/|metrics(\?|$))/;
 
 export class Visits {
-  /** Requests and WebSockets that have begun so far. */
+  /** The number of requests and WebSockets that have begun so far. */
   count = 0;
-  /** Those that have not ended. */
+  /** The number of requests and WebSockets that are still open. */
   openCount = 0;
   readonly #keepAliveMs: number;
-  /** Connections, but for those whose last request was a probe. */
+  /**
+   * The open connections, except those whose last request was a health check or a metric scrape.
+   */
   readonly #callers = new Set<string>();
 
   /** @param keepAliveMs an idle connection is closed after this time at the latest */
@@ -24,7 +29,10 @@ export class Visits {
     return this.#callers.size > 0;
   }
 
-  /** To be called after the speakers have their handlers, which clean up a request's target. */
+  /**
+   * Starts tracking the servers' connections and requests. Call this after adding the handlers that
+   * normalize a request's URL.
+   */
   watch(server: Server, speakers: readonly HttpServer[]): void {
     server.on("connection", (socket: Socket) => {
       const peer = peerOf(socket);

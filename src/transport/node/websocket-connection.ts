@@ -24,19 +24,27 @@ import { connectionFailure, dialFailure, ending, type Ending } from "./failure.t
 
 export interface ConnectionLimits {
   readonly maxBufferedBytes: number;
-  /** Most rounds without progress, without any message, and without an answer to a ping. */
+  /**
+   * The number of consecutive checks in which a peer may read nothing before it is disconnected.
+   */
   readonly stuckRounds: number;
   readonly silentRounds: number;
   readonly pongRounds: number;
 }
 
-/** Most bytes given to `ws` at a time. */
+/** Frames are passed to `ws` only while it buffers at most this many bytes. */
 const givenBytesMax = highWaterBytes;
-/** Most bytes that pings and pongs, which `ws` sends by itself, may add after the last frame. */
+/** An allowance for the pings and pongs that `ws` may add to its buffer after the last frame. */
 const controlBytesMax = 4 * 1024;
-/** Large writes may take longer than `stuckMs`: they get one more round for each such piece. */
+/**
+ * A stalled peer gets one extra round of checks per this many pending bytes, because large writes
+ * take longer.
+ */
 const bytesPerRound = 1024 * 1024;
-/** Rounds without progress after which a peer is dropped if too many bytes wait for it. */
+/**
+ * A peer whose send buffer exceeds its limit is disconnected after this many checks without
+ * progress.
+ */
 const crowdedRounds = 2;
 const frameOptions = { binary: true, compress: false, fin: true };
 
@@ -50,7 +58,10 @@ export class WebSocketConnection implements Connection {
   readonly #ended: (connection: WebSocketConnection) => void;
   #handlers: ConnectionHandlers;
   #state: Connection["state"];
-  /** Set as soon as it is known why the connection ends; reported when it has ended. */
+  /**
+   * The reason why the connection ends, set as soon as it is known and reported once the socket has
+   * closed.
+   */
   #ending: Ending | undefined;
   /** Frames for `ws`; those before `#next` have already been passed to it. */
   #queue: Uint8Array[] = [];
@@ -91,8 +102,8 @@ export class WebSocketConnection implements Connection {
   }
 
   /**
-   * Sets the handlers, which are known only after the connection exists: `accept` takes one and
-   * returns the other.
+   * Sets the connection's handlers. The constructor cannot, because `accept` needs the connection
+   * in order to create them.
    */
   attach(handlers: ConnectionHandlers): void {
     this.#handlers = handlers;
@@ -245,7 +256,7 @@ function handshakeEnding(code: number, reason: Buffer): Ending {
   return ending("closed", text || (code === noStatusCode ? "closed without a code" : ""), code);
 }
 
-/** Until `attach`, which follows in the same callback. */
+/** Placeholder handlers until `attach` is called, which must happen before any event arrives. */
 const unattached: ConnectionHandlers = {
   frame() {
     throw new Error("a frame came before its connection had handlers");

@@ -17,12 +17,17 @@ import { isEncrypted, isRelayed, refusalOf, type PortPolicy } from "./port-polic
 import { openPort } from "./port.ts";
 import type { Visits } from "./visits.ts";
 
-/** Returns whether it takes the request. If so, it must end the response. */
+/** Offers an HTTP request to a handler. A handler that returns true must end the response. */
 export type RequestHandler = (request: IncomingMessage, response: ServerResponse) => boolean;
-/** Returns whether it takes the socket. If so, it owns the socket and its errors. */
+/**
+ * Offers an HTTP upgrade to a handler. A handler that returns true owns the socket and its errors.
+ */
 export type UpgradeHandler = (request: IncomingMessage, socket: Duplex, head: Buffer) => boolean;
 
-/** Takes a link unless there are too many. @param isRelayed as in `Connection` */
+/**
+ * Accepts the WebSocket of a node or client. Returns false if there are too many connections.
+ * @param isRelayed whether it came from a web page, or through a proxy or an application
+ */
 export type LinkHandler = (
   request: IncomingMessage,
   socket: Duplex,
@@ -32,20 +37,27 @@ export type LinkHandler = (
 
 export interface WebSocketListener extends Listener {
   /**
-   * Handlers are asked in the order of registration. Returns a function that removes the handler.
+   * Adds a request handler, and returns a function that removes it. Handlers are tried in the order
+   * of registration.
    */
   onRequest(handler: RequestHandler): () => void;
-  /** Like `onRequest`; not asked about `/`, where the node's own links are. */
+  /**
+   * Adds a handler for upgrades of paths other than `/`, and returns a function that removes it.
+   */
   onUpgrade(handler: UpgradeHandler): () => void;
 }
 
 export interface PortOptions {
-  /** Is used instead of binding; the host must be the one that it is bound to. */
+  /**
+   * A listening socket to use instead of binding a port. The configured host must match its
+   * address.
+   */
   readonly inherited?: InheritedSocket | undefined;
   readonly visits?: Visits | undefined;
 }
 
 /**
+ * Opens a node's port for HTTP requests and WebSockets.
  * @param hangUpTimers if given, open connections end with the listener
  * @throws `permission_denied` for an address that the policy does not protect, `invalid_argument`
  *   for a bad port, `failed_precondition` when the port is taken
@@ -156,7 +168,7 @@ export function refuseUpgrade(socket: Duplex, status: string, text: string): voi
   );
 }
 
-/** Before a socket has an owner, errors of the peer are ignored. */
+/** Ignores errors on a socket that no handler has taken yet. */
 export function ignoreReset(): void {
   // `close` follows and cleans up.
 }
@@ -169,7 +181,10 @@ function register<T>(handlers: T[], handler: T): () => void {
   };
 }
 
-/** How programs on this machine reach it, also if it was bound to all addresses. */
+/**
+ * Returns the URL at which programs on this machine reach a listener, even one bound to all
+ * interfaces.
+ */
 function addressOf({ address, family, port }: AddressInfo, hasTls: boolean): string {
   const here = anywhere.get(address);
   const host = here ?? (family === "IPv6" ? `[${address}]` : address);

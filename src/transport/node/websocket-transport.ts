@@ -52,31 +52,40 @@ export type SocketRequest = Pick<HttpRequest, "target" | "headers" | "remoteAddr
 
 export interface SocketTaker {
   readonly maxFrameBytes: number;
-  /** Closes a connection whose frame exceeds that. @default 1009 */
+  /** The close code for a frame that exceeds `maxFrameBytes`. @default 1009 */
   readonly tooLargeCode?: number;
   readonly accept: Accept;
 }
 
-/** Says who takes a WebSocket that is no link, before anything of it is read; never rejects. */
+/**
+ * Chooses the handler for a WebSocket on a path other than `/`, before any frame is read. Returns
+ * `undefined` for an unknown path, and never rejects.
+ */
 export type SocketRoute = (request: SocketRequest) => Promise<SocketTaker> | undefined;
 
 export interface WebSocketTransportOptions {
-  /** Of a node: who may reach it, and the secret that it shares with others. @default a client */
+  /**
+   * A node's rules for who may connect, and the cluster's secret.
+   * @default none, as for a client
+   */
   readonly policy?: PortPolicy;
-  /** A peer that is silent for so long is pinged. @default 15,000 */
+  /** A peer that is silent for this long is pinged. @default 15,000 */
   readonly silentMs?: number;
   /** A peer that does not answer the ping within this time is dropped. @default 10,000 */
   readonly pongTimeoutMs?: number;
   /**
-   * A peer that reads none of the waiting bytes for so long is dropped. @default 10,000, one second
-   * more per MiB
+   * A peer that reads none of its pending bytes for this long is disconnected.
+   * @default 10,000, plus one second per MiB
    */
   readonly stuckMs?: number;
-  /** If more bytes wait and the peer reads none, it is dropped within seconds. @default 128 MiB */
+  /**
+   * A peer with more unsent bytes than this is disconnected within seconds if it reads nothing.
+   * @default 128 MiB
+   */
   readonly maxBufferedBytes?: number;
   /** Whether accepted connections end within seconds when the listener closes. @default false */
   readonly hangsUp?: boolean;
-  /** Answers requests that are no links. @default all are answered 404 */
+  /** Answers plain HTTP requests. @default all are answered with 404 */
   readonly onRequest?: RequestHandler | undefined;
   readonly onSocket?: SocketRoute | undefined;
   readonly port?: PortOptions | undefined;
@@ -85,13 +94,13 @@ export interface WebSocketTransportOptions {
 export class WebSocketTransport implements Transport {
   readonly #timers: Timers;
   readonly #connections: ConnectionSet;
-  /** Only nodes have one. */
+  /** A node's rules for who may connect, or `undefined` in a client. */
   readonly #policy: PortPolicy | undefined;
   readonly #onRequest: RequestHandler | undefined;
   readonly #onSocket: SocketRoute | undefined;
   readonly #hangsUp: boolean;
   readonly #port: PortOptions | undefined;
-  /** Sockets that wait for `#onSocket`. */
+  /** The number of WebSocket upgrades whose handler is still being chosen. */
   #undecidedCount = 0;
   #acceptLink: LinkHandler = () => false;
 
@@ -110,12 +119,12 @@ export class WebSocketTransport implements Transport {
     });
   }
 
-  /** Connections that are not closed yet. */
+  /** The number of connections that have not closed yet. */
   get connectionCount(): number {
     return this.#connections.size;
   }
 
-  /** Looks names up, also `dns+srv://NAME`. */
+  /** Expands a host name or a `dns+srv://NAME` address into the addresses to dial. */
   resolve(address: string): Promise<readonly string[]> {
     return addressesBehind(address, this.#policy?.secret === undefined ? "ws" : "wss");
   }
@@ -155,12 +164,15 @@ export class WebSocketTransport implements Transport {
     return connection;
   }
 
-  /** Binds only what its policy protects; see `listenHttp` for the errors. */
+  /**
+   * Starts listening. Rejects if the port cannot be bound, or if the policy would leave the address
+   * unprotected.
+   */
   async listen(options: ListenOptions, accept: Accept): Promise<WebSocketListener> {
     const { maxFrameBytes = maxFrameBytesDefault, maxFirstFrameBytes } = options;
     const secret = this.#policy?.secret;
     const server = socketServer(maxFrameBytes);
-    // Who does not offer a proof is no node then, and needs less room.
+    // With a secret, a peer that offers no proof is a client, and gets the smaller frame limit.
     const clientServer = secret === undefined ? server : socketServer(clientFrameBytesMax);
     const proofs = new WeakMap<IncomingMessage, AcceptingProof>();
     server.on("headers", (headers, request) => {
@@ -210,9 +222,8 @@ export class WebSocketTransport implements Transport {
   }
 
   /**
-   * Accepts connections and answers requests below a path of another server too, as if they had come
-   * to the port that it listens to.
-   * @returns a function that ends this
+   * Also serves connections and requests below a path of an application's server.
+   * @returns a function that stops sharing the server
    */
   share(server: HttpServer, path: string): () => void {
     const takers = {
@@ -255,7 +266,10 @@ export class WebSocketTransport implements Transport {
     return true;
   };
 
-  /** @throws Error for what is no address to dial */
+  /**
+   * Opens a WebSocket to an address.
+   * @throws Error if the address is malformed, or if a node dials a link-local one
+   */
   #connect(address: string, maxFrameBytes: number, proof: DiallingProof | undefined): WebSocket {
     const options = { ...socketOptions(maxFrameBytes), ...proof?.dialOptions };
     if (this.#policy === undefined) return new WebSocket(address, options);
@@ -289,7 +303,10 @@ function peerOf({ socket: { remoteAddress = "", remotePort = 0 } }: IncomingMess
   return `${remoteAddress}:${remotePort}`;
 }
 
-/** `ws` has no option for this. It closes by itself, and is the only one to give no reason. */
+/**
+ * Changes the close code that `ws` sends for an oversized frame, for which it has no option. Its
+ * own close is recognized by the missing reason.
+ */
 function replaceTooLargeCode(socket: WebSocket, replacement: number): void {
   const close = socket.close.bind(socket);
   socket.close = (code, reason) => {
@@ -307,8 +324,8 @@ function socketServer(maxFrameBytes: number): WebSocketServer {
 }
 
 /**
- * `maxFragments`, `maxBufferedChunks` and `closeTimeout` exist since ws 8.22 or so, and not in its
- * types; a spread passes them on.
+ * Returns the `ws` options for all sockets. `maxFragments`, `maxBufferedChunks` and `closeTimeout`
+ * are missing from its types, so a spread passes them.
  */
 function socketOptions(maxFrameBytes: number): {
   perMessageDeflate: false;
