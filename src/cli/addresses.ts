@@ -11,9 +11,9 @@ export function addressesOf(given: Invocation["options"][string]): readonly stri
   });
 }
 
-/** Where a command may enter its cluster. */
+/** The nodes through which a command can reach its cluster. */
 export interface Entrances {
-  /** Those of `--node`, followed by the other nodes of a `dev` that runs one of them. */
+  /** The addresses in `--node`, followed by the other nodes of any `dev` that runs one of them. */
   readonly addresses: readonly string[];
   /** `dev` runs these nodes, so it is worth waiting for one that does not answer. */
   readonly areRestarted: boolean;

@@ -1,6 +1,6 @@
 /**
- * Reads the command line with commander, and loads only the verb that is asked for. Settings can also
- * come from the environment; a flag goes before its variable.
+ * Parses the command line with commander, and loads only the requested verb. Settings can also come
+ * from the environment; a flag overrides its variable.
  */
 import { Command, CommanderError, Help, Option } from "commander";
 import { rememberToken } from "./credentials.ts";
@@ -10,7 +10,10 @@ import { Terminal } from "./terminal.ts";
 import type { Invocation, Verb, VerbOption } from "./verb.ts";
 import { verbs } from "./verbs.ts";
 
-/** @param words after `latticework`; sets the exit code of the process */
+/**
+ * Runs a command, and sets the exit code of the process.
+ * @param words the arguments after `latticework`
+ */
 export async function runCommandLine(words: readonly string[]): Promise<void> {
   // A reader such as `head` may leave before everything is written, which is no failure.
   process.stdout.on("error", (error: NodeJS.ErrnoException) => {
@@ -40,7 +43,7 @@ function programOf(all: readonly Verb[]): Command {
     .configureHelp({
       // The options of each verb are in its own help.
       subcommandTerm: (command) => usages.get(command) ?? command.name(),
-      // Verbs of two words stand there themselves, not just the word that they have in common.
+      // List two-word verbs in full, rather than only their shared first word.
       visibleCommands: (command) =>
         new Help()
           .visibleCommands(command)
@@ -51,7 +54,7 @@ function programOf(all: readonly Verb[]): Command {
   return program;
 }
 
-/** The command under which a verb of two words stands. */
+/** The command that a verb is added to: the program, or the first word of a two-word verb. */
 function parentOf(program: Command, verb: Verb): Command {
   const [first = "", second] = nameOf(verb).split(" ");
   if (second === undefined) return program;
@@ -105,7 +108,7 @@ function optionOf({ flags, says, isList, isSetting, default: fallback }: VerbOpt
       ...text.split(","),
     ]);
   }
-  // Whatever a variable says, commander takes it for "yes": LATTICEWORK_INSECURE=0 would be a trap.
+  // Switches get no variable: commander takes any value for "yes", even LATTICEWORK_INSECURE=0.
   if (!isSetting || !option.required) return option;
   return option.env(`LATTICEWORK_${option.name().replaceAll("-", "_").toUpperCase()}`);
 }

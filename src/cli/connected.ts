@@ -9,10 +9,10 @@ import { tokenFromEnvironment } from "./credentials.ts";
 import { allNodes, Operator } from "./operate/operator.ts";
 import type { Invocation } from "./verb.ts";
 
-/** Short, because somebody is waiting in front of it. */
+/** The connection timeout is short because a person is waiting for the command. */
 const connectTimeoutMs = 3_000;
 const checkTimeoutMs = 1_000;
-/** As many as a client takes. */
+/** The most addresses that a client accepts. */
 const addressesMax = 64;
 
 type Work<T> = (client: Client<Functions>) => Promise<T>;
@@ -24,8 +24,9 @@ export function connected<T>(invocation: Invocation, work: Work<T>): Promise<T> 
 }
 
 /**
- * The same for a command that runs for long: it also uses the other nodes that it can identify, so
- * it outlives the one that was named. It calls them directly if that is all of them.
+ * Like `connected`, for long-running commands: the client also uses the other nodes that it can
+ * identify, so it survives the loss of the named one. It calls nodes directly if it can reach them
+ * all.
  */
 export async function connectedToAll<T>(
   invocation: Invocation,
@@ -43,7 +44,8 @@ async function wayToAll(invocation: Invocation): Promise<Way> {
     const isOpen = nodes.every(({ member }) => reached.includes(member.address));
     return { nodes: reached, cluster: status.cluster, direct: isOpen ? undefined : false };
   } catch {
-    // A token for calls need not have the grant `observe`. Any other cause, connecting reports.
+    // A token for calls may lack the grant `observe`. Any other failure is reported when
+    // connecting.
     return { nodes: [], direct: false };
   }
 }

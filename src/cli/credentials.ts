@@ -1,11 +1,14 @@
 /**
- * What tells a cluster who its user is: `LATTICEWORK_TOKEN`, or a file named by
- * `LATTICEWORK_TOKEN_FILE`. No flag, because other users of the machine can read those.
+ * Reads the user's token from `LATTICEWORK_TOKEN`, or the file named by `LATTICEWORK_TOKEN_FILE`.
+ * There is no flag, because other users of the machine can read command lines.
  */
 import { readTextFile } from "./text-file.ts";
 import { UsageError } from "./usage-error.ts";
 
-/** Undefined if there is none. @throws UsageError if the file cannot be read or is empty */
+/**
+ * The user's token, or `undefined` if none is set.
+ * @throws UsageError if the token file cannot be read or is empty
+ */
 export function tokenFromEnvironment(): string | undefined {
   const { LATTICEWORK_TOKEN: given = "", LATTICEWORK_TOKEN_FILE: file = "" } = process.env;
   if (given.trim() !== "") return given.trim();
@@ -20,7 +23,10 @@ export function tokenFromEnvironment(): string | undefined {
   return token;
 }
 
-/** For requests by HTTP. @throws UsageError for a token that no header can carry */
+/**
+ * The HTTP headers that carry the user's token, if any.
+ * @throws UsageError for a token that no header can carry
+ */
 export function authorizationHeaders(): Readonly<Record<string, string>> {
   const token = tokenFromEnvironment();
   if (token === undefined) return {};
@@ -31,7 +37,7 @@ export function authorizationHeaders(): Readonly<Record<string, string>> {
   );
 }
 
-/** What a person has typed, for the rest of this process. */
+/** Keeps a token that the user has typed for the rest of this process. */
 export function rememberToken(token: string): void {
   process.env["LATTICEWORK_TOKEN"] = token;
 }

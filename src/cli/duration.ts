@@ -9,7 +9,10 @@ const unitsMs: Readonly<Record<string, number>> = {
   d: 86_400_000,
 };
 
-/** `30s`, `5m`, `1.5h` in milliseconds. @throws UsageError, also for a number without a unit */
+/**
+ * Parses a duration such as `30s`, `5m` or `1.5h` into milliseconds.
+ * @throws UsageError for anything else, including a number without a unit
+ */
 export function durationOf(flag: string, text: string): number {
   const [, count, unit = ""] = /^(\d+(?:\.\d+)?) ?(ms|s|min|m|h|d)$/.exec(text.trim()) ?? [];
   const ms = Math.round(Number(count) * (unitsMs[unit] ?? NaN));

@@ -11,7 +11,7 @@ const exitByCode: Partial<Record<ErrorCode, ExitCode>> = {
   permission_denied: exitCodes.denied,
 };
 
-/** The cluster does not know who is asking, and no token was given. */
+/** Whether the cluster requires authentication and no token was given. */
 export function isUnknown(error: unknown): boolean {
   const isRefused = error instanceof LatticeError && error.code === "unauthenticated";
   return isRefused && tokenFromEnvironment() === undefined;

@@ -1,7 +1,7 @@
 /**
- * A user's file of functions, TypeScript or JavaScript, loaded anew as often as it is wanted. By
- * `jiti`, because Node loads a module only once and, before version 22.18, no TypeScript. The file's
- * `latticework` is the running copy, so that it also works in a folder where nothing is installed.
+ * Loads and reloads a user's file of functions. It uses `jiti`, because Node loads a module only
+ * once and, before version 22.18, cannot load TypeScript. The file's `latticework` is the running
+ * copy, so it also works in a folder where nothing is installed.
  */
 import { existsSync, readFileSync } from "node:fs";
 import { createRequire, isBuiltin } from "node:module";
@@ -28,9 +28,12 @@ export class FunctionsFile {
   readonly #file: string;
   readonly #jiti: Jiti;
   readonly #imported: () => void;
-  /** What this process had loaded before. */
+  /** The modules that were loaded before the user's file, which a reload leaves alone. */
   readonly #foreign: ReadonlySet<string>;
-  /** Also files that failed to load, which no cache has. */
+  /**
+   * The user's files imported since the last load began, including those that failed and so are not
+   * cached.
+   */
   readonly #tried = new Set<string>();
   #missing: (() => boolean)[] = [];
 
@@ -92,7 +95,10 @@ export class FunctionsFile {
     return files.filter((file) => isOwn(file) && !file.endsWith(".node"));
   }
 
-  /** @param from resolves as the importing file does */
+  /**
+   * Imports a module, and records it if it is one of the user's files.
+   * @param from the loader of the importing file
+   */
   async #import(from: Jiti, id: string): Promise<unknown> {
     if (isBuiltin(id) || /^(?:latticework(?:\/|$)|data:)/.test(id)) return from.import(id);
     const file = resolved(from, id);
@@ -123,7 +129,10 @@ function withDefault(exported: unknown): Exports {
   return { ...(exported as Exports), default: exported };
 }
 
-/** With forward slashes on Windows too, as `jiti` names files in its cache. */
+/**
+ * Resolves an import to a file path. It uses forward slashes even on Windows, as the cache of
+ * `jiti` does.
+ */
 function resolved(from: Jiti, id: string): string | undefined {
   const url = from.esmResolve(id, { try: true });
   if (url?.startsWith("file:") !== true) return undefined;
@@ -134,7 +143,7 @@ function isOwn(file: string): boolean {
   return !file.split(/[\\/]/).includes("node_modules");
 }
 
-/** With the line that threw: the first of the stack that is in a user's file. */
+/** An error's message, followed by the first stack frame that is in a user's file. */
 function reasonOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   const place = error.stack

@@ -1,4 +1,4 @@
-/** What a following command needs to reach the same cluster: nothing for the usual address. */
+/** The `--node` arguments that a suggested command needs to reach the same cluster, if any. */
 import { addressesOf } from "./addresses.ts";
 import type { Invocation } from "./verb.ts";
 

@@ -43,8 +43,9 @@ const buildOptions = {
 type Built = Esbuild.BuildResult<typeof buildOptions>;
 
 /**
+ * Bundles a file of functions, and returns the code.
  * @param external packages that are installed on the nodes
- * @param warn is told of code that may need files which the bundle does not have
+ * @param warn receives warnings, such as about code that may need files outside the bundle
  * @throws UsageError that says what is wrong with the file
  */
 export async function bundleOf(
@@ -136,7 +137,7 @@ function packageOf(file: string): string | undefined {
   return /.*node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(file)?.[1];
 }
 
-/** Beside this package, or else in the user's project. */
+/** Loads esbuild from beside this package, or else from the user's project. */
 async function loadEsbuild(): Promise<typeof Esbuild> {
   try {
     return await import("esbuild");

@@ -8,7 +8,10 @@ import { readFile } from "node:fs/promises";
 import path from "node:path";
 import type { Location, Metafile, Plugin } from "esbuild";
 
-/** Its replacement is padded to the same length, which keeps the source map right. */
+/**
+ * Marks code that depends on its file's location. The replacement is padded to the same length,
+ * which keeps the source map right.
+ */
 const placeholder = "latticeworkFilePlaceholder";
 
 const spellings = {
@@ -27,7 +30,10 @@ export interface FileUse {
   readonly needsFiles: boolean;
 }
 
-/** For esbuild's option `define`. */
+/**
+ * The value of esbuild's option `define` that redirects location-dependent names to the
+ * placeholder.
+ */
 export const fileDefines = {
   __dirname: `${placeholder}.dirname`,
   __filename: `${placeholder}.filename`,

@@ -1,4 +1,4 @@
-/** Asks one node for a release, and says where it runs. */
+/** Asks one node to deploy or roll back, and prints which nodes run the resulting release. */
 import { randomUUID } from "node:crypto";
 import { userInfo } from "node:os";
 import { setTimeout as pause } from "node:timers/promises";
@@ -24,9 +24,12 @@ export interface ReleaseOrder {
   readonly body: string;
 }
 
-/** Longer than loading a bundle may block a node. */
+/**
+ * How long a node may be unresponsive during a deploy. This is longer than loading a bundle may
+ * block it.
+ */
 const silenceMsMax = 22_000;
-/** Other nodes know by then of a release that a dying node has made. */
+/** How long to ask the other nodes whether an interrupted deploy has made its release. */
 const inquireMs = 15_000;
 const inquireEveryMs = 500;
 const answerMsMax = 2_000;
@@ -49,7 +52,7 @@ export async function orderRelease(
   const deployed = await send(operator).catch(async (error: unknown) => {
     const isOpen = error instanceof LatticeError && (error.retryable || isUnknown(error));
     if (!isOpen) throw error;
-    // Not simply again: code that has ended one node would end them all.
+    // Do not simply retry: code that has crashed one node would crash them all.
     const witness = await whoKnows(id, cluster);
     if (witness !== undefined) return send(witness);
     const what = `the ${page} was interrupted, and no node that answers has it`;
@@ -64,7 +67,10 @@ export async function orderRelease(
   return behind.length === 0 ? exitCodes.ok : exitCodes.unhealthy;
 }
 
-/** Waits as long as the node answers other requests, since the new code may block it for good. */
+/**
+ * Sends a deploy or rollback, and waits only while the node answers other requests, since the new
+ * code may block it forever.
+ */
 async function sendWhileAlive(to: Operator, target: string, body: string): Promise<Deployed> {
   const over = new AbortController();
   const { signal } = over;
@@ -85,12 +91,12 @@ async function sendWhileAlive(to: Operator, target: string, body: string): Promi
   }
 }
 
-/** For the history of a cluster without `auth`. */
+/** The local user's name, which a cluster without `auth` records in its release history. */
 function userName(): string {
   try {
     return userInfo().username;
   } catch {
-    // The user of a container often has none.
+    // A container's user often has no name.
     return "";
   }
 }

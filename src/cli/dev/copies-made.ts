@@ -1,16 +1,19 @@
-/** A node that starts has no copies yet, and whoever is shown it may kill another one at once. */
+/**
+ * Waits until the nodes of `dev` have all their copies, because the user may kill a node as soon as
+ * they are announced.
+ */
 import { setTimeout as pause } from "node:timers/promises";
 import type { NodeStatus } from "latticework/node";
 
-/** Under calls some copy always lags a little, so the wait has an end. */
+/** The longest wait for full replication. Under load, some copy always lags a little. */
 export const copiesWaitMsMax = 15_000;
 const lookMs = 50;
 
-/** `unled`: some partitions have no node that leads them. */
+/** Whether all partitions have all their copies. `unled` means that some have no primary. */
 export type Copies = "whole" | "lacking" | "unled";
 
 export interface WatchedNodes {
-  /** Of the nodes that serve at this moment; `undefined` for one that has just ended. */
+  /** The status of each serving node, or `undefined` for a node that has just ended. */
   statuses(): Promise<readonly (NodeStatus | undefined)[]>;
   /** Whether `dev` runs the node at this address. */
   isOwn(address: string): boolean;

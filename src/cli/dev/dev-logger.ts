@@ -1,6 +1,6 @@
 /**
- * Log lines for the person who writes the functions: text, marked with the node's port. What the
- * functions log (`ctx.log`) is shown from `info` on, whatever is wanted of the node itself.
+ * Formats the log of a `dev` node as text, marked with the node's port. Lines from `ctx.log` are
+ * shown from `info` up, even if the node's own level is higher.
  */
 import type { Logger, LogLevel } from "../../platform/platform.ts";
 import { readableFields } from "../../platform/readable-fields.ts";
@@ -9,7 +9,7 @@ import { logText } from "./log-text.ts";
 type Fields = Readonly<Record<string, unknown>>;
 
 const levels: readonly (LogLevel | "silent")[] = ["debug", "info", "warn", "error", "silent"];
-/** Whose lines: the node's port, and in a run of a function what runs. */
+/** The prefix of a log line: the node's port, followed by the running call, if any. */
 type Source = readonly string[];
 
 /** @param settings may be changed while the node runs */
@@ -40,7 +40,7 @@ function lower(a: LogLevel | "silent", b: LogLevel): LogLevel | "silent" {
   return a === "silent" || levels.indexOf(a) < levels.indexOf(b) ? a : b;
 }
 
-/** `cart/alice add` */
+/** Names the call that a log line belongs to, such as `cart/alice add`. */
 function ranBy({ function: name, key, operation }: Fields): string {
   return `${String(name)}/${String(key)} ${String(operation)}`;
 }

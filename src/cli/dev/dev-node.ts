@@ -1,4 +1,4 @@
-/** One node of `dev`: a process that runs the functions of a file, and loads them anew when told. */
+/** One node of `dev`: a process that runs the functions of a file, and reloads them on request. */
 import path from "node:path";
 import { startNode } from "latticework/node";
 import type { LogLevel } from "../../platform/platform.ts";
@@ -14,11 +14,13 @@ import { exampleCall } from "./example-call.ts";
 import type { FromNode, Reloaded, ToNode } from "./messages.ts";
 import { stateChanges } from "./state-changes.ts";
 
-/** A missing import may turn up in a folder that nobody watches yet. */
+/**
+ * How often to check for a missing import, which may appear in a folder that is not watched yet.
+ */
 const missingLookMs = 300;
 
 export const run: RunVerb = async (invocation, terminal) => {
-  // Nobody is left who could end it.
+  // Without its parent, nothing would ever stop this process.
   const orphaned = (): never => process.exit(exitCodes.failed);
   if (!process.connected) orphaned();
   process.once("disconnect", orphaned);
@@ -49,7 +51,7 @@ async function runNode({ words: [name = ""], options }: Invocation): Promise<Exi
     watchdog: "always-exit",
     onStall: (stall) => void tell({ type: "stall", stall }),
   });
-  // With port 0 it is known only now.
+  // With port 0, the actual port is known only now.
   source[0] = new URL(node.address).port;
   const reload = async (): Promise<Reloaded> => {
     try {
@@ -73,7 +75,7 @@ async function runNode({ words: [name = ""], options }: Invocation): Promise<Exi
   process.once("SIGTERM", leave);
   process.on("message", (message: ToNode) => {
     if (message.type === "leave") {
-      // All nodes end together: that the data goes with them is no news.
+      // All nodes are stopping, so warnings that the data goes with them would be noise.
       log.level = "error";
       leave();
       return;
@@ -86,7 +88,7 @@ async function runNode({ words: [name = ""], options }: Invocation): Promise<Exi
   await tell({ type: "ready", address: node.address, example, functions: Object.keys(functions) });
   await node.stopped;
   if (leaving.isOrdered) return exitCodes.ok;
-  // It has logged why.
+  // The node has already logged its failure.
   if (node.failure !== undefined) return exitCodes.failed;
   await tell({ type: "drained" });
   return exitCodes.ok;
@@ -129,7 +131,7 @@ class Loader {
   }
 }
 
-/** Resolves when it is sent, or `dev` has gone. */
+/** Sends a message to `dev`. Also resolves if `dev` has exited. */
 function tell(message: FromNode): Promise<void> {
   return new Promise((resolve) => {
     process.send?.(message, undefined, undefined, () => {

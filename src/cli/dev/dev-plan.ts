@@ -12,16 +12,16 @@ const portMax = 65_535;
 
 export interface DevPlan {
   readonly file: string;
-  /** Of the command `dev-node`, but for its port and whom it joins. */
+  /** Each node's port, and its `dev-node` arguments other than `--port` and `--join`. */
   readonly nodes: readonly { readonly port: number; readonly words: readonly string[] }[];
-  /** Nodes of others. */
+  /** The addresses of nodes to join that this `dev` does not run. */
   readonly join: readonly string[];
   readonly hasDisks: boolean;
-  /** The data folders hold an earlier run. */
+  /** Whether the data folders hold the data of an earlier run. */
   readonly isResumed: boolean;
 }
 
-/** @throws UsageError */
+/** Works out how to start the nodes of `dev`. @throws UsageError for invalid options */
 export async function planOf({ words: [file = ""], options }: Invocation): Promise<DevPlan> {
   const count = wholeNumberOf("nodes", options["nodes"], 1, nodesMax);
   const port = wholeNumberOf("port", options["port"], 0, portMax - count + 1);

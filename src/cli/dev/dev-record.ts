@@ -7,22 +7,23 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 
 interface DevRecord {
-  /** Of `dev`, which leaves its files behind if it is killed. */
+  /** The process id of `dev`, used to detect the files that a killed `dev` has left behind. */
   readonly pid: number;
   readonly addresses: readonly string[];
 }
 
 /**
- * Never throws: without the files, commands only lack the other addresses.
+ * Records the addresses of this `dev` for other commands. Failures are ignored, since the files are
+ * optional.
  * @param own all addresses of this `dev`
- * @param running those at which a node of it serves
+ * @param running the addresses of its serving nodes
  */
 export function writeDevRecord(own: readonly string[], running: readonly string[]): void {
   for (const address of own) {
     const record: DevRecord = { pid: process.pid, addresses: [address, ...running] };
     try {
       const file = fileOf(address)!;
-      // The folder is shared, so never write through a link that somebody else has put there.
+      // The folder is shared, so never write through a link that another user has put there.
       rmSync(file, { force: true });
       writeFileSync(file, JSON.stringify(record), { flag: "wx", mode: 0o600 });
     } catch {
@@ -62,7 +63,7 @@ function fileOf(address: string): string | undefined {
   return path.join(tmpdir(), `latticework-dev-${userId()}-${port}.json`);
 }
 
-/** Windows has no such ids, and gives each user a temporary folder. */
+/** The user's numeric id. It is 0 on Windows, where each user has a separate temporary folder. */
 function userId(): number {
   return process.getuid?.() ?? 0;
 }

@@ -28,7 +28,10 @@ class Dev implements SupervisorEvents {
   readonly #terminal: Terminal;
   readonly #nodes: Supervisor;
   readonly #watch: FileWatch;
-  /** Only grows: a load that fails has not seen all files, and a handler may import one later. */
+  /**
+   * The files to watch. The set only grows, because a failed load has not seen all files, and a
+   * handler may import one later.
+   */
   readonly #sources = new Set<string>();
   #reloads: Promise<void> = Promise.resolve();
   #signalCount = 0;
@@ -53,7 +56,7 @@ class Dev implements SupervisorEvents {
         this.#signalled();
       });
     }
-    // What is saved while the nodes start is loaded when they have.
+    // Files saved during startup are reloaded once the nodes are ready.
     this.#reloads = this.#start();
     const failure = await this.#nodes.finished;
     this.#watch.close();
@@ -118,7 +121,7 @@ class Dev implements SupervisorEvents {
     this.#watch.follow([...this.#sources]);
   }
 
-  /** The node's log has the stack. */
+  /** Reports a call that blocks its node. The stack trace is in the node's log. */
   #stalled({ phase, function: name, key, operation }: Stall): void {
     const call = printable(`${name}/${key} ${operation}`);
     if (phase === "began") {

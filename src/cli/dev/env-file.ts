@@ -14,7 +14,10 @@ export class EnvFile {
     this.#environment = environment;
   }
 
-  /** Variables that the environment has itself keep their values. @throws UsageError */
+  /**
+   * Reads the file into the environment. Variables that were set elsewhere keep their values.
+   * @throws UsageError if the file cannot be read
+   */
   load(): void {
     const variables = Object.entries(parseEnv(this.#text()));
     for (const name of this.#names) Reflect.deleteProperty(this.#environment, name);

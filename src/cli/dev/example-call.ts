@@ -17,7 +17,7 @@ export function exampleCall(functions: Functions): readonly string[] {
   return ["functions"];
 }
 
-/** The first that declares no parameter but its context, or only one with a default value. */
+/** The first handler or query that can be called without input, if any. */
 function withoutInput({ handlers, queries }: AnyFunction): string | undefined {
   return Object.entries({ ...handlers, ...queries }).find(
     ([, run]) => run.length <= 1 && schemaOf(run) === undefined && !isMarkedInternal(run),

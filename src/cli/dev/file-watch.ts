@@ -5,7 +5,10 @@
 import { watch, type FSWatcher } from "node:fs";
 import path from "node:path";
 
-/** One save is several events, and some editors save several files at once. */
+/**
+ * How long to debounce file events. One save causes several, and some editors save several files at
+ * once.
+ */
 const quietMs = 50;
 
 export class FileWatch {
@@ -15,7 +18,7 @@ export class FileWatch {
   #files: ReadonlySet<string> = new Set();
   #timer: NodeJS.Timeout | undefined;
 
-  /** @param failed is told why a folder cannot be watched */
+  /** @param failed receives the error if a folder cannot be watched */
   constructor(saved: () => void, failed: (error: Error) => void) {
     this.#saved = saved;
     this.#failed = failed;
@@ -25,7 +28,8 @@ export class FileWatch {
   follow(files: readonly string[]): void {
     this.#files = new Set(files);
     const folders = new Set(files.map((file) => path.dirname(file)));
-    // All anew: a watcher hears nothing from a folder that was deleted and made again.
+    // Replace all watchers, because a watcher gets no events from a folder that was deleted and
+    // recreated.
     const before = this.#watchers.splice(0);
     for (const folder of folders) this.#watch(folder);
     for (const watcher of before) watcher.close();
@@ -48,7 +52,7 @@ export class FileWatch {
     this.follow([]);
   }
 
-  /** As if a file had been saved. */
+  /** Schedules the `saved` callback as if a file had been saved. */
   soon(): void {
     clearTimeout(this.#timer);
     this.#timer = setTimeout(this.#saved, quietMs);

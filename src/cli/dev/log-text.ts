@@ -40,7 +40,10 @@ function errorLines(
   ];
 }
 
-/** Those of the user's code and what it called; all if it has no part in the error. */
+/**
+ * The stack frames of the user's code and the libraries it called, or all frames if no user code is
+ * involved.
+ */
 function framesOf(stack: string): readonly string[] {
   const frames = stack.split("\n").filter((line) => /^\s+at /.test(line));
   const others = frames.filter((line) => !line.includes(ownFolder) && !frameOfNode.test(line));

@@ -8,13 +8,13 @@ export type FromNode =
   | Ready
   | News
   | { readonly type: "answer"; readonly id: number; readonly answer: Reloaded | NodeStatus }
-  /** It has stopped because an operator told it to. */
+  /** The node has stopped because an operator drained it. */
   | { readonly type: "drained" };
 
 export interface Ready {
   readonly type: "ready";
   readonly address: string;
-  /** Words of a command that works with its functions. */
+  /** The arguments of an example command that works with the node's functions. */
   readonly example: readonly string[];
   readonly functions: readonly string[];
 }
@@ -22,7 +22,7 @@ export interface Ready {
 export type News =
   /** The user's files from which the functions came. */
   | { readonly type: "sources"; readonly files: readonly string[] }
-  /** What the last reload could not find exists by now. */
+  /** An import that the last reload could not find now exists. */
   | { readonly type: "found" }
   /** A call blocks the node, or has stopped doing so. */
   | { readonly type: "stall"; readonly stall: Stall };
@@ -30,6 +30,6 @@ export type News =
 export interface Reloaded {
   /** Why the node keeps its present functions; left out if it has taken the new ones. */
   readonly problem?: string;
-  /** What has not carried over. */
+  /** Warnings about state or settings that the reload did not carry over. */
   readonly warnings: readonly string[];
 }

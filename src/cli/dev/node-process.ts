@@ -1,4 +1,4 @@
-/** A node of `dev` as the process that started it sees it. */
+/** The handle through which `dev` controls one node's process. */
 import type { NodeStatus } from "latticework/node";
 import { ChildNode, type Ending } from "../child-node.ts";
 import type { FromNode, News, Ready, Reloaded, ToNode } from "./messages.ts";
@@ -9,7 +9,7 @@ interface ProcessEvents {
   ended(how: Ending, uptimeMs: number): void;
 }
 
-/** A reload waits so long for a node that a handler blocks: it may only be computing. */
+/** How long a reload waits before killing a blocked node, whose handler may only be computing. */
 const blockedWaitMs = 3_000;
 
 export class NodeProcess {
@@ -21,7 +21,7 @@ export class NodeProcess {
   #isBlocked = false;
   #wasReplaced = false;
 
-  /** @param words of the command that is the node */
+  /** @param words the node's command-line arguments */
   constructor(words: readonly string[], events: ProcessEvents) {
     this.#child = new ChildNode(words, {
       message: (message) => {
@@ -46,22 +46,25 @@ export class NodeProcess {
     return this.#child.pid;
   }
 
-  /** It has become ready, and has not ended. */
+  /** Whether the node has become ready and has not ended. */
   get isServing(): boolean {
     return this.#isReady && this.#child.isConnected;
   }
 
-  /** An operator has told it to stop. */
+  /** Whether an operator has drained the node. */
   get isDrained(): boolean {
     return this.#isDrained;
   }
 
-  /** It was killed because it could not reload. */
+  /** Whether the process was killed because it could not reload. */
   get wasReplaced(): boolean {
     return this.#wasReplaced;
   }
 
-  /** Kills a node that stays blocked, so that its next process loads the files. */
+  /**
+   * Asks the node to reload. A node that stays blocked is killed, so that its next process loads
+   * the files.
+   */
   async reload(): Promise<Reloaded | undefined> {
     const look = setInterval(() => {
       if (!this.#isBlocked) return;
@@ -77,7 +80,9 @@ export class NodeProcess {
     return this.#ask("status");
   }
 
-  /** Hands over and ends; at once if it is still starting or is blocked, and so cannot hand over. */
+  /**
+   * Asks the node to hand over and exit. A node that is starting or blocked cannot, and is killed.
+   */
   leave(): void {
     if (this.isServing && !this.#isBlocked) this.#child.send({ type: "leave" });
     else this.kill();
@@ -87,7 +92,10 @@ export class NodeProcess {
     this.#child.kill();
   }
 
-  /** Undefined unless it serves until it has answered. */
+  /**
+   * Sends the node a request. Resolves with `undefined` if the node is not serving or ends before
+   * answering.
+   */
   async #ask<A>(type: "reload" | "status"): Promise<A | undefined> {
     if (!this.isServing) return undefined;
     const id = this.#askedCount++;

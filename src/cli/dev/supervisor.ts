@@ -7,29 +7,38 @@ import { removeDevRecord, writeDevRecord } from "./dev-record.ts";
 import type { News, Ready, Reloaded } from "./messages.ts";
 import { NodeProcess } from "./node-process.ts";
 
-/** A node that dies so often in a row, each time soon after its start, waits for a change. */
+/**
+ * After this many consecutive crashes soon after starting, a node is not restarted until a file
+ * changes.
+ */
 const crashesMax = 5;
 const steadyMs = 10_000;
-/** A node that is stuck in a handler never leaves. Handing over to others may take 30 s. */
+/**
+ * How long nodes get to leave before they are killed. Handing over to a joined cluster may take 30
+ * s.
+ */
 const leaveMsMax = { alone: 5_000, joined: 35_000 };
 
-/** What becomes of a node that has ended. `waits`: until the next change of a file. */
+/** What happens to a node that has ended. `waits` means that it restarts when a file changes. */
 export type Fate = "restarts" | "waits" | "drained";
 
 export interface SupervisorEvents {
   heard(news: News): void;
-  /** @param isLast no other node serves */
+  /** Reports that a node's process has ended. @param isLast whether no other node is serving */
   ended(address: string, how: Ending, fate: Fate, isLast: boolean): void;
-  /** @param isStale a file has changed since it began to start */
+  /**
+   * Reports that a node is serving again.
+   * @param isStale whether a file changed while the node was starting
+   */
   restarted(address: string, node: NodeProcess, isStale: boolean): void;
 }
 
 interface Slot extends NodeSlot<NodeProcess, Ready> {
   readonly words: readonly string[];
-  /** 0 until its first process has picked one. */
+  /** The node's port, or 0 until its first process has picked one. */
   port: number;
   fate: Fate;
-  /** Its last process was killed because it could not reload. */
+  /** Whether the node's last process was killed because it could not reload. */
   wasReplaced: boolean;
 }
 
@@ -38,7 +47,10 @@ export class Supervisor implements WatchedNodes {
   readonly #events: SupervisorEvents;
   readonly #slots: readonly Slot[];
   #phase: "starting" | "running" | "ending" = "starting";
-  /** The nodes have refused the files as they are, and a new process would run other code than they. */
+  /**
+   * Whether the last reload failed, so that a new process would run different code from the other
+   * nodes.
+   */
   #isRefused = false;
   #reloadCount = 0;
   #failure: Ending | undefined;
@@ -62,7 +74,7 @@ export class Supervisor implements WatchedNodes {
     return this.#phase === "ending";
   }
 
-  /** None once they are being ended. */
+  /** The nodes that are serving. The list is empty once shutdown has begun. */
   get serving(): readonly { readonly address: string; readonly node: NodeProcess }[] {
     if (this.isEnding) return [];
     return this.#slots.flatMap((slot) =>
@@ -86,7 +98,10 @@ export class Supervisor implements WatchedNodes {
     });
   }
 
-  /** Has all nodes load the files anew, and starts those that wait. `undefined` if none serves. */
+  /**
+   * Reloads all nodes, and restarts those waiting for a change. Resolves with `undefined` if none
+   * is serving.
+   */
   async reload(): Promise<Reloaded | undefined> {
     this.#reloadCount += 1;
     const answers = await Promise.all(this.serving.map(({ node }) => node.reload()));
@@ -126,7 +141,7 @@ export class Supervisor implements WatchedNodes {
     this.#tend();
   }
 
-  /** Starts what is missing. */
+  /** Starts the nodes that should be running, or finishes the shutdown once no process is left. */
   #tend(): void {
     const isAnyAlive = (): boolean => this.#slots.some(hasProcess);
     if (this.#phase === "ending") {
@@ -134,8 +149,8 @@ export class Supervisor implements WatchedNodes {
       return;
     }
     const serving = this.serving.map(({ address }) => address);
-    // Nodes that resume from their disks need each other to become ready. Others must not: two that
-    // start with nobody to join would create two clusters.
+    // Nodes that resume from disk need each other, so they start together. Fresh nodes must not:
+    // two with no node to join would create two clusters.
     const isResuming = this.#phase === "running" ? this.#plan.hasDisks : this.#plan.isResumed;
     for (const slot of this.#slots) {
       if (slot.process !== undefined || slot.fate !== "restarts") continue;
@@ -183,7 +198,7 @@ export class Supervisor implements WatchedNodes {
     }
     if (this.#phase === "running") {
       const isLast = this.serving.length === 0;
-      // It has said why it cannot start; a signal is no fault of the files.
+      // An exit code during startup points to a fault in the files; a signal does not.
       const hasFailed = slot.ready === undefined && typeof how === "number";
       const isInVain = hasFailed || slot.crashCount >= crashesMax || (this.#isRefused && !isLast);
       slot.fate = isDrained ? "drained" : isInVain ? "waits" : "restarts";

@@ -10,14 +10,17 @@ import type { RunVerb } from "../verb.ts";
 import { ownSource } from "./own-source.ts";
 import { clientFile, functionsFile, ignoreFile, packageFile, typescriptFile } from "./template.ts";
 
-/** For npm and its like: somebody is waiting, and what this command came with is at hand. */
+/** Settings that speed up the install: use cached packages, and skip the audit. */
 const quick = {
   npm_config_prefer_offline: "true",
   npm_config_audit: "false",
   npm_config_fund: "false",
 };
 
-/** A project gets them in the versions that this package is tested with. */
+/**
+ * A new project's development dependencies, which get the versions that this package is tested
+ * with.
+ */
 const tools = ["@types/node", "jiti", "typescript"];
 
 export const run: RunVerb = async ({ words: [name = ""], options }, terminal) => {
@@ -56,7 +59,7 @@ export const run: RunVerb = async ({ words: [name = ""], options }, terminal) =>
   return exitCodes.ok;
 };
 
-/** npm allows fewer characters in names than file systems do. */
+/** Turns a folder's name into a valid npm package name. */
 function packageName(folder: string): string {
   const plain = path
     .basename(folder)
@@ -65,7 +68,10 @@ function packageName(folder: string): string {
   return plain.replaceAll(/^-+|-+$/g, "") || "functions";
 }
 
-/** By the package manager that runs this command; what it says about a failure is shown. */
+/**
+ * Installs dependencies with the package manager that ran this command, and shows its output on
+ * failure.
+ */
 function install(folder: string): Promise<boolean> {
   const [manager = ""] = (process.env["npm_config_user_agent"] ?? "npm").split("/");
   const child = spawn(manager, ["install"], {

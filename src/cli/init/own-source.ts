@@ -11,11 +11,15 @@ interface InstalledPackages {
   readonly packages: Readonly<Record<string, { readonly resolved?: string }>>;
 }
 
-/** For `dependencies` of a project in `folder`. @param version of the package that runs */
+/**
+ * The dependency specifier that installs this package into `folder` from the same source as the
+ * running copy.
+ * @param version the running copy's version
+ */
 export function ownSource(folder: string, version: string): string {
   const modules = path.dirname(path.resolve(root));
   const lockfile = path.join(modules, ".package-lock.json");
-  // A clone, which npm links; or an installation that keeps no record of its origin, as a global one.
+  // This is a linked clone, or an installation with no record of its origin, such as a global one.
   if (path.basename(modules) !== "node_modules" || !existsSync(lockfile)) {
     return fileFrom(folder, root);
   }

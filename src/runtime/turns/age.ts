@@ -6,7 +6,7 @@
 import type { HybridTime } from "../../model/time.ts";
 
 export interface Age {
-  /** 0: none yet. */
+  /** When the root call was first made, or 0 if the chain has no age yet. */
   readonly ageTime: HybridTime;
   readonly ageId: string;
 }

@@ -11,9 +11,9 @@ export class EntityAddress {
   readonly key: string;
   readonly name: EntityName;
   readonly partition: PartitionId;
-  /** Where the store found it last. */
+  /** The entity as the store last opened it, cached to save a lookup. */
   opened: ServedEntity | undefined = undefined;
-  /** Generation of the metering in which `meterPlace` is valid; 0: none. */
+  /** The generation of the metering table in which `meterPlace` is valid, or 0 for none. */
   meterGeneration = 0;
   meterPlace = 0;
 
@@ -21,7 +21,7 @@ export class EntityAddress {
   constructor(functionName: string, key: string, partition: PartitionId) {
     this.functionName = functionName;
     this.key = key;
-    // `entityName` in one piece: what `+` or a template makes keeps its parts as long as it lives.
+    // `join` makes a flat string, whereas `+` or a template would keep the parts alive.
     this.name = [functionName, key].join("/");
     this.partition = partition;
   }
@@ -31,31 +31,33 @@ export class EntityAddress {
 export interface OpenEntity {
   /** The newest state, uncommitted changes included. */
   readonly entity: Entity;
-  /** Numbers the commits of this term. */
+  /** The writer id under which this term's commits are numbered. */
   readonly writer: WriterId;
   /** The highest number of `writer` that may have been used on a reaped entity of the same name. */
   readonly usedUp: number;
   readonly degraded: boolean;
-  /** Protected calls that end before it do not run: in milliseconds of the cluster's time. */
+  /** Protected calls whose deadline is before this cluster time, in milliseconds, are refused. */
   readonly watermark: number;
-  /** For a copy that can only be read: the owners that hold it. */
+  /** The number of owners that hold this state. It is set only on a follower's read-only copy. */
   readonly heldBy?: number;
   /** How many copies a change can get at most: the size of the owner set; 1 when degraded. */
   readonly copiesMax: number;
-  /** Changes with every term: what began in one term must not commit in another. */
+  /**
+   * An object that identifies the primary's term. A turn must commit in the term in which it began.
+   */
   readonly leadership: object;
 }
 
 /** An entity that can be used again without asking the store. */
 export interface ServedEntity extends OpenEntity {
-  /** False once this can no longer be used, and the entity has to be opened anew. */
+  /** Whether this object is still valid. If not, the entity must be opened again. */
   readonly isServed: boolean;
-  /** Takes no more commits for now. */
+  /** Whether the partition accepts no more commits for now. */
   readonly isFull: boolean;
-  /** An answer that shows it has nothing to wait for, and no disk holds it. */
+  /** Whether answers from this entity need not wait for any other copy or for a disk. */
   readonly isAlone: boolean;
   /** Commits at once if there is nothing to wait for; otherwise does nothing and returns false. */
   commitAlone(commit: StateCommit): boolean;
-  /** See `Entity.prefetch`: what a commit needs of its partition. */
+  /** Warms the CPU cache with the partition data that a commit needs. See `Entity.prefetch`. */
   prefetch(): number;
 }

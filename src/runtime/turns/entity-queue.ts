@@ -15,8 +15,7 @@ export class EntityQueue {
   running: Turn | undefined = undefined;
   readonly #all = new Line();
   /**
-   * Nested turns only. Since each was allowed to wait behind those before it, the first is the
-   * youngest.
+   * The waiting nested turns. Each may wait only behind younger ones, so the first is the youngest.
    */
   readonly #nested = new Line();
 
@@ -34,7 +33,7 @@ export class EntityQueue {
     if (turn.isNested) this.#nested.push(turn);
   }
 
-  /** Lets a turn wait before all others: it was the next one, or there are none. */
+  /** Puts a turn that was about to run back at the front of the queue. */
   pushFirst(turn: Turn): void {
     turn.isQueued = true;
     this.#all.pushFirst(turn);
@@ -86,7 +85,7 @@ export class EntityQueue {
 class Line {
   #turns: Turn[] = [];
   #head = 0;
-  /** Those that still wait. */
+  /** The number of turns that are still waiting. */
   count = 0;
 
   push(turn: Turn): void {
@@ -123,5 +122,5 @@ class Line {
 }
 
 const nobody: readonly Turn[] = [];
-/** Fewer gaps are not worth removing. */
+/** The number of gaps that a line of turns may always have without being compacted. */
 const unusedMax = 64;

@@ -25,50 +25,56 @@ export interface Store {
   openCopy(address: EntityAddress, seen: LogPosition | undefined): OpenEntity | undefined;
   /** Whether what `open` gives is as new as `seen`. */
   hasSeen(address: EntityAddress, seen: LogPosition): boolean;
-  /** The mark of a caller that has been shown the newest state of the entity. */
+  /** The log position that a caller has seen once it has read the entity's newest state. */
   logPositionOf(address: EntityAddress): LogPosition | undefined;
   /** The position of the copy, for a query whose answer is compared with those of other owners. */
   standingOf(address: EntityAddress): CopyStanding | undefined;
   /**
-   * Appends one turn's change. `turn` is told once, possibly before this returns: when enough
-   * copies hold it, or when its outcome is unknown. On return the newest state already includes the
-   * change.
+   * Appends one turn's change, which is part of the newest state on return. `turn` is notified
+   * once, possibly before this returns: when enough copies hold the change, or when its outcome is
+   * unknown.
    */
   commit(address: EntityAddress, commit: StateCommit, acks: Acks, turn: Confirmed): void;
-  /** The same for changes of several entities of its partition, which stay or go together. */
+  /** Like `commit`, but appends the changes of several entities of one partition atomically. */
   commitAll(
     address: EntityAddress,
     commits: readonly StateCommit[],
     acks: Acks,
     turn: Confirmed,
   ): void;
-  /** A majority of the owners writes down what it holds. */
+  /** Whether a majority of the entity's owners write to disk. */
   writesDisks(address: EntityAddress): boolean;
   /** Tells `turn` when enough copies hold everything up to the present state of the entity. */
   confirm(address: EntityAddress, acks: Acks, turn: Confirmed): void;
   /**
-   * The same, but only once a majority has confirmed, after this call, that this node still leads.
+   * Like `confirm`, but also waits until a majority has confirmed, after this call, that this node
+   * still leads.
    */
   confirmTerm(address: EntityAddress, acks: Acks, turn: Confirmed): void;
   /** Whether there is memory to remember one more call. */
   readonly remembersMore: boolean;
-  /** The stamp of a commit that is made at `now`, in milliseconds of the monotonic clock. */
+  /** Issues the timestamp for a commit. `now` is in milliseconds of the monotonic clock. */
   hybridTime(now: number): HybridTime;
-  /** The same without making a stamp: for ages, and for turns that commit nothing. */
+  /**
+   * Reads the cluster's time without issuing a timestamp, for call ages and turns that commit
+   * nothing.
+   */
   timeAt(now: number): HybridTime;
 }
 
-/** Two places in the stream of a copy. */
+/** How up to date an owner's copy is, used to compare the answers of several owners. */
 export interface CopyStanding {
-  /** Everything up to here is shown. */
+  /** The log position up to which the copy's changes are visible to queries. */
   readonly shown: LogPosition;
-  /** Where the newest owner set was set: equal for equal sets. */
+  /**
+   * The log position of the latest change of owners. Copies with the same owner set agree on it.
+   */
   readonly ownersSetAt: LogPosition;
 }
 
 /** Something that waits for replication. */
 export interface Confirmed {
-  /** Called once. */
+  /** Called once, when enough copies hold the state or the outcome is unknown. */
   confirmed(confirmation: Confirmation): void;
 }
 
@@ -76,35 +82,38 @@ export type Confirmation =
   | {
       readonly type: "ok";
       readonly copies: number;
-      /** It is known to be on the disks of a majority. */
+      /** Whether the state is known to be on the disks of a majority. */
       readonly synced: boolean;
       readonly degraded: boolean;
     }
-  /** It ran, but its outcome is unknown. */
+  /** The turn ran, but its outcome is unknown. */
   | { readonly type: "indeterminate" };
 
 /** Keeps a partition from moving to another node while handlers run on it. */
 export interface Moves {
-  /** A handler awaits something. `call` and `handler` only tell calls and handlers apart. */
+  /**
+   * Records that an asynchronous handler is running. `call` and `handler` serve only as identities.
+   */
   began(partition: PartitionId, call: object, handler: object): void;
-  /** Does nothing for a call that has not begun so. */
+  /** Records that a call has ended. Does nothing unless `began` was called for it. */
   ended(partition: PartitionId, call: object): void;
   /**
-   * When a call should come back because it would hold up a move; 0 if it may begin.
-   * @param deadlineAt of the call: one that cannot wait begins
+   * How long a call should wait before retrying so that it does not delay a move, or 0 if it may
+   * begin.
+   * @param deadlineAt the call's deadline; a call that cannot wait may begin
    */
   retryAfterMs(partition: PartitionId, handler: object, deadlineAt: number): number;
 }
 
 /** Calls to other entities from inside a turn. */
 export interface Calls {
-  /** Makes a call. `done` is told its end, once, possibly before this returns. */
+  /** Makes a call. `done` gets the outcome once, possibly before this returns. */
   ask(request: AskRequest, done: (end: AskEnd) => void): Ask;
 }
 
 /** A call from inside a turn. */
 export interface Ask {
-  /** Ends it with this error, because nobody waits for it any more. */
+  /** Fails the call with this error, because its answer is no longer needed. */
   cancel(error: LatticeError): void;
 }
 
@@ -117,15 +126,18 @@ export interface AskRequest {
   readonly functionName: string;
   readonly key: string;
   readonly operation: string;
-  /** Encoded; empty for none. */
+  /** The encoded input, empty if there is none. */
   readonly input: Uint8Array;
-  /** Named by the asking call and the path below it: the same whenever the turn runs. */
+  /**
+   * The nested call's metadata. Its id derives from the asking call, so every retry of the turn
+   * uses the same id.
+   */
   readonly metadata: CallMetadata;
   /** The caller of the root call has the answers to all its calls below this number. */
   readonly settled: number;
   readonly timeoutMs: number;
   readonly signal: AbortSignal | undefined;
-  /** Told what it was shown; `undefined` for a call in no session. */
+  /** Receives the log positions that the call has seen. It is `undefined` outside a session. */
   readonly noteSeen: ((seen: readonly SeenPosition[]) => void) | undefined;
 }
 
@@ -136,11 +148,13 @@ export type TurnOutcome =
       /** Encoded result; empty for `undefined`. */
       readonly value: Uint8Array;
       readonly copies: number;
-      /** See `Confirmation`. */
+      /** Whether the state is known to be on the disks of a majority. */
       readonly synced: boolean;
       readonly degraded: boolean;
       readonly fromDedupe: boolean;
-      /** For a call in a session: what it and the calls it made were shown. */
+      /**
+       * The log positions that the call and its nested calls have seen, for the caller's session.
+       */
       readonly seen: readonly SeenPosition[];
     }
   | { readonly type: "failed"; readonly error: LatticeError }

@@ -2,15 +2,11 @@
 import type { CallMetadata } from "../../model/call-metadata.ts";
 import { outboxSender } from "../outbox/outbox-caller.ts";
 
-/**
- * How long after its end a call with an idempotency key may be repeated, by anybody who has the
- * key.
- */
+/** How long after its deadline a call with an idempotency key may still be repeated. */
 export const idempotencyKeyMs = 10 * 60 * 1_000;
 /**
- * A call from an outbox is repeated until its sender knows that it arrived, and then the target is
- * told. If nobody tells it, because the sender's node died in between, the target remembers the
- * call for this long after its end.
+ * How long after its deadline a target remembers a sent call if the sender never reports it as
+ * settled, for example because the sender's node died.
  */
 export const untoldSendMs = 24 * 60 * 60 * 1_000;
 
@@ -23,8 +19,8 @@ export function comesUntil({ caller, number, path, endsAt, outbox }: CallMetadat
 }
 
 /**
- * Latest end of a client's call, because it has to be remembered until then. A client that states a
- * later one is told the time.
+ * How far ahead a client's deadline may be, since the call must be remembered until then. A client
+ * that states a later one is sent the cluster's time.
  */
 export const endsAheadMsMax = 60 * 60 * 1_000;
 

@@ -7,8 +7,8 @@ const nothingSeen: readonly SeenPosition[] = Object.freeze([]);
 
 /**
  * Whether an answer without a commit needs proof that this node still led when the call arrived.
- * Also for calls made by a session's call, because they do not know what the session has seen of
- * the partition.
+ * Linearizable reads do, and so do nested calls in a session, which do not know what the session
+ * has seen.
  */
 export function mustBeFresh({ request, operation }: Turn): boolean {
   const { readFrom, inSession, chain } = request.metadata;
@@ -27,8 +27,8 @@ export function noteStanding(turn: Turn, { store }: TurnServices): void {
 }
 
 /**
- * What the answer shows, for the session of the call. An answer that is compared with those of
- * other owners starts with the position of its copy, and that of its owner set.
+ * The log positions that a turn's answer reflects, for the caller's session. If the answer will be
+ * compared with other owners', the list starts with the positions of its copy and its owner set.
  */
 export function seenBy(turn: Turn, services: TurnServices): readonly SeenPosition[] {
   const { standing } = turn;

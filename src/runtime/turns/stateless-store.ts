@@ -23,7 +23,7 @@ export class StatelessStore implements Store {
     leadership: {},
   };
 
-  /** Its calls are not remembered. */
+  /** Always true, because stateless calls take no room in a dedupe table. */
   readonly remembersMore = true;
 
   /** @param store provides the time */
@@ -72,7 +72,10 @@ export class StatelessStore implements Store {
     return undefined;
   }
 
-  /** Not a stamp, because a node serves such functions before it knows the cluster's time. */
+  /**
+   * Reads the time without issuing a timestamp, because a node serves stateless functions before it
+   * knows the cluster's time.
+   */
   hybridTime(now: number): HybridTime {
     return this.#store.timeAt(now);
   }

@@ -17,7 +17,10 @@ import type { Logger } from "../../platform/platform.ts";
 import type { TurnOutcome } from "./ports.ts";
 import type { Turn } from "./turn.ts";
 
-/** About as long as a queue takes to move. */
+/**
+ * The retry delay suggested to callers on overload: roughly the time a full queue needs to make
+ * room.
+ */
 export const overloadRetryMs = 100;
 export const nothing = "nothing took effect";
 
@@ -27,7 +30,10 @@ export function failed(error: LatticeError): TurnOutcome {
   return { type: "failed", error };
 }
 
-/** The same outcome; the error of a failure says which call it is about, and admits what its asks did. */
+/**
+ * Adds the call's id to a failed outcome, and says if the turn's nested calls may have taken
+ * effect.
+ */
 export function named(turn: Turn, outcome: TurnOutcome): TurnOutcome {
   if (outcome.type !== "failed") return outcome;
   const error = turn.mayHaveChangedOthers ? afterEffects(outcome.error) : outcome.error;
@@ -222,10 +228,10 @@ export function logThrown(logger: Pick<Logger, "warn">, message: string, thrown:
 const messageLengthMax = 1_024;
 const unpresentable = "a value that throws when it is read";
 
-/** Of anything that user code has thrown. */
+/** A message of bounded length for any value that user code has thrown. Never throws. */
 export function messageOf(thrown: unknown): string {
   try {
-    // Its type may be wrong at run time.
+    // User code may have set `message` to something other than a string.
     const message: unknown = isError(thrown) ? thrown.message : textOf(thrown);
     const text = String(message);
     return text.length > messageLengthMax ? `${text.slice(0, messageLengthMax)}…` : text;

@@ -19,7 +19,10 @@ export function openFor(turn: Turn, { store }: TurnServices): OpenEntity | undef
   return store.openCopy(address, seen) ?? store.open(address);
 }
 
-/** Why it must not run on the opened state, if so. Nothing has taken effect then. */
+/**
+ * The outcome that refuses a turn before it runs on the opened entity, or `undefined` if it may
+ * run.
+ */
 export function refusalTo(
   turn: Turn,
   open: OpenEntity,

@@ -5,42 +5,53 @@ import type { LogPosition } from "../../model/log-position.ts";
 import type { EntityAddress } from "./entity-address.ts";
 import type { TurnOutcome } from "./ports.ts";
 
-/** Build all of them with the same properties in the same order: they are on the hot path. */
+/**
+ * A call to be run as a turn. Requests are on the hot path, so always build them with the same
+ * properties in the same order.
+ */
 export interface TurnRequest {
   readonly address: EntityAddress;
   readonly operation: string;
-  /** Encoded; empty for none. Decoded only when the turn starts. */
+  /** The encoded input, empty if there is none. It is decoded only when the turn starts. */
   readonly input: Uint8Array;
   readonly metadata: CallMetadata;
   /** Below this number the caller has the answers to all its calls of this entity. */
   readonly received: number;
   /** Below this number the caller has the answers to all its calls, whatever they called. */
   readonly settled: number;
-  /** It was sent before: an earlier attempt may have run, or may still arrive. */
+  /**
+   * Whether the call was sent before, so that an earlier attempt may have run or may still arrive.
+   */
   readonly retry: boolean;
   /** The caller agreed to degraded service. */
   readonly degradedAllowed: boolean;
-  /** The newest that its session has seen of the partition, if it knows of any. */
+  /** The newest log position of the partition that the caller's session has seen, if any. */
   readonly seen: LogPosition | undefined;
   /** What started the turn, if no call did. */
   readonly trigger: Trigger | undefined;
-  /** When it came here, in milliseconds of the monotonic clock. */
+  /** When the call reached this node, in milliseconds of the monotonic clock. */
   readonly arrivedAt: number;
-  /** By the same clock. The function's own deadline may be earlier. */
+  /**
+   * The caller's deadline, in milliseconds of the monotonic clock. The function's own may be
+   * earlier.
+   */
   readonly deadlineAt: number;
   /** Called exactly once, possibly before `submit` returns. */
   settle(outcome: TurnOutcome): void;
 }
 
-/** Starts turns that have no caller, and starts them again until one has taken effect. */
+/**
+ * The cause of a turn that has no caller, such as a timer. The turn is retried until it takes
+ * effect.
+ */
 export interface Trigger {
   /** What `ctx.caller` shows, apart from the principal. */
   readonly caller: Caller;
-  /** The same for all runs of this turn, and for no other: `ctx.callId` is made from it. */
+  /** Values that identify this turn across all its retries. `ctx.callId` is derived from them. */
   readonly identity: readonly (string | number)[];
 }
 
-/** What `submit` returns. */
+/** A handle for cancelling a submitted call. */
 export interface SubmittedTurn {
   /**
    * Ends the call with `cancelled`: drops it if it waits, aborts it if it runs. Does nothing later.
@@ -51,18 +62,20 @@ export interface SubmittedTurn {
 /** A root call that the node itself makes. */
 export interface OwnCall extends Pick<TurnRequest, "operation" | "input"> {
   readonly trigger?: Trigger;
-  /** @default that of nobody */
+  /** The call's metadata. The default has no caller and no principal. */
   readonly metadata?: CallMetadata;
 }
 
-/** The same with where and when it runs. */
+/**
+ * A call that the node itself makes, with its target, its times and the callback for its outcome.
+ */
 export interface OwnTurn
   extends OwnCall, Pick<TurnRequest, "address" | "arrivedAt" | "deadlineAt" | "settle"> {
-  /** @default false */
+  /** Whether the turn may run without a majority of the owners. @default false */
   readonly degradedAllowed?: boolean;
 }
 
-/** A turn without a caller. */
+/** Builds the request for a turn that has no caller. */
 export function ownTurn({
   address,
   operation,
@@ -91,7 +104,10 @@ export function ownTurn({
   };
 }
 
-/** Nobody waits for a sent or a triggered call: it is made again until it is answered. */
+/**
+ * Whether a call was sent or triggered. No caller waits for such a call, and it is retried until
+ * answered.
+ */
 export function isUnattended({ metadata, trigger }: TurnRequest): boolean {
   return metadata.outbox || trigger !== undefined;
 }

@@ -38,11 +38,11 @@ import { checkUnsaved } from "./unsaved-changes.ts";
 
 /** What the runner reports about its turns. */
 export interface TurnEnds {
-  /** The turn is over; called once. */
+  /** Reports the outcome of a turn, exactly once. */
   settle(turn: Turn, outcome: TurnOutcome): void;
-  /** It has run, and waits for replication. */
+  /** Reports that a turn has run and is waiting for replication. */
   isConfirming(turn: Turn): void;
-  /** Runs another turn before this one, which `begin` then starts again. */
+  /** Runs `prelude` on the turn's entity, and then starts `turn` again. */
   runFirst(turn: Turn, prelude: Prelude): void;
   /** Measures parts of a turn that run outside `begin`, `complete` and `fail`. */
   readonly meter: Pick<TurnMeter, "run" | "failures">;
@@ -67,8 +67,9 @@ export class TurnRunner {
   }
 
   /**
-   * Starts a turn. Returns a promise if the operation is asynchronous: pass its end to `complete`
-   * or `fail`. Otherwise the entity is free again. @param now of the monotonic clock
+   * Starts a turn. If the operation is asynchronous, this returns its promise, whose outcome must
+   * be passed to `complete` or `fail`. Otherwise the entity is free again.
+   * @param now the time on the monotonic clock
    */
   begin(turn: Turn, now: number): Promise<unknown> | undefined {
     turn.phase = "running";
@@ -95,7 +96,7 @@ export class TurnRunner {
       noteStanding(turn, this.#services);
       turn.draft = draftOf(turn, open, hybridTime, admission === "empty");
       const result = this.#wrapped(turn, this.#run, open.entity);
-      // It may have caused its own cancellation.
+      // The handler may have caused its own cancellation.
       if (!isInPhase(turn, "running")) return undefined;
       if (isThenable(result)) return this.#promiseOf(turn, result);
       this.#finish(turn, result);
@@ -110,7 +111,7 @@ export class TurnRunner {
     return Promise.resolve(result);
   }
 
-  /** The promise of an operation was fulfilled. */
+  /** Finishes a turn whose asynchronous operation has returned. */
   complete(turn: Turn, result: unknown): void {
     if (turn.phase !== "running") return;
     try {
@@ -126,7 +127,9 @@ export class TurnRunner {
     }
   }
 
-  /** The operation threw, or what it returned cannot be used. Nothing of it takes effect. */
+  /**
+   * Fails a turn whose operation threw or returned an unusable result. Its changes are discarded.
+   */
   fail(turn: Turn, thrown: unknown): void {
     if (turn.phase !== "running") return;
     turn.revoke();
@@ -291,7 +294,10 @@ export class TurnRunner {
     this.#hold(turn, commit);
   }
 
-  /** A refusal depends on what the handler saw, so it too is sent only once that is confirmed. */
+  /**
+   * Fails a turn once the state that it read is confirmed, because the refusal depends on that
+   * state.
+   */
   #failWhenConfirmed(turn: Turn, error: LatticeError, commit: StateCommit | undefined): void {
     const hasCommit = commit !== undefined;
     turn.answer = { value: noBytes, error, fromDedupe: false, hasCommit };
@@ -347,7 +353,7 @@ export class TurnRunner {
     else this.#services.store.commit(turn.request.address, change, acks, turn);
   }
 
-  /** Enough copies hold what the turn did or saw, or the outcome is unknown. */
+  /** Answers a turn once enough copies hold what it wrote or read, or the outcome is unknown. */
   confirmed(turn: Turn, confirmation: Confirmation): void {
     const { answer } = turn;
     if (answer === undefined) return;
@@ -374,14 +380,17 @@ export class TurnRunner {
   }
 
   /**
-   * `acks: 1` only concerns the call's own change: what it shows of others' changes must still be
-   * confirmed.
+   * The acknowledgments that a turn without a commit waits for. `acks: 1` covers only a call's own
+   * change, so other calls' changes that it has read must still be confirmed.
    */
   #confirmAcks(turn: Turn): Acks {
     return turn.acks === 1 ? this.#services.settings.acksDefault : this.#commitAcks(turn);
   }
 
-  /** Queries and what was sent do not need disks: durable is for them what can be had. */
+  /**
+   * The acknowledgments that a commit waits for. Durable queries and sends fall back to the default
+   * if too few owners have disks.
+   */
   #commitAcks(turn: Turn): Acks {
     const { store, settings } = this.#services;
     const { acks, operation, request } = turn;
@@ -473,7 +482,7 @@ function dedupeName({ request }: Turn): string {
   return principal === "" ? `=${caller}` : `=${principal}\n${caller}`;
 }
 
-/** A function call may have changed the phase, which the compiler does not see. */
+/** Checks a turn's phase without type narrowing, since any call may have changed the phase. */
 function isInPhase(turn: Turn, phase: TurnPhase): boolean {
   return turn.phase === phase;
 }

@@ -14,13 +14,13 @@ export interface TurnServices {
   readonly values: ValueCodec;
   readonly platform: Omit<NodePlatform, "loopDelay">;
   readonly settings: TurnSettings;
-  /** Absent where nothing moves. */
+  /** Delays the moves of partitions while handlers run. It is absent if partitions never move. */
   readonly moves?: Moves;
 }
 
 /** How values become bytes and back. */
 export interface ValueCodec {
-  /** `value` has been checked. */
+  /** Encodes a value that has already been validated. */
   encode(value: Value): Uint8Array;
   /** @throws LatticeError `invalid_argument` for bytes that are no value. */
   decode(bytes: Uint8Array): Value;
@@ -31,7 +31,7 @@ export interface TurnSettings extends Upkeep {
   readonly acksDefault: Acks;
   /** Owners that a partition has when the cluster is large enough: what `acks: "all"` promises. */
   readonly replicas: number;
-  /** Send the message of what a handler threw to its caller. */
+  /** Whether callers see the messages of errors that handlers throw. */
   readonly exposeErrors: boolean;
   /** Share of the traces started here that are marked as sampled, 0 … 1. */
   readonly traceShare: number;

@@ -15,7 +15,10 @@ import type { TurnOutcome } from "./ports.ts";
 import type { TurnRequest } from "./turn-request.ts";
 import type { TurnServices } from "./turn-services.ts";
 
-/** Ids alone, for whoever records spans elsewhere. @param parent a traceparent, "" for none */
+/**
+ * Creates the ids of a child span without recording the span.
+ * @param parent a traceparent, or "" to start a new trace
+ */
 export function spanBelow(
   parent: string,
   { platform, settings }: Pick<TurnServices, "platform" | "settings">,
@@ -29,12 +32,12 @@ export function spanBelow(
   return Object.freeze({ traceId, spanId, traceparent: traceparentOf(traceId, spanId, flags) });
 }
 
-/** Where the program records traces: a turn from its arrival to its answer. */
+/** The span of a turn from its arrival to its answer, used when the program has a tracer. */
 export class RecordedSpan {
   readonly trace: Trace;
   readonly #tracer: Tracer;
   readonly #span: Span;
-  /** Its wait for copies. */
+  /** The child span that covers the wait for replication. */
   #copies: Span | undefined;
 
   constructor(tracer: Tracer, { address, operation, metadata }: TurnRequest) {

@@ -28,81 +28,95 @@ export type TurnPhase = "waiting" | "running" | "confirming" | "settled";
 
 /** The result of a turn while it waits for replication. */
 export interface ConfirmingAnswer {
-  /** The encoded result; of no use beside an error. */
+  /** The encoded result, which is ignored if `error` is set. */
   readonly value: Uint8Array;
   readonly error: LatticeError | undefined;
-  /** It was found in the dedupe table. */
+  /** Whether the answer came from the dedupe table. */
   readonly fromDedupe: boolean;
-  /** It has a commit, which may stay even if it is never confirmed. */
+  /** Whether the turn made a commit, which may survive even if it is never confirmed. */
   readonly hasCommit: boolean;
 }
 
-/** What a turn reports to those that run it. */
+/** The events that a turn reports to `Turns`. */
 export interface TurnWatcher {
-  /** Enough copies hold what it waits for, or the outcome is unknown. */
+  /** Called when enough copies hold what the turn wrote or read, or the outcome is unknown. */
   confirmed(turn: Turn, confirmation: Confirmation): void;
   cancelled(turn: Turn): void;
   expired(turn: Turn): void;
-  /** It has started to ask another entity. */
+  /** Called when a running turn starts to wait for a call to another entity. */
   beganAsking(turn: Turn): void;
   /** Makes the span of a turn. @param parent its caller's traceparent, "" for none */
   readonly spanBelow: (parent: string) => Trace;
 }
 
-/** A call that has reached its key by way of another. */
+/**
+ * The origin and input of a call that another entity has passed on, such as an event for a
+ * subscriber.
+ */
 export interface Relayed {
-  /** What `ctx.caller` shows. */
+  /** The entity that `ctx.caller` shows. */
   readonly from: EntityName;
-  /** Of the handler; `undefined`: the handler does not run. */
+  /** The handler's encoded input, or `undefined` to skip the handler. */
   readonly input: Uint8Array | undefined;
 }
 
 /** Why a turn must not commit. */
 interface Rollback {
   readonly error: unknown;
-  /** The turn only has to run again, so `error` also replaces whatever the handler throws instead. */
+  /**
+   * Whether a retry may succeed. If so, `error` also replaces any other error that the handler
+   * throws.
+   */
   readonly isRetried: boolean;
 }
 
-/** An ask without an answer so far. */
+/** A call to another entity that has not been answered yet. */
 export interface OpenAsk {
   call: Ask | undefined;
-  /** Among the open asks of its turn. */
+  /** The index of this ask in its turn's list of open asks. */
   place: number;
 }
 
 export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
   readonly request: TurnRequest;
   readonly operation: RegisteredOperation;
-  /** For an unattended call: of its wait at first, and then of its run. */
+  /**
+   * The deadline on the monotonic clock. A sent or triggered call gets a new one when it starts to
+   * run.
+   */
   deadlineAt: number;
   readonly #watcher: TurnWatcher;
   phase: TurnPhase = "waiting";
-  /** Its place among the open turns of its node; 0: none. */
+  /** The turn's key in the node's map of open turns, or 0 if it was never added. */
   openId = 0;
-  /** It stands in the queue of its entity. */
+  /** Whether the turn is waiting in its entity's queue. */
   isQueued = false;
   ageTime: number;
   ageId: string;
-  /** Copies to wait for. */
+  /** How many copies must hold the turn's change before it is answered. */
   acks: Acks;
   draft: Draft | undefined = undefined;
-  /** Its answer once that is confirmed. */
+  /** The answer to send once replication has confirmed the turn. */
   answer: ConfirmingAnswer | undefined = undefined;
-  /** User code has started to run: from here on, the answer depends on what it saw. */
+  /**
+   * Whether user code has started. From then on, the answer depends on the state that the code
+   * read.
+   */
   hasRun = false;
-  /** For a query on a follower's copy: the owners that hold it. 0 if this node leads the entity. */
+  /**
+   * How many owners hold the follower's copy that this query reads, or 0 if this node leads the
+   * entity.
+   */
   heldBy = 0;
   /**
-   * For a query whose answer is compared with those of other owners: where its copy stood at the
-   * start.
+   * The position of the copy when the query began, if its answer will be compared with other
+   * owners'.
    */
   standing: CopyStanding | undefined = undefined;
-  /** It is running, and its CPU time is being measured. */
+  /** Whether the turn's CPU time is being measured right now. */
   isTimed = false;
-  /** The term that it runs in. */
+  /** Identifies the primary's term in which the turn began. */
   leadership: object | undefined = undefined;
-  /** The run is over: the context refuses everything. */
   #isRevoked = false;
   #extras: TurnExtras | undefined = undefined;
 
@@ -129,13 +143,16 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
     return this.request.address.name;
   }
 
-  /** Called by another turn, which holds its entity meanwhile. */
+  /** Whether the call comes from another turn that keeps its own entity locked meanwhile. */
   get isNested(): boolean {
     const { chain } = this.request.metadata;
     return chain.length > 0 && chain.some(isHeld);
   }
 
-  /** Its function has no state: it runs at once on any node, and is not remembered. */
+  /**
+   * Whether the turn's function has no state, so that it runs at once on any node, without
+   * deduplication.
+   */
   get isStateless(): boolean {
     return this.operation.function.isStateless && !this.operation.isInternal;
   }
@@ -145,13 +162,14 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
   }
 
   /**
-   * Started by the system or a trigger, so there is no caller that could agree to degraded service.
+   * Whether the system or a trigger started the turn, so that no caller could agree to degraded
+   * service.
    */
   get isOwn(): boolean {
     return this.operation.isInternal || this.request.trigger !== undefined;
   }
 
-  /** Must not take effect twice. */
+  /** Whether the call is deduplicated, so that retries cannot take effect twice. */
   get isProtected(): boolean {
     return this.request.metadata.caller !== "" && !this.operation.isQuery && !this.isStateless;
   }
@@ -162,14 +180,14 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
     return extras.abort.signal;
   }
 
-  /** Its own span, below its caller's. Made when something asks for it: most turns never have one. */
+  /** The ids of the turn's span, a child of its caller's. They are created on first use. */
   get trace(): Trace {
     const extras = this.#open();
     extras.trace ??= this.#watcher.spanBelow(this.request.metadata.trace);
     return extras.trace;
   }
 
-  /** `undefined` where the program records no traces. */
+  /** The turn's recorded span, or `undefined` if the program has no tracer. */
   get span(): RecordedSpan | undefined {
     return this.#extras?.span;
   }
@@ -180,7 +198,7 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
     extras.trace = span.trace;
   }
 
-  /** "" if the caller gave none and nothing has asked for one. */
+  /** The turn's trace id, or "" if the caller sent none and none has been created. */
   get traceIdIfAny(): string {
     const made = this.#extras?.trace;
     if (made !== undefined) return made.traceId;
@@ -193,18 +211,20 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
     return caller === "" ? this.trace.spanId : callId(caller, number, path);
   }
 
-  /** Another turn was run before it, at the request of a hook. */
+  /** Whether a hook has had another turn run before this one. */
   get hadPrelude(): boolean {
     return this.#extras?.hadPrelude === true;
   }
 
-  /** Waits again, while that turn runs. */
+  /** Returns the turn to waiting while another turn, requested by a hook, runs first. */
   waitForPrelude(): void {
     this.phase = "waiting";
     this.#open().hadPrelude = true;
   }
 
-  /** Stand-ins for the other entities that it changes (`Turns.join`). */
+  /**
+   * The stand-ins for the other entities in this turn's transaction, if any. See `transaction.ts`.
+   */
   get joined(): readonly Turn[] | undefined {
     return this.#extras?.joined;
   }
@@ -214,7 +234,9 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
     this.acks = stricterAcks(this.acks, other.acks);
   }
 
-  /** Set by a hook before the handler runs. */
+  /**
+   * The caller and input that the handler sees instead of the request's, if a hook has set them.
+   */
   get relayed(): Relayed | undefined {
     return this.#extras?.relayed;
   }
@@ -231,7 +253,7 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
     return this.#extras?.afterCommit ?? nothingToRun;
   }
 
-  /** Called by the store. */
+  /** Called by the store when replication has confirmed the turn, or its outcome is unknown. */
   confirmed(confirmation: Confirmation): void {
     this.#watcher.confirmed(this, confirmation);
   }
@@ -244,12 +266,14 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
     if (this.phase !== "settled") this.#watcher.expired(this);
   }
 
-  /** The run has ended, by itself or not. */
+  /**
+   * Whether the handler has finished or been aborted, so that its context can no longer be used.
+   */
   get isRevoked(): boolean {
     return this.#isRevoked;
   }
 
-  /** It was cut off while its handler may still be running. */
+  /** Whether the turn was aborted. Its handler may still be running. */
   get wasAborted(): boolean {
     return this.#extras?.endedBecause !== undefined;
   }
@@ -266,7 +290,10 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
     );
   }
 
-  /** Revokes the context. `reason`: why the turn was aborted; absent: the run is over. */
+  /**
+   * Makes the handler's context unusable.
+   * @param reason why the turn was aborted; omitted if the handler ended by itself
+   */
   revoke(reason?: LatticeError): void {
     if (this.#isRevoked) return;
     this.#isRevoked = true;
@@ -297,7 +324,10 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
     return () => extras.onRevoke?.delete(listener);
   }
 
-  /** Runs after the commit. @throws LatticeError `overloaded` beyond 256. */
+  /**
+   * Registers a callback of `ctx.afterCommit`.
+   * @throws LatticeError `overloaded` beyond `afterCommitMax` callbacks
+   */
   addAfterCommit(run: () => void | Promise<void>): void {
     const extras = this.#open();
     extras.afterCommit ??= [];
@@ -310,7 +340,7 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
     extras.afterCommit.push(run);
   }
 
-  /** What the calls that it made were shown. */
+  /** The log positions that this turn's nested calls have seen. */
   get seenByAsks(): readonly SeenPosition[] {
     return this.#extras?.seen ?? nothingSeen;
   }
@@ -324,14 +354,20 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
     );
   }
 
-  /** It has asked a handler, which may have taken effect whatever becomes of this turn. */
+  /**
+   * Whether the turn has called another entity's handler, whose effect stays even if this turn
+   * fails.
+   */
   get mayHaveChangedOthers(): boolean {
     return (this.#extras?.changingAskCount ?? 0) > 0;
   }
 
-  /** @param by 1 for an ask of a handler, −1 once that is known not to have run */
+  /**
+   * Counts the nested calls that may have changed other entities.
+   * @param by 1 when a handler is called, −1 once that call is known not to have run
+   */
   countChangingAsk(by: 1 | -1): void {
-    // Those that are cancelled with the turn may still run.
+    // Asks that are cancelled with the turn may still run.
     if (!this.#isRevoked) this.#open().changingAskCount += by;
   }
 
@@ -342,7 +378,9 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
     return extras.askNumber;
   }
 
-  /** Set `call` of what it returns, which is cancelled when the turn is aborted. */
+  /**
+   * Registers a nested call. Set `call` on the result, so that aborting the turn cancels the call.
+   */
   beginAsk(): OpenAsk {
     const extras = this.#open();
     const ask: OpenAsk = { call: undefined, place: extras.asks.length };
@@ -419,7 +457,7 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
     return this.#extras;
   }
 
-  /** Its name in messages: `cart/alice add`. */
+  /** The turn's name in messages, such as `cart/alice add`. */
   get label(): string {
     return `${this.name} ${this.request.operation}`;
   }
@@ -430,13 +468,13 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
  * call.
  */
 class TurnExtras {
-  /** Without an answer so far. */
+  /** The nested calls that have not been answered yet. */
   readonly asks: OpenAsk[] = [];
   askNumber = 0;
   changingAskCount = 0;
   /** What `ctx.fail` threw. */
   refusal: LatticeError | undefined = undefined;
-  /** What asks and sends threw into the handler. */
+  /** The errors that the system threw into the handler and that may reach the caller unchanged. */
   passable: Set<unknown> | undefined = undefined;
   abort: AbortController | undefined = undefined;
   onRevoke: Set<(reason: LatticeError) => void> | undefined = undefined;
@@ -453,5 +491,5 @@ class TurnExtras {
 
 const nothingToRun: readonly (() => void)[] = [];
 const nothingSeen: readonly SeenPosition[] = [];
-/** Calls of `ctx.afterCommit` in one run. */
+/** The maximum number of `ctx.afterCommit` calls in one run. */
 export const afterCommitMax = 256;

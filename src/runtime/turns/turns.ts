@@ -54,9 +54,8 @@ export class Turns implements TurnWatcher, TurnEnds {
   readonly #hooks: HookLists;
   readonly #wheel: DeadlineWheel;
   readonly #runner: TurnRunner;
-  /** For functions without state. */
   readonly #statelessRunner: TurnRunner;
-  /** Only for entities that an asynchronous turn holds. */
+  /** The queues of the entities that an asynchronous turn has locked. Other entities have none. */
   readonly #queues = new TransientMap<EntityName, EntityQueue>();
   /** All unsettled turns that can be aborted: waiting, running asynchronously or confirming. */
   readonly #open = new TransientMap<number, Turn>();
@@ -65,13 +64,13 @@ export class Turns implements TurnWatcher, TurnEnds {
   #dedupeHitCount = 0;
   #degradedReplyCount = 0;
   #abortedCount = 0;
-  /** A turn runs synchronously right now, or all are paused. */
+  /** Whether new turns must wait, because a turn is running synchronously or turns are paused. */
   #isBusy = false;
   #isStopped = false;
   readonly #arrivals: Turn[] = [];
   readonly #freed: EntityQueue[] = [];
   #pauseCount = 0;
-  /** What goes on with the handlers that have returned during a pause. */
+  /** The continuations of the handlers that returned during a pause. */
   readonly #returned: (() => void)[] = [];
 
   constructor(services: TurnServices, hooks: HookLists) {
@@ -96,7 +95,7 @@ export class Turns implements TurnWatcher, TurnEnds {
     return this.#inFlightCount;
   }
 
-  /** Those of them that take longer than one pass of the event loop. */
+  /** The unanswered turns that could not finish synchronously. */
   get open(): readonly object[] {
     return this.#open.values();
   }
@@ -111,7 +110,7 @@ export class Turns implements TurnWatcher, TurnEnds {
     return this.#degradedReplyCount;
   }
 
-  /** Nested calls that were refused because they would have waited behind an older chain. */
+  /** The number of nested calls and transactions that were aborted to prevent a deadlock. */
   get abortedCount(): number {
     return this.#abortedCount + this.transactions.abortedCount;
   }
@@ -199,8 +198,9 @@ export class Turns implements TurnWatcher, TurnEnds {
   }
 
   /**
-   * No turn begins or commits until the result is called, once and soon: turns wait, and keep their order.
-   * Not for use inside a turn.
+   * Stops turns from beginning or committing; they wait and keep their order. Do not call this
+   * inside a turn.
+   * @returns a function that resumes turns, which must be called once, and soon
    */
   pause(): () => void {
     this.#pauseCount += 1;
@@ -362,7 +362,10 @@ export class Turns implements TurnWatcher, TurnEnds {
     return failures.mustNotWait(turn);
   }
 
-  /** A nested call always begins: the handler that asks may be what the move waits for. */
+  /**
+   * Begins a turn unless it would delay a move of its partition. A nested call always begins,
+   * because the move may be waiting for its caller.
+   */
   #beginUnlessMoving(turn: Turn, queue: EntityQueue | undefined, now: number): void {
     const { request, operation } = turn;
     const deadlineAt = isUnattended(request) ? Infinity : turn.deadlineAt;
@@ -466,7 +469,7 @@ export class Turns implements TurnWatcher, TurnEnds {
     }
   }
 
-  /** Aborts a turn that waits or runs. The handler may go on, but its context is revoked. */
+  /** Aborts a waiting or running turn. The handler may keep running, but its context is revoked. */
   #cutOff(turn: Turn, error: LatticeError): void {
     this.#queues.get(turn.name)?.drop(turn);
     turn.revoke(error);
@@ -512,8 +515,8 @@ export class Turns implements TurnWatcher, TurnEnds {
 }
 
 /**
- * An unattended call waits only while all of `deadlineMs` is left for its run. Otherwise, behind a long
- * queue, every attempt would begin too late to finish.
+ * A turn's initial deadline. A sent or triggered call waits only while all of `deadlineMs` is left
+ * for its run; otherwise, behind a long queue, every attempt would begin too late to finish.
  */
 function deadlineOf(request: TurnRequest, deadlineMs: number): number {
   const { arrivedAt, deadlineAt } = request;

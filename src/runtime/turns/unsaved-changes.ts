@@ -11,8 +11,9 @@ const advice = "write it back, or make a copy if the change is not meant for the
 const warned = new WeakSet<RegisteredOperation>();
 
 /**
- * Refuses the call if the value is that of a register, set or map. For what is put together on each
- * read it only warns, since there `list.toArray().sort()` is ordinary use.
+ * Refuses a call that changed a value from a register, set or map without writing it back. A value
+ * that is built on each read only causes a warning, because `list.toArray().sort()` is ordinary
+ * use.
  * @throws DataError `invalid_argument`
  */
 export function checkUnsaved(turn: Turn, { platform }: TurnServices): void {
