@@ -15,23 +15,28 @@ import type { TurnRequest } from "./turns/turn-request.ts";
 import type { Turn } from "./turns/turn.ts";
 
 export type InternalOperation = (TurnOperation | KeyOperation | NodeOperation) & {
-  /** Throws unless this client may call or watch it. Absent: only nodes may. */
+  /**
+   * Throws unless the principal may call or watch the operation. If absent, only nodes may use it.
+   */
   readonly authorize?: (call: NamedCall, principal: Principal) => void;
 };
 
-/** Runs as a turn of its key. */
+/** An internal operation that runs as a turn of its entity. */
 export interface TurnOperation {
   readonly runsOn: "turn";
-  /** Its name is followed by that of a handler, as in `(on)add`. */
+  /** Whether the operation's name is followed by a handler's name, as in `(on)add`. */
   readonly isPrefix?: boolean;
-  /** @throws LatticeError that the call then fails with */
+  /**
+   * Returns the operation to run for a request.
+   * @throws LatticeError that the call then fails with
+   */
   readonly resolve: (request: TurnRequest) => RegisteredOperation;
 }
 
-/** Runs on the node that serves its key, outside the key's turns. */
+/** An internal operation that runs on the node that serves its key, but not as a turn. */
 interface KeyOperation {
   readonly runsOn: "key";
-  /** Returns the call if it has not answered yet. */
+  /** Serves a call and answers `origin`. Returns the call if it is still running. */
   readonly serve: (
     call: CallMessage,
     address: EntityAddress,
@@ -39,10 +44,10 @@ interface KeyOperation {
   ) => CallUnderWay | undefined;
 }
 
-/** Runs on whichever node is asked (`NodeRequests`). */
+/** An internal operation that is addressed to a node rather than a key. */
 interface NodeOperation {
   readonly runsOn: "node";
-  /** Returns a value, or a promise of one. */
+  /** Answers the request with a `Value`, or a promise of one. */
   readonly respond: (request: NodeRequest) => unknown;
 }
 
@@ -50,16 +55,19 @@ export type NamedCall = Pick<CallMessage, "functionName" | "key" | "operation" |
 
 export interface NodeRequest {
   readonly operation: string;
-  /** "" if it concerns none. */
+  /** The function that the request concerns, or "" for none. */
   readonly functionName: string;
-  /** A value. */
+  /** The request's input, which must be encodable as a `Value`. */
   readonly input: unknown;
   readonly timeoutMs: number;
-  /** Whether anybody still waits for the answer. */
+  /** Whether the sender is still waiting for the answer. */
   readonly isWanted: () => boolean;
 }
 
-/** A turn that works on the draft itself, and runs none of the user's code. */
+/**
+ * Defines an internal operation that works directly on an entity's draft, without running user
+ * code.
+ */
 export function draftOperation(
   registry: Registry,
   run: (draft: Draft, turn: Turn) => unknown,
@@ -77,7 +85,10 @@ export function draftOperation(
 export class Operations {
   readonly #byName = new Map<string, InternalOperation>();
 
-  /** @param name in parentheses, so that it cannot be that of a handler */
+  /**
+   * Registers an internal operation. Its name must be in parentheses, so that it cannot clash with
+   * a handler's.
+   */
   add(name: string, operation: InternalOperation): void {
     assert(/^\([\w-]+\)$/.test(name) && !this.#byName.has(name), `${name} is not a free name`);
     this.#byName.set(name, operation);
@@ -90,12 +101,16 @@ export class Operations {
     return prefixed?.runsOn === "turn" && prefixed.isPrefix === true ? prefixed : undefined;
   }
 
-  /** Whether clients may call it at all. */
+  /** Whether the named internal operation is open to clients at all. */
   isForClients(name: string): boolean {
     return this.#byName.get(name)?.authorize !== undefined;
   }
 
-  /** @throws LatticeError `invalid_argument` for what only nodes may call, or what its rule throws */
+  /**
+   * Checks that a client may call an internal operation.
+   * @throws LatticeError `invalid_argument` if only nodes may, or the error of the operation's own
+   *   check
+   */
   authorize(call: NamedCall, principal: Principal): void {
     const authorize = this.#byName.get(call.operation)?.authorize;
     if (authorize === undefined) throw reserved(`the operation ${call.operation.slice(0, 64)}`);
@@ -103,7 +118,7 @@ export class Operations {
   }
 }
 
-/** The refusal of something that a client has said, and only nodes may. */
+/** The error for a client that uses a flag or name that is reserved for nodes. */
 export function reserved(what: string): LatticeError {
   return new LatticeError("invalid_argument", `${what} is reserved for nodes: leave it out`);
 }
