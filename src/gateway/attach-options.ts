@@ -2,7 +2,7 @@
 import { checkOptions } from "../definition/checks/options.ts";
 
 export interface AttachOptions {
-  /** What comes at and below this path goes to the node. @default "/lattice" */
+  /** The node handles requests for this path and all paths below it. @default "/lattice" */
   readonly path?: string | undefined;
 }
 
@@ -15,7 +15,10 @@ const rules = {
   },
 };
 
-/** The path, without a slash at its end. @throws LatticeError `invalid_argument` */
+/**
+ * Validates the options, and returns the path without a trailing slash.
+ * @throws LatticeError `invalid_argument`
+ */
 export function checkAttachOptions(options: AttachOptions): string {
   const { path } = checkOptions("node.attach", options, rules, 'server, { path: "/lattice" }');
   return path.replace(/\/$/, "");

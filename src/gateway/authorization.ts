@@ -1,21 +1,21 @@
-/** Who makes a request, and whether they may do what it asks for. */
+/** Authenticates and authorizes HTTP requests. */
 import { denial, isGranted, type Permission, type Principal } from "../model/principal.ts";
 import { anybody, type Access } from "../runtime/clients/access.ts";
 import type { HttpRequest } from "../transport/http.ts";
 import type { RoutedRequest } from "./router.ts";
 
-/** A request whose sender is known. */
+/** A request whose sender has been authenticated. */
 export interface AdmittedRequest extends RoutedRequest {
   readonly principal: Principal;
 }
 
 /**
- * Whoever an application passes on while the cluster knows nobody: the cluster itself is none of
- * their business.
+ * The principal of requests that an application forwards to a node without `auth`. It may use
+ * functions, but not administer the cluster.
  */
 const passedOn: Principal = { id: "" };
 
-/** @throws LatticeError `unauthenticated`, `unavailable` */
+/** Authenticates a request. @throws LatticeError `unauthenticated`, `unavailable` */
 export function principalOf(access: Access, http: HttpRequest): Principal | Promise<Principal> {
   const { headers, remoteAddress } = http;
   if (access.isOpen) return remoteAddress === "" ? passedOn : anybody;
@@ -26,7 +26,10 @@ export function tokenIn(headers: HttpRequest["headers"]): string | undefined {
   return /^Bearer +(\S+) *$/i.exec(String(headers["authorization"]))?.[1];
 }
 
-/** @throws LatticeError `permission_denied` */
+/**
+ * Checks that the request's principal has a permission.
+ * @throws LatticeError `permission_denied`
+ */
 export function demand(
   { principal }: AdmittedRequest,
   permission: Permission,

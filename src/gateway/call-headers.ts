@@ -1,6 +1,6 @@
 /**
- * The options of a call as headers: `Lattice-Timeout-Ms: 500` is `timeoutMs: 500`. Those that every
- * HTTP service has keep their usual names.
+ * Reads call options from headers: `Lattice-Timeout-Ms: 500` means `timeoutMs: 500`. Standard
+ * headers such as `Idempotency-Key` have no prefix.
  */
 import { callRules, type CallOptions } from "../definition/calling/call-options.ts";
 import { didYouMean } from "../definition/checks/known-names.ts";
@@ -10,7 +10,7 @@ import type { HttpHeaders } from "../transport/http.ts";
 type OptionName = keyof CallOptions;
 
 const ownPrefix = "lattice-";
-/** They concern only the caller's own process. */
+/** The call options that have no header, because they affect only the caller's own process. */
 const withoutHeader: readonly OptionName[] = ["signal", "ordered", "reply"];
 const usual: readonly OptionName[] = ["idempotencyKey", "traceparent"];
 
@@ -25,8 +25,8 @@ const optionOf: ReadonlyMap<string, OptionName> = new Map(
 const ownNames = [...optionOf.keys()].filter((name) => name.startsWith(ownPrefix));
 
 /**
- * Unchecked, as for `.with(…)`; `undefined` if there are none.
- * @throws LatticeError `invalid_argument` for an unknown header that begins like ours
+ * Returns the call options in the headers, not yet validated, or `undefined` if there are none.
+ * @throws LatticeError `invalid_argument` for an unknown `Lattice-` header
  */
 export function callOptionsOf(headers: HttpHeaders): CallOptions | undefined {
   let options: Record<string, unknown> | undefined;
@@ -48,7 +48,7 @@ export function numberOr(text: string): string | number {
   return /^\d+$/.test(text) ? Number(text) : text;
 }
 
-/** Some send a text as a string of structured fields (RFC 9651), which is quoted. */
+/** Removes the quotes from a header value that was sent as a structured-field string (RFC 9651). */
 function unquoted(text: string): string {
   return /^"[^"\\]*"$/.test(text) ? text.slice(1, -1) : text;
 }

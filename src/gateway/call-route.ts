@@ -12,7 +12,7 @@ import { callOptionsOf } from "./call-headers.ts";
 import { inputOf, inputOfQuery, jsonAnswer } from "./json.ts";
 import { checkMethod } from "./router.ts";
 
-/** A handle as it is for functions that are only known by name. */
+/** The untyped handle of a function that is known only by name. */
 type Operations = Readonly<Record<string, (input?: unknown) => Promise<unknown>>> & {
   with(options: CallOptions): Operations;
 };

@@ -1,6 +1,6 @@
 /**
- * `/console`: the page and its two files. They are the same for every cluster and tell nothing of
- * this one, so anybody gets them; what the page then asks for is checked like any request.
+ * Serves `/console`: the page, its script and its stylesheet. They reveal nothing about the
+ * cluster, so they need no authentication. The page's own requests are checked like any others.
  */
 import { existsSync } from "node:fs";
 import { readFile } from "node:fs/promises";
@@ -14,11 +14,14 @@ import type { Visitor } from "../views/views.ts";
 import { principalOf } from "./authorization.ts";
 import { checkMethod, type RoutedRequest } from "./router.ts";
 
-// No file of an application that has bundled this one is called so.
+// The console's script. Its name is unlikely to match a file of an application that bundles this
+// package.
 const script = "latticework-console.js";
 const style = "latticework-console.css";
 
-/** Addresses are relative: an application may have mounted the node anywhere. */
+/**
+ * The console's HTML. Its URLs are relative, because an application may mount the node at any path.
+ */
 const page = `<!doctype html>
 <html lang="en">
 <meta charset="utf-8">
@@ -36,10 +39,13 @@ const policy =
   "base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
 export class ConsoleRoute {
-  /** Read with the first request for each. */
+  /** The console's files, plain and gzipped, each cached on its first request. */
   readonly #files = new Map<string, { readonly plain: Uint8Array; readonly packed: Uint8Array }>();
 
-  /** @throws LatticeError `not_found`; `failed_precondition` if the files are not there */
+  /**
+   * Answers a request under `/console`.
+   * @throws LatticeError `not_found`; `failed_precondition` if the console's files are missing
+   */
   async answer(request: RoutedRequest, access: Access): Promise<HttpAnswer> {
     checkMethod(request, "GET");
     const { path, http } = request;
@@ -89,7 +95,10 @@ function answerOf(
   return { status: 200, headers, body };
 }
 
-/** To be unknown is an answer here and no failure: the page then asks for a token. */
+/**
+ * Describes the console's user and their permissions. Failed authentication is a normal result, on
+ * which the page asks for a token.
+ */
 async function visitorOf(access: Access, http: HttpRequest): Promise<Visitor> {
   try {
     const principal = await principalOf(access, http);
@@ -101,11 +110,14 @@ async function visitorOf(access: Access, http: HttpRequest): Promise<Visitor> {
   }
 }
 
-/** @throws LatticeError `failed_precondition` if it is not there */
+/**
+ * Locates a built file of the console.
+ * @throws LatticeError `failed_precondition` if it is missing
+ */
 function builtFile(name: string): URL {
   // Undefined in bundles that are written as CommonJS.
   const own = import.meta.url as string | undefined;
-  // The same way from `src` as from `dist`.
+  // This relative path works from both `src` and `dist`.
   const file = own === undefined ? undefined : new URL(`../../dist/console/${name}`, own);
   if (file !== undefined && existsSync(file)) return file;
   throw new LatticeError(

@@ -1,10 +1,10 @@
 /**
- * Lets web pages of other origins read what they are answered (CORS). Only requests of pages that may
- * call come here. They may send cookies, as they can on a WebSocket anyway.
+ * Adds CORS headers, so that pages of other origins can read responses. Only requests from allowed
+ * origins get here. They may send cookies, as they can on a WebSocket anyway.
  */
 import type { HttpHandler, HttpRequest } from "../transport/http.ts";
 
-/** For how long a browser need not ask again. */
+/** How many seconds a browser may cache the answer to a CORS preflight. */
 const maxAgeS = "7200";
 
 export function answeringPages(answer: HttpHandler): HttpHandler {
@@ -32,7 +32,7 @@ export function answeringPages(answer: HttpHandler): HttpHandler {
   };
 }
 
-/** A browser asks first whether it may send a request that a form could not. */
+/** Whether the request is a CORS preflight. */
 function isPreflight({ method, headers }: HttpRequest): boolean {
   return method === "OPTIONS" && headers["access-control-request-method"] !== undefined;
 }

@@ -13,12 +13,12 @@ import type { HttpAnswer, HttpRequest } from "../transport/http.ts";
 import { problemOf, retryAfterMsDefault, statusOf } from "./problem.ts";
 
 export interface StreamEvent {
-  /** The same for the same state. */
+  /** The event's id: a hash of its content, so equal states have equal ids. */
   readonly id: string;
   readonly text: string;
 }
 
-/** A state as an event. */
+/** Formats a watched value as a server-sent event. */
 export function eventOf(value: unknown): StreamEvent {
   const json = value === undefined ? "null" : JSON.stringify(valueToJson(value as Value));
   const id = hash53(json).toString(36);
@@ -26,8 +26,8 @@ export function eventOf(value: unknown): StreamEvent {
 }
 
 /**
- * Proxies close a connection on which nothing moves, most of them after a minute; so does this
- * node's port.
+ * How often an idle event stream sends a comment. Proxies close idle connections, most after a
+ * minute, and so does the node's own port.
  */
 export const keepAliveMs = 15_000;
 export const keepAlive = ":\n\n";
@@ -40,8 +40,8 @@ export const streamHeaders = Object.freeze({
 });
 
 /**
- * "Try again" for an `EventSource`, which gives up for good at any status but 200 (HTML standard,
- * 9.2.3): a stream that names the problem and ends.
+ * Returns a stream that reports a retryable error and ends, so that an `EventSource` reconnects.
+ * Any status but 200 would stop it permanently (HTML standard, 9.2.3).
  */
 export function retryAnswer(error: LatticeError): HttpAnswer {
   const retryMs = Math.ceil(error.retryAfterMs ?? retryAfterMsDefault);
@@ -54,8 +54,8 @@ export function retryAnswer(error: LatticeError): HttpAnswer {
 }
 
 /**
- * An `EventSource` reconnects whenever a stream ends. After a refusal that a repetition would not
- * change, it is given this id, and is told to stop when it comes back with it.
+ * The event id sent after a final refusal. An `EventSource` reconnects whenever a stream ends; when
+ * it returns with this id, a 204 stops it.
  */
 export const refusedId = "refused-for-good";
 
@@ -71,14 +71,16 @@ export function takeLastEventId({ headers }: HttpRequest, parameters: URLSearchP
 
 const timerMsMax = 2 ** 31 - 1;
 
-/** A reader has to show new credentials when the old ones expire. */
+/**
+ * Ends a stream when the principal's credentials expire, so that the reader must present new ones.
+ */
 export function endWithCredentials(
   { clock, timers }: Pick<Platform, "clock" | "timers">,
   { expiresAt = Infinity }: Principal,
   stream: Pick<Follower<unknown>, "end">,
 ): Timer | undefined {
   const leftMs = expiresAt - clock.wallNow();
-  // Longer than a timer lasts, and than any connection.
+  // A timer cannot wait that long, and no connection lasts that long.
   if (leftMs > timerMsMax) return undefined;
   return timers.after(Math.max(0, leftMs), () => {
     stream.end(new LatticeError("unauthenticated", "your credentials have expired"));
@@ -87,16 +89,16 @@ export function endWithCredentials(
 
 export class EventStream implements AsyncIterableIterator<string>, Follower<StreamEvent> {
   readonly #timers: Timers;
-  /** What the reader has. */
+  /** The id of the last event that the reader received. */
   #seenId: string;
   #newest: StreamEvent | undefined;
   #waiting: ((result: IteratorResult<string>) => void) | undefined;
   #timer: Timer | undefined;
   #isOver = false;
-  /** Called once, when the reader leaves or no more will come. */
+  /** Called once, when the reader leaves or the stream ends. */
   onEnd: (() => void) | undefined;
 
-  /** @param seenId the id of the last event that the reader got before his connection broke, or "" */
+  /** @param seenId the id of the last event that a reconnecting reader received, or "" */
   constructor(timers: Timers, seenId: string) {
     this.#timers = timers;
     this.#seenId = seenId;
@@ -157,14 +159,20 @@ export class EventStream implements AsyncIterableIterator<string>, Follower<Stre
 
 const over: IteratorResult<string> = Object.freeze({ value: undefined, done: true });
 
-/** Not called `error`, since browsers call a broken connection that. */
+/**
+ * Formats an error as an event named `problem`. Browsers use the name `error` for a broken
+ * connection.
+ */
 export function problemEvent(error: unknown): StreamEvent {
   const problem = `event: problem\ndata: ${JSON.stringify(problemOf(error))}\n\n`;
   const end = isFinal(error) ? `event: end\nid: ${refusedId}\ndata: null\n\n` : "";
   return { id: "", text: problem + end };
 }
 
-/** Credentials that have expired may have been renewed when the reader comes back. */
+/**
+ * Whether reconnecting cannot help after this error. Expired credentials are not final, because the
+ * reader may renew them.
+ */
 function isFinal(error: unknown): boolean {
   if (!(error instanceof LatticeError) || error.retryable) return false;
   return statusOf[error.code] < 500 && error.code !== "unauthenticated";

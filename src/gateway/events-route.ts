@@ -1,6 +1,6 @@
 /**
- * `GET /fn/{function}/{key}/events?after=`: one page of a key's events or, as an event stream, all that
- * come. An event's id is its cursor, so a reader can go on at any node.
+ * `GET /fn/{function}/{key}/events?after=` returns one page of a key's events, or streams them. An
+ * event's id is its cursor, so a reader can resume at any node.
  */
 import { valueToJson } from "../codec/value-json.ts";
 import { mergeCallOptions, noCallOptions } from "../definition/calling/call-options.ts";
@@ -31,7 +31,10 @@ import { checkMethod } from "./router.ts";
 
 type Ask = (after: string | undefined) => Promise<EventPage>;
 
-/** A function with events has no handler or query of that name; others may. */
+/**
+ * Whether a path asks for a key's events. In a function that declares no events, `events` may name
+ * a handler or query instead.
+ */
 export function isOfEvents(
   { registry }: LatticeNode,
   [name = "", , last]: readonly string[],
@@ -41,7 +44,7 @@ export function isOfEvents(
 
 export class EventsRoute {
   readonly #platform: Pick<Platform, "clock" | "timers">;
-  /** Of the newest event of each key. */
+  /** The watches of each key's newest event, shared by all its readers. */
   readonly #watches = new SharedWatches((page) => page as EventPage);
 
   constructor(platform: Pick<Platform, "clock" | "timers">) {
@@ -59,7 +62,8 @@ export class EventsRoute {
       noCallOptions,
       callOptionsOf(http.headers) ?? {},
     );
-    // Linearizable: a deposed primary would not know the cursor, and tell of a gap.
+    // The read is linearizable, because a deposed primary would not know the cursor and would
+    // report a gap.
     const options = { readFrom: "linearizable", timeoutMs } as const;
     const ask: Ask = (input) =>
       node.reader.call({
@@ -104,12 +108,12 @@ function shownOf({ type, data = null, at, cursor }: EntityEvent): Value {
  * stuck reader costs one page and delays nobody.
  */
 class FeedStream implements AsyncIterableIterator<string>, Follower<EventPage> {
-  /** Called once, when the reader leaves or no more will come. */
+  /** Called once, when the reader leaves or the stream ends. */
   onEnd: (() => void) | undefined;
   readonly #timers: Timers;
   readonly #ask: Ask;
   readonly #texts: AsyncGenerator<string, void>;
-  /** Not yet compared with the cursor. */
+  /** The page with the key's newest event, until it has been compared with the reader's cursor. */
   #newest: EventPage | undefined;
   #ending: { readonly error: unknown } | undefined;
   #wake: (() => void) | undefined;
@@ -156,7 +160,10 @@ class FeedStream implements AsyncIterableIterator<string>, Follower<EventPage> {
     if (this.#ending.error !== undefined) yield problemEvent(this.#ending.error).text;
   }
 
-  /** `undefined` if nothing has happened for a while. */
+  /**
+   * Waits for the next page of events. Returns `undefined` if there is nothing new, at the latest
+   * when a keep-alive is due.
+   */
   async #pageAfter({ to, hasMore }: EventPage): Promise<EventPage | undefined> {
     if (hasMore) return this.#ask(to);
     if (this.#newest === undefined) await this.#news();
@@ -187,7 +194,10 @@ function positionEvent(cursor: string): string {
   return `id: ${cursor}\nevent: position\ndata: null\n\n`;
 }
 
-/** Without a name, since an event's type could be one that an `EventSource` uses itself. */
+/**
+ * Formats a page as server-sent events. They are unnamed, because an event's type could clash with
+ * a name that `EventSource` uses.
+ */
 function textOf({ events }: EventPage): string | undefined {
   const texts = events.map(
     (event) => `id: ${event.cursor}\ndata: ${JSON.stringify(valueToJson(shownOf(event)))}\n\n`,

@@ -82,7 +82,7 @@ export class Gateway {
     this.router.add("console", (request) => pages.answer(request, this.#started.access));
   }
 
-  /** The node has started: requests reach it from now on. */
+  /** Begins routing requests to the node, once it has started. */
   open(node: LatticeNode): void {
     this.#node = node;
     this.#answerPassedOn = this.#guarded(node.parts.settings.allowedOrigins);
@@ -93,17 +93,23 @@ export class Gateway {
 
   readonly onSocket: SocketRoute = (request) => this.#yjs.onSocket(request);
 
-  /** Takes every request, so that an unknown path is answered as by `fetch`. */
+  /** Handles every request, so that an unknown path gets the same 404 as from `node.fetch`. */
   readonly onRequest: RequestHandler = (request, response) => {
     void answerExchange(this.#answerPages, request, response);
     return true;
   };
 
-  /** Answers at any path: frameworks may or may not take away the one where they have it. */
+  /**
+   * Answers a Fetch API request under any path prefix, because only some frameworks strip their
+   * mount path.
+   */
   readonly fetch = (request: Request): Promise<Response> =>
     answerFetch(this.#answerPassedOn, request, (path) => this.#routed(path));
 
-  /** The last release had no webhooks, so an application may have mounted the node below that name. */
+  /**
+   * Strips the application's mount prefix from a path. That prefix may itself be `/webhooks`, in
+   * applications that predate that route.
+   */
   #routed(path: string): string {
     const routed = this.router.routed(path) ?? path;
     const name = /^\/webhooks\/(.*?)\/?$/.exec(routed)?.[1];
@@ -123,7 +129,7 @@ export class Gateway {
     return this.#node;
   }
 
-  /** Adds a route for those whom the cluster admits. */
+  /** Adds a route whose requests are authenticated first. */
   #add(
     name: string,
     route: (node: LatticeNode, request: AdmittedRequest) => ReturnType<Route>,

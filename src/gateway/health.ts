@@ -1,18 +1,18 @@
 /**
- * `/healthz/live`, `/ready` and `/startup`, for whoever restarts nodes and sends them requests. They
- * say yes or no and nothing else, because they answer everybody.
+ * The probes `/healthz/live`, `/ready` and `/startup`, for supervisors and load balancers. They
+ * need no authentication, so they answer only yes or no.
  */
 import { LatticeError } from "../model/error.ts";
 import type { LatticeNode } from "../node/lattice-node.ts";
 import type { HttpAnswer } from "../transport/http.ts";
 
-/** By path: whether it is so. A node that is still starting is `undefined`. */
+/** The health checks by path. Each gets `undefined` while the node is starting. */
 const questions: Readonly<Record<string, (node: LatticeNode | undefined) => boolean>> = {
-  /** It answers: that the cluster is in trouble is no reason to restart a node. */
+  /** A node is live if it answers. Trouble in the cluster is no reason to restart it. */
   live: (node) => node?.isStopped !== true,
-  /** It has joined or created a cluster, sees enough nodes, and is not leaving. */
+  /** The node has joined or created a cluster, sees enough nodes, and is not leaving. */
   ready: (node) => node?.isReady === true,
-  /** It has been ready once. */
+  /** The node has finished starting. */
   startup: (node) => node !== undefined,
 };
 

@@ -5,7 +5,7 @@ import { LatticeError } from "../model/error.ts";
 import type { Value } from "../model/value.ts";
 import type { HttpAnswer } from "../transport/http.ts";
 
-/** 204 for nothing, since JSON has no word for it. */
+/** Returns a value as a JSON response, or 204 for `undefined`, which JSON cannot express. */
 export function jsonAnswer(value: unknown): HttpAnswer {
   if (value === undefined) return { status: 204, headers: {}, body: "" };
   return { status: 200, headers: jsonHeaders, body: JSON.stringify(valueToJson(value as Value)) };
@@ -13,7 +13,10 @@ export function jsonAnswer(value: unknown): HttpAnswer {
 
 const jsonHeaders = Object.freeze({ "content-type": "application/json" });
 
-/** `undefined` for an empty text. @throws LatticeError `invalid_argument` */
+/**
+ * Parses a call's JSON input. An empty text gives `undefined`.
+ * @throws LatticeError `invalid_argument`
+ */
 export function inputOf(text: string): Value | undefined {
   if (text === "") return undefined;
   let json: unknown;
@@ -29,8 +32,9 @@ export function inputOf(text: string): Value | undefined {
 }
 
 /**
- * The input of a request by `GET`: `?input=` and JSON.
- * @throws LatticeError `invalid_argument` for other parameters too: one that is ignored fails silently
+ * Parses the JSON in the `?input=` parameter of a `GET` request.
+ * @throws LatticeError `invalid_argument`, also for any other parameter, so that mistakes are not
+ *   silently ignored
  */
 export function inputOfQuery(query: string): Value | undefined {
   if (query === "") return undefined;

@@ -7,19 +7,24 @@ import { isRecord } from "../definition/checks/options.ts";
 
 export type Json = Readonly<Record<string, unknown>>;
 
-/** Keywords whose values are data, and those that hold schemas by names which only look like keywords. */
+/** JSON Schema keywords whose values are data, and must not be searched for references. */
 const dataKeywords = new Set(["const", "default", "enum", "example", "examples"]);
 const namingKeywords = new Set(["properties", "patternProperties", "dependentSchemas"]);
-/** They describe the document that a schema came in. */
+/** Keywords that describe a schema's own document, and are dropped when the schema is embedded. */
 const documentKeywords = new Set(["$schema", "$id", "$defs", "definitions"]);
 /** What Zod, Valibot and ArkType call a schema that has no name. */
 const madeUpName = /^(__schema\d+|\d+|type|(intersection|union|alias)\d+)$/;
 
 export class SharedSchemas {
   readonly #schemas = new Map<string, unknown>();
-  /** In lower case, since generators make names of types and files from them. */
+  /**
+   * The schema names in use, in lower case because generators derive type and file names from them.
+   */
   readonly #taken: Set<string>;
-  /** A schema that several inputs use is written once. */
+  /**
+   * The name of each schema by its content, so that a schema used by several inputs is written
+   * once.
+   */
   readonly #nameByContent = new Map<string, string>();
 
   /** @param taken names of other schemas in the document */
@@ -27,14 +32,15 @@ export class SharedSchemas {
     this.#taken = new Set(taken);
   }
 
-  /** For `components/schemas`. */
+  /** All collected schemas, for the document's `components/schemas`. */
   get all(): Json {
     return Object.fromEntries(this.#schemas);
   }
 
   /**
-   * Returns the schema as it may stand anywhere in the document.
-   * @param fallbackName for parts that have no name of their own
+   * Collects the schemas that `root` refers to, and returns a copy whose references work anywhere
+   * in the OpenAPI document.
+   * @param fallbackName the name for parts that have none of their own
    */
   add(root: Json, fallbackName: string): unknown {
     const fresh: (readonly [name: string, schema: unknown])[] = [];
@@ -52,7 +58,7 @@ export class SharedSchemas {
       return `#/components/schemas/${name}`;
     };
     const moved = withReferences(root, move);
-    // The list grows meanwhile.
+    // The list grows during this loop.
     for (const [name, schema] of fresh) this.#schemas.set(name, withReferences(schema, move));
     return moved;
   }
@@ -68,7 +74,7 @@ export class SharedSchemas {
   }
 }
 
-/** A copy in which each reference is replaced, without the keywords of its document. */
+/** Copies a schema with each `$ref` replaced, and without document keywords such as `$defs`. */
 function withReferences(schema: unknown, replace: (reference: string) => string): unknown {
   if (Array.isArray(schema)) return schema.map((each) => withReferences(each, replace));
   if (!isRecord(schema)) return schema;
@@ -87,7 +93,10 @@ function withReferences(schema: unknown, replace: (reference: string) => string)
   );
 }
 
-/** The same text for schemas that are alike, with their names and all that they refer to. */
+/**
+ * Returns a canonical text for a schema and everything that it refers to, names included, so that
+ * duplicates can be found.
+ */
 function contentOf(root: Json, reference: string): string {
   const places = new Map([[reference, "0"]]);
   const placeOf = (next: string): string => {
@@ -107,7 +116,7 @@ function ownNameOf(reference: string): string | undefined {
   return isNamed && !madeUpName.test(name) ? name : undefined;
 }
 
-/** `undefined` if it is not in this document. */
+/** Resolves a `$ref` within `root`. Returns `undefined` if its target is not there. */
 function targetOf(root: Json, reference: string): unknown {
   if (reference !== "#" && !reference.startsWith("#/")) return undefined;
   let part: unknown = root;
@@ -118,13 +127,15 @@ function targetOf(root: Json, reference: string): unknown {
   return part;
 }
 
-/** Of a JSON Pointer (RFC 6901). */
+/** Splits a JSON Pointer (RFC 6901) into its unescaped segments. */
 function stepsOf(reference: string): readonly string[] {
   const steps = reference.split("/").slice(1);
   return steps.map((step) => unescaped(step).replaceAll("~1", "/").replaceAll("~0", "~"));
 }
 
-/** Some libraries leave a percent sign in a name as it is. */
+/**
+ * Percent-decodes a segment if possible. Some libraries leave a percent sign in a name unescaped.
+ */
 function unescaped(step: string): string {
   try {
     return decodeURIComponent(step);

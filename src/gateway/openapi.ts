@@ -1,7 +1,7 @@
 /**
- * `/openapi.json`: what can be called, as an OpenAPI 3.1 document, so that other languages can
- * generate their clients. Inputs have a schema where the schema library tells one
- * (https://standardschema.dev/json-schema); anything else is free.
+ * `/openapi.json` describes the functions in OpenAPI 3.1, so that clients can be generated for
+ * other languages. An input has a schema if its library provides one
+ * (https://standardschema.dev/json-schema); other values are unconstrained.
  */
 import type { RegisteredFunction, RegisteredOperation } from "../runtime/registry/registry.ts";
 import { webhookOf } from "../definition/webhook.ts";
@@ -13,9 +13,12 @@ import { SharedSchemas, type Json } from "./openapi-schemas.ts";
 import { eventPaths, searchPaths } from "./openapi-searches.ts";
 import { webhookPaths } from "./webhooks/webhook-paths.ts";
 
-/** The version that OpenAPI 3.1 uses. */
+/** The JSON Schema version that OpenAPI 3.1 uses. */
 const dialect = "draft-2020-12";
-/** By library: a part that JSON Schema cannot express, such as a date or a check in code, is left open. */
+/**
+ * The options that make each schema library accept what JSON Schema cannot express, such as a date
+ * or a custom check.
+ */
 const lenientOptions: Readonly<Record<string, Json>> = {
   zod: { unrepresentable: "any" },
   valibot: { errorMode: "ignore" },
@@ -91,8 +94,9 @@ function watching(name: string): Json {
 }
 
 /**
- * The input is declared as a string. OpenAPI can say "an object, written as JSON" (`content`), but most
- * generators ignore that and send `input[sku]=tea`, in which a number cannot be told from a text.
+ * Describes the `GET` form of a query, with its input declared as a string. OpenAPI can declare a
+ * JSON parameter (`content`), but most generators ignore that and send `input[sku]=tea`, which
+ * loses the types.
  */
 function getting(operation: RegisteredOperation): Json {
   const input = {
@@ -129,7 +133,9 @@ function called(functionName: string, operation: string, method: string): Json {
   };
 }
 
-/** The schema of what callers send; everything is allowed if the library cannot tell one. */
+/**
+ * Returns the JSON Schema of an operation's input, or an empty schema if the library provides none.
+ */
 function inputSchemaOf({ schema }: RegisteredOperation): Json {
   const standard = schema?.["~standard"] as Partial<WithJsonSchema> | undefined;
   const libraryOptions = lenientOptions[standard?.vendor ?? ""];
@@ -140,19 +146,22 @@ function inputSchemaOf({ schema }: RegisteredOperation): Json {
   }
 }
 
-/** JSON Schema cannot say that a value may be missing as a whole, so the schema is asked. */
+/**
+ * Whether an operation requires an input. JSON Schema cannot express that, so this validates
+ * `undefined`.
+ */
 function needsInput({ schema }: RegisteredOperation): boolean {
   try {
     const result = schema?.["~standard"].validate(undefined);
     if (!isThenable(result)) return result?.issues !== undefined;
     Promise.resolve(result).catch(() => undefined);
   } catch {
-    // The call will say what is wrong with it.
+    // A schema that throws is reported when the operation is called.
   }
   return false;
 }
 
-/** A library that can tell its schemas as JSON Schema. */
+/** A Standard Schema that can be converted to JSON Schema. */
 interface WithJsonSchema {
   readonly vendor: string;
   readonly jsonSchema: {

@@ -1,6 +1,6 @@
 /**
- * Errors as answers of HTTP: a status that fits, and a "problem" (RFC 9457) whose further members
- * are those of `LatticeError`.
+ * Converts errors to HTTP responses: a matching status, and problem details (RFC 9457) extended
+ * with the fields of `LatticeError`.
  */
 import { valueToJson } from "../codec/value-json.ts";
 import { LatticeError, type ErrorCode } from "../model/error.ts";
@@ -27,7 +27,7 @@ export const statusOf: Readonly<Record<ErrorCode, number>> = {
   indeterminate: 504,
 };
 
-/** Where an error that is worth a repetition does not say when. */
+/** The default `Retry-After` for retryable errors. */
 export const retryAfterMsDefault = 1_000;
 
 /** An error for which HTTP has a status of its own. */
@@ -58,7 +58,10 @@ export function problemAnswer(thrown: unknown): HttpAnswer {
   };
 }
 
-/** What a problem says beside its status. Members that are `undefined` are left out as JSON. */
+/**
+ * Returns an error's problem details, without the status. `JSON.stringify` omits the `undefined`
+ * members.
+ */
 export function problemOf(thrown: unknown): Readonly<Record<string, unknown>> {
   const error = known(thrown);
   const { code, message, indeterminate, retryable, retryAfterMs, node, key, call, data } = error;
@@ -77,7 +80,10 @@ export function problemOf(thrown: unknown): Readonly<Record<string, unknown>> {
   };
 }
 
-/** Anything but a `LatticeError` is a fault of ours, and may say what nobody should read. */
+/**
+ * Replaces anything but a `LatticeError` with a generic error, because an unexpected exception may
+ * contain secrets.
+ */
 function known(thrown: unknown): LatticeError {
   if (thrown instanceof LatticeError) return thrown;
   return new LatticeError("internal", "this node could not answer: see its log");

@@ -1,6 +1,6 @@
 /**
- * Who answers a request: whoever has the first part of its path. What a route throws becomes a
- * problem.
+ * Routes a request by the first segment of its path. An error thrown by a route becomes a problem
+ * response.
  */
 import { LatticeError } from "../model/error.ts";
 import {
@@ -12,33 +12,33 @@ import {
 import { retryAnswer } from "./event-stream.ts";
 import { HttpProblem, problemAnswer } from "./problem.ts";
 
-/** A request to a route. */
+/** An HTTP request with its URL split up for a route. */
 export interface RoutedRequest {
   readonly http: HttpRequest;
   /** The parts of the path after the route's own, decoded: `["cart", "ann", "add"]`. */
   readonly path: readonly string[];
-  /** After the "?", as sent. */
+  /** The raw query string, without the "?". */
   readonly query: string;
 }
 
-/** Answers, or throws a `LatticeError`. */
+/** Answers a request, or throws a `LatticeError`. */
 export type Route = (request: RoutedRequest) => HttpAnswer | Promise<HttpAnswer>;
 
 export class Router {
   readonly #routes = new Map<string, Route>();
   readonly #failed: (error: unknown) => void;
 
-  /** @param failed is told what was thrown that is no `LatticeError` */
+  /** @param failed is called when a route throws anything but a `LatticeError` */
   constructor(failed: (error: unknown) => void) {
     this.#failed = failed;
   }
 
-  /** @param name the first part of its paths, such as `fn` */
+  /** Registers the route for all paths whose first segment is `name`, such as `fn`. */
   add(name: string, route: Route): void {
     this.#routes.set(name, route);
   }
 
-  /** The part of a path that begins with a route. */
+  /** Returns the rest of a path from the first segment that names a route, if any does. */
   routed(path: string): string | undefined {
     for (let at = 0; at >= 0; at = path.indexOf("/", at + 1)) {
       if (this.#routes.has(firstPart(path.slice(at)))) return path.slice(at);
@@ -71,7 +71,10 @@ export class Router {
   }
 }
 
-/** @throws HttpProblem 405 for other methods than these; `HEAD` goes where `GET` does */
+/**
+ * Checks the request's method. Allowing `GET` also allows `HEAD`.
+ * @throws HttpProblem 405 for any other method
+ */
 export function checkMethod({ http: { method } }: RoutedRequest, ...allowed: string[]): void {
   const known = allowed.includes("GET") ? [...allowed, "HEAD"] : allowed;
   if (known.includes(method)) return;
@@ -79,7 +82,7 @@ export function checkMethod({ http: { method } }: RoutedRequest, ...allowed: str
   throw new HttpProblem(405, `${method} is not possible here: use ${allow}`, { allow });
 }
 
-/** `fn` of `/fn/cart/ann?x`. */
+/** Returns the first segment of a path: `fn` for `/fn/cart/ann?x`. */
 function firstPart(target: string): string {
   return /^\/([^/?]*)/.exec(target)?.[1] ?? "";
 }

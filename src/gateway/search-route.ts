@@ -31,7 +31,10 @@ interface Page<T> {
 }
 
 const limitDefault = 100;
-/** The others are texts. What cannot be read is left for the search to refuse. */
+/**
+ * Parsers for the query parameters that are not strings. The search itself refuses invalid numbers
+ * and flags.
+ */
 const readers: Readonly<Record<string, (text: string) => unknown>> = {
   where: (text) => inputOf(text),
   limit: numberOr,
@@ -39,13 +42,16 @@ const readers: Readonly<Record<string, (text: string) => unknown>> = {
   partial: flagOf,
 };
 
-/** Of the requests below `/fn`. */
+/** Whether a request under `/fn` lists or searches a function's keys. */
 export function isSearch({ path, http }: AdmittedRequest): boolean {
   const isRead = http.method !== "POST" || path[0]?.includes(":") === true;
   return path.length === 1 && isRead && !acceptsEvents(http);
 }
 
-/** @throws LatticeError `permission_denied` without the grant `list`, and as a search does */
+/**
+ * Answers a `keys`, `find` or `total` request.
+ * @throws LatticeError `permission_denied` without the `list` grant, or the search's own error
+ */
 export async function answerSearch(
   node: LatticeNode,
   request: AdmittedRequest,
@@ -102,7 +108,7 @@ function flagOf(text: string): unknown {
   return text === "true" || text === "" || text;
 }
 
-/** It can stand in a URL as it is. */
+/** Encodes a row's position as a URL-safe cursor. */
 function cursorOf({ key, values }: Row, order: unknown): string {
   const place = {
     key,

@@ -1,7 +1,7 @@
 /**
- * `GET /fn/{function}/{key}`: the state. As an event stream each new one too, and with the name of a
- * query its results. An event's id names what it shows, so that a reader who comes back, to any node,
- * gets nothing that he has.
+ * `GET /fn/{function}/{key}` returns a key's state, or streams its changes or those of a query's
+ * result. An event's id is a hash of its content, so a reader that reconnects to any node is not
+ * sent what it already has.
  */
 import {
   callRules,
@@ -45,7 +45,7 @@ export class WatchRoute {
     this.#platform = platform;
   }
 
-  /** Follows the state, or a query. */
+  /** Streams a key's state, or a query's result, as server-sent events. */
   follow(node: LatticeNode, request: AdmittedRequest): HttpAnswer {
     const { path, query, http, principal } = request;
     const [, , operation] = path;
@@ -57,7 +57,7 @@ export class WatchRoute {
     const input = operation === undefined ? undefined : inputOfQuery(parameters.toString());
     if (seenId === refusedId) return { status: 204, headers: {}, body: "" };
     const stream = new EventStream(this.#platform.timers, seenId);
-    // A query may look at who asks.
+    // A query's result may depend on the principal.
     const name = JSON.stringify([
       path,
       parameters.toString(),
@@ -74,7 +74,7 @@ export class WatchRoute {
     return { status: 200, headers: streamHeaders, body: stream };
   }
 
-  /** Shows the state once. */
+  /** Answers with a key's current state. */
   async state(node: LatticeNode, request: AdmittedRequest): Promise<HttpAnswer> {
     checkMethod(request, "GET");
     const handle = watchableOf(node, request);
@@ -97,7 +97,10 @@ export class WatchRoute {
   }
 }
 
-/** @throws LatticeError for what clients cannot watch */
+/**
+ * Returns the handle of the key that a request wants to watch.
+ * @throws LatticeError if the watch is invalid or not permitted
+ */
 function watchableOf(node: LatticeNode, request: AdmittedRequest): Watchable {
   const { registry } = node;
   const [functionName = "", key = "", operation] = request.path;
@@ -132,8 +135,8 @@ function rateOf(parameters: URLSearchParams, headers: CallOptions): CallOptions 
 }
 
 /**
- * A watch shows what the primary has, or a lone survivor. A request for more than that is refused:
- * its sender would rely on a guarantee that it does not get.
+ * Returns a watch's options, and refuses consistency guarantees that it cannot give. A watch shows
+ * the primary's state, or that of a node without a majority.
  * @throws LatticeError `invalid_argument`
  */
 function checkWatchOptions({ http }: AdmittedRequest): CallOptions {

@@ -6,8 +6,8 @@ import { foreignPageText, isTrustedPage, type AllowedOrigins } from "../transpor
 import { answeringPages } from "./cross-origin.ts";
 
 /**
- * Answers trusted pages as the port does. Of other pages it refuses only those with cookies, and adds
- * no CORS headers for the rest: the application may have put its own CORS in front.
+ * Wraps a handler with origin checks. Trusted origins get CORS headers. Other origins are refused
+ * only if they send cookies, and get no CORS headers, because the application may add its own.
  */
 export function guardingCookies(
   answer: HttpHandler,
@@ -25,7 +25,10 @@ export function guardingCookies(
   };
 }
 
-/** @param routed returns the part of a path that `handler` knows */
+/**
+ * Answers a Fetch API request with an `HttpHandler`.
+ * @param routed strips the application's mount prefix from a path
+ */
 export async function answerFetch(
   handler: HttpHandler,
   request: Request,

@@ -6,7 +6,7 @@ export type Counters = {
 };
 
 export class Tally {
-  /** In the order of their first use. */
+  /** One row of counters for each function and principal, in order of first use. */
   readonly rows: Counters[] = [];
   readonly #byFunction = new Map<string, Map<string, Counters>>();
 
@@ -18,7 +18,10 @@ export class Tally {
     return this.#byFunction.get(functionName)?.get(principal) ?? this.#add(functionName, principal);
   }
 
-  /** Adds a row of another tally, apart from what is stored, which is no counter. */
+  /**
+   * Adds the counters of another tally's row. `storedBytes` is a level, not a counter, and is left
+   * out.
+   */
   add(row: Counters, principal = row.principal): void {
     const sum = this.of(row.function, principal);
     for (const name of ["calls", "failures", "cpuMs", "bytesIn", "bytesOut"] as const) {

@@ -8,25 +8,25 @@ export type Receiver = (events: readonly UsageEvent[]) => void | Promise<void>;
 const batchSize = 1_000;
 export const backlogMax = 250_000;
 const backOff = { baseMs: 250, maxMs: 30_000 };
-/** A receiver that takes longer is given the same events again. */
+/** If the receiver of usage events takes longer than this, it gets the same events again. */
 const patienceMs = 30_000;
-/** A node that stops waits so long for its receiver. */
+/** How long a stopping node waits for its last usage events to be delivered. */
 const lastWaitMs = 5_000;
 const lastRetryMs = 250;
 
 export class UsageDelivery {
-  /** Events that were never delivered. */
+  /** The number of usage events that were dropped undelivered. */
   lostCount = 0;
   /** Why the last delivery failed; "" if it did not. */
   problem = "";
   readonly #platform: Platform;
   readonly #receiver: Receiver;
-  /** The first one is being delivered. */
+  /** The queued batches of events. The first is the one being delivered. */
   readonly #batches: (readonly UsageEvent[])[] = [];
   #waitingCount = 0;
   #failureCount = 0;
   #timer: Timer | undefined;
-  /** Set once the node has stopped. */
+  /** Resolves the promise of `finish`. It is set only once the node has stopped. */
   #finished: (() => void) | undefined;
 
   constructor(platform: Platform, receiver: Receiver) {
@@ -49,7 +49,7 @@ export class UsageDelivery {
     if (wasIdle) this.#deliver();
   }
 
-  /** Resolves when all is delivered, or given up. */
+  /** Resolves when all queued events have been delivered or dropped. */
   finish(): Promise<void> {
     return new Promise((resolve) => {
       const limit = this.#platform.timers.after(lastWaitMs, () => {

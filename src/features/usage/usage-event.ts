@@ -1,12 +1,15 @@
-/** What `startNode({ usage })` takes and delivers: part of the public types. */
+/** The public types of the option `usage` of `startNode`, and of the events that it delivers. */
 
 export interface UsageOptions {
   /**
-   * A file that events are appended to as lines of JSON, or a function. If it throws or rejects, it gets
-   * the same events again later.
+   * Where usage events go: a file, to which they are appended as JSON lines, or a function. A
+   * function that throws or rejects gets the same events again later.
    */
   readonly to: string | ((events: readonly UsageEvent[]) => void | Promise<void>);
-  /** The length of a window: what a crash can lose. @default 60,000 */
+  /**
+   * How often usage is reported, in milliseconds. A crash loses the usage since the last report.
+   * @default 60,000
+   */
   readonly everyMs?: number | undefined;
 }
 
@@ -14,11 +17,11 @@ export interface UsageOptions {
 export interface UsageEvent {
   readonly specversion: "1.0";
   readonly type: "latticework.usage";
-  /** `/latticework/CLUSTER/NODE` */
+  /** The reporting node, as `/latticework/CLUSTER/NODE`. */
   readonly source: string;
-  /** `BOOT-WINDOW-ROW`. An event that is delivered again has the same `source` and `id`. */
+  /** The event's id, as `BOOT-WINDOW-ROW`. A redelivered event has the same `source` and `id`. */
   readonly id: string;
-  /** The end of the window. */
+  /** The end of the reporting window, in ISO 8601. */
   readonly time: string;
   /** The principal, or `(none)`: metering services refuse events without a subject. */
   readonly subject: string;
@@ -28,21 +31,33 @@ export interface UsageEvent {
 
 export interface UsageData {
   readonly function: string;
-  /** "" without `auth`, and for `storedBytes`. */
+  /**
+   * The id of the calling principal. It is "" without `auth`, and in the events that report
+   * `storedBytes`.
+   */
   readonly principal: string;
-  /** The window, in ISO 8601. */
+  /** The start of the reporting window, in ISO 8601. */
   readonly from: string;
   readonly to: string;
-  /** Runs of handlers, queries and steps. A retry that is answered from its record does not run. */
+  /**
+   * The number of handler, query and task step runs. A retry that gets the stored result is not
+   * counted.
+   */
   readonly calls: number;
-  /** How many of them ended with an error. */
+  /** The number of calls that ended with an error. */
   readonly failures: number;
-  /** Handlers and steps up to their first `await`, and the time that `ctx.compute` holds a thread. */
+  /**
+   * The milliseconds that handlers and steps ran before their first `await`, plus the time that
+   * `ctx.compute` held a thread.
+   */
   readonly cpuMs: number;
   readonly bytesIn: number;
   readonly bytesOut: number;
-  /** The state of the keys that the node led when the window ended. Copies do not count. */
+  /** The size of the state that the node led at the end of the window. Copies are not counted. */
   readonly storedBytes: number;
-  /** `storedBytes` times the hours of the window. Windows differ in length, so add up this one. */
+  /**
+   * `storedBytes` times the window's length in hours. Windows differ in length, so sum this field
+   * to bill storage.
+   */
   readonly byteHours: number;
 }

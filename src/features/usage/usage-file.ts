@@ -6,7 +6,10 @@ import type { Receiver } from "./usage-delivery.ts";
 
 const newline = 10;
 
-/** @throws LatticeError `invalid_argument` if it cannot be written now */
+/**
+ * Returns a receiver that appends usage events to a file.
+ * @throws LatticeError `invalid_argument` if the file cannot be written now
+ */
 export async function usageFile(name: string): Promise<Receiver> {
   const file = path.resolve(name);
   await append(file, "").catch((cause: unknown) => {
@@ -18,7 +21,10 @@ export async function usageFile(name: string): Promise<Receiver> {
   return (events) => append(file, events.map((event) => `${JSON.stringify(event)}\n`).join(""));
 }
 
-/** Opens it each time, so that it can be rotated, and writes once, so that lines do not mingle. */
+/**
+ * Appends text to a file. Reopening the file each time allows rotation, and a single write keeps
+ * the lines of different nodes apart.
+ */
 async function append(file: string, text: string): Promise<void> {
   const handle = await open(file, "a+");
   try {

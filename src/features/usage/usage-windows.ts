@@ -1,4 +1,7 @@
-/** Counts what turns use, and closes a window at each multiple of its length. */
+/**
+ * Counts the resources that turns use, and reports them in windows that end at multiples of
+ * `everyMs`.
+ */
 import { connectorKindOf } from "../../definition/connector.ts";
 import { isoTime } from "../../platform/iso-time.ts";
 import type { Runtime } from "../../runtime/feature.ts";
@@ -16,11 +19,17 @@ export interface UsageSettings {
   readonly receiver: Receiver;
 }
 
-/** A window with so many rows is closed early. */
+/** A usage window is closed early when it reaches this many rows. */
 const rowsMax = 50_000;
-/** While more events wait, a window stays open: that loses only detail. */
+/**
+ * While more than this many events await delivery, the current window stays open, which loses only
+ * time resolution.
+ */
 const backlogToWait = 10_000;
-/** Rows since the start, which operators are shown. Later principals are added up under this name. */
+/**
+ * The maximum number of rows in the usage totals that operators see. Further principals are summed
+ * as "(others)".
+ */
 const totalRowsMax = 10_000;
 const others = "(others)";
 const hourMs = 3_600_000;
@@ -45,7 +54,7 @@ export class UsageWindows {
     this.delivery = new UsageDelivery(runtime.platform, settings.receiver);
   }
 
-  /** Since the node started, with what was stored when the last window ended. */
+  /** The usage since the node started, with the stored bytes as of the end of the last window. */
   get totals(): readonly Counters[] {
     const all = new Tally();
     for (const row of [...this.#totals.rows, ...this.#open.rows]) addBounded(all, row);
@@ -53,7 +62,7 @@ export class UsageWindows {
     return all.rows;
   }
 
-  /** The bytes of each function when the last window ended. */
+  /** The stored bytes of each function at the end of the last window. */
   get stored(): ReadonlyMap<string, number> {
     return this.#stored;
   }
@@ -75,7 +84,7 @@ export class UsageWindows {
   }
 
   ended(turn: Turn, outcome: TurnOutcome): void {
-    // What is refused for now comes again, and counts then.
+    // A call with a retryable error is counted when it is retried.
     const isFailure = outcome.type === "failed";
     if (!isBilled(turn) || isPolling(turn) || (isFailure && outcome.error.retryable)) return;
     const row = this.#rowOf(turn);
@@ -110,7 +119,11 @@ export class UsageWindows {
     });
   }
 
-  /** @param isUrgent the node is about to hand its keys over, or to stop */
+  /**
+   * Ends the current usage window, reports it, and opens the next.
+   * @param isUrgent whether to count stored bytes synchronously, because the node is about to hand
+   *   over its keys or stop
+   */
   close(isUrgent = false): void {
     this.#scan?.finish();
     const [tally, from, window] = [this.#open, this.#openedAt, ++this.#windowCount];
@@ -158,12 +171,15 @@ export class UsageWindows {
   }
 }
 
-/** A retry that is answered from its record does not run. */
+/** Whether a turn ran user code. A retry that gets the stored result does not. */
 function isBilled({ hasRun, operation }: Turn): boolean {
   return hasRun && !operation.isInternal;
 }
 
-/** The timers of a connector run even without messages. Each message counts as a call where it arrives. */
+/**
+ * Whether the turn is a connector's timer, which fires even without messages and is not counted as
+ * a call. Each message counts at its receiver.
+ */
 function isPolling({ request, operation }: Turn): boolean {
   if (request.trigger?.caller.type !== "timer") return false;
   return connectorKindOf(operation.function.definition) !== undefined;

@@ -1,7 +1,7 @@
 /**
- * Watches of keys that another node serves, for clients that stay with this one: behind the server of
- * an application, or a load balancer, they cannot go there. This node follows each key once, however
- * many of its clients do, and passes on whole values.
+ * Forwards watches of keys that another node serves, for clients that can reach only this node,
+ * such as those behind a load balancer. This node watches each key once for all its clients, and
+ * sends them whole values.
  */
 import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
 import type { HandleCallee } from "../../definition/calling/handle.ts";
@@ -12,14 +12,14 @@ import type { SnapshotMessage, WatchEndMessage, WatchMessage } from "../../wire/
 import { SharedWatches, type Follower } from "./shared-watches.ts";
 
 export interface ForwardedWatchesOptions {
-  /** Unique to this process, as that of `WatchServer`. */
+  /** A prefix for versions that is unique to this process. */
   readonly tag: string;
   readonly follow: HandleCallee["watch"];
-  /** False when the connection takes no more for now. */
+  /** Sends a message to a client. Returns false if the connection is now congested. */
   send(link: LinkId, message: SnapshotMessage | WatchEndMessage): boolean;
 }
 
-/** A value as it is sent to all. */
+/** An encoded value and its version, shared by all its watchers. */
 type Shown = Pick<SnapshotMessage, "version" | "value">;
 
 export class ForwardedWatches {
@@ -43,8 +43,8 @@ export class ForwardedWatches {
   }
 
   /**
-   * @param message a watch that this node would serve if it led the key
-   * @param principal whose it is: a query may look at who asks
+   * Starts forwarding a watch that has already been validated and authorized.
+   * @param principal the watcher's id, because a query's result may depend on its caller
    */
   watch(link: LinkId, message: WatchMessage, principal: string): void {
     const { id, functionName, key, field, query, input } = message;
@@ -77,7 +77,7 @@ export class ForwardedWatches {
     for (const id of [...(this.#links.get(link)?.watches.keys() ?? [])]) this.unwatch(link, id);
   }
 
-  /** The connection takes more again. */
+  /** Resumes sending on a connection that is no longer congested. */
   drained(link: LinkId): void {
     const on = this.#links.get(link);
     if (on === undefined) return;
@@ -111,12 +111,14 @@ interface ForwardingLink {
   send(message: SnapshotMessage | WatchEndMessage): boolean;
 }
 
-/** One client's watch. While its connection takes nothing, only the newest value is kept. */
+/**
+ * One client's forwarded watch. While its connection is congested, only the newest value is kept.
+ */
 class ForwardedWatch implements Follower<Shown> {
   readonly #id: number;
   readonly #link: ForwardingLink;
   readonly #ended: () => void;
-  /** What the client has. */
+  /** The version of the value that the client has. */
   #version: string;
   #unsent: Shown | undefined;
   leave: () => void = () => undefined;

@@ -1,13 +1,13 @@
 /**
- * One watch for all who follow the same thing through this node, however many they are. What they are
- * shown is made from each value once.
+ * Shares one upstream watch among all of this node's subscribers to the same data. Each value is
+ * converted once for all of them.
  */
 
-/** Whoever follows it. */
+/** A subscriber to a shared watch. */
 export interface Follower<T> {
-  /** The newest; earlier ones no longer matter. */
+  /** Receives the newest value, which supersedes all earlier ones. */
   show(shown: T): void;
-  /** No more will come: for a reason, or because the node stops. */
+  /** Called when the watch ends: with an error, or without one if the node stops. */
   end(error?: unknown): void;
 }
 
@@ -21,16 +21,16 @@ export class SharedWatches<T> {
   readonly #present: (value: unknown) => T;
   readonly #watches = new Map<string, SharedWatch<T>>();
 
-  /** @param present makes what followers are shown */
+  /** @param present converts each watched value to the form that subscribers receive */
   constructor(present: (value: unknown) => T) {
     this.#present = present;
   }
 
   /**
-   * Shows a follower the present value, if it is known, and all that come.
-   * @param name the same for what is the same
-   * @param watch called if nobody follows it yet
-   * @returns a function by which the follower leaves
+   * Subscribes a follower to the current value, if it is known, and to all later ones.
+   * @param name identifies the watch; followers with the same name share it
+   * @param watch starts the watch if it has no followers yet
+   * @returns a function that unsubscribes the follower
    */
   follow(name: string, watch: () => AsyncIterable<unknown>, follower: Follower<T>): () => void {
     const shared = this.#watches.get(name) ?? this.#begin(name, watch());

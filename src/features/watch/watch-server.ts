@@ -39,11 +39,11 @@ import { WatchedExpiry } from "./watched-expiry.ts";
 import { watcherMetadata } from "./watcher-metadata.ts";
 
 /**
- * Messages sent in one go. When a node dies, its clients bring thousands of watches to the other
- * nodes at once, and calls must be served between their snapshots.
+ * How many watch messages are sent before yielding. When a node dies, thousands of watches move to
+ * the others at once, and calls must be served between their snapshots.
  */
 const messagesAtOnce = 128;
-/** For the same reason, so many watches are taken up in one go. */
+/** How many watch requests are processed before yielding to calls. */
 const arrivalsAtOnce = 64;
 
 /** Answers a watched query in place of a turn. */
@@ -58,7 +58,7 @@ export class WatchServer {
   readonly #expiry: WatchedExpiry;
   readonly #runners = new Map<string, QueryRunner>();
   readonly #queries = new Map<Selection, SubmittedTurn>();
-  /** Watches, and their ends, for which there was no time yet. */
+  /** Queued requests to start or end watches, in order of arrival. */
   readonly #arrivals: (() => void)[] = [];
   #takenUpCount = 0;
   #timer: Timer | undefined;
@@ -79,7 +79,10 @@ export class WatchServer {
     });
   }
 
-  /** Watches of this internal operation are answered by `run`, and again after `changed`. */
+  /**
+   * Registers `run` to answer the watches of an internal operation, initially and after each
+   * change.
+   */
   addRunner(operation: string, run: QueryRunner): void {
     this.#runners.set(operation, run);
   }
@@ -107,7 +110,10 @@ export class WatchServer {
     });
   }
 
-  /** Does what came over the connections, in that order, with room for calls in between. */
+  /**
+   * Processes a watch request now, or queues it during a burst so that calls can run in between.
+   * Order is preserved.
+   */
   #inTurn(take: () => void): void {
     if (this.#arrivals.length === 0 && this.#takenUpCount < arrivalsAtOnce) {
       this.#takenUpCount += 1;
@@ -184,14 +190,17 @@ export class WatchServer {
     this.#flushSoon();
   }
 
-  /** The visible state of an entity changed. */
+  /** Schedules an update for an entity's watchers after its visible state has changed. */
   changed(name: EntityName): void {
     if (!this.#watchers.watches(name)) return;
     this.#watchers.changed(name);
     this.#flushSoon();
   }
 
-  /** This node stopped serving a partition, or now serves it differently. */
+  /**
+   * Ends a partition's watches when this node stops serving it, or serves it in another role or
+   * with other code.
+   */
   partitionEnded(partition: PartitionId): void {
     this.#perform(
       this.#watchers.end(partition, {
@@ -202,7 +211,10 @@ export class WatchServer {
     );
   }
 
-  /** False if the connection takes no more for now, or is gone. A value that is too large ends its watch. */
+  /**
+   * Sends a watch message, and returns false if the connection is congested or closed. A value that
+   * is too large ends its watch.
+   */
   readonly #send = (link: LinkId, message: WatchNews): boolean => {
     const { clients } = this.#runtime;
     const error = clients.push(link, message);
@@ -269,7 +281,10 @@ export class WatchServer {
     return { value: field === "" ? plain : (plain[field] ?? null), degraded };
   }
 
-  /** A watcher goes on where `migrate` fails, which calls are told: it sees what is stored. */
+  /**
+   * Returns an entity's migrated state, or `undefined` if the stored state is to be shown. A
+   * failing `migrate` fails calls, but for watches it is only logged.
+   */
   #broughtUp(
     entity: Entity,
     registered: RegisteredFunction,

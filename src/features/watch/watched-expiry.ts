@@ -1,6 +1,6 @@
 /**
- * Tells when watched entities expire, so that their watchers see them go. One that is written again
- * in time is looked at when it would have expired, and not with every change.
+ * Notices when watched entities expire, so that their watchers are updated. If a write extends the
+ * expiry, the entity is rechecked at the old time instead of being rescheduled on every write.
  */
 import type { EntityName } from "../../model/ids.ts";
 import type { Runtime } from "../../runtime/feature.ts";
@@ -12,13 +12,13 @@ export class WatchedExpiry {
   readonly #changed: (name: EntityName) => void;
   readonly #jobs = new Map<EntityName, Job>();
 
-  /** @param changed told when an entity may have expired */
+  /** @param changed is called when an entity may have expired */
   constructor(runtime: Runtime, changed: (name: EntityName) => void) {
     this.#runtime = runtime;
     this.#changed = changed;
   }
 
-  /** What watchers may see of an entity: nothing once it has expired. */
+  /** Returns the entity unless it has expired, and schedules a check for its expiry time. */
   show(entity: Entity | undefined): Entity | undefined {
     const at = entity?.expireAt ?? Infinity;
     if (entity === undefined || at === Infinity) return entity;

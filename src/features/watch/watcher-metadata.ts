@@ -1,11 +1,11 @@
 /**
- * The metadata of a watched query. One result is for all who watch it, unless the query looks at who
- * asks, itself or in what it asks of others: this notices that.
+ * Call metadata that records whether a watched query reads its principal, directly or by asking
+ * other keys. If it does not, all watchers share one result.
  */
 import { plainMetadata, type CallMetadata } from "../../model/call-metadata.ts";
 
 export interface WatcherMetadata extends CallMetadata {
-  /** Somebody wanted to know the principal. */
+  /** Whether the query has read its caller's principal. */
   isPersonal: boolean;
 }
 

@@ -125,13 +125,16 @@ const orders: Readonly<Record<string, Page>> = {
   rollback: async (node, request) => json(await rollBack(node, request)),
 };
 
-/** What a request takes at least. */
+/** Returns the minimum permission that an admin request needs. */
 export function permissionFor({ http, path: [page] }: AdmittedRequest): Permission {
   if (http.method !== "POST") return "observe";
   return page === "deploy" || page === "rollback" ? "deploy" : "operate";
 }
 
-/** @throws LatticeError as the node does, and `not_found` for other paths */
+/**
+ * Answers a request under `/admin`.
+ * @throws LatticeError `not_found` for an unknown path, or the error of the requested operation
+ */
 export function answerAdmin(node: LatticeNode, request: AdmittedRequest): Answer {
   const [page = "", ...words] = request.path;
   const question = Object.hasOwn(questions, page) ? questions[page] : undefined;
@@ -154,7 +157,7 @@ function sendIdIn({ query }: AdmittedRequest): string {
   throw new LatticeError("invalid_argument", "add ?id= with an id from /admin/refused");
 }
 
-/** Keys are named only to whoever may list them. */
+/** Returns the node's statistics, without the keys that the principal may not list. */
 function statsFor(node: LatticeNode, { query, principal }: AdmittedRequest): NodeStats {
   const { function: functionName, keys } = Object.fromEntries(new URLSearchParams(query));
   const stats = node.stats({ function: functionName, keys: Number(keys ?? 0) });

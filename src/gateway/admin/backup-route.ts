@@ -20,7 +20,10 @@ type TakenCut = Omit<Cut, "at"> & { readonly at: string };
 
 const backupIdLengthMax = 64;
 
-/** @throws LatticeError as `takeCut` does; `failed_precondition` until an upgrade is finished */
+/**
+ * Takes a backup snapshot or, given an id, renews or frees one.
+ * @throws LatticeError as `takeCut` does; `failed_precondition` until an upgrade is finished
+ */
 export async function answerCut(
   node: LatticeNode,
   { query }: AdmittedRequest,
@@ -36,7 +39,10 @@ export async function answerCut(
   return { ...cut, at: isoTime(cut.at) };
 }
 
-/** @throws LatticeError `invalid_argument`; `failed_precondition` until an upgrade is finished */
+/**
+ * Performs one restore step for each key in the request's body.
+ * @throws LatticeError `invalid_argument`; `failed_precondition` until an upgrade is finished
+ */
 export function restoreLines(node: LatticeNode, request: AdmittedRequest): Promise<WrittenLines> {
   const { caller, format } = node.parts;
   const options = new URLSearchParams(request.query);
@@ -52,7 +58,7 @@ export function restoreLines(node: LatticeNode, request: AdmittedRequest): Promi
     const entry = entryOf(text);
     if (!("image" in entry)) throw new LatticeError("invalid_argument", "it has no image");
     demandForKey(node, request, entry.function);
-    // From here on keys call each other, which takes the restored code.
+    // From this step on, keys call each other, so the nodes must run the restored code.
     if (step === "begin") await node.deploys?.spread(0);
     const restoration = await restoreKey(caller, entry, { step, backup });
     return restoration === "reserved" ? undefined : restoration;

@@ -5,8 +5,8 @@ import { LatticeError } from "../../model/error.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
 
 /**
+ * Cancels the task named by `?task=`, and returns its id.
  * @param name `function/key`
- * @returns the id of the task
  * @throws LatticeError `invalid_argument`; `not_found` if the key has no such task
  */
 export async function cancelTask(

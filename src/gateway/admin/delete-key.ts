@@ -14,9 +14,10 @@ import type { AdmittedRequest } from "../authorization.ts";
 import { demandForKey } from "./deploy-route.ts";
 
 /**
+ * Deletes one key of a function that is no longer defined.
  * @param line `{"function":"cart","key":"alice"}`
- * @throws LatticeError `invalid_argument`, `failed_precondition` while a node defines the function;
- *   others where trying again helps
+ * @throws LatticeError `invalid_argument`; `failed_precondition` while a node defines the function;
+ *   other errors are worth a retry
  */
 export async function deleteKey(
   node: LatticeNode,

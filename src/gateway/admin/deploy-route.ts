@@ -1,11 +1,11 @@
 /**
- * Who may bring code into the cluster, and how:
+ * The routes that deploy and roll back code, and their permission checks:
  *
  *   POST /admin/deploy?file=functions.ts     the body is a bundle
  *          &trialMs=…                        how long one node tries it first
  *   POST /admin/rollback?to=3                without `to`, one release back
- *          &id=…                             a repeated order makes no second release
- *          &by=…                             who it is, where there is no `auth`
+ *          &id=…                             a repeated request creates no second release
+ *          &by=…                             the author, if there is no `auth`
  */
 import { codeFunction } from "../../features/deploy/code-store.ts";
 import type { Deployed, Deploys } from "../../features/deploy/deploys.ts";
@@ -19,7 +19,9 @@ import { hasRelayHeader } from "../../transport/node/port-policy.ts";
 import { demand, type AdmittedRequest } from "../authorization.ts";
 
 const nameLengthMax = 256;
-/** HTTP clients do not wait much longer for an answer. */
+/**
+ * The longest allowed trial of new code. HTTP clients would not wait much longer for the answer.
+ */
 const trialMsMax = 120_000;
 
 export async function deploy(node: LatticeNode, request: AdmittedRequest): Promise<Deployed> {
@@ -51,8 +53,9 @@ export function rollBack(node: LatticeNode, request: AdmittedRequest): Promise<D
 }
 
 /**
- * To be called before an import, a restore or a delete writes a key.
- * @returns whether the key is code, which is then allowed
+ * Requires permission to deploy if a key holds deployed code. Call it before importing, restoring
+ * or deleting a key.
+ * @returns whether the key holds code
  */
 export function demandForKey(
   node: LatticeNode,
@@ -70,7 +73,10 @@ export function demandForKey(
   }
 }
 
-/** @throws LatticeError `permission_denied`, `failed_precondition` */
+/**
+ * Checks that the request may deploy code and that the node accepts deploys.
+ * @throws LatticeError `permission_denied`, `failed_precondition`
+ */
 function demandDeploy(node: LatticeNode, request: AdmittedRequest): Deploys {
   demand(request, "deploy");
   const { headers } = request.http;
@@ -96,8 +102,9 @@ function isOfThisMachine(request: HttpRequest): boolean {
 }
 
 /**
- * Unless told to, nginx adds no header that names it. But it speaks HTTP/1.0 or replaces `Connection`,
- * which `fetch`, and so the command, sets to keep-alive. A proxy that changes nothing cannot be seen.
+ * Whether a request shows signs of a proxy. By default nginx adds no forwarding header, but it uses
+ * HTTP/1.0 or replaces `Connection`, which `fetch` sets to keep-alive. A proxy that changes nothing
+ * cannot be detected.
  */
 function showsProxy({ headers, httpVersion }: HttpRequest): boolean {
   if (hasRelayHeader(headers) || "x-real-ip" in headers || "x-forwarded-proto" in headers)

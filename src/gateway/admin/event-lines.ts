@@ -12,7 +12,10 @@ export function eventLines(events: AsyncIterableIterator<NodeEvent>, timers: Tim
   };
 }
 
-/** No generator: its `return` would wait for the next event. */
+/**
+ * Formats node events as server-sent events. It is not a generator, because a generator's `return`
+ * would wait for the next event.
+ */
 class EventLines implements AsyncIterator<string> {
   readonly #events: AsyncIterableIterator<NodeEvent>;
   readonly #timers: Timers;

@@ -1,8 +1,8 @@
 /**
  * Exports a partition through a node that does not lead it, for a command that can reach only that
- * node. One line may be larger than a frame, so the leader keeps the export open and hands out its
- * bytes page by page. No page is asked for twice: after a failure the command begins a new export
- * behind its last whole line. The node that asks has checked the grants.
+ * node. One line may be larger than a frame, so the primary keeps the export open and returns it
+ * page by page. Pages are never retried: after a failure, the command starts a new export after its
+ * last complete line. The forwarding node checks the grants.
  */
 import { LatticeError } from "../../model/error.ts";
 import type { NodeId, PartitionId } from "../../model/ids.ts";
@@ -13,9 +13,9 @@ import type { NodeRequest } from "../../runtime/operations.ts";
 import { partitionLines } from "./partition-lines.ts";
 
 interface PageRequest {
-  /** Of the export; chosen by the node that asks. */
+  /** The export's id, chosen by the requesting node. */
   readonly id: string;
-  /** Only in the first request. */
+  /** What to export. Only the request for the first page has this. */
   readonly begin?: ReadOptions & { readonly partition: PartitionId };
 }
 
@@ -26,18 +26,21 @@ interface Page {
 
 const operation = "(export)";
 const pageBytes = 256 * 1024;
-/** Longer than a leader waits for its partition to commit. */
+/**
+ * The timeout for one page of an export. It is longer than a primary waits for its partition to
+ * commit.
+ */
 const timeoutMs = 15_000;
-/** An export is closed when nobody has asked for its next page for so long. */
+/** An export is closed if its next page is not requested within this time. */
 const idleMsMax = 60_000;
-/** One command has four open at most. */
+/** How many exports a node keeps open for other nodes. One command opens at most four. */
 const openMax = 256;
 
 /**
- * Pieces of text that need not end with a line.
- * @param holder the node to ask; "" for the one that leads the partition
- * @throws LatticeError `failed_precondition` if the leader is too old for this; others where
- *   trying again helps
+ * Streams a partition's export from another node, in chunks that may end in the middle of a line.
+ * @param holder the node to ask, or "" for the partition's primary
+ * @throws LatticeError `failed_precondition` if that node's version is too old; other errors are
+ *   worth a retry
  */
 export async function* forwardedLines(
   { parts }: LatticeNode,
@@ -64,7 +67,10 @@ export async function* forwardedLines(
   }
 }
 
-/** A node that does not know the request takes it for a call with an invalid name. */
+/**
+ * Translates the error of an older node, which mistakes an export request for a call with an
+ * invalid name.
+ */
 function explained(error: LatticeError, leader: NodeId): LatticeError {
   if (error.code !== "invalid_argument") return error;
   return new LatticeError(

@@ -4,7 +4,10 @@ import type { LatticeNode } from "../../node/lattice-node.ts";
 import type { ReadOptions } from "../../features/backup/read-partition.ts";
 import { lineOf } from "./state-lines.ts";
 
-/** Some whole lines at a time. @throws LatticeError as `readPartition` does */
+/**
+ * Yields a partition's keys as chunks of complete JSON lines.
+ * @throws LatticeError as `readPartition` does
+ */
 export async function* partitionLines(
   node: LatticeNode,
   partition: PartitionId,

@@ -13,7 +13,7 @@ import { stateBounds } from "../../features/backup/key-size.ts";
 import type { AnyEntry, ImageEntry, StateEntry } from "../../features/backup/state-entry.ts";
 import { isoTime, parseIsoTime } from "../../platform/iso-time.ts";
 
-/** Of a key that is kept for ever, whatever its function says. */
+/** The `expiresAt` of a key that never expires, regardless of its function's `ttlMs`. */
 const never = "never";
 
 export function lineOf(entry: AnyEntry): string {
@@ -35,7 +35,10 @@ export function lineOf(entry: AnyEntry): string {
   });
 }
 
-/** @throws LatticeError `invalid_argument` that says what is wrong */
+/**
+ * Parses one line of an export or a backup.
+ * @throws LatticeError `invalid_argument` that says what is wrong
+ */
 export function entryOf(line: string): AnyEntry {
   let json: unknown;
   try {
@@ -49,7 +52,7 @@ export function entryOf(line: string): AnyEntry {
   if (image !== undefined) return imageFrom(json);
   checkJsonNumbers(line);
   if (!isRecord(state)) throw invalid(`state must be an object, got ${shown(state)}`);
-  // Some programs write what is missing as null.
+  // Some programs write null for a missing field.
   const { timers = null, expiresAt = null, changedAt = null, ...entry } = json;
   return {
     ...(entry as unknown as StateEntry),

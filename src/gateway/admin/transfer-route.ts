@@ -29,33 +29,43 @@ import { forwardedLines } from "./forwarded-export.ts";
 import { partitionLines } from "./partition-lines.ts";
 import { entryOf } from "./state-lines.ts";
 
-/** What has become of the lines of a body. */
+/** The outcome of importing the lines of one request. */
 export interface WrittenLines {
-  /** When it began, by the cluster's clock: `replace-before` for all that belongs to the same import. */
+  /**
+   * The cluster time at which the request began. Later requests of the same import can pass it as
+   * `replace-before`.
+   */
   readonly time: string;
   readonly written: number;
-  /** Those whose key was like that already. */
+  /** The number of lines whose key already had that state. */
   readonly same: number;
-  /** The numbers of those whose key has been changed later, and was left alone. */
+  /** The numbers of the lines that were skipped because their key has a later change. */
   readonly later: readonly number[];
   readonly failed: readonly FailedLine[];
 }
 
 export interface FailedLine {
-  /** The first one has the number 1. */
+  /** The line's number, counted from 1. */
   readonly line: number;
   readonly code: string;
   readonly message: string;
-  /** It may succeed if it is sent again. */
+  /** Whether the line may succeed if it is sent again. */
   readonly retryable: boolean;
 }
 
-/** More than the longest line of a backup, and less than the longest JavaScript string. */
+/**
+ * The largest body of an import: more than the longest line of a backup, and less than the longest
+ * JavaScript string.
+ */
 const bodyBytesMax = 504 * 1024 * 1024;
-/** Lines that are written at the same time. */
+/** How many lines are imported concurrently. */
 const atOnce = 64;
 
-/** @throws LatticeError `permission_denied`: to read everything takes more than to look at the cluster */
+/**
+ * Streams a partition's keys as JSON lines.
+ * @throws LatticeError `permission_denied` without the `operate` grant, because an export reveals
+ *   all state
+ */
 export async function exportPartition(
   node: LatticeNode,
   request: AdmittedRequest,
@@ -76,7 +86,7 @@ export async function exportPartition(
     forward === null
       ? partitionLines(node, number, wanted)
       : forwardedLines(node, number, wanted, forward);
-  // Whoever does not lead it says so before there is an answer.
+  // The first chunk is read now, so that an error such as `not_owner` can still set the status.
   const first = await texts.next();
   return {
     status: 200,
@@ -118,7 +128,7 @@ export function importLines(node: LatticeNode, request: AdmittedRequest): Promis
   });
 }
 
-/** Writes one line; `undefined` is not counted. */
+/** Imports one line and returns the outcome, or `undefined` if the line is not to be counted. */
 type Apply = (text: string) => Promise<Adoption | undefined>;
 
 /** Applies each line of a request's body. */
@@ -148,7 +158,7 @@ export async function writeLines(
   };
 }
 
-/** `undefined` for a blank line. */
+/** Applies one line, and returns its outcome or its error. A blank line gives `undefined`. */
 async function write(
   text: string,
   line: number,

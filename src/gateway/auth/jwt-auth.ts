@@ -1,4 +1,7 @@
-/** Authentication by JSON Web Tokens (RFC 7519). `jose` checks them, and is loaded with the first. */
+/**
+ * Authentication by JSON Web Tokens (RFC 7519). `jose` verifies them, and is loaded when the first
+ * token arrives.
+ */
 import type * as jose from "jose";
 import type { JWTVerifyOptions, KeyObject } from "jose";
 import { invalid } from "../../definition/checks/options.ts";
@@ -9,47 +12,53 @@ import { wallNow } from "../../platform/node/real-time.ts";
 import { checkJwtKey, type JwtKey } from "./jwt-key.ts";
 import { KeySet } from "./key-set.ts";
 
-/** What a token says. */
+/** The claims of a verified JSON Web Token. */
 export interface JwtClaims {
   readonly sub?: string | undefined;
-  /** In seconds since the epoch. */
+  /** When the token expires, in seconds since the epoch. */
   readonly exp?: number | undefined;
   readonly [name: string]: unknown;
 }
 
 export interface JwtOptions {
   /**
-   * What verifies the signatures: the URL of a key set (JWKS), a public key (PEM text, a `CryptoKey`
-   * or a `KeyObject`), or a secret that the issuer shares (bytes, or a string of at least 32).
+   * The key that verifies signatures: the URL of a key set (JWKS), a public key (PEM text, a
+   * `CryptoKey` or a `KeyObject`), or a shared secret (bytes, or a string of at least 32 bytes).
    */
   readonly key: string | URL | { readonly type: "private" | "public" | "secret" } | Uint8Array;
-  /** Whom the tokens must be made for: their `aud`. */
+  /** The accepted values of a token's `aud` claim. */
   readonly audience: string | readonly string[];
-  /** Who must have made them: their `iss`. @default anybody who has the key */
+  /** The accepted values of a token's `iss` claim. @default any issuer */
   readonly issuer?: string | readonly string[] | undefined;
-  /** @default HS256 for a secret, otherwise RS256, PS256, ES256 and EdDSA */
+  /**
+   * The accepted signature algorithms.
+   * @default HS256 for a secret, otherwise RS256, PS256, ES256 and EdDSA
+   */
   readonly algorithms?: readonly string[] | undefined;
   /**
-   * By how many seconds the issuer's clock may differ: a token is accepted so long before its `nbf`
-   * and after its `exp`.
+   * The allowed clock skew in seconds: a token is accepted this long before its `nbf` and after its
+   * `exp`.
    * @default 60 for `nbf`, none for `exp`
    */
   readonly clockTolerance?: number | undefined;
-  /** @default `sub` as the id, `grants` as the grants, and the time of `exp` */
+  /**
+   * Maps a verified token's claims to a principal. Return `undefined` to refuse the token.
+   * @default `sub` as the id, `grants` as the grants, and `exp` as the expiry
+   */
   readonly principal?: ((claims: JwtClaims) => Principal | undefined) | undefined;
 }
 
 const publicAlgorithms = ["RS256", "PS256", "ES256", "EdDSA"];
 const earlyToleranceSDefault = 60;
-/** A token that is early by no more than this after the tolerance is worth another try. */
+/** A token that will become valid within this many seconds gets a retryable error. */
 const earlyRetrySMax = 300;
 
 type Verify = (token: string) => Promise<{ readonly payload: JwtClaims }>;
 
 /**
- * Admits who has a valid token with an end. While the key set cannot be fetched, clients are told to
- * try again.
- * @throws LatticeError `invalid_argument`
+ * Creates an `auth` function that accepts valid JSON Web Tokens with an `exp` claim. While the key
+ * set cannot be fetched, clients get the retryable error `unavailable`.
+ * @throws LatticeError `invalid_argument` if an option is invalid
  */
 export function jwtAuth(options: JwtOptions): Authenticate {
   const key = checkJwtKey(options.key);
@@ -63,7 +72,7 @@ export function jwtAuth(options: JwtOptions): Authenticate {
     try {
       verify ??= verifier(key, rules, library);
       const { payload } = await verify(token);
-      // `jose` has one tolerance for both ends.
+      // `jose` applies one tolerance to both `nbf` and `exp`, so `exp` is checked again.
       if (payload.exp! + lateS <= wallNow() / 1_000) throw refusal("it has expired");
       return principal(payload);
     } catch (error) {

@@ -1,16 +1,22 @@
-/** The option `key` of `jwtAuth`, which is a string if it comes from the environment. */
+/** Parses the `key` option of `jwtAuth`, which is often a string from an environment variable. */
 import { invalid } from "../../definition/checks/options.ts";
 import { publicKeyOf } from "../../platform/node/public-key.ts";
 
 /** The address of a key set, a key object, or the bytes of a shared secret. */
 export type JwtKey = URL | { readonly type: "private" | "public" | "secret" } | Uint8Array;
 
-/** RFC 7518, 3.2. It also keeps a file name or a placeholder from being taken for a secret. */
+/**
+ * The minimum length of a shared secret (RFC 7518, 3.2). It also keeps a file name or a placeholder
+ * from being taken for a secret.
+ */
 const secretBytesMin = 32;
 const pemMark = "-----BEGIN ";
 const kinds = "the URL of a key set (JWKS), a public key, or a shared secret";
 
-/** @throws LatticeError `invalid_argument`, which never repeats what it was given */
+/**
+ * Validates a key, and parses it if it is text.
+ * @throws LatticeError `invalid_argument`, whose message never quotes the key
+ */
 export function checkJwtKey(key: unknown): JwtKey {
   if (typeof key === "string") return keyOfText(key);
   if (key instanceof Uint8Array) {
@@ -26,7 +32,7 @@ function keyOfText(text: string): JwtKey {
   if (text.includes(pemMark)) return keyOfPem(text);
   if (/^\s*https?:\/\//i.test(text) && URL.canParse(text)) return new URL(text);
   const bytes = new TextEncoder().encode(text);
-  // JSON, addresses, file names and the base64 of a public key are no secrets.
+  // JSON, URLs, file names and base64-encoded public keys are not secrets.
   const looksPublic = /^\s*(\{|MII[A-Z]|MFkw|MCow)|:\/\/|\/\.well-known\/|\.(json|pem|crt|pub)\s*$/;
   if (bytes.length >= secretBytesMin && !looksPublic.test(text)) return bytes;
   throw invalid(

@@ -6,7 +6,10 @@ import type * as jose from "jose";
 import { LatticeError } from "../../model/error.ts";
 import { sleep } from "../../platform/node/real-time.ts";
 
-/** Between two fetches for unknown keys, however many forged tokens arrive. */
+/**
+ * The minimum time between fetches of the key set for unknown keys, however many forged tokens
+ * arrive.
+ */
 const refetchPauseMs = 1_000;
 
 export class KeySet {
@@ -21,7 +24,11 @@ export class KeySet {
     this.#keys = library.createRemoteJWKSet(url, { cooldownDuration: Infinity });
   }
 
-  /** @throws LatticeError `unavailable` if the set cannot be fetched; errors of `jose` for the token */
+  /**
+   * Verifies a token, and refetches the key set if no known key matches.
+   * @throws LatticeError `unavailable` if the set cannot be fetched; an error of `jose` for an
+   *   invalid token
+   */
   async verify(token: string, rules: jose.JWTVerifyOptions): Promise<jose.JWTVerifyResult> {
     if (!this.#keys.fresh) await this.#fetch();
     try {

@@ -11,8 +11,9 @@ export interface KnownToken extends Principal {
 }
 
 /**
- * Admits who has one of these tokens: `startNode({ auth: tokenAuth([{ id: "ann", sha256: "…" }]) })`.
- * @throws LatticeError `invalid_argument`
+ * Creates an `auth` function that accepts the listed tokens: `startNode({ auth: tokenAuth([{ id:
+ * "ann", sha256: "…" }]) })`.
+ * @throws LatticeError `invalid_argument` if a principal or a hash is malformed
  */
 export function tokenAuth(known: readonly KnownToken[]): Authenticate {
   const principals = new Map<string, Principal>();

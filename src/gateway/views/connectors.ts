@@ -1,4 +1,4 @@
-/** Do messages come in and go out? */
+/** Builds the view of the cluster's sources and sinks: their progress and their problems. */
 import {
   problemKinds,
   type ConnectorFigures,

@@ -1,11 +1,17 @@
-/** Do the copies of a key agree? They are read one beside the other, so a change under way shows. */
+/**
+ * Compares the copies of a key. They are read independently, so a change in progress shows as a
+ * difference.
+ */
 import type { LatticeNode } from "../../node/lattice-node.ts";
 import { reportOf } from "../../node/reports/reports.ts";
 import { changesOf } from "../../views/changes.ts";
 import type { CopyView } from "../../views/views.ts";
 import { demand, type AdmittedRequest } from "../authorization.ts";
 
-/** @throws LatticeError `permission_denied` for whoever may not watch the state */
+/**
+ * Reads a key from each of its owners, and reports the differences.
+ * @throws LatticeError `permission_denied` if the principal may not watch the state
+ */
 export async function copiesOf(
   node: LatticeNode,
   request: AdmittedRequest,

@@ -1,4 +1,4 @@
-/** How much has the cluster to do? */
+/** Collects the load of all nodes, for scaling decisions. */
 import type { LatticeNode } from "../../node/lattice-node.ts";
 import type { Demand } from "../../views/nodes-wanted.ts";
 import { membersOf, survey } from "./survey.ts";

@@ -1,4 +1,6 @@
-/** Is it set up right? Each finding that is not good has its remedy. */
+/**
+ * Checks the cluster's health and setup for `latticework doctor`. Each problem comes with a remedy.
+ */
 import type { Principal } from "../../model/principal.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
 import { refusalText } from "../../views/failure-rows.ts";
@@ -12,7 +14,7 @@ import { membersOf, survey, type Survey } from "./survey.ts";
 import { troublesOf } from "./troubles.ts";
 import { upgradeFindingOf } from "./upgrade.ts";
 
-/** Two of three owners are a majority: with fewer nodes, no crash is survived without a doubt. */
+/** The smallest cluster that still has a majority after one crash. */
 const nodesForSafety = 3;
 
 export async function doctorOf(node: LatticeNode, principal: Principal): Promise<DoctorView> {

@@ -1,4 +1,4 @@
-/** Which handlers fail, and why? */
+/** Builds the view of failing handlers and their latest errors. */
 import { failuresKept, type FailingHandler } from "../../runtime/metering/handler-failures.ts";
 import { entityName } from "../../model/ids.ts";
 import type { Principal } from "../../model/principal.ts";
@@ -13,6 +13,7 @@ interface Reported extends FailingHandler {
 }
 
 /**
+ * Collects the failures of handlers from all nodes.
  * @param functionName "" for all functions, with only the latest refusal and error of each handler
  * @throws LatticeError `not_found` for an unknown function
  */

@@ -1,4 +1,4 @@
-/** What has a key yet to do? */
+/** Builds the view for `latticework inspect`. */
 import type { LatticeNode } from "../../node/lattice-node.ts";
 import { reportOf } from "../../node/reports/reports.ts";
 import { Visibility } from "../../node/reports/visibility.ts";
@@ -6,9 +6,10 @@ import type { InspectionView } from "../../views/views.ts";
 import { demand, type AdmittedRequest } from "../authorization.ts";
 
 /**
+ * Returns a key's pending work, such as timers, sends and tasks.
  * @param name `function/key`
- * @throws LatticeError `permission_denied` for whoever may neither watch the state nor operate, and
- *   as `node.where` does
+ * @throws LatticeError `permission_denied` if the principal may neither watch the state nor
+ *   operate, or the errors of `node.where`
  */
 export async function inspectionOf(
   node: LatticeNode,

@@ -1,4 +1,4 @@
-/** Which machine is the problem? */
+/** Builds the view of each node's health and load, and of the round-trip times between nodes. */
 import type { LatticeNode } from "../../node/lattice-node.ts";
 import { reportOf } from "../../node/reports/reports.ts";
 import { sum } from "../../views/sum.ts";
@@ -7,13 +7,13 @@ import type { MemberUpdate } from "../../wire/membership-messages.ts";
 import { membersOf, survey, type Survey } from "./survey.ts";
 import { versionOf } from "./upgrade.ts";
 
-/** Each of them asks all the others. */
+/** Round trips are measured among at most this many nodes, because each pings all the others. */
 const roundTripNodesMax = 16;
 
 export async function nodesOf(node: LatticeNode): Promise<NodesView> {
   const members = membersOf(node);
   const [health, load] = await Promise.all([survey(node, "health"), survey(node, "load")]);
-  // Afterwards, or the round trips would measure the making of those reports.
+  // Round trips are measured last, or they would include the time to build the other reports.
   const ids = [...health.keys()].slice(0, roundTripNodesMax);
   const roundTrips = await Promise.all(
     ids.map(async (from) => ({

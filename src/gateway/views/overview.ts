@@ -1,4 +1,4 @@
-/** Is it fine? */
+/** Builds the summary of the cluster's health and load. */
 import type { Principal } from "../../model/principal.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
 import { quarantineRemarks } from "../../views/quarantine-text.ts";

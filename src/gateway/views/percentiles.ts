@@ -1,9 +1,12 @@
-/** Percentiles of calls that were counted by duration, interpolated as Prometheus does it. */
+/** Computes latency percentiles from histograms, interpolating as Prometheus does. */
 import { latencyBoundsMs } from "../../runtime/metering/latencies.ts";
 import { sum } from "../../views/sum.ts";
 import type { Percentiles } from "../../views/views.ts";
 
-/** Of all these calls together. What took longer than the last bound counts as that bound. */
+/**
+ * Returns the percentiles of the combined histograms. A call slower than the last bucket's bound
+ * counts as that bound.
+ */
 export function percentilesOf(
   loads: readonly { readonly durations: readonly number[] }[],
 ): Percentiles {

@@ -1,4 +1,4 @@
-/** Which calls are held back, and which are retried in vain? */
+/** Builds the view of quarantined calls, and of calls that keep missing their deadline. */
 import type { CallName } from "../../features/quarantine/quarantine-table.ts";
 import { entityName } from "../../model/ids.ts";
 import type { Principal } from "../../model/principal.ts";
@@ -7,7 +7,10 @@ import { Visibility } from "../../node/reports/visibility.ts";
 import type { QuarantineView } from "../../views/views.ts";
 import { survey } from "./survey.ts";
 
-/** Of all nodes: during a deploy, those with new code hold nothing back. */
+/**
+ * Collects the quarantined calls of all nodes. Their lists differ during a deploy, because nodes
+ * with new code hold nothing back.
+ */
 export async function quarantineOf(
   node: LatticeNode,
   principal: Principal,
@@ -31,7 +34,7 @@ export async function quarantineOf(
         pausedUntil: call.pausedUntil,
         node: call.node,
         at: call.at,
-        // It shows the names of files, like what a handler threw.
+        // A stack reveals file names, so only operators see it.
         stack: visibility.mayOperate ? call.stack : undefined,
       })),
     overruns: reports

@@ -1,4 +1,4 @@
-/** Which sends were refused? The pages of all nodes as one, oldest first. */
+/** Builds the view of refused sends by merging the pages of all nodes, oldest first. */
 import { LatticeError } from "../../model/error.ts";
 import { splitEntityName } from "../../model/ids.ts";
 import { denial, type Principal } from "../../model/principal.ts";
@@ -16,14 +16,15 @@ import { notReported, survey } from "./survey.ts";
 const pageDefault = 50;
 
 interface Wanted {
-  /** A function, `function/key`, or "" for all. */
+  /** The sender to filter by: a function, `function/key`, or "" for all. */
   readonly sender: string;
-  /** The `next` of the page before. */
+  /** The `next` cursor of the previous page. */
   readonly after?: string | undefined;
   readonly limit?: string | undefined;
 }
 
 /**
+ * Returns one page of the cluster's refused sends.
  * @throws LatticeError `invalid_argument`; `not_found` for an unknown function; `permission_denied`
  *   for a key that the principal may not list
  */
@@ -32,7 +33,7 @@ export async function refusedOf(
   { id, grants }: Principal,
   { sender, after = "", limit: limitText }: Wanted,
 ): Promise<RefusedView> {
-  // Not the object itself, to which an application's `auth` may have added anything.
+  // Only these fields go to other nodes, because an application's `auth` may have added anything.
   const principal = { id, grants };
   const visibility = new Visibility(principal, node.registry);
   if (sender.includes("/") && !visibility.seesName(sender)) {
@@ -44,7 +45,7 @@ export async function refusedOf(
     principal,
     sender,
     after: after === "" ? undefined : placeOf(after),
-    // One more tells whether another page follows.
+    // One extra entry shows whether another page follows.
     limit: limit + 1,
   };
   const answers = await survey(node, "refusedSends", [JSON.stringify(query)]);

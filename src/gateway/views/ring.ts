@@ -1,9 +1,12 @@
-/** Who leads which partitions, how busy are they, and which have moved? */
+/** Builds the view of partitions: their primaries, their load, and which of them have moved. */
 import type { LatticeNode } from "../../node/lattice-node.ts";
 import type { RingView } from "../../views/views.ts";
 import { survey } from "./survey.ts";
 
-/** What moves partitions, and how long before this node hears of it that may begin. */
+/**
+ * The membership events that move partitions, and how long before this node sees each event the
+ * moves may begin.
+ */
 const headStartsMs = new Map([
   ["member.joined", 0],
   ["member.leaving", 1_000],

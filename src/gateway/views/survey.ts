@@ -1,12 +1,12 @@
-/** Asks all nodes the same. */
+/** Collects one report from every node. */
 import type { LatticeNode } from "../../node/lattice-node.ts";
 import { reportOf, type Report, type Topic } from "../../node/reports/reports.ts";
 import type { MemberUpdate } from "../../wire/membership-messages.ts";
 
-/** By node, in the order of their ids; those that do not answer are missing. */
+/** Each node's report on a topic, in order of node id. Nodes that did not answer are missing. */
 export type Survey<T extends Topic> = ReadonlyMap<string, Report<T>>;
 
-/** Those that have not left, in the order of their ids. */
+/** Returns the members that have not left the cluster, sorted by id. */
 export function membersOf({ parts }: LatticeNode): readonly MemberUpdate[] {
   return [...parts.cluster.members.values()]
     .filter(({ status }) => status !== "left" && status !== "gone")

@@ -1,4 +1,4 @@
-/** What happened at 14:03? The histories of the running nodes as one, the oldest moment first. */
+/** Merges the event histories of the running nodes into one timeline, oldest first. */
 import type { HistoryEntry } from "../../runtime/diagnostics/event-history.ts";
 import type { Moment } from "../../views/views.ts";
 import type { Survey } from "./survey.ts";
@@ -8,8 +8,8 @@ const momentsMax = 1_000;
 export function timelineOf(histories: Survey<"history">): readonly Moment[] {
   const byAge = [...histories].sort(([, a], [, b]) => a.startedAt - b.startedAt);
   const [eldest, second] = byAge.map(([id]) => id);
-  // All nodes see what happens to a member. The one that has seen the most speaks for them, and
-  // the next one about that one, which it did not see joining but found.
+  // Every node records membership events, so only those of the oldest node are used. Events about
+  // that node come from the second oldest, except its joining, which happened earlier.
   const isToldBy = (id: string, { member, type }: HistoryEntry): boolean => {
     if (member === undefined) return true;
     return member === eldest ? id === second && type !== "member.joined" : id === eldest;

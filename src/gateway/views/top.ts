@@ -1,4 +1,4 @@
-/** Which function is busy or slow, and for which keys? */
+/** Builds the view for `latticework top`: load and latency by function and key. */
 import { isGranted, type Principal } from "../../model/principal.ts";
 import { sum } from "../../views/sum.ts";
 import type { FunctionLoad, Load } from "../../views/views.ts";
@@ -7,7 +7,7 @@ import type { Survey } from "./survey.ts";
 
 const keysShown = 20;
 
-/** The busiest first. */
+/** Sums each function's load over all nodes, and sorts the busiest first. */
 export function topOf(load: Survey<"keyLoad">, principal: Principal): readonly FunctionLoad[] {
   return byName([...load.values()].flatMap(({ functions }) => functions))
     .map((reports) => {

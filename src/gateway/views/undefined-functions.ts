@@ -2,7 +2,9 @@
 import type { UndefinedFunctionView } from "../../views/views.ts";
 import type { Survey } from "./survey.ts";
 
-/** By name, over all nodes. */
+/**
+ * Lists the functions that have state but no definition, summed over all nodes and sorted by name.
+ */
 export function undefinedFunctionsOf(health: Survey<"health">): readonly UndefinedFunctionView[] {
   const found = new Map<string, UndefinedFunctionView>();
   for (const [id, { status }] of health) {

@@ -15,8 +15,8 @@ export function versionOf({ version = "0.1.0" }: NodeStatus): string {
 }
 
 /**
- * Has advice as long as the upgrade is unfinished. That is no problem in itself: operators wait to see
- * whether they want to go back.
+ * Describes the nodes' versions, with advice while an upgrade is unfinished. That is not a problem
+ * in itself, because operators may want to be able to go back.
  */
 export function upgradeFindingOf(stages: FormatStages, health: Survey<"health">): Finding {
   const versions = versionsText(health);

@@ -1,4 +1,4 @@
-/** Who uses what? */
+/** Builds the view of the cluster's usage by function and principal. */
 import { Tally } from "../../features/usage/tally.ts";
 import { isGranted, type Principal } from "../../model/principal.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
@@ -9,7 +9,7 @@ export async function usageOf(node: LatticeNode, asker: Principal): Promise<Usag
   const reports = [...(await survey(node, "usage"))].filter(([, rows]) => rows !== null);
   const all = new Tally();
   for (const row of reports.flatMap(([, rows]) => rows!)) {
-    // Principals are often keys as well.
+    // A principal's id is often also a key, so seeing it needs the `list` grant.
     const isShown = row.principal === "" || isGranted(asker, "list", row.function);
     all.add(row, isShown ? row.principal : "(hidden)");
     if (row.storedBytes > 0) all.of(row.function, "").storedBytes += row.storedBytes;

@@ -1,6 +1,6 @@
 /**
- * The `ctx.get` of one run of a webhook. Its calls are the node's own and not nested in the turn,
- * because only those can have an idempotency key.
+ * Implements `ctx.get` for one run of a webhook. Its calls are top-level calls of the node, because
+ * calls nested in a turn cannot have an idempotency key.
  */
 import { callRules, type CallOptions } from "../../definition/calling/call-options.ts";
 import { lazyObjects } from "../../definition/calling/lazy-objects.ts";
@@ -12,12 +12,12 @@ import type { LatticeNode } from "../../node/lattice-node.ts";
 import { TurnPromise } from "../../runtime/context/turn-promise.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 
-/** A handle as it is for functions that are only known by name. */
+/** The untyped handle of a function that is known only by name. */
 type Operations = Readonly<Record<string, (input: unknown) => Promise<unknown>>> & {
   with(options: CallOptions): Operations;
 };
 
-/** What a handle of a webhook calls. */
+/** The function and key behind a handle from a webhook's `ctx.get`. */
 interface Target {
   readonly functionName: string;
   readonly key: string;
@@ -33,7 +33,8 @@ const makeHandle = lazyObjects<Target>({
       const rules = { idempotencyKey: callRules.idempotencyKey };
       const { idempotencyKey } = checkOptions(".with", options, rules, "{ idempotencyKey }");
       if (typeof idempotencyKey === "string") return makeHandle({ ...target, idempotencyKey });
-      // Elsewhere that means none. Here a misspelt field of the event would count retries twice.
+      // Elsewhere `undefined` means no key. Here, a misspelled field of the event would make
+      // retries take effect twice.
       throw new TypeError(".with: idempotencyKey is undefined: pass the id of the event");
     },
   },

@@ -1,12 +1,12 @@
 /** A webhook in the OpenAPI document. */
 import type { Json } from "../openapi-schemas.ts";
 
-/** @param problem the response for failures */
+/** Returns the OpenAPI paths of one webhook. @param problem the response for failures */
 export function webhookPaths(name: string, problem: Json): Json {
   const anything = { "*/*": { schema: {} } };
   const common = {
     tags: [name],
-    // Its own check of the request stands in for a token.
+    // A webhook verifies requests itself, so it needs no token.
     security: [],
     responses: {
       "2XX": { description: "What the webhook answers", content: anything },

@@ -17,11 +17,11 @@ import type { HttpAnswer, HttpHeaders } from "../../transport/http.ts";
 import { checkMethod, type RoutedRequest } from "../router.ts";
 import { senderHeader, webhookOperation, webhookTurn, type Delivery } from "./webhook-turn.ts";
 
-/** A turn has a key, though a webhook keeps nothing under it. */
+/** The placeholder key of webhook turns. Every turn needs a key, but a webhook stores nothing. */
 const key = "webhook";
 
 export class WebhookRoute {
-  /** Of the bodies of all requests that are not answered yet. */
+  /** The total size of the bodies of all unanswered webhook requests. */
   #heldBytes = 0;
 
   open(node: LatticeNode): void {
@@ -34,7 +34,7 @@ export class WebhookRoute {
     const { http, query } = request;
     let ownBytes = 0;
     try {
-      // Counted as they arrive: a stated length costs a stranger nothing.
+      // Bytes are counted as they arrive, because anyone can claim a large `Content-Length`.
       const body = await http.readBody(limits.clientPayloadBytesMax, (byteCount) => {
         if (this.#heldBytes + byteCount > limits.webhookBodiesBytesMax) throw tooManyBodies();
         this.#heldBytes += byteCount;
@@ -53,7 +53,10 @@ export function hasWebhook({ registry }: LatticeNode, name: string): boolean {
   return registry.has(name) && webhookOf(registry.find(name).definition) !== undefined;
 }
 
-/** @throws LatticeError `not_found`, which tells a stranger nothing about the functions */
+/**
+ * Returns the name of the webhook in a path.
+ * @throws LatticeError `not_found`, which reveals nothing about the node's functions
+ */
 function webhookNameIn(node: LatticeNode, path: readonly string[]): string {
   const name = path.join("/").replace(/\/$/, "");
   if (hasWebhook(node, name)) return name;
@@ -61,7 +64,10 @@ function webhookNameIn(node: LatticeNode, path: readonly string[]): string {
   throw new LatticeError("not_found", `there is no webhook ${quote(name)}: ${advice}`);
 }
 
-/** @throws HttpProblem 405, also for an `OPTIONS` that is not the handshake of CloudEvents */
+/**
+ * Returns the method of a webhook request. `OPTIONS` is allowed only for the CloudEvents handshake.
+ * @throws HttpProblem 405
+ */
 function methodOf(request: RoutedRequest): Delivery["method"] {
   const { method, headers } = request.http;
   if (method === "OPTIONS" && senderHeader in headers) return method;

@@ -16,16 +16,19 @@ export const webhookOperation = "(webhook)";
 /** The header in which a sender of CloudEvents names itself. */
 export const senderHeader = "webhook-request-origin";
 
-/** A request as a value: the input of the turn. */
+/** A webhook's HTTP request as plain data, which is the input of its turn. */
 export interface Delivery extends Pick<WebhookRequest, "method" | "target"> {
-  /** Pairs, because a stranger chooses the names. */
+  /** The headers as pairs rather than an object, because their names are untrusted. */
   readonly headers: readonly (readonly [string, string])[];
   readonly query: string;
   readonly body: Uint8Array;
 }
 
 const decoder = new TextDecoder();
-/** They describe how a `Response` travelled, if it was fetched, and not how the answer will. */
+/**
+ * Headers that are dropped from a webhook's `Response`. If it came from `fetch`, they describe that
+ * transfer and not ours.
+ */
 const ofTransfer = ["connection", "content-encoding", "content-length", "transfer-encoding"];
 
 export function webhookTurn(node: LatticeNode): TurnOperation {
@@ -59,7 +62,7 @@ export function webhookTurn(node: LatticeNode): TurnOperation {
     resolve: ({ address: { functionName } }) => {
       const registered = node.registry.find(functionName);
       const webhook = webhookOf(registered.definition);
-      // It may have been reloaded while the body arrived.
+      // The functions may have been reloaded while the body arrived.
       if (webhook === undefined) throw new LatticeError("not_found", "the webhook was removed");
       return {
         function: registered,
@@ -89,7 +92,10 @@ function requestOf({ method, target, headers, query, body }: Delivery): WebhookR
   };
 }
 
-/** What `verify` throws refuses too, as the libraries of providers throw for a bad signature. */
+/**
+ * Runs `verify`, and returns why it refused the request, if it did. Throwing counts as refusing,
+ * because providers' libraries throw on a bad signature.
+ */
 async function reasonToRefuse(
   { verify }: Webhook,
   request: WebhookRequest,
@@ -115,8 +121,8 @@ function consentTo(request: WebhookRequest): HttpAnswer {
 }
 
 /**
- * A turn blames an invalid key or value on its caller, with a 4xx. In a webhook it is a bug of
- * `handle`, and the provider must send the event again.
+ * Rethrows an invalid key or value as a bug of the webhook. It would otherwise give a 4xx, and the
+ * provider might not send the event again.
  */
 function rethrowAsBug(thrown: unknown): never {
   throw DataError.is(thrown) ? new TypeError(thrown.message, { cause: thrown }) : thrown;
@@ -140,7 +146,7 @@ async function answerOf(result: unknown): Promise<HttpAnswer> {
   };
 }
 
-/** By shape: some frameworks replace the global class. */
+/** Recognizes a `Response` by its shape, because some frameworks replace the global class. */
 function isResponse(value: unknown): value is Response {
   const { status = 0, arrayBuffer } = (value ?? {}) as Partial<Response>;
   return typeof arrayBuffer === "function" && status >= 200;

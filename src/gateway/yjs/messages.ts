@@ -6,7 +6,9 @@ import { ByteReader } from "../../codec/byte-reader.ts";
 import { ByteWriter } from "../../codec/byte-writer.ts";
 import { isDocumentId, type AwarenessEntry } from "../../model/documents.ts";
 
-/** A state vector, the answer to one, and a single update. */
+/**
+ * The Yjs sync messages by code: a state vector, the updates that answer one, and a single update.
+ */
 const syncTypes = ["vector", "missing", "update"] as const;
 const codes = { sync: 0, awareness: 1, auth: 2 };
 
@@ -14,7 +16,10 @@ export type YjsMessage =
   | { readonly type: (typeof syncTypes)[number]; readonly bytes: Uint8Array }
   | { readonly type: "awareness"; readonly entries: readonly AwarenessEntry[] };
 
-/** @returns `undefined` for those that need no answer here. @throws MalformedBytes */
+/**
+ * Parses a `y-websocket` message. Returns `undefined` for the types that a node ignores.
+ * @throws MalformedBytes
+ */
 export function readMessage(frame: Uint8Array): YjsMessage | undefined {
   const reader = new ByteReader(frame);
   const code = reader.varint();
@@ -49,7 +54,7 @@ export function writeMessage(message: YjsMessage): Uint8Array {
   return frameOf([codes.awareness], writer.take());
 }
 
-/** Clients write it to their console. */
+/** Encodes a "permission denied" message, which clients log to their console. */
 export function denialOf(reason: string): Uint8Array {
   return frameOf([codes.auth, 0], new TextEncoder().encode(reason));
 }
@@ -65,7 +70,7 @@ export function stampOf(documentId: number): Uint8Array {
   return writer.take();
 }
 
-/** The ids that a state vector has been stamped with. @throws MalformedBytes */
+/** Returns the document ids that `stampOf` has left in a state vector. @throws MalformedBytes */
 export function stampsIn(vector: Uint8Array): readonly number[] {
   const reader = new ByteReader(vector);
   const pairs = Array.from(
@@ -78,6 +83,7 @@ export function stampsIn(vector: Uint8Array): readonly number[] {
 function frameOf(header: readonly number[], bytes: Uint8Array): Uint8Array {
   for (const number of header) writer.varint(number);
   writer.bytes(bytes);
-  // A view that waits for a slow reader would keep the frames of all others around it.
+  // The frame is copied, because a view that waits for a slow reader would keep the whole shared
+  // buffer alive.
   return writer.take().slice();
 }

@@ -28,7 +28,7 @@ interface Target {
 }
 
 const prefix = "/yjs/";
-/** Longer than a timer lasts, and than any connection. */
+/** The longest delay that a timer supports, about 25 days. */
 const timerMsMax = 2 ** 31 - 1;
 
 export class YjsRoute {
@@ -47,7 +47,10 @@ export class YjsRoute {
     });
   }
 
-  /** Refuses by a close code, since browsers do not show the status of an upgrade. */
+  /**
+   * Accepts WebSockets under `/yjs/`. A refusal is sent as a close code, because browsers hide the
+   * status of a failed upgrade.
+   */
   readonly onSocket: SocketRoute = (request) => {
     if (!request.target.startsWith(prefix)) return undefined;
     return this.#admit(request).catch((error: unknown): SocketTaker => ({
@@ -81,7 +84,8 @@ export class YjsRoute {
     const { clock, timers } = this.#platform;
     return {
       maxFrameBytes: editorLimits.updateBytesMax,
-      // After 1009 the client would connect again, and send the same for ever.
+      // After the standard code 1009, the client would reconnect and resend the same update
+      // forever.
       tooLargeCode: closeCodes.tooLarge,
       accept: (connection) => {
         const leftMs = Math.max(0, Math.min(timerMsMax, expiresAt - clock.wallNow()));

@@ -32,7 +32,10 @@ import {
   type YjsMessage,
 } from "./messages.ts";
 
-/** After 4400 … 4499 clients do not connect again. */
+/**
+ * The WebSocket close codes for final errors. Clients do not reconnect after a code from 4400 to
+ * 4499.
+ */
 const codesOfErrors: Partial<Record<ErrorCode, number>> = {
   invalid_argument: closeCodes.malformed,
   unauthenticated: closeCodes.unauthenticated,
@@ -41,10 +44,13 @@ const codesOfErrors: Partial<Record<ErrorCode, number>> = {
   failed_precondition: 4409,
   too_large: closeCodes.tooLarge,
 };
-/** With more waiting, the client has to connect again, and then sends it all as one update. */
+/**
+ * A client with more unsaved bytes than this is disconnected. On reconnecting, it sends them as one
+ * update.
+ */
 const queuedBytesMax = 2 * editorLimits.updateBytesMax;
 const queuedCountMax = 16_384;
-/** For how long the updates of a client that has left are still sent. */
+/** How long the node keeps trying to save the updates of a disconnected client. */
 const lingerMs = 30_000;
 
 export function closeWith(connection: Connection, error: LatticeError): void {
@@ -60,13 +66,19 @@ export class YjsSession implements ConnectionHandlers, LinkOwner {
   readonly #connection: Connection;
   readonly #ask: AskDocument;
   readonly #onEnd: () => void;
-  /** Client ids of awareness that it was sent, and sends back. */
+  /**
+   * The awareness ids of other clients. This client echoes their entries, which must not be taken
+   * for its own.
+   */
   readonly #others = new Set<number>();
   #link: DocumentLink | undefined;
   #vector: Uint8Array = new Uint8Array(1);
   #own: AwarenessEntry | undefined;
   #hasJoined = false;
-  /** It has answered a state vector. What it sent before is in that answer too. */
+  /**
+   * Whether the client has answered a state vector. Its earlier updates can be ignored, because
+   * that answer includes them.
+   */
   #isSynced = false;
   #askedCount = 0;
   #queuedCount = 0;
@@ -130,12 +142,12 @@ export class YjsSession implements ConnectionHandlers, LinkOwner {
   }
 
   news({ updates, awareness, canWrite }: DocumentNews): Promise<void> | undefined {
-    // What it writes next builds on what it could not save.
+    // The client's next edits build on those that it was not allowed to save.
     if (canWrite && !this.#canWrite) this.#askForMissing();
     this.#canWrite = canWrite;
     for (const bytes of updates) this.#send({ type: "update", bytes });
     if (this.#own === undefined) for (const [client] of awareness) this.#others.add(client);
-    // Also an empty one: a client gives up a connection that is silent for 30 s.
+    // An empty message is sent too, because a client drops a connection that is silent for 30 s.
     if (awareness.length > 0 || updates.length === 0)
       this.#send({ type: "awareness", entries: awareness });
     if (this.#connection.state !== "open" || this.#connection.bufferedBytes <= highWaterBytes)
@@ -153,7 +165,7 @@ export class YjsSession implements ConnectionHandlers, LinkOwner {
   }
 
   ended(error: LatticeError, isOfEdit = false): void {
-    // It may come back to read.
+    // A client that may no longer write can reconnect to read.
     if (isOfEdit && error.code === "permission_denied")
       this.#connection.close(closeCodes.tryLater, error.message);
     else closeWith(this.#connection, error);
@@ -175,7 +187,10 @@ export class YjsSession implements ConnectionHandlers, LinkOwner {
     } else if (this.#isSynced) this.#edit(message.bytes);
   }
 
-  /** Later ones need no answer: the client misses nothing. */
+  /**
+   * Joins the document on the client's first state vector. Later vectors are ignored, because the
+   * client already gets every update.
+   */
   #begin(vector: Uint8Array): void {
     if (this.#link !== undefined) return;
     const [document = 0, other] = stampsIn(vector);
@@ -196,7 +211,10 @@ export class YjsSession implements ConnectionHandlers, LinkOwner {
     } else link.send(update);
   }
 
-  /** Its own entry comes first, or is one that it was not sent. */
+  /**
+   * Publishes the client's own awareness entry, and ignores those that it echoes. Its own is the
+   * first that it sends, unless that one came from this node.
+   */
   #aware(entry: AwarenessEntry): void {
     const [client] = entry;
     const isFirst = this.#own === undefined;
@@ -207,7 +225,10 @@ export class YjsSession implements ConnectionHandlers, LinkOwner {
     else this.#link?.tell(entry);
   }
 
-  /** Others who were told that it has gone only believe a later clock. Told so itself, it sends one. */
+  /**
+   * Publishes a rejoining client's awareness. Editors that saw it leave accept only a later clock,
+   * so the client is sent its own removal, which makes it advance the clock.
+   */
   #renew(entry: AwarenessEntry): void {
     this.#link?.tell(entry);
     this.#send({ type: "awareness", entries: [[entry[0], entry[1], "null"]] });

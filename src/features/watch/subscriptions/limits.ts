@@ -1,11 +1,14 @@
-/** The bounds of the live room. Beyond them a watch is refused with `overloaded`. */
+/** The limits on watches. A watch that would exceed a count is refused with `overloaded`. */
 
 const maxWatchersPerNode = 100_000;
 const maxWatchersPerEntity = 10_000;
-/** Watches of one link; a client multiplexes all of its watches on one link per node. */
+/** The maximum number of watches on one connection. A client uses one connection per node. */
 export const maxWatchersPerLink = 1_024;
 
-/** Why one more watch of this entity is refused, given how many there are; `undefined` if it is not. */
+/**
+ * Returns the reason to refuse another watch of an entity, or `undefined` if the counts are within
+ * the limits.
+ */
 export function crowding(
   name: string,
   counts: Readonly<Record<"node" | "entity" | "link", number>>,
@@ -21,14 +24,17 @@ export function crowding(
 }
 
 /**
- * Past versions kept per selection, for watchers that fell behind or reconnect. They share
- * unchanged parts.
+ * How many past versions of a watched value are kept for watchers that fall behind or reconnect.
+ * The versions share unchanged parts.
  */
 export const historyLengthMax = 8;
 
-/** How long a selection without watchers is kept, so that a reconnect only costs a difference. */
+/**
+ * How long a watched value is kept after its last watcher leaves, so that a reconnecting watcher
+ * needs only a difference.
+ */
 export const lingerMs = 30_000;
-/** Most selections kept without watchers; the oldest goes first. */
+/** How many values are kept after their last watcher has left. The oldest is dropped first. */
 export const maxLingering = 1_024;
 
 /** A query that could not run, for instance without a majority, is run again after this time. */

@@ -1,6 +1,6 @@
 /**
- * What is watched of an entity: its whole state, one field, or the result of one query. The value,
- * its encoded snapshot and every difference are computed once for all watchers.
+ * A selection is the watched part of an entity: its whole state, one field, or one query's result.
+ * Its value, snapshot and differences are computed once for all watchers.
  */
 import type { EntityName } from "../../../model/ids.ts";
 import type { Value } from "../../../model/value.ts";
@@ -9,29 +9,35 @@ import { applyDifference, canTravel, differenceOf } from "../../../wire/differen
 import { historyLengthMax } from "./limits.ts";
 import type { Watcher } from "./watcher.ts";
 
-/** What is watched. */
+/** Describes what a watch observes: an entity's state, one field, or a query. */
 export interface SelectionTarget {
   readonly entity: EntityName;
-  /** "" for the whole state, else a field; with `query` the name of a query. */
+  /**
+   * The name of the watched field, or "" for the whole state. If `query` is set, the query's name.
+   */
   readonly field: string;
   readonly query: boolean;
   /** Encoded input of the query; empty when there is none. */
   readonly input: Uint8Array;
-  /** Whose result it is, where the query looks at who asks; `undefined`: everybody's. */
+  /**
+   * The principal for whom the query runs, if its result depends on the caller. If `undefined`, all
+   * watchers share the result.
+   */
   readonly principal?: string | undefined;
-  /** Least time between two updates; 0 for none. */
+  /** The minimum time between two updates, or 0 for no limit. */
   readonly minIntervalMs: number;
 }
 
 export interface Reading {
   readonly value: Value | undefined;
-  /** Served without a majority, which watchers are told. */
+  /** Whether the value was read without a majority. */
   readonly degraded: boolean;
 }
 
 /**
- * Tells the selections of one entity apart. Each interval has its own, so that a slow watcher gets
- * one difference however many changes it has skipped, and a query runs no more often than needed.
+ * Returns the key that identifies a selection within its entity. It includes the update interval,
+ * so that a throttled watcher gets one difference for all skipped changes, and a query runs no more
+ * often than needed.
  */
 export function selectionKey(target: SelectionTarget): string {
   const { field, query, input, principal, minIntervalMs } = target;
@@ -48,27 +54,33 @@ interface PastVersion {
 
 export class Selection {
   readonly target: SelectionTarget;
-  /** Its `selectionKey`. */
+  /** Identifies this selection among those of its entity (see `selectionKey`). */
   readonly key: string;
   readonly watchers = new Set<Watcher>();
   /** Watchers that lack the current version, or will when it is computed. */
   readonly behind = new Set<Watcher>();
-  /** The entity changed since `value` was computed. */
+  /** Whether the entity has changed since the watched value was computed. */
   isStale = true;
-  /** The query is being run by the node. */
+  /** Whether the watched query is running now. */
   isRunning = false;
-  /** Found out by running it: the query looks at who asks, so that nobody can be shown this one. */
+  /**
+   * Whether the query turned out to read its caller's principal, so that watchers cannot share its
+   * result.
+   */
   isPersonal = false;
-  /** How often computing `value` was begun, and which time gave the present one. */
+  /**
+   * How many computations of the value have begun. `shownRun` is the number of the one that
+   * produced the current value.
+   */
   runCount = 0;
   shownRun = 0;
-  /** A query that could not run is not run again before; milliseconds of the injected clock. */
+  /** The earliest time to retry a query that could not run, in milliseconds of the node's clock. */
   retryAt = 0;
-  /** The next update is not sent before. A watcher's first value does not wait for that. */
+  /** The earliest time to send the next update. A watcher's first value is exempt. */
   nextUpdateAt = 0;
-  /** Some watcher waits for its first value. */
+  /** Whether any watcher is waiting for its first value. */
   hasNewWatcher = false;
-  /** Kept without watchers until then; 0 while it has some. */
+  /** When this selection is dropped for lack of watchers, or 0 while it has some. */
   lingersUntil = 0;
   #version = "";
   #value: Value | undefined;
@@ -84,12 +96,12 @@ export class Selection {
     this.#encode = encode;
   }
 
-  /** "" until the value was computed for the first time. */
+  /** The version of the current value, or "" until the value is first computed. */
   get version(): string {
     return this.#version;
   }
 
-  /** Nothing is computed or sent before. */
+  /** The earliest time at which the value may next be computed or sent. */
   get notBeforeAt(): number {
     return this.hasNewWatcher ? this.retryAt : Math.max(this.retryAt, this.nextUpdateAt);
   }
@@ -141,7 +153,10 @@ export class Selection {
     return this.#snapshot;
   }
 
-  /** `undefined` if the watcher's version is no longer kept, or a snapshot is shorter. */
+  /**
+   * Returns the encoded difference from version `base` to the current value, or `undefined` if a
+   * snapshot must be sent instead.
+   */
   #differenceFrom(base: string): Uint8Array | undefined {
     const known = this.#differences.get(base);
     if (known !== undefined) return known;

@@ -1,21 +1,21 @@
 /** One watch on one link: where its messages go, and the version sent last. */
 
-/** Chosen by the node; one per open connection. */
+/** The number by which a node identifies one of its open connections. */
 export type LinkId = number;
 
 export interface Watcher {
   readonly link: LinkId;
-  /** Chosen by the watching side, unique on its link. */
+  /** The watch's id. The client chooses it, and it is unique on its connection. */
   readonly id: number;
-  /** Who watches, or "". */
+  /** The id of the watching principal, or "". */
   readonly principal: string;
-  /** "" until the first message. */
+  /** The version of the value that the watcher has, or "" for none. */
   version: string;
-  /** It waits for its first value. */
+  /** Whether the watcher is still waiting for its first value. */
   isNew: boolean;
   /**
-   * Nothing computed before is shown to it (`Selection.shownRun`), because it may have seen a later
-   * change: its own, for instance.
+   * The number of the first computation whose result this watcher may get. An earlier result could
+   * lack a change that the watcher has seen, such as its own.
    */
   readonly fromRun: number;
 }

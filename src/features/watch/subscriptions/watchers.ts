@@ -20,12 +20,15 @@ import { Selection, selectionKey, type Reading, type SelectionTarget } from "./s
 import type { LinkId, Watcher } from "./watcher.ts";
 
 export interface WatchersOptions {
-  /** Unique to this process, so that versions of different nodes or boots are never confused. */
+  /**
+   * A prefix for versions that is unique to this process, so that versions of different nodes or
+   * boots are never confused.
+   */
   readonly tag: string;
   readonly encode: (value: Value) => Uint8Array;
   /** The committed plain value of an entity, or of one field of it. */
   readonly read: (entity: EntityName, field: string) => Reading;
-  /** A value could not be computed, which is a defect. */
+  /** Reports the defect that a watched value could not be computed. */
   readonly failed: (error: unknown) => void;
 }
 
@@ -34,9 +37,9 @@ export interface WatchRequest {
   readonly id: number;
   readonly partition: PartitionId;
   readonly target: SelectionTarget;
-  /** Who watches, or "". */
+  /** The id of the watching principal, or "". */
   readonly principal: string;
-  /** Version last seen, "" for none. */
+  /** The version that a reconnecting watcher last saw, or "" for none. */
   readonly resume: string;
 }
 
@@ -48,23 +51,23 @@ export type LiveEffect =
     }
   /** Run the query on the committed state and give the outcome to `answered`. */
   | { readonly type: "query"; readonly selection: Selection }
-  /** Nobody needs the result of the running query any more. */
+  /** Cancel the running query, because its result is no longer needed. */
   | { readonly type: "cancel"; readonly selection: Selection };
 
 export type QueryOutcome =
   | { readonly type: "value"; readonly reading: Reading }
-  /** It looked at who asks: it has to run for each of its watchers' principals. */
+  /** The query read its caller's principal, so it must run separately for each principal. */
   | { readonly type: "personal" }
-  /** It could not run now. Watchers keep what they have, and are told nothing. */
+  /** The query could not run now and will be retried. Watchers are not notified. */
   | { readonly type: "later" }
-  /** It refuses: its watches end. */
+  /** The query failed with a final error, which ends its watches. */
   | { readonly type: "failed"; readonly code: ErrorCode; readonly message: string };
 
-/** Why watches end, for the watching side. */
+/** The reason that a client is given when its watch ends. */
 export interface WatchEnd {
   readonly code: ErrorCode;
   readonly message: string;
-  /** Who serves them now, or "". */
+  /** The node that now serves the watched key, or "". */
   readonly primary: NodeId;
 }
 
@@ -73,11 +76,11 @@ interface Watch extends Watcher {
   readonly selection: Selection;
 }
 
-/** What is watched of one entity. */
+/** An entity with all the fields and queries that are watched on it. */
 interface WatchedEntity {
   readonly name: EntityName;
   readonly partition: PartitionId;
-  /** By `selectionKey`. */
+  /** The entity's watched values, by `selectionKey`. */
   readonly selections: Map<string, Selection>;
   watcherCount: number;
 }
@@ -99,7 +102,7 @@ export class Watchers {
     this.#options = options;
   }
 
-  /** Watches being served. */
+  /** The number of active watches. */
   get count(): number {
     return this.#count;
   }
@@ -172,7 +175,7 @@ export class Watchers {
     return [{ type: "cancel", selection }];
   }
 
-  /** The link is gone, and all its watches with it. */
+  /** Removes all watches of a closed connection. */
   linkClosed(link: LinkId, now: number): readonly LiveEffect[] {
     const ids = [...(this.#links.get(link)?.keys() ?? [])];
     const effects = ids.flatMap((id) => this.unsubscribe(link, id, now));
@@ -180,7 +183,7 @@ export class Watchers {
     return effects;
   }
 
-  /** The link is above its high-water mark: nothing is sent to it until `drained`. */
+  /** Stops sending on a connection that is above its high-water mark, until `drained` is called. */
   needsResync(link: LinkId): void {
     if (this.#links.has(link)) this.#blocked.add(link);
   }
@@ -192,7 +195,7 @@ export class Watchers {
     }
   }
 
-  /** The committed state of an entity changed. Cheap: computes nothing. */
+  /** Marks an entity's watched values as stale. They are recomputed by the next `flush`. */
   changed(name: EntityName): void {
     if (this.#entities.size === 0) return;
     for (const selection of this.#entities.get(name)?.selections.values() ?? []) {
@@ -201,7 +204,7 @@ export class Watchers {
     }
   }
 
-  /** This node no longer serves the partition: ends its watches and forgets their versions. */
+  /** Ends a partition's watches and drops their versions, because this node no longer serves it. */
   end(partition: PartitionId, why: WatchEnd): LiveEffect[] {
     const effects: LiveEffect[] = [];
     for (const entity of [...(this.#partitions.get(partition) ?? [])]) {
@@ -215,7 +218,7 @@ export class Watchers {
   /** Takes the outcome of a query that a `query` effect asked for; sent with the next `flush`. */
   answered(selection: Selection, outcome: QueryOutcome, now: number): readonly LiveEffect[] {
     selection.isRunning = false;
-    // Ended while the query ran.
+    // The watches may have ended while the query ran.
     if (!this.#isKnown(selection)) return [];
     if (outcome.type === "failed") {
       const effects: LiveEffect[] = [];
@@ -240,7 +243,7 @@ export class Watchers {
     return [];
   }
 
-  /** Gives the principals that watch it a selection each. */
+  /** Splits a shared query into one selection per watching principal. */
   #divide(selection: Selection, now: number): void {
     const { target } = selection;
     const entity = this.#entities.get(target.entity)!;
@@ -250,13 +253,14 @@ export class Watchers {
       this.#remove(selection, watcher);
       this.#enter(entity, { ...target, principal: watcher.principal }, watcher);
     }
-    // Whoever comes while it is remembered need not find out anew.
+    // The shared selection is kept, so that later watchers are split off without running the query
+    // first.
     this.#linger(selection, now);
   }
 
   /**
    * Computes each changed selection once, and sends it to the watchers that lack it.
-   * @param most number of effects, which the last selection may exceed: call again for the rest
+   * @param most a soft limit on the number of effects; call again for the rest
    */
   flush(now: number, most = Infinity): LiveEffect[] {
     const effects: LiveEffect[] = [];
@@ -274,14 +278,14 @@ export class Watchers {
   }
 
   /**
-   * If a value cannot be computed, its watches end for good, because they would only ask for it
-   * again.
+   * Computes a selection and sends it to its watchers. If that throws, the watches end with a final
+   * error, because a retry would fail again.
    */
   #show(selection: Selection, now: number, effects: LiveEffect[]): void {
     try {
       if (selection.isStale && !selection.target.query) this.#compute(selection, effects);
       if (selection.version !== "") this.#deliver(selection, now, effects);
-      // A query runs again when its result may be sent: run now, it would be old by then.
+      // A query is not rerun until its result may be sent, or the result would be old by then.
       if (selection.notBeforeAt > now) {
         if (hasWork(selection)) this.#due.add(selection);
       } else if (selection.isStale) this.#compute(selection, effects);
