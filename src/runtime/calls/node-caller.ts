@@ -50,7 +50,7 @@ import {
   type Numbers,
   type StageName,
 } from "./node-call-request.ts";
-import { type CallUnderWay } from "./served-call.ts";
+import type { CallUnderWay } from "./served-call.ts";
 
 /** The default timeout of internal operations, which have no function to take a deadline from. */
 const changeTimeoutMs = 10_000;

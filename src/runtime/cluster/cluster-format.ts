@@ -96,7 +96,8 @@ export class ClusterFormat {
     const theirs = stagesIn(features);
     const isShutOut = protocol < formatDemandedAt(this.#stages);
     if (!isShutOut && this.advance(theirs)) return undefined;
-    const refused = (isShutOut && refuseOlder(this.#stages)) || refuseMerge(this.#stages, theirs);
+    const refused =
+      (isShutOut ? refuseOlder(this.#stages) : undefined) ?? refuseMerge(this.#stages, theirs);
     const { id, address } = node;
     const fields = { peer: id, address, message: refused.message };
     this.#refusals.warn("refused a node of another cluster format", address, fields);
