@@ -7,20 +7,20 @@ import type { Operation } from "./operation.ts";
 export interface CommitLike {
   readonly entity: EntityName;
   readonly writer: WriterId;
-  /** Counts this writer's commits of this entity, usually from 1 (`CommitBody.begins`). */
+  /** The commit's number among this writer's commits on this entity, usually counted from 1. */
   readonly sequence: number;
   readonly delta: Uint8Array;
 }
 
 /** The decoded contents of a delta. */
 export interface CommitBody {
-  /** Generation × 2, + 1 if deleted: the state that the operations apply to. */
+  /** The life of the entity that the commit applies to: generation × 2, plus 1 if it is deleted. */
   readonly incarnation: number;
   readonly hybridTime: HybridTime;
   readonly operations: readonly Operation[];
   /**
-   * The first commit of its writer on this entity, with a number above 1: lower numbers may have
-   * been used on a reaped entity of the same name.
+   * Whether this is the writer's first commit on the entity although its sequence is above 1. Lower
+   * numbers may have been used on a reaped entity of the same name.
    */
   readonly begins: boolean;
 }

@@ -1,6 +1,6 @@
 /**
- * One turn's change of one entity. The primary applies it directly. It is encoded once, when the
- * first other process needs it; with `delta` it is a `Commit` of `wire`.
+ * One turn's change to one entity. The primary applies it directly, and encodes it only once, when
+ * another process first needs it. Its `delta` makes it usable as the wire layer's `Commit`.
  */
 import type { EntityName, WriterId } from "../model/ids.ts";
 import type { HybridTime } from "../model/time.ts";
@@ -38,13 +38,16 @@ export class StateCommit implements CommitLike {
     this.#delta = delta;
   }
 
-  /** @throws LatticeError `incompatible` if `delta` is not a delta that this version knows. */
+  /**
+   * Decodes a received commit.
+   * @throws LatticeError `incompatible` if its delta is damaged or from an unknown version
+   */
   static decode(commit: CommitLike): StateCommit {
     if (commit instanceof StateCommit) return commit;
     return new StateCommit(commit, readDelta(commit), undefined, commit.delta);
   }
 
-  /** The encoded form; may be a view into a larger buffer. */
+  /** The commit's encoded body, which may be a view into a larger buffer. */
   get delta(): Uint8Array {
     this.#delta ??= writeDelta(this);
     return this.#delta;

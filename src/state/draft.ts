@@ -62,27 +62,31 @@ export interface DraftOptions<S extends Shape> {
   /** The newest state of the entity. */
   readonly entity: Entity;
   readonly shape: S;
-  /** Numbers the commit. */
+  /** The writer id under which the turn's commit is numbered. */
   readonly writer: WriterId;
   /**
-   * The highest number of `writer` that may have been used on a reaped entity of the same name.
+   * The highest sequence number that the writer may have used on a reaped entity of the same name.
    * @default 0
    */
   readonly usedUp?: number;
-  /** Stamp of the turn: later than everything this writer has seen. */
+  /** The turn's timestamp, which must be later than everything that its writer has seen. */
   readonly hybridTime: HybridTime;
   /**
-   * The entity has expired: the turn sees nothing of it, and its first change removes what was there.
+   * Whether the entity has expired. The turn then sees empty state, and its first change removes
+   * the old contents.
    * @default false
    */
   readonly hasExpired?: boolean;
-  /** @default none: what the system does by itself leaves the version as it is */
+  /**
+   * The version of the user code that runs. Internal turns omit it and leave the state's version
+   * alone.
+   */
   readonly code?: Code | undefined;
 }
 
-/** Maintenance that commits do in addition, so that long-lived entities stay small. */
+/** The thresholds for the cleanup that commits perform to keep long-lived entities small. */
 export interface Upkeep extends HistoryRule {
-  /** Number of ended terms at which they are retired. */
+  /** The writers of ended terms are retired once the version vector has this many of them. */
   readonly retireAt: number;
 }
 
@@ -94,11 +98,14 @@ export const upkeepDefault: Upkeep = {
 const expiryPath = [expiryField];
 const documentPath = [documentField];
 const versionPath = [versionField];
-/** Shared, because only one draft is finished at a time, and no user code runs meanwhile. */
+/**
+ * The buffer for a commit's operations. All drafts share it: they finish one at a time, and no user
+ * code runs meanwhile.
+ */
 const gathered = new OperationList();
 
 export class Draft<S extends Shape = Shape> {
-  /** See `HistoryRule`. */
+  /** Whether editors may have the document open, in which case the commit keeps its history. */
   hasEditors = false;
   readonly #scope: Scope;
   #hybridTime: HybridTime;
@@ -106,16 +113,18 @@ export class Draft<S extends Shape = Shape> {
   readonly #usedUp: number;
   readonly #shape: StateShape;
   readonly #code: Code | undefined;
-  /** What to note of the version, once the state has been brought up to it. */
+  /** The code version stamp to store, set once this turn has migrated the state. */
   #broughtUpTo: Value | undefined;
   #fields: FieldDrafts | undefined;
   #live: Live<S> | undefined;
   #view: View<S> | undefined;
   #envelope: EnvelopeDraft | undefined;
   #record: EndedCall | undefined;
-  /** What the turn writes about the expiry (`envelope/expiry.ts`). */
+  /** The expiry that this turn will write, in its stored form (`envelope/expiry.ts`). */
   #expiry: number | undefined;
-  /** See `keepUntil`; 0: no longer than before. */
+  /**
+   * The minimum expiry time that `keepUntil` requested, or 0 if the expiry is not to be extended.
+   */
   #keptUntil = 0;
   #timers: TimersDraft | undefined;
   #taskRecords: TaskRecords | undefined;
@@ -137,7 +146,7 @@ export class Draft<S extends Shape = Shape> {
     return this.#scope.isWritten || this.#scope.isDeleted || this.#envelope?.hasOutput === true;
   }
 
-  /** Without the changes of this turn. */
+  /** The underlying entity, without this turn's changes. */
   get entity(): Entity {
     return this.#scope.entity;
   }
@@ -146,34 +155,34 @@ export class Draft<S extends Shape = Shape> {
     return this.#scope.writer;
   }
 
-  /** The turn runs without a majority. */
+  /** Whether the turn runs on a fork, that is, without a majority of the partition's owners. */
   get isFork(): boolean {
     return !isTermWriter(this.#scope.writer);
   }
 
-  /** The stamp of its commit. */
+  /** The timestamp of this turn's commit. */
   get hybridTime(): HybridTime {
     return this.#hybridTime;
   }
 
-  /** `ctx.state` of handlers. */
+  /** The writable state that handlers get as `ctx.state`. */
   get live(): Live<S> {
     this.#live ??= this.#shape.stateOf(this.#open(), true) as Live<S>;
     return this.#live;
   }
 
-  /** The same, for reading only: writing throws `invalid_argument`. */
+  /** A read-only `ctx.state`. Writing to it throws `invalid_argument`. */
   get view(): View<S> {
     this.#view ??= this.#shape.stateOf(this.#open(), false) as unknown as View<S>;
     return this.#view;
   }
 
-  /** As `plainOf`, with this turn's changes. */
+  /** The whole state as plain values, including this turn's changes. */
   plain(): Plain<S> {
     return this.#open().plain() as unknown as Plain<S>;
   }
 
-  /** The same of the fields that this turn has used so far. */
+  /** The plain values of the fields that this turn has accessed so far, by name. */
   plainOfUsed(): ReadonlyMap<string, Value | undefined> {
     const plain = new Map<string, Value | undefined>();
     for (const [{ name }, node] of this.#open().used()) plain.set(name, node.plain());
@@ -186,8 +195,8 @@ export class Draft<S extends Shape = Shape> {
   }
 
   /**
-   * The version that the state has to be brought up from before this turn's code can work on it;
-   * `undefined`: it is not older, or there is none yet.
+   * The code version from which the state must be migrated before this turn can use it, or
+   * `undefined` if no migration is needed.
    */
   get outdatedSince(): number | undefined {
     const { isBlank, entity } = this.#scope;
@@ -196,37 +205,38 @@ export class Draft<S extends Shape = Shape> {
     return version < this.#code.version ? version : undefined;
   }
 
-  /** It has been: with this turn's commit the state, as it is now, is of the version of its code. */
+  /** Marks the state as migrated, so that this turn's commit records the current code version. */
   broughtUp(): void {
     const { entity, writer } = this.#scope;
-    // Not when the turn ends: a fork that is merged meanwhile brings what was not looked at.
+    // Stamp now, not at the end of the turn: a fork merged in between would bring unmigrated state.
     this.#broughtUpTo = versionStamp(this.#code?.version ?? 1, entity.context, writer);
   }
 
-  /** When the entity is to expire, in milliseconds since the epoch; `Infinity`: never. */
+  /** Sets the entity's expiry time, in milliseconds since the epoch. `Infinity` means never. */
   expireAt(at: number): void {
     this.#scope.checkReadable();
     this.#expiry = expiryValue(at);
   }
 
-  /** If the turn changes the state and says nothing else, the entity expires then at the earliest. */
+  /**
+   * Extends the expiry to at least `at`, if the turn changes the state and sets no expiry itself.
+   */
   keepUntil(at: number): void {
     this.#scope.checkReadable();
     this.#keptUntil = at;
   }
 
-  /** When the expiry of the entity was noted, at the start of the turn; 0: it was not. */
+  /** When an earlier commit marked the entity as expired, or 0 if none has. */
   get lapsedAt(): HybridTime {
     this.#scope.checkReadable();
     return this.#scope.entity.lapsedAt;
   }
 
   /**
-   * Removes a due timer, or moves it to its next period. For that of the expiry: notes that the entity
-   * has lapsed, unless the turn gives it another time. Call this before any other change.
-   *
+   * Removes a due timer, or moves it to its next period. For the expiry timer, marks the entity as
+   * expired unless the turn sets a new expiry. Call this before any other change.
    * @param now milliseconds since the epoch
-   * @returns false if it is gone: cancelled, replaced or already removed
+   * @returns false if the timer was cancelled, replaced or already removed
    */
   take(timer: EntityTimer, now: number): boolean {
     if (timer.id !== expiryTimerId) return this.timers.take(timer, now);
@@ -250,7 +260,7 @@ export class Draft<S extends Shape = Shape> {
     return (this.#taskRecords ??= new TaskRecords(() => this.#scope.committed(taskRecordsField)));
   }
 
-  /** The entities that it follows: a token by name. */
+  /** The entities whose events this entity follows, as a map from entity name to token. */
   get followed(): ElementsDraft {
     this.#scope.checkReadable();
     this.#followed ??= new ElementsDraft(
@@ -259,7 +269,7 @@ export class Draft<S extends Shape = Shape> {
     return this.#followed;
   }
 
-  /** Whether it shows nothing of the entity. */
+  /** Whether the turn sees empty state because the entity has expired. */
   get hasExpired(): boolean {
     return this.#scope.isBlank && !this.#scope.isDeleted;
   }
@@ -271,7 +281,10 @@ export class Draft<S extends Shape = Shape> {
       .plain();
   }
 
-  /** As `DocumentDraft.receive`. A client id belongs to the principal who writes under it first. */
+  /**
+   * Applies an editor's Yjs update. If it is refused, undoes it and returns the reason. A Yjs
+   * client id belongs to the first principal that writes under it.
+   */
   receive(
     update: Uint8Array,
     principal: string,
@@ -293,12 +306,15 @@ export class Draft<S extends Shape = Shape> {
     return refusal;
   }
 
-  /** Begins a fresh document, if that is much smaller. */
+  /** Makes the commit discard the document's edit history, if that saves enough space. */
   compact(): void {
     openDocument(this.#scope).compacts = "if it pays";
   }
 
-  /** Notes an event, which whoever ends the turn puts into the feed. @throws DataError `too_large` */
+  /**
+   * Buffers an event, to be added to the entity's feed when the turn ends.
+   * @throws DataError `too_large` if the turn emits too many bytes
+   */
   emit(event: StoredEvent): void {
     this.#openEnvelope().emit(event);
   }
@@ -307,13 +323,15 @@ export class Draft<S extends Shape = Shape> {
     return this.#openEnvelope().emitted;
   }
 
-  /** Not to be kept across an `await`: a merge may change it meanwhile. */
+  /**
+   * The entity's event feed. Do not keep it across an `await`, during which a merge may change it.
+   */
   get feed(): Feed {
     const { entity, writer } = this.#scope;
     return (this.#openEnvelope().feed ??= new Feed(entity.feedIfAny, this.#hybridTime, writer));
   }
 
-  /** It has emitted an event, or asked for the feed. */
+  /** Whether this turn has emitted an event or accessed the event feed. */
   get usesFeed(): boolean {
     const envelope = this.#envelope;
     return envelope !== undefined && (envelope.feed !== undefined || envelope.emitted.length > 0);
@@ -330,7 +348,7 @@ export class Draft<S extends Shape = Shape> {
     this.#record = call;
   }
 
-  /** The calls of a caller below a number cannot be repeated after `until`. */
+  /** Lets the dedupe records of a caller's calls numbered under `below` expire by `until`. */
   endCalls(ended: Omit<EndOperation, "type">): void {
     this.#openEnvelope().endCalls(ended);
   }
@@ -340,7 +358,7 @@ export class Draft<S extends Shape = Shape> {
     this.#openEnvelope().send(request);
   }
 
-  /** Whether the outbox has room for it. */
+  /** Whether the outbox has room for `request`. */
   canSend(request: SendRequest): boolean {
     return this.#openEnvelope().canSend(request);
   }
@@ -350,7 +368,7 @@ export class Draft<S extends Shape = Shape> {
     this.#openEnvelope().confirm(ids);
   }
 
-  /** Removes a finally refused call from the outbox and keeps it for inspection. */
+  /** Removes a permanently refused call from the outbox and keeps it for inspection. */
   failSent(id: SendId, error: { readonly code: string; readonly message: string }): void {
     this.#openEnvelope().fail(id, error);
   }
@@ -361,12 +379,15 @@ export class Draft<S extends Shape = Shape> {
     return this.#scope.entity.outbox;
   }
 
-  /** Drops a finally refused call that is kept for inspection; false if there is none. */
+  /** Discards a refused send that was kept for inspection. Returns false if there is none. */
   discardFailed(id: SendId): boolean {
     return this.#openEnvelope().discard(id) !== undefined;
   }
 
-  /** The same, and sends it again. @throws LatticeError `overloaded` if the outbox is full. */
+  /**
+   * Moves a refused send back into the outbox. Returns false if there is none.
+   * @throws LatticeError `overloaded` if the outbox is full
+   */
   resendFailed(id: SendId): boolean {
     const envelope = this.#openEnvelope();
     const failed = envelope.discard(id);
@@ -390,10 +411,11 @@ export class Draft<S extends Shape = Shape> {
   }
 
   /**
-   * Replaces all that the entity holds, with its timers, unless that has been changed later. The entity
-   * is then as old as the state, so that a later change elsewhere can still follow.
-   * @param before what was changed before this time is replaced in any case; 0: nothing is
-   * @param isDryRun only says what would happen
+   * Replaces the entity's state and timers with an imported state, unless the entity was changed
+   * more recently. Without `before`, the commit takes the imported timestamp, so that a newer
+   * import still wins.
+   * @param before an entity last changed before this time is always replaced; 0 disables this
+   * @param isDryRun only reports what would happen
    */
   adopt(
     state: WholeState,
@@ -480,7 +502,7 @@ export class Draft<S extends Shape = Shape> {
     if (change !== undefined) this.#collectTexts(change);
     if (gathered.count > removalCount || this.#emitsAndStays) this.#renewExpiry();
     this.#collectHidden();
-    // What has expired stays as it is until something is written.
+    // An expired entity's contents are removed only if the turn writes something.
     if (gathered.count === removalCount) gathered.begin();
     else if (beginsAnew && this.#scope.document === undefined) this.#removeTexts(rule);
     this.#collectVersion();
@@ -495,8 +517,8 @@ export class Draft<S extends Shape = Shape> {
   }
 
   /**
-   * Removes what an expired entity holds, but no more than is seen here: what the other side of a
-   * split has written meanwhile stays.
+   * Adds the operations that clear an expired entity. They remove only what this copy has seen, so
+   * writes on the other side of a network partition survive.
    */
   #collectRemovals(): void {
     for (const [field, node] of this.#scope.entity.contents.entries(false)) {
@@ -507,13 +529,16 @@ export class Draft<S extends Shape = Shape> {
   }
 
   #removeTexts(rule: HistoryRule): void {
-    // Without Yjs no field of the function is a text, so nobody sees them.
+    // If Yjs is not loaded, the function has no text fields, so leftover texts are invisible.
     if (this.#scope.entity.documentsIfAny === undefined || loadedYjs() === undefined) return;
     const change = openDocument(this.#scope).finish(rule);
     if (change !== undefined) this.#collectTexts(change);
   }
 
-  /** Else the events of a key that only emits would never expire. */
+  /**
+   * Whether the turn emits events without deleting the entity. Such a turn renews the expiry, or
+   * the events of a key that only emits would never expire.
+   */
   get #emitsAndStays(): boolean {
     return (
       this.#envelope !== undefined && this.#envelope.emitted.length > 0 && !this.#scope.isDeleted
@@ -521,7 +546,7 @@ export class Draft<S extends Shape = Shape> {
   }
 
   #renewExpiry(): void {
-    // Nobody has used it.
+    // Compaction does not count as using the entity.
     if (this.#scope.document?.compacts === "if it pays") return;
     // An import or restore brings its own expiry, which may have passed.
     if (this.#whole?.fields[expiryField] !== undefined) return;
@@ -531,7 +556,9 @@ export class Draft<S extends Shape = Shape> {
     if (this.#expiry === undefined && present < this.#keptUntil) this.#expiry = this.#keptUntil;
   }
 
-  /** Notes which code has written, where that matters: it is older than the state, or migrates. */
+  /**
+   * Records the code's version in the state, if the code is older than the state or migrates it.
+   */
   #collectVersion(): void {
     if (this.#code === undefined) return;
     const { version, migrates } = this.#code;
@@ -554,7 +581,7 @@ export class Draft<S extends Shape = Shape> {
     if (this.#whole === undefined) return;
     const { fields, document = [] } = this.#whole;
     collectFields(fields, gathered, sequence);
-    // Under a new name, or editors would add what they have of the old one.
+    // Give the document a new identity, or editors would merge their old content back in.
     const hasDocument = document.length > 0 || this.#scope.document !== undefined;
     if (hasDocument && !this.isFork) this.#write(documentPath, true);
     for (const update of document) gathered.push({ type: "text", update });
@@ -570,26 +597,29 @@ export class Draft<S extends Shape = Shape> {
     gathered.push({ type: "edits", document: documentOf(this.#internal(documentField)), ...edits });
   }
 
-  /** An internal field, which outlives what has expired. */
+  /** Reads a hidden field, even if the entity has expired, but not if this turn has deleted it. */
   #internal(field: string): StateNode | undefined {
     return this.#scope.isDeleted ? undefined : this.#scope.entity.contents.get(field);
   }
 
-  /** Writes one. */
+  /** Adds an operation that writes a hidden field. */
   #write(path: Path, value: Value): void {
     const cell = asCell(this.#internal(path[0]!));
     const seen = seenInCell(cell, this.#scope.writer);
     gathered.push({ type: "write", path, seen, value });
   }
 
-  /** Must be the last operation, because earlier ones still name the writers that it retires. */
+  /**
+   * Adds the operation that retires old writers, if it is due. It must come last, because the other
+   * operations still refer to those writers.
+   */
   #collectRetirement(retireAt: number): void {
     const { entity, writer } = this.#scope;
     const retirement = retirementBy(writer, entity.context, retireAt);
     if (retirement !== undefined) gathered.push(retirement);
   }
 
-  /** The generation that the commit belongs to. */
+  /** The entity's incarnation after this commit. Deleting or recreating the entity raises it. */
   #incarnationAfter(contentChanges: number): number {
     const isDead = this.#incarnation % 2 === 1;
     const isWritten = contentChanges > 0 || this.#whole?.isAlive === true;
@@ -598,12 +628,12 @@ export class Draft<S extends Shape = Shape> {
   }
 
   /**
-   * The sum of all writes is an upper bound of the growth; the exact size is computed only if that
-   * exceeds the limit.
+   * Throws `too_large` if the commit would take the state over its limit. The exact size is
+   * computed only if a cheap upper bound exceeds the limit.
    */
   #checkSize(commit: StateCommit): void {
     const { entity, growth } = this.#scope;
-    // A state that was read off an entity had its size there; people may have changed the other ones.
+    // A state copied from an entity was within the limit. One from a user's file may not be.
     const isTyped = this.#whole?.about !== undefined;
     const isSmall = growth === 0 || entity.contents.bytes + growth <= scalarBytesMax;
     if (isSmall && !isTyped) return;

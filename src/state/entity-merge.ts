@@ -10,7 +10,7 @@ import { performCommit, settleDeferred } from "./operation-effects.ts";
 import { Outbox } from "./envelope/outbox.ts";
 import { Postponed } from "./postponed.ts";
 
-/** Afterwards `mine` holds the commits of both. */
+/** Merges another copy of an entity into `mine`, which then holds the commits of both. */
 export function mergeParts(mine: EntityParts, theirs: EntityParts): void {
   mergeContents(mine, theirs);
   mergeEnvelopes(mine, theirs);
@@ -52,7 +52,7 @@ function mergeContents(mine: EntityParts, theirs: EntityParts): void {
   }
 }
 
-/** Joins the parts that survive deletes. */
+/** Merges the call records and the outboxes, which survive an entity's deletion. */
 function mergeEnvelopes(mine: EntityParts, theirs: EntityParts): void {
   if (mine.dedupeIfAny !== undefined || theirs.dedupeIfAny !== undefined) {
     mine.dedupeIfAny ??= new DedupeTable();

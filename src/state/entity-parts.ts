@@ -1,7 +1,7 @@
 /**
  * The parts of an entity. They are fields of the entity itself, because a separate object would
- * cost one more memory access per call. Anybody may read them; only commits and merges change them,
- * through this interface, which only the core files of this layer use.
+ * cost one more memory access per call. Any code may read them. Only commits and merges change
+ * them, through this interface, which only the core files of this layer use.
  */
 import type { EntityName } from "../model/ids.ts";
 import type { HybridTime } from "../model/time.ts";
@@ -12,17 +12,19 @@ import type { DocumentSection } from "./documents/document-section.ts";
 import type { Outbox } from "./envelope/outbox.ts";
 import type { Postponed } from "./postponed.ts";
 
-/** The parts that are stored. */
+/** The parts of an entity that its encoded form contains. */
 export interface StoredParts {
-  /** Generation × 2, + 1 if deleted: one number that can be compared directly. */
+  /**
+   * The entity's generation × 2, plus 1 if it is deleted. In a merge, the higher incarnation wins.
+   */
   incarnation: number;
-  /** Of the newest commit. */
+  /** The timestamp of the entity's newest commit. */
   readonly hybridTime: HybridTime;
-  /** The commits that are included. */
+  /** The version vector of the commits that the entity includes. */
   readonly context: CausalVector;
-  /** The scalar fields. */
+  /** The entity's fields, except texts, lists and documents. */
   contents: Contents;
-  /** Most entities have few of these. */
+  /** The entity's call records. The table is created on first use, to keep entities small. */
   dedupeIfAny: DedupeTable | undefined;
   outboxIfAny: Outbox | undefined;
   feedIfAny: Contents | undefined;

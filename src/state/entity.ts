@@ -41,9 +41,9 @@ const noOutbox = new Outbox();
 const noDedupe = new DedupeTable();
 /** Estimated bytes of an entity that holds nothing. */
 const envelopeBytes = 64;
-/** Larger entities gain little from being kept as bytes, and take longer to read again. */
+/** The largest state that is kept encoded in memory. Larger ones gain little and decode slowly. */
 const packedBytesMax = 512;
-/** A few fields, or a map of a few keys. */
+/** The largest state that counts as cheap to clone: a few fields, or a map with a few keys. */
 const cheapBytesMax = 256;
 
 /** The part of an entity that is kept as bytes, and parsed while it is in use. */
@@ -51,7 +51,7 @@ export type Parsed = Pick<DocumentSection, "keep" | "passivate">;
 
 export class Entity implements EntityParts {
   readonly name: EntityName;
-  // The parts: see `entity-parts.ts`.
+  // These fields are documented in `entity-parts.ts`.
   readonly incarnation: number;
   readonly context: CausalVector;
   readonly contents: Contents;
@@ -78,8 +78,9 @@ export class Entity implements EntityParts {
   }
 
   /**
-   * An entity without any commit.
-   * @param incarnation that of its first commit: above those of reaped entities of this name
+   * Creates an empty entity.
+   * @param incarnation the incarnation of its first commit, which must exceed that of any reaped
+   *   entity of the same name
    */
   static create(name: EntityName, incarnation = 0): Entity {
     return new Entity(name, {
@@ -95,7 +96,7 @@ export class Entity implements EntityParts {
     });
   }
 
-  /** @throws LatticeError `incompatible` if `image` was not made by `encode`. */
+  /** Decodes an entity. @throws LatticeError `incompatible` if `image` was not made by `encode` */
   static decode(name: EntityName, image: Uint8Array): Entity {
     return new Entity(name, readImage(name, image));
   }
@@ -108,10 +109,7 @@ export class Entity implements EntityParts {
     return writeImage(this);
   }
 
-  /**
-   * Reads what a call usually needs, to bring it into the cache; the returned number has no
-   * meaning.
-   */
+  /** Loads the parts that a call usually needs into the CPU cache. The result has no meaning. */
   prefetch(): number {
     const parts =
       this.contents.prefetch() + this.context.get(0) + (this.dedupeIfAny?.prefetch() ?? 0);
@@ -163,8 +161,8 @@ export class Entity implements EntityParts {
   }
 
   /**
-   * The delta that a fork's commit needs here, if the document that the fork edited has been
-   * replaced; `undefined`: no change.
+   * Rewrites a fork's commit whose document has since been replaced, so that it edits the current
+   * one. Returns the new delta, or `undefined` if the commit is to be applied unchanged.
    */
   refit(commit: CommitLike & { readonly kind?: string }): Uint8Array | undefined {
     if (commit.kind === "whole") return refittedCopy(this, commit);
@@ -178,28 +176,25 @@ export class Entity implements EntityParts {
   }
 
   /**
-   * Joins a whole encoded copy from a cluster with another genesis; false if it contained nothing
-   * new. More copies from there may follow, so from now on no writer is retired.
-   *
-   * @throws LatticeError `incompatible` if `image` was not made by `encode`.
+   * Merges in an encoded copy from a separately bootstrapped cluster, and returns whether it had
+   * anything new. More such copies may follow, so the entity stops retiring writers.
+   * @throws LatticeError `incompatible` if `image` was not made by `encode`
    */
   join(image: Uint8Array): boolean {
     const before = this.digest;
     this.merge(Entity.decode(this.name, image));
     this.context.keepAll();
-    // What either side says of its version does not hold for what the other one brings.
+    // Neither side's code version is valid for the state that the other side contributes.
     this.contents.forget(versionField);
     return this.digest !== before;
   }
 
-  /** The included commits, except those of retired writers; a new map with every call. */
+  /** A new copy of the entity's version vector, which omits retired writers. */
   get vector(): VersionVector {
     return this.context.toMap();
   }
 
-  /**
-   * Whether that commit is included; also true for any commit that could be of a retired writer.
-   */
+  /** Whether the entity includes a commit. Also true if its writer may have been retired. */
   includes(writer: WriterId, sequence: number): boolean {
     return this.context.includes(writer, sequence);
   }
@@ -209,17 +204,16 @@ export class Entity implements EntityParts {
     return this.context.get(writer);
   }
 
-  /** Covers name, generation, deletion, version vector and retired writers (`encoding/digest.ts`). */
+  /** A hash of the entity's name, incarnation, version vector and retired writers. */
   get digest(): number {
     const { pairs, past } = this.context;
     return entityDigest(this.name, this.incarnation, pairs, past?.digest);
   }
 
   /**
-   * A 53-bit hash of everything the entity holds. Equal vectors must have equal hashes; otherwise a
-   * copy is corrupt.
-   *
-   * @param watermark see `stateHash`
+   * A 53-bit hash of everything the entity holds. Copies with equal version vectors must have equal
+   * hashes; otherwise one is corrupt.
+   * @param watermark call records that expired before this time are ignored
    * @throws LatticeError `failed_precondition` if it holds documents and Yjs is not loaded
    */
   contentHash(watermark = 0): number {
@@ -228,8 +222,8 @@ export class Entity implements EntityParts {
   }
 
   /**
-   * The same without documents, which would have to be parsed.
-   * @param watermark of its partition: calls that ended before it are ignored, because copies forget
+   * A hash of everything the entity holds except documents, which would have to be parsed.
+   * @param watermark call records that expired before this time are ignored, because copies drop
    *   them at different times
    */
   stateHash(watermark = 0): number {
@@ -241,12 +235,12 @@ export class Entity implements EntityParts {
     return this.dedupeIfAny?.bytes ?? 0;
   }
 
-  /** Forgets calls that ended before this time, because they cannot run again. */
+  /** Drops the records of calls that can no longer be retried at the time `watermark`. */
   expireCalls(watermark: number): void {
     this.dedupeIfAny?.expire(watermark);
   }
 
-  /** Estimated encoded bytes. */
+  /** The estimated encoded size of the whole entity. */
   get byteSize(): number {
     const envelope =
       envelopeBytes + this.dedupe.bytes + this.outbox.bytes + (this.feedIfAny?.bytes ?? 0);
@@ -258,17 +252,17 @@ export class Entity implements EntityParts {
     return this.contents.bytes + (this.documentsIfAny?.bytes ?? 0);
   }
 
-  /** Whether it holds no state. */
+  /** Whether the entity holds no state. */
   get isBlank(): boolean {
     return this.contents.fieldCount === 0 && this.documentsIfAny === undefined;
   }
 
-  /** Whether it is deleted, and has not been written since. */
+  /** Whether the entity was deleted and has not been written since. */
   get dead(): boolean {
     return this.incarnation % 2 === 1;
   }
 
-  /** Whether it is small, and nothing of it waits for a later time or another entity. */
+  /** Whether the entity can be kept as bytes in memory: it is small and has no pending work. */
   get mayBePacked(): boolean {
     if (this.dead || this.retryBytes > 0 || this.contents.bytes > packedBytesMax) return false;
     if (this.contents.get(timersField) !== undefined || this.feedIfAny !== undefined) return false;
@@ -278,8 +272,8 @@ export class Entity implements EntityParts {
   }
 
   /**
-   * Whether it can be forgotten, apart from calls that may be repeated: it was deleted before
-   * `time`, and nothing is pending.
+   * Whether the entity was deleted before `time` and has nothing pending, so that it can be
+   * dropped. Possible retries of calls are checked separately, by `mayComeAgain`.
    */
   mayBeReaped(time: HybridTime): boolean {
     if (!this.dead || this.hybridTime >= time) return false;
@@ -287,25 +281,24 @@ export class Entity implements EntityParts {
     return this.outbox.entries.length === 0 && this.postponed === undefined;
   }
 
-  /**
-   * Whether a call that ran on it may be repeated, given that none runs that ended before
-   * `watermark`.
-   */
+  /** Whether any call recorded on this entity may still be retried at the time `watermark`. */
   mayComeAgain(watermark: number): boolean {
     return !this.dedupe.isOver(watermark);
   }
 
-  /** Rises when a deleted entity is written again. */
+  /**
+   * The number of the entity's current life, which rises when a deleted entity is written again.
+   */
   get generation(): number {
     return Math.floor(this.incarnation / 2);
   }
 
-  /** Of the newest commit. */
+  /** The timestamp of the entity's newest commit. */
   get hybridTime(): HybridTime {
     return joinHalves(this.#timeHigh, this.#timeLow);
   }
 
-  /** For this layer's core. */
+  /** Raises the entity's timestamp to at least `time`. Only commits and merges may call this. */
   raiseTime(time: HybridTime): void {
     if (time <= this.hybridTime) return;
     this.#timeHigh = highHalf(time);
@@ -313,15 +306,17 @@ export class Entity implements EntityParts {
   }
 
   /**
-   * When it expires, in milliseconds since the epoch; `Infinity`: it is kept for ever, `undefined`:
-   * nobody has said.
+   * When the entity expires, in milliseconds since the epoch. `Infinity` means never, and
+   * `undefined` that no expiry was set.
    */
   get expireAt(): number | undefined {
     const cell = asCell(this.contents.get(expiryField));
     return cell && expireAtIn(cell);
   }
 
-  /** From then on nobody sees anything of it. @param now the cluster's time in milliseconds */
+  /**
+   * Whether the entity has expired, and so reads as empty. `now` is cluster time in milliseconds.
+   */
   hasExpired(now: number): boolean {
     return (this.expireAt ?? Infinity) <= now;
   }
@@ -330,15 +325,15 @@ export class Entity implements EntityParts {
     return this.documentsIfAny;
   }
 
-  /** When its expiry was noted by a commit; 0: it was not. */
+  /** When a commit marked the entity as expired, or 0 if none has. */
   get lapsedAt(): HybridTime {
     const cell = asCell(this.contents.get(expiryField));
     return cell === undefined ? 0 : lapsedAtIn(cell);
   }
 
   /**
-   * The timer that runs this operation when it expires: it is not stored, but read off the expiry.
-   * `undefined` if it never expires, or has lapsed.
+   * A timer that runs `operation` when the entity expires. It is derived from the expiry, not
+   * stored. Returns `undefined` if the entity never expires or is already marked as expired.
    */
   expiryTimer(operation: string): EntityTimer | undefined {
     const cell = asCell(this.contents.get(expiryField));
@@ -350,22 +345,22 @@ export class Entity implements EntityParts {
     return timersIn(this.contents.get(timersField));
   }
 
-  /** Whether its journal holds anything. */
+  /** Whether the entity has any task records. */
   get hasTasks(): boolean {
     return this.contents.get(taskRecordsField) !== undefined;
   }
 
-  /** Read only: changed by commits. */
+  /** A read-only view of the entity's call records, which only commits add to. */
   get dedupe(): Pick<DedupeTable, "bytes" | "isOver" | "lookup" | "records"> {
     return this.dedupeIfAny ?? noDedupe;
   }
 
-  /** Read only: changed by commits. */
+  /** A read-only view of the entity's pending and refused sends. */
   get outbox(): Pick<Outbox, "entries" | "failed" | "failures" | "bytes" | "get"> {
     return this.outboxIfAny ?? noOutbox;
   }
 
-  /** The document section; an empty one if there is none. For drafts and views. */
+  /** The storage of the entity's Yjs document, or an empty section if it has none. */
   get documents(): Pick<DocumentSection, "read" | "fields" | "take" | "bytes" | "updates"> {
     return this.documentsIfAny ?? new DocumentSection(this.name);
   }

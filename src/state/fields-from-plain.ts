@@ -1,6 +1,6 @@
 /**
- * Plain values, as people have them in a file, as the fields of an entity: the opposite of `plain.ts`.
- * What does not fit the kind of its field is refused with its path.
+ * Converts plain values, such as those in an import file, to an entity's fields: the inverse of
+ * `plain.ts`. A value that does not fit its field's kind is rejected with its path.
  */
 import { utf8Length } from "../codec/utf8.ts";
 import type { MapKind, Shape } from "../definition/kinds.ts";
@@ -19,7 +19,8 @@ import { fieldKey, tagOf } from "./crdt/field-tag.ts";
 import type { Fields } from "./whole-state.ts";
 
 /**
- * @param state by the names of the fields; those that it lacks have no value
+ * Validates plain values against a state definition, and converts them to stored fields.
+ * @param state the values by field name; omitted fields get no value
  * @throws LatticeError `invalid_argument` that names the field
  */
 export function fieldsFromPlain(shape: Shape, state: Readonly<Record<string, Value>>): Fields {
@@ -42,7 +43,7 @@ function keyOf(kind: AnyKind, name: string): string {
   return fieldKey(tagOf(kind, name), name);
 }
 
-/** Collections and texts without content are not stored. */
+/** Whether a value is an empty collection or text, which is not stored. */
 function isNothing({ kind }: AnyKind, value: Value): boolean {
   return (isSharedKind(kind) || ["set", "map", "value-map"].includes(kind)) && isEmpty(value);
 }
@@ -83,7 +84,7 @@ function fromPlain(kind: AnyKind, value: Value, path: string): Value {
   }
 }
 
-/** A branch of a document can have more elements than one value. */
+/** The size bounds for a field's entries. Documents are exempt from the usual limit on elements. */
 function boundsIn({ kind }: AnyKind): ValueBounds | undefined {
   return kind === "document" ? { depthMax: maxValueDepth, nodesMax: Infinity } : undefined;
 }

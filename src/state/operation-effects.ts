@@ -28,7 +28,7 @@ import { Postponed, type DeferrableOperation } from "./postponed.ts";
 import { floorKey, seenPart, type Removal, type Seen } from "./crdt/seen.ts";
 import { valueBytes } from "./crdt/stored-value.ts";
 
-/** Applies the next commit of its writer. */
+/** Applies a commit to an entity. It must be the next commit of its writer. */
 export function performCommit(parts: EntityParts, commit: StateCommit): void {
   parts.context.advance(commit.writer, commit.sequence);
   parts.raiseTime(commit.hybridTime);
@@ -76,7 +76,10 @@ function isOfFeed(operation: ContentOperation): operation is FeedOperation {
   return (type === "write" || type === "remove") && operation.path[0] === feedField;
 }
 
-/** Nothing is deferred: only primaries replace anything there, in the order of the stream. */
+/**
+ * Applies an operation to the event feed. It is never deferred, because only primaries replace
+ * anything there, in the order of the stream.
+ */
 function performOnFeed(parts: EntityParts, commit: StateCommit, operation: FeedOperation): void {
   const feed = (parts.feedIfAny ??= new Contents());
   const removal = removalOf(parts, commit, operation.seen);
@@ -182,14 +185,16 @@ function performOnEnvelope(
 function adoptSends(parts: EntityParts, { entries, failed }: OutboxOperation): void {
   const outbox = (parts.outboxIfAny ??= new Outbox());
   for (const entry of entries) {
-    // Confirmations and merges take an entry for unknown unless the vector covers its dot.
+    // Confirmations and merges treat an entry as unknown unless the vector covers its commit.
     parts.context.advance(entry.writer, sequenceOfSend(entry));
     outbox.add(entry);
   }
   for (const send of failed) outbox.fail(send);
 }
 
-/** @returns whether all of it could be applied. */
+/**
+ * Applies a removal of state or sends. Returns false if it refers to commits that have not arrived.
+ */
 function removeSeen(
   parts: EntityParts,
   by: { readonly writer: number; readonly sequence: number },

@@ -31,16 +31,16 @@ export type Operation =
   | OutboxOperation
   | RetireOperation;
 
-/** Adds to the writer's run of a counter. */
+/** An operation that adds to its writer's running total in a counter. */
 export interface AddOperation {
   readonly type: "add";
   readonly path: Path;
-  /** The run's first sequence; the commit's own sequence starts a new run. */
+  /** The first sequence number of the counter run to add to. The commit's own starts a new run. */
   readonly first: number;
   readonly by: number;
 }
 
-/** Writes a cell and replaces the entries seen in it. */
+/** An operation that writes a value to a cell, replacing the entries that its writer had seen. */
 export interface WriteOperation {
   readonly type: "write";
   readonly path: Path;
@@ -48,7 +48,7 @@ export interface WriteOperation {
   readonly value: Value;
 }
 
-/** Removes what was seen at the path and below it. */
+/** An operation that removes everything that its writer had seen at and below a path. */
 export interface RemoveOperation {
   readonly type: "remove";
   readonly path: Path;
@@ -71,8 +71,8 @@ export interface TextOperation {
 }
 
 /**
- * Accompanies the update of a fork: the same as plain edits, which a primary can apply to another
- * document (`documents/refit.ts`). Has no effect by itself.
+ * Repeats a fork's Yjs update as plain edits, which a primary can apply if the document has been
+ * replaced (`documents/refit.ts`). The operation has no effect by itself.
  */
 export interface EditsOperation {
   readonly type: "edits";
@@ -81,19 +81,21 @@ export interface EditsOperation {
    * first one.
    */
   readonly document: Seen;
-  /** Where only plain texts were edited. */
+  /** The edits, if the commit changed only unformatted texts. Otherwise empty. */
   readonly texts: readonly (TextEdit & { readonly field: string })[];
-  /** Else these, encoded (`documents/patch.ts`). */
+  /**
+   * The edits as encoded patches (`documents/patch.ts`). Empty if only unformatted texts changed.
+   */
   readonly patches: Uint8Array;
 }
 
-/** Records the outcome of a call, and drops the calls that it declares as settled. */
+/** Records a call's outcome, and drops the records of earlier calls that the call acknowledges. */
 export interface RecordOperation {
   readonly type: "record";
   readonly call: EndedCall;
 }
 
-/** The calls of a caller below a number cannot be repeated after `until`. */
+/** Makes the dedupe records of a caller's calls numbered under `below` expire by `until`. */
 export interface EndOperation {
   readonly type: "end";
   readonly caller: string;
@@ -113,17 +115,16 @@ export interface ConfirmOperation {
   readonly ids: readonly number[];
 }
 
-/** Keeps a finally refused call for inspection. A separate `confirm` removes its outbox entry. */
+/**
+ * Keeps a permanently refused send for inspection. A separate `confirm` removes its outbox entry.
+ */
 export interface FailOperation extends SendId, SendRequest {
   readonly type: "fail";
   readonly code: string;
   readonly message: string;
 }
 
-/**
- * Drops finally refused calls: refusals that its writer has seen, which may not have arrived here
- * yet.
- */
+/** Discards refused sends, even if their refusals have not reached this copy yet. */
 export interface DiscardOperation {
   readonly type: "discard";
   readonly refusals: readonly TimedSend[];
@@ -139,7 +140,7 @@ export interface OutboxOperation {
   readonly failed: readonly FailedSend[];
 }
 
-/** Retires writers that write no more (`crdt/retirement.ts`): terms that have ended, ascending. */
+/** Removes the writers of ended terms, listed in ascending order, from the version vector. */
 export interface RetireOperation {
   readonly type: "retire";
   readonly writers: readonly WriterId[];

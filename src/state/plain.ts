@@ -10,8 +10,8 @@ import { plainOfNode, recordOf } from "./crdt/plain-node.ts";
 import { stateShape, type FieldShape } from "./drafts/state-shape.ts";
 
 /**
- * A new object with one property per field that has a value; an extreme without any observed value
- * has none. Frozen values of registers, sets and value maps are shared with earlier ones.
+ * An entity's state as a new plain object. A maximum or minimum without a value is omitted. The
+ * frozen values of registers, sets and value maps are shared between results.
  */
 export function plainOf<S extends Shape>(entity: Entity, shape: S): Plain<S> {
   const { fields } = stateShape(shape);
@@ -21,8 +21,8 @@ export function plainOf<S extends Shape>(entity: Entity, shape: S): Plain<S> {
 }
 
 /**
- * The same without what nobody has written, which readers are shown by default.
- * @param shape `undefined`: it is not known here; then everything is told by what is stored
+ * An entity's state as plain values, without the fields that are unwritten or empty.
+ * @param shape the state definition; if `undefined`, the fields are inferred from what is stored
  */
 export function writtenOf(
   entity: Entity,

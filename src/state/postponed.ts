@@ -17,12 +17,12 @@ export type DeferrableOperation = RemoveOperation | ConfirmOperation;
 export interface DeferredOperation {
   readonly writer: WriterId;
   readonly sequence: number;
-  /** Which operation of its commit it was. */
+  /** The index of the operation within its commit. */
   readonly index: number;
   readonly operation: DeferrableOperation;
 }
 
-/** Beyond this many, only commits that can be applied directly are accepted. */
+/** An entity rejects further commits once this many changes are waiting for earlier ones. */
 const postponedMax = 1_024;
 
 export class Postponed {
@@ -37,7 +37,10 @@ export class Postponed {
     return postponed;
   }
 
-  /** @throws LatticeError `overloaded` if no more can be postponed. */
+  /**
+   * Checks that more changes can be postponed.
+   * @throws LatticeError `overloaded` if too many are waiting
+   */
   checkRoom(entity: string): void {
     const count = this.#held.length + this.#deferred.length;
     if (count < postponedMax) return;
@@ -49,17 +52,17 @@ export class Postponed {
     return this.#held.length === 0 && this.#deferred.length === 0;
   }
 
-  /** Ordered by (writer, sequence). */
+  /** The commits that wait for an earlier commit of their writer, ordered by (writer, sequence). */
   get held(): readonly StateCommit[] {
     return this.#held;
   }
 
-  /** Ordered by (writer, sequence, index). */
+  /** The removals that wait for the writes they remove, ordered by (writer, sequence, index). */
   get deferred(): readonly DeferredOperation[] {
     return this.#deferred;
   }
 
-  /** @returns false if it is already held. */
+  /** Holds a commit until its predecessor arrives. Returns false if it is already held. */
   hold(commit: StateCommit): boolean {
     if (this.#held.some((held) => compareDots(held, commit) === 0)) return false;
     this.#held = [...this.#held, commit].sort(compareDots);
@@ -85,12 +88,19 @@ export class Postponed {
     return deferred;
   }
 
-  /** Forgets removals of contents whose generation is gone. */
+  /**
+   * Drops the deferred removals of state, which are obsolete once the entity's generation has
+   * ended.
+   */
   dropRemovals(): void {
     this.#deferred = this.#deferred.filter((deferred) => !isRemoval(deferred));
   }
 
-  /** Takes over what another copy has postponed. @param withRemovals whether its contents count. */
+  /**
+   * Adds the changes that another copy has postponed.
+   * @param withRemovals false if that copy's state is from an older incarnation, whose removals are
+   *   obsolete
+   */
   merge(other: Postponed, withRemovals: boolean): void {
     for (const held of other.#held) this.hold(held);
     for (const deferred of other.#deferred) {
@@ -111,7 +121,7 @@ export class Postponed {
   }
 }
 
-/** Whether it concerns contents, which belong to one generation. */
+/** Whether a deferred operation removes state, as opposed to an outbox entry. */
 function isRemoval(deferred: DeferredOperation): boolean {
   return deferred.operation.type === "remove";
 }

@@ -1,12 +1,12 @@
 /**
- * All that an entity holds, as plain data that can be written anew elsewhere. Who wrote what, by which
- * copies merge, means nothing in another cluster and is left out.
+ * An entity's whole state as plain data that can be written elsewhere. The causal metadata by which
+ * copies merge means nothing in another cluster, and is left out.
  *
  *     { "mc/lines": { tea: 2 }, "r/note": "…", "v/": { "<id of a timer>": … } }
  *
- * It stands by the keys of the fields, which say what they hold, so nobody needs the function's
- * definition. What wrote last counts, key by key: nothing is written over a later change. So the same
- * state can be written again and again, and takes effect once.
+ * Field keys include their type, so the function's definition is not needed. For each entity the
+ * last write wins: a later change is never overwritten. Writing the same state repeatedly takes
+ * effect only once.
  */
 import type { MapKind } from "../definition/kinds.ts";
 import { hybridTimeToMs, type HybridTime } from "../model/time.ts";
@@ -38,32 +38,48 @@ import { nothingSeen } from "./crdt/seen.ts";
 import type { FieldShape } from "./drafts/state-shape.ts";
 import { loadedYjs } from "./yjs.ts";
 
-/** By field, as deep as its tag says. Elements of sets stand by their canonical keys. */
+/**
+ * An entity's values by field key, such as `mc/lines`. Sets are objects indexed by canonical key.
+ */
 export type Fields = Readonly<Record<string, Value>>;
 
 export interface WholeState {
   readonly fields: Fields;
-  /** The updates of the document, in place of the text fields: then their history is kept. */
+  /**
+   * The Yjs updates of the entity's document. Unlike plain text fields, they preserve its history.
+   */
   readonly document?: readonly Uint8Array[];
-  /** Of the newest commit; 0 if that is not known. */
+  /** The timestamp of the state's newest commit, or 0 if it is unknown. */
   readonly changedAt: HybridTime;
-  /** The fields that it speaks of, by their keys: others stay as they are. @default all */
+  /**
+   * The keys of the fields that this state replaces. Other fields keep their values.
+   * @default all
+   */
   readonly about?: readonly string[];
-  /** Without any field it still does not delete the entity, whose envelope is then kept. @default false */
+  /**
+   * Keeps the entity, with its call records and sends, alive even if the state has no fields.
+   * @default false
+   */
   readonly isAlive?: boolean;
 }
 
-/** What an entity holds about calls. Unlike its state, this keeps the names that it had elsewhere. */
+/** An entity's call records, sends and event feed. They keep their ids in another cluster. */
 export interface WholeEnvelope extends Sends {
   readonly records: readonly EndedCall[];
-  /** Its one field, or none. */
+  /** The entity's event feed as a single field, or an empty object if it has none. */
   readonly feed: Fields;
 }
 
-/** What has become of a state that was to be written: the entity holds the same, or a later one. */
+/**
+ * The result of importing a state: written, or skipped as the entity has the same or a later one.
+ */
 export type Adoption = "written" | "same" | "later";
 
-/** @param known fields of the function's definition, where there is one: see `kindOf` */
+/**
+ * Exports an entity's state.
+ * @param known the fields of the function's definition, if available; other fields' kinds are
+ *   inferred
+ */
 export function wholeStateOf(entity: Entity, known: readonly FieldShape[]): WholeState {
   const document = entity.documentsIfAny?.updates ?? [];
   return { fields: fieldsOf(entity, known), document, changedAt: entity.hybridTime };
@@ -75,8 +91,9 @@ export function wholeEnvelopeOf({ dedupe, outbox, feedIfAny, context }: Entity):
 }
 
 /**
- * What to write into an entity so that it holds this state, `same` or `later` if nothing.
- * @param before what was changed before this time may be written over in any case
+ * The state to write so that `entity` holds `state`, or `same` or `later` if nothing is to be
+ * written.
+ * @param before an entity last changed before this time may always be overwritten
  */
 export function adoptionOf(
   entity: Entity,
@@ -87,7 +104,7 @@ export function adoptionOf(
   if (entity.hybridTime === 0)
     return Object.keys(state.fields).length + document.length === 0 ? "same" : state;
   const all = { ...fieldsOf(entity, known), ...sharedOf(entity.documents) };
-  // Of which version plain values are, nobody knows: then `migrate` runs again.
+  // The code version of plain values is unknown, so drop the stamp and let `migrate` run again.
   const present = about === undefined ? all : without(all, [versionField]);
   const others = about === undefined ? {} : without(present, about);
   const wanted = { ...others, ...state.fields, ...sharedOf(documentOf(state)) };
@@ -97,7 +114,7 @@ export function adoptionOf(
   return { ...state, fields: { ...others, ...state.fields } };
 }
 
-/** The operations that write it into an empty entity, apart from its document. */
+/** Appends the operations that write `fields` into an empty entity, except for its document. */
 export function collectFields(fields: Fields, operations: OperationList, sequence: number): void {
   for (const [field, value] of Object.entries(fields)) {
     const steps = pathLengthOf(field);
@@ -111,7 +128,7 @@ export function collectFields(fields: Fields, operations: OperationList, sequenc
   }
 }
 
-/** Those of them that are part of the document. */
+/** The names and values of the text, list and document fields among `fields`. */
 export function sharedIn(fields: Fields): readonly (readonly [name: string, plain: Value])[] {
   return Object.entries(fields).flatMap(([field, plain]) => {
     const name = field.slice(field.indexOf("/") + 1);
@@ -147,7 +164,9 @@ function fieldsOf(
   return fields;
 }
 
-/** Those of concurrent writes that count there. */
+/**
+ * Resolves concurrent writes to the expiry or version field. Returns `undefined` for other fields.
+ */
 function hiddenValue(field: string, node: StateNode, context: CausalVector): Value | undefined {
   if (field === expiryField) return storedExpiryIn(asCell(node)!);
   return field === versionField ? versionIn(asCell(node), context, 0) : undefined;
@@ -174,7 +193,7 @@ function documentOf({ document = [] }: WholeState): DocumentSection {
   return DocumentSection.of("", document);
 }
 
-/** Without Yjs nobody can read them: then their bytes are compared. */
+/** A document's fields as plain values for comparison, or its raw updates if Yjs is not loaded. */
 function sharedOf(section: Pick<DocumentSection, "fields" | "updates">): Fields {
   if (section.updates.length === 0) return {};
   if (loadedYjs() === undefined) return { "t/": section.updates };

@@ -21,7 +21,7 @@ export function loadYjs(): Promise<void> {
   });
 }
 
-/** For code that has imported Yjs itself. */
+/** Registers the Yjs module, for callers that have imported it themselves. */
 export function useYjs(module: typeof Yjs): void {
   loaded = module;
 }
@@ -36,7 +36,7 @@ export function loadedYjs(): typeof Yjs | undefined {
   return loaded;
 }
 
-/** @throws LatticeError `failed_precondition` before `loadYjs` */
+/** Returns the Yjs module. @throws LatticeError `failed_precondition` before `loadYjs` */
 export function requireYjs(): typeof Yjs {
   if (loaded === undefined) {
     throw new LatticeError(

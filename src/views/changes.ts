@@ -1,13 +1,13 @@
-/** Where two states differ, for people: with the old value beside the new one. */
+/** Finds the differences between two states for display, each with its old and new value. */
 
 export interface Change {
   readonly path: readonly string[];
-  /** `undefined` for what was added, and `after` for what was removed. */
+  /** The old value, or `undefined` if the value was added. */
   readonly before: unknown;
   readonly after: unknown;
 }
 
-/** Nobody reads more. */
+/** The maximum number of state differences that are listed. */
 export const changesMax = 100;
 
 /** The first `changesMax` places in which two values of JSON differ. */
@@ -19,7 +19,7 @@ export function changesOf(before: unknown, after: unknown): readonly Change[] {
   return changes;
 }
 
-/** Whether it is an object or a list. */
+/** Whether a value is an object or an array. */
 export function isBranch(value: unknown): value is Readonly<Record<string, unknown>> {
   return typeof value === "object" && value !== null;
 }
@@ -29,7 +29,7 @@ function* walk(path: readonly string[], before: unknown, after: unknown): Genera
     if (before !== after) yield { path, before, after };
     return;
   }
-  // Maps, since users' keys may be called `constructor`.
+  // Use maps, because a user's key may be named `constructor`.
   const [old, now] = [new Map(Object.entries(before)), new Map(Object.entries(after))];
   for (const name of new Set([...old.keys(), ...now.keys()])) {
     yield* walk([...path, name], old.get(name), now.get(name));

@@ -1,4 +1,4 @@
-/** What fails and what is pending, in the rows and words that commands and pages share. */
+/** Formats failures and pending work as rows and sentences for the command line and the console. */
 import type { Row, TimeText } from "./rows.ts";
 import type {
   FailuresView,
@@ -14,7 +14,7 @@ import type {
 } from "./views.ts";
 import { counted, durationText, printable } from "./wording.ts";
 
-/** Stands for what the reader's grants do not show. */
+/** The placeholder for a value that the reader is not allowed to see. */
 const hidden = "(hidden)";
 
 export function handlerRow({ function: name, handler, refusals, errors }: HandlerView): Row {
@@ -27,7 +27,7 @@ export interface LatestFailure extends FailureView {
   readonly handler: string;
 }
 
-/** Of all handlers, the newest first. */
+/** The recent failures of all handlers, newest first. */
 export function latestFailures({ handlers }: FailuresView): readonly LatestFailure[] {
   return handlers
     .flatMap(({ function: name, handler, latest }) =>
@@ -50,7 +50,7 @@ export function failureRow(failure: LatestFailure, timeText: TimeText): Row {
   };
 }
 
-/** "account/ann → account/bob deposit was refused: closed" */
+/** Describes a refused send: "account/ann → account/bob deposit was refused: closed". */
 export function refusalText(send: RefusedSendView): string {
   const call = `${send.sender} → ${targetText(send)} ${send.operation}`;
   return printable(`${call} was refused: ${reasonText(send) || send.code}`);
@@ -108,14 +108,14 @@ export function expiryText({ expireAt }: PendingWork, timeText: TimeText): strin
   return expireAt === undefined ? "No expiry is set." : `Expires at ${timeText(expireAt)}.`;
 }
 
-/** "3 timers", "No timers", "300 timers, the first 100 shown". */
+/** A list's heading, such as "3 timers", "No timers" or "300 timers, the first 100 shown". */
 export function listTitle(noun: string, count: number, shownCount: number): string {
   if (count === 0) return `No ${noun}s`;
   const all = counted(count, noun);
   return shownCount < count ? `${all}, the first ${shownCount} shown` : all;
 }
 
-/** What a list of refused sends leaves out, a sentence each. */
+/** The footnotes that say what a list of refused sends leaves out. */
 export function refusedNotes(view: RefusedView): readonly string[] {
   const { hiddenCount, notReported, missingPartitions } = view;
   const leaderless = `Not reported: ${counted(missingPartitions, "partition")} without a primary or a majority.`;
@@ -127,7 +127,7 @@ export function refusedNotes(view: RefusedView): readonly string[] {
   ];
 }
 
-/** One sentence, or none if all nodes have reported. */
+/** A footnote that names the nodes that did not report. Empty if there are none. */
 export function notReportedNotes(nodes: readonly string[]): readonly string[] {
   if (nodes.length === 0) return [];
   return [`${nodes.join(", ")}: not reported (no answer, or an older version).`];
@@ -138,7 +138,7 @@ export function notInspectedText({ node }: InspectionView): string {
   return node === "" ? "Not reported: this key has no primary." : notReportedNotes([node])[0]!;
 }
 
-/** One sentence if the reader's grants hide a cell of these rows, or none. */
+/** A footnote on the grants needed to see hidden cells. Empty if `rows` hide nothing. */
 export function hiddenNotes(rows: readonly Row[]): readonly string[] {
   const isHiding = rows.some((row) =>
     Object.values(row).some((cell) => String(cell).endsWith(hidden)),
@@ -162,12 +162,12 @@ function reasonText({ message = "", target, operation }: RefusedSendView): strin
   return withoutLabel(message, `${target} ${operation}`);
 }
 
-/** Most messages begin with the key and the handler, which the reader has just been shown. */
+/** Strips a leading `label: ` from a message, because the row already shows the key and handler. */
 function withoutLabel(message: string, label: string): string {
   return message.startsWith(`${label}: `) ? message.slice(label.length + 2) : message;
 }
 
-/** Exact, unlike `durationText` alone, which would show 150 s as "2 min". */
+/** Formats a timer's period exactly. `durationText` alone would show 150 s as "2 min". */
 function periodText(ms: number): string {
   const units = [86_400_000, 3_600_000, 60_000];
   const unitMs = units.find((length) => ms >= 2 * length) ?? 1_000;

@@ -1,34 +1,39 @@
 /** How many nodes a load calls for. The gauge and `start --scale` share this rule. */
 import { sum } from "./sum.ts";
 
-/** What one node has to do. */
+/** One node's load, as an input to autoscaling. */
 export interface NodeDemand {
   readonly node: string;
-  /** The share of the last seconds in which its event loop had work: 0 … 1. */
+  /** The fraction of the last few seconds in which the node's event loop was busy, from 0 to 1. */
   readonly busy: number;
-  /** The share of its calls that went to its busiest partition: 0 … 1. */
+  /** The fraction of the node's calls that went to its busiest partition, from 0 to 1. */
   readonly hottest: number;
-  /** The share of its memory that is in use, without garbage: 0 … 1. */
+  /** The fraction of the node's memory that is in use, excluding garbage, from 0 to 1. */
   readonly memory: number;
 }
 
-/** What a cluster has to do. */
+/** The cluster's load, as the input to autoscaling. */
 export interface Demand {
-  /** The nodes that have answered. */
+  /** The load of each node that answered. */
   readonly nodes: readonly NodeDemand[];
-  /** All members that stay, including dead ones. */
+  /** The number of members that are not leaving, including dead ones. */
   readonly memberCount: number;
-  /** Every member has answered, none is leaving, and every key has its copies. */
+  /** Whether every member has answered, none is leaving, and every key has all its copies. */
   readonly isSettled: boolean;
 }
 
-/** Of a node's time and memory. The rest is room for peaks, and for the share of a node that fails. */
+/**
+ * The CPU and memory utilization that autoscaling aims for. The rest is headroom for peaks and for
+ * the load of a failed node.
+ */
 const target = 0.6;
-/** Up only when so much of a node is missing, and down only when the others stay so far below target. */
+/** The cluster scales up only when it is short of more than this fraction of a node. */
 const upMargin = 0.1;
 const downShare = 0.8;
 
-/** At most one fewer than there are, and none fewer until the cluster has settled. */
+/**
+ * The number of nodes that the load needs. Shrinks by one at most, and only in a stable cluster.
+ */
 export function nodesWanted({ nodes, memberCount, isSettled }: Demand, min: number): number {
   const total = Math.max(
     // A partition runs on one node, however many there are.

@@ -4,7 +4,7 @@ import { counted, printable } from "./wording.ts";
 
 type Call = Pick<OverrunView, "function" | "key" | "operation">;
 
-/** Of each kind, so that a fault in many keys does not bury other problems. */
+/** The most remarks listed per kind, so that a fault in many keys does not bury other problems. */
 const remarksMax = 10;
 
 export function quarantineRemarks({ calls, overruns }: QuarantineView): readonly Remark[] {

@@ -19,10 +19,10 @@ import type {
 } from "./views.ts";
 import { counted, durationText, meaningOf, printable, rounded } from "./wording.ts";
 
-/** By the names of the columns; "" is an empty cell. */
+/** A table row, as cells by column name. "" is an empty cell. */
 export type Row = Readonly<Record<string, string | number>>;
 
-/** Writes a time in the reader's zone. */
+/** Formats a time in the reader's time zone. */
 export type TimeText = (at: number) => string;
 
 const hotPartitionCount = 5;
@@ -72,7 +72,7 @@ export function matchRow({ key, values }: MatchView): Row {
   return { key: printable(key), ...(Object.fromEntries(cells) as Row) };
 }
 
-/** One for each group, and one for all. */
+/** The table rows of a search total: one for each group, then the grand total. */
 export function totalRows({ groups, ...all }: TotalView, hasSum: boolean): readonly Row[] {
   const rowOf = (group: string | number, { count, sum }: typeof all): Row => ({
     group,
@@ -212,7 +212,7 @@ export function changeRow({ path, before, after }: Change) {
   const [old, now] = [textOf(before), textOf(after)];
   let same = 0;
   while (same < old.length && old[same] === now[same]) same += 1;
-  // Of a long text, the place that has changed.
+  // For a long text, start the excerpt shortly before the first difference.
   const from = same > cellCharsMax / 2 ? same - cellCharsMax / 4 : 0;
   return {
     field: printable(path.join(".")),

@@ -1,12 +1,14 @@
 /** Figures and events in the words that the command line and the console both use. */
 import type { Moment, UndefinedFunctionView } from "./views.ts";
 
-/** "1 node", "1,024 partitions". */
+/** Formats a count with its noun, such as "1 node" or "1,024 partitions". */
 export function counted(count: number, noun: string): string {
   return `${count.toLocaleString("en-US")} ${noun}${count === 1 ? "" : "s"}`;
 }
 
-/** Two digits of small figures, no fraction of large ones; "" for none. */
+/**
+ * Rounds for display: two decimals below 1, one below 10, otherwise none. "" if there is no figure.
+ */
 export function rounded(figure: number | null | undefined): number | "" {
   if (figure == null) return "";
   return figure >= 10 ? Math.round(figure) : Number(figure.toFixed(figure >= 1 ? 1 : 2));
@@ -18,13 +20,13 @@ const units = [
   ["min", 60_000],
 ] as const;
 
-/** In the largest unit of which it has two. */
+/** Formats a duration in the largest unit that fits at least twice, such as "90 s" or "2 min". */
 export function durationText(ms: number): string {
   const [unit, unitMs] = units.find(([, length]) => ms >= 2 * length) ?? ["s", 1_000];
   return `${Math.floor(ms / unitMs)} ${unit}`;
 }
 
-/** For the shells of Unix; words that need no quotes are the same everywhere. */
+/** Quotes a word for a Unix shell if necessary. Words left unquoted work in any shell. */
 export function quoted(word: string): string {
   return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
 }
@@ -32,7 +34,7 @@ export function quoted(word: string): string {
 /** Control characters, line separators, and the marks that reverse the direction of what follows. */
 const unprintable = /[\p{Cc}\u2028-\u202E\u2066-\u2069]/gu;
 
-/** Users' text as one line that cannot steer a terminal or reorder what stands beside it. */
+/** Escapes a user's text into one line that cannot control a terminal or reorder adjacent text. */
 export function printable(text: string): string {
   return text.replace(unprintable, (found) =>
     found === "\n" ? "\\n" : `\\u${found.charCodeAt(0).toString(16).padStart(4, "0")}`,
@@ -51,7 +53,7 @@ export function undefinedFunctionText({ name, entities, nodes }: UndefinedFuncti
 
 export type Tone = "good" | "plain" | "warning" | "bad";
 
-/** `#` stands for a number of partitions. */
+/** The tone and wording of each type of timeline event. `#` stands for a number of partitions. */
 const meanings: Readonly<Record<string, readonly [Tone, string]>> = {
   "node.started": ["good", "started"],
   "node.accused": ["warning", "refuted a suspicion"],
@@ -83,7 +85,7 @@ const meanings: Readonly<Record<string, readonly [Tone, string]>> = {
   "memory.free": ["good", "had enough memory again"],
 };
 
-/** The text follows the name of the node. */
+/** The tone and description of a timeline event. The text is worded to follow the node's name. */
 export function meaningOf({ type, count }: Moment): { readonly tone: Tone; readonly text: string } {
   const [tone, text] = meanings[type] ?? ["plain", type];
   if (text.includes("#")) return { tone, text: text.replace("#", counted(count, "partition")) };

@@ -1,12 +1,12 @@
 /**
  * One node's view of virtual time: a `NodePlatform` with its own clock, timers, random numbers and
- * ids, and with the faults of processes: it can pause, be slow, have its wall clock jump, or die.
+ * ids. Like a real process, it can pause, be slow, have its wall clock jump, or die.
  *
- * While a node is stopped (SIGSTOP, a long garbage collection) its events are held back. When it
- * goes on, timers that are overdue fire before input is read, as in Node: that order makes a naive
+ * While a node is paused (SIGSTOP, a long garbage collection), its events are held back. When it
+ * resumes, overdue timers fire before input is read, as in Node.js. That order makes a naive
  * failure detector declare healthy neighbours dead, so the simulator must reproduce it.
  *
- * A slow node takes time for every callback; whatever arrives meanwhile has to wait.
+ * A slow node takes time for every callback, and events that arrive meanwhile have to wait.
  */
 import type { Random } from "../../model/random.ts";
 import type {
@@ -25,7 +25,7 @@ import { VirtualMemory } from "./virtual-memory.ts";
 import { VirtualLoopDelay } from "./virtual-loop-delay.ts";
 import type { VirtualEvent } from "./virtual-event.ts";
 
-/** A node that is slow by factor f needs (f − 1) times this for every callback. */
+/** A simulated node slowed by a factor f spends (f − 1) times this duration on every callback. */
 export const slowCallbackMs = 0.125;
 
 /** What a node needs from virtual time. */
@@ -33,7 +33,7 @@ export interface NodeSchedule {
   readonly now: number;
   readonly wallNow: number;
   schedule(node: VirtualNode, delayMs: number, run: () => void, isInput: boolean): Timer;
-  /** Like `schedule`, but also reaches a stopped or busy node. */
+  /** Schedules a callback that runs even while the node is paused or busy. */
   scheduleWake(delayMs: number, run: () => void): void;
   defer(node: VirtualNode, run: () => void): void;
 }
@@ -47,7 +47,7 @@ export interface VirtualNodeOptions {
   readonly originMs: number;
 }
 
-/** Nothing is scheduled for a dead node. */
+/** The inert timer that a killed node returns instead of scheduling anything. */
 const deadTimer: Timer = Object.freeze({
   cancel() {
     // There is nothing to cancel.
@@ -77,7 +77,7 @@ export class VirtualNode implements NodePlatform {
   readonly #time: NodeSchedule;
   readonly #stalls: VirtualLoopDelay;
   #wallOffsetMs = 0;
-  /** Time lost by its monotonic clock, and when it stopped; `Infinity` while it runs. */
+  /** The total time for which the node's monotonic clock stood still during simulated sleep. */
   #lostMs = 0;
   #stillAt = Infinity;
   #state: "running" | "paused" | "stopped" = "running";
@@ -111,14 +111,14 @@ export class VirtualNode implements NodePlatform {
     return this.#state;
   }
 
-  /** SIGSTOP: nothing of this node runs until `resume`. */
+  /** Simulates SIGSTOP: none of this node's callbacks run until `resume`. */
   pause(): void {
     if (this.#state !== "running") return;
     this.#state = "paused";
     this.#pausedAt = this.#time.now;
   }
 
-  /** SIGCONT: overdue timers, then waiting input, then what is new. */
+  /** Simulates SIGCONT: overdue timers run first, then waiting input, then new events. */
   resume(): void {
     if (this.#state !== "paused") return;
     this.#state = "running";
@@ -126,20 +126,20 @@ export class VirtualNode implements NodePlatform {
     if (!this.#isWakeScheduled) this.#scheduleWake(0);
   }
 
-  /** Like a sleeping laptop: it is paused, and its monotonic clock stops too. */
+  /** Pauses the node and also stops its monotonic clock, as on a sleeping laptop. */
   sleep(): void {
     this.pause();
     this.#stillAt = this.#time.now;
   }
 
-  /** Ends `sleep`. */
+  /** Resumes the node and its monotonic clock after `sleep`. */
   wake(): void {
     if (this.#stillAt < Infinity) this.#lostMs += this.#time.now - this.#stillAt;
     this.#stillAt = Infinity;
     this.resume();
   }
 
-  /** SIGKILL: its events vanish and it can schedule no more. Final: a restart needs a new node. */
+  /** Simulates SIGKILL: drops the node's pending and future events. A restart needs a new node. */
   stop(): void {
     this.#state = "stopped";
     this.#heldTimers = [];

@@ -1,13 +1,13 @@
 /**
  * Virtual time: a clock that jumps from event to event, shared by all nodes of a simulated cluster.
  * Everything that happens is an event in one heap, and all random numbers come from one seed. So a
- * run can be repeated exactly by its seed, and a minute passes in milliseconds.
+ * run can be repeated exactly from its seed, and a minute passes in milliseconds.
  *
  *   take next event → run it → run what it deferred → let all promises settle → take next event …
  *
- * Time moves only while somebody waits for it (`run`, `settled`). Between two awaits of a test the
- * cluster stands still, so ordinary-looking tests are repeatable. `advance` is the synchronous form
- * for code without promises.
+ * Time moves only while `run` or `settled` is pending. Between two awaits of a test the cluster
+ * stands still, so ordinary-looking tests are repeatable. `advance` is the synchronous form for
+ * code without promises.
  */
 import { LatticeError } from "../../model/error.ts";
 import type { Random } from "../../model/random.ts";
@@ -25,14 +25,15 @@ import { VirtualNode } from "./virtual-node.ts";
  */
 const ticksPerMs = 1024;
 /**
- * Events after which the real event loop gets a turn, so that signals and rejections are handled.
+ * The simulation yields to the real event loop after this many events, so that signals and
+ * rejections are handled.
  */
 const eventsPerTurn = 1024;
-/** Turns of the real event loop to wait for something outside the simulation. */
+/** The number of real event-loop turns for which an idle simulation waits for outside work. */
 const idleTurnsMax = 64;
 /** Monotonic clocks of nodes start up to this far apart, so that comparing them fails visibly. */
 const originMsMax = 1_000_000;
-/** Callbacks at one instant beyond which a run is considered stuck. */
+/** A simulation counts as stuck after this many callbacks without virtual time advancing. */
 const stepsPerInstantMax = 1_000_000;
 const settledLimitMs = 600_000;
 const noLimit = Number.POSITIVE_INFINITY;
@@ -47,7 +48,7 @@ export interface VirtualTimeOptions {
 export interface RunOptions {
   /** Virtual time at which to stop. @default never */
   readonly untilAt?: number | undefined;
-  /** Asked after every event; stops when true. */
+  /** A predicate that is checked after every event. The run stops when it returns true. */
   readonly condition?: (() => boolean) | undefined;
 }
 
@@ -65,7 +66,7 @@ export class VirtualTime {
   /** Random numbers for the harness itself (faults, workloads). Nodes have their own. */
   readonly random: Random;
   readonly seed: number;
-  /** Clock and timers of the harness: never paused, slow or stopped. */
+  /** The test harness's clock, which the faults of nodes never affect. */
   readonly clock: Clock;
   readonly timers: Timers;
 
@@ -79,7 +80,7 @@ export class VirtualTime {
   #idleTurns = 0;
   #instantCount = 0;
   #isRunning = false;
-  /** Number of promises for which time stands still. */
+  /** The number of pending `standStill` calls. Virtual time is frozen while there are any. */
   #stillCount = 0;
   #deferred: {
     readonly node: VirtualNode | undefined;
@@ -114,12 +115,12 @@ export class VirtualTime {
     return this.#startWallMs + this.#now;
   }
 
-  /** Events that ran so far. */
+  /** The number of events that have run so far. */
   get eventCount(): number {
     return this.#eventCount;
   }
 
-  /** Pending events, including cancelled ones that are still in the heap. */
+  /** The number of pending events, including cancelled ones that are still in the heap. */
   get pendingCount(): number {
     return this.#heap.length;
   }
@@ -147,7 +148,7 @@ export class VirtualTime {
       this.#goals.add({ untilAt, condition, resolve, reject });
       if (this.#isRunning) return;
       this.#isRunning = true;
-      // From a fresh macrotask, where `afterMicrotasks` is exact.
+      // Start from a fresh macrotask, where `afterMicrotasks` is exact.
       setImmediate(this.#nextStep);
     });
   }
@@ -157,7 +158,7 @@ export class VirtualTime {
     await this.run({ untilAt: this.#now + ms });
   }
 
-  /** Moves all clocks on at once, as if every process had been suspended: what was due runs late. */
+  /** Advances all clocks at once, as if every process had been suspended. Due events run late. */
   jump(ms: number): void {
     this.#now = ceilTicks(this.#now + ms);
   }
@@ -288,7 +289,8 @@ export class VirtualTime {
   }
 
   /**
-   * The next time limit that counts. If no event is left, only that of runs without a condition.
+   * The earliest time limit of the active runs. With no events left, runs with a condition are
+   * ignored.
    */
   #limitAt(isEmpty: boolean): number {
     let limitAt = noLimit;
@@ -299,7 +301,8 @@ export class VirtualTime {
   }
 
   /**
-   * No event is left. A condition may still become true by something outside: it gets a few turns.
+   * Ends the runs when no event is left. Runs with a condition first get a few turns of the real
+   * event loop, in case work outside the simulation fulfils it.
    */
   #idle(): void {
     let isHoping = false;
@@ -347,7 +350,7 @@ export class VirtualTime {
     run?.();
   }
 
-  /** Endless callbacks without progress in time would hang the run silently. */
+  /** Counts a callback, and throws if callbacks keep running without virtual time advancing. */
   #countStep(): void {
     if (++this.#instantCount <= stepsPerInstantMax) return;
     throw new LatticeError(

@@ -19,7 +19,7 @@ export function canonicalKey(value: Value): string {
   }
 }
 
-/** Orders canonical keys: numbers by value, everything else by characters. For `sort`. */
+/** Compares entries by canonical key: numbers by value, everything else as strings. */
 export function compareKeys(
   [a]: readonly [string, unknown],
   [b]: readonly [string, unknown],

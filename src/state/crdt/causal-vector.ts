@@ -14,32 +14,37 @@ import { highHalf, joinHalves, lowHalf } from "../encoding/halves.ts";
 import { joinedPast, noPast, pastAfter, type PastWriters } from "./past-writers.ts";
 
 export class CausalVector {
-  /** The only writer, as two halves, and its sequence; 0 for none. */
+  /** The upper bits of the writer id, while the vector has only one writer. */
   #writerHigh = 0;
   #writerLow = 0;
   #sequence = 0;
-  /** All writers, once there are several. */
+  /**
+   * The vector as flat (writer, sequence) pairs, or `undefined` while it has at most one writer.
+   */
   #pairs: number[] | undefined = undefined;
   #past: PastWriters | undefined;
 
-  /** @param pairs flat (writer, sequence) pairs, ascending by writer, sequences ≥ 1; kept, not copied. */
+  /**
+   * Creates a version vector that takes ownership of `pairs`.
+   * @param pairs flat (writer, sequence) pairs, ascending by writer, with sequences ≥ 1
+   */
   constructor(pairs?: number[], past?: PastWriters) {
     this.#past = past;
     if (pairs !== undefined) this.#keep(pairs);
   }
 
-  /** The flat pairs, ascending by writer; not to be changed. */
+  /** The vector as flat (writer, sequence) pairs, ascending by writer. Do not modify the array. */
   get pairs(): readonly number[] {
     if (this.#pairs !== undefined) return this.#pairs;
     return this.#sequence === 0 ? noPairs : [this.#sole, this.#sequence];
   }
 
-  /** How many writers it has, or 1. */
+  /** The number of writers in the vector. An empty vector also reports 1. */
   get writerCount(): number {
     return this.#pairs === undefined ? 1 : this.#pairs.length / 2;
   }
 
-  /** What it remembers of retired writers; usually `undefined`. */
+  /** The record of writers that were retired from this vector. Usually `undefined`. */
   get past(): PastWriters | undefined {
     return this.#past;
   }
@@ -58,20 +63,20 @@ export class CausalVector {
     return 0;
   }
 
-  /** Whether that commit is included, as far as the writer is listed. */
+  /** Whether the vector includes the given commit, or lists its writer as recently retired. */
   covers(writer: WriterId, sequence: number): boolean {
     return this.get(writer) >= sequence || this.hasLeft(writer);
   }
 
-  /** Whether it is one of the recently retired writers, all of whose commits are included. */
+  /** Whether `writer` was recently retired, which implies that all its commits are included. */
   hasLeft(writer: WriterId): boolean {
     return this.#past !== undefined && this.#past.left.includes(writer);
   }
 
   /**
-   * Whether that commit is included, given that somebody has seen it. The writer of an unknown term
-   * must then have been retired long ago, because commits of terms are only seen in the stream,
-   * where this copy has already passed them.
+   * Whether the vector includes a commit that some operation is known to have seen. Unlike
+   * `covers`, this assumes that an unlisted primary's writer was retired long ago: such commits are
+   * seen only in the replication stream, where this copy has already passed them.
    */
   includes(writer: WriterId, sequence: number): boolean {
     if (this.get(writer) >= sequence) return true;
@@ -99,7 +104,7 @@ export class CausalVector {
     this.#keep(pairsOf(this.pairs, (writer) => !past.left.includes(writer)));
   }
 
-  /** Removes writers that can write no more. */
+  /** Removes the writers of ended terms from the vector, and records them as retired. */
   retire(writers: readonly WriterId[]): void {
     const { pairs } = this;
     const leaving = pairsOf(pairs, (writer) => writers.includes(writer));
@@ -108,7 +113,7 @@ export class CausalVector {
     this.#keep(pairsOf(pairs, (writer) => !writers.includes(writer)));
   }
 
-  /** From now on no writer is retired. */
+  /** Permanently stops writers from being retired from this vector. */
   keepAll(): void {
     if (this.#past?.stays !== true) this.#past = { ...(this.#past ?? noPast), stays: true };
   }

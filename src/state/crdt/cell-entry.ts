@@ -3,10 +3,10 @@
  * elements of sets and entries of value maps are all cells; they differ only in which entry readers
  * see.
  *
- * It is a dot store (Almeida et al. 2018, `DotFun`): a write replaces the entries that its writer
- * had seen and keeps the others. So there is at most one entry per writer, and only one in all
- * unless writers were concurrent. The losing entry of concurrent writes stays until somebody who
- * has seen it writes, because a delete of the winner must not remove it.
+ * A cell is a dot store (Almeida et al. 2018, `DotFun`): a write replaces the entries that its
+ * writer had seen and keeps the others. So there is at most one entry per writer, and only one in
+ * total unless writers were concurrent. The loser of concurrent writes stays until a writer that
+ * has seen it writes, because deleting the winner must not remove it.
  *
  * Entries are immutable and form a list ordered by writer.
  */
@@ -41,7 +41,7 @@ export type EntryFields = Omit<CellEntry, "type" | "next">;
 /** Estimated encoded bytes of an entry without its value. */
 const entryBytes = 16;
 
-/** Replaces what `removal` had seen by `entry`. */
+/** Returns the cell with `entry` added, and without the entries that its writer had seen. */
 export function writeToCell(
   cell: CellEntry | undefined,
   removal: Removal,
@@ -62,13 +62,13 @@ export function removeFromCell(cell: CellEntry, removal: Removal): CellEntry | u
   return linkedCell(entriesOf(cell).filter((old) => !isSeen(removal, old.writer, old.sequence)));
 }
 
-/** A copy of a cell and the context it lives in. */
+/** One replica's copy of a cell, with that replica's version vector. */
 export interface CellCopy {
   readonly cell: CellEntry | undefined;
   readonly vector: CausalVector;
 }
 
-/** Joins two copies: an entry that one side has seen but does not hold was removed there. */
+/** Merges two copies of a cell. An entry that one side has seen but lacks stays removed. */
 export function mergeCells(a: CellCopy, b: CellCopy): CellEntry | undefined {
   const merged: EntryFields[] = [];
   for (const entry of entriesOf(a.cell)) {
@@ -80,7 +80,7 @@ export function mergeCells(a: CellCopy, b: CellCopy): CellEntry | undefined {
   return linkedCell(merged);
 }
 
-/** The last write by (hybrid time, writer). */
+/** The cell's last-writer-wins entry: the latest by hybrid time, with ties broken by writer id. */
 export function winner(cell: CellEntry): CellEntry {
   let best = cell;
   for (let entry = cell.next; entry !== undefined; entry = entry.next) {
@@ -90,7 +90,7 @@ export function winner(cell: CellEntry): CellEntry {
   return best;
 }
 
-/** What a writer sees of a cell, apart from its own entry. */
+/** The (writer, sequence) pairs of a cell's entries, except `writer`'s own entry. */
 export function seenInCell(cell: CellEntry | undefined, writer: WriterId): Seen {
   if (cell === undefined) return [];
   const seen: number[] = [];
@@ -106,14 +106,14 @@ export function cellBytes(cell: CellEntry | undefined): number {
   return bytes;
 }
 
-/** The entries in order. */
+/** A cell's entries as an array, ordered by writer. */
 export function entriesOf(cell: CellEntry | undefined): CellEntry[] {
   const entries: CellEntry[] = [];
   for (let entry = cell; entry !== undefined; entry = entry.next) entries.push(entry);
   return entries;
 }
 
-/** Makes the list. */
+/** Sorts `entries` by writer and links them into a cell. Returns `undefined` if there are none. */
 export function linkedCell(entries: EntryFields[]): CellEntry | undefined {
   entries.sort((a, b) => a.writer - b.writer || a.sequence - b.sequence);
   let next: CellEntry | undefined;

@@ -24,22 +24,24 @@ import type { Removal } from "./seen.ts";
 
 export class Contents {
   /**
-   * The first field, usually the only one, is stored in the object itself. Further ones are
-   * alternating field keys and nodes; a `Map` would take more memory than most entities.
+   * The key of the first field, which is usually the only one and is stored inline. Further fields
+   * go into a flat array, because a `Map` would take more memory than most entities.
    */
   #field: string | undefined = undefined;
   #node: StateNode | undefined = undefined;
   #more: (string | StateNode)[] | undefined = undefined;
-  /** Nodes with this token may be changed in place; assigned with its first change. */
+  /**
+   * The token of the nodes that this copy may change in place. It is assigned on the first change.
+   */
   #token: CopyOnWriteToken = noToken;
   #bytes = 0;
 
-  /** Estimated encoded bytes. */
+  /** The estimated encoded size of all fields. */
   get bytes(): number {
     return this.#bytes;
   }
 
-  /** See `Entity.prefetch`. */
+  /** Loads the first field into the CPU cache. The returned number has no meaning. */
   prefetch(): number {
     return this.#bytes + (this.#node?.type === "counter" ? this.#node.last + this.#node.token : 0);
   }
@@ -68,9 +70,7 @@ export class Contents {
     return node;
   }
 
-  /**
-   * Sorted by field key if `sorted`, because the order of first changes differs between replicas.
-   */
+  /** Lists the fields. Pass `sorted` for an order that is the same on all replicas. */
   entries(sorted: boolean): [string, StateNode][] {
     const entries: [string, StateNode][] = [];
     if (this.#field !== undefined) entries.push([this.#field, this.#node!]);
@@ -81,7 +81,7 @@ export class Contents {
     return sorted ? entries.sort(([a], [b]) => (a < b ? -1 : 1)) : entries;
   }
 
-  /** Adds a decoded field; each key only once. */
+  /** Adds a field, which must not be present yet. */
   put(field: string, node: StateNode): void {
     this.#set(field, node);
     this.#bytes += keyBytes(field) + nodeBytes(node);
@@ -124,7 +124,7 @@ export class Contents {
     else parent.children.set(last, next);
   }
 
-  /** Removes what the remover had seen at `path` and below. */
+  /** Removes the writes at and below `path` that the removing commit had seen. */
   remove(path: Path, removal: Removal): void {
     const field = path[0]!;
     const node = this.get(field);
@@ -139,7 +139,7 @@ export class Contents {
     this.#drop(field);
   }
 
-  /** Drops a field and all traces of it, as every copy must do at the same place of the stream. */
+  /** Drops a field without a trace. All copies must do so at the same replication position. */
   forget(field: string): void {
     const node = this.get(field);
     if (node === undefined) return;
@@ -147,7 +147,7 @@ export class Contents {
     this.#drop(field);
   }
 
-  /** Folds what retired writers added to counters. Costs a pass over these. */
+  /** Moves retired writers' counter totals to the current writer. Visits every counter. */
   fold(folding: Folding): void {
     for (const [field, node] of this.entries(false)) {
       if (leafOf(field) !== "counter") continue;
@@ -156,7 +156,7 @@ export class Contents {
     }
   }
 
-  /** Joins another copy of the same generation. */
+  /** Merges in the fields of another copy of the entity, which must be of the same generation. */
   merge(vector: CausalVector, other: Contents, otherVector: CausalVector): void {
     const token = this.#ownToken();
     const fields = new Set([...this.entries(false), ...other.entries(false)].map(([key]) => key));
@@ -205,7 +205,9 @@ export class Contents {
     for (const [key, node] of entries) this.#set(key, node);
   }
 
-  /** The dict that holds the last step of `path`, made changeable; `undefined` for a plain field. */
+  /**
+   * The writable parent of `path`, created or copied as needed; `undefined` for a top-level field.
+   */
   #open(path: Path): DictNode | undefined {
     if (path.length === 1) return undefined;
     const token = this.#ownToken();

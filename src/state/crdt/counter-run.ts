@@ -28,7 +28,7 @@ export class CounterRun implements RunFields {
   readonly floor: number;
   readonly floorTotal: number;
   readonly next: CounterRun | undefined;
-  /** Its holder may add to the run in place; `noToken` while others may hold it. */
+  /** The token of the copy that may add to this run in place; `noToken` if no copy may. */
   token: CopyOnWriteToken = noToken;
 
   constructor(run: RunFields, next: CounterRun | undefined) {
@@ -47,24 +47,29 @@ export class CounterRun implements RunFields {
   }
 }
 
-/** What a run is, apart from its place in the list. */
+/** The data of a counter run, which sums one writer's consecutive additions to a counter. */
 export interface RunFields {
   readonly writer: WriterId;
   /** Sequence of the commit that started this run; identifies it together with the writer. */
   readonly first: number;
-  /** Sequence of the last commit that added. */
+  /** The sequence number of the last commit that added to this counter run. */
   readonly last: number;
   readonly total: number;
-  /** Additions up to this sequence were removed by another writer; 0: none. */
+  /**
+   * The sequence number up to which another writer has deleted this run's additions; 0 for none.
+   */
   readonly floor: number;
-  /** The total at the floor. */
+  /** The part of the run's total that another writer has deleted. */
   readonly floorTotal: number;
 }
 
-/** Estimated encoded bytes of one run. */
+/** The estimated encoded size of one counter run. */
 const runBytes = 24;
 
-/** Adds in place to a counter that the caller owns; false if a new one is needed. */
+/**
+ * Adds in place to a counter that the caller owns. Returns false, without adding, unless the
+ * counter consists of just the run that `change` continues.
+ */
 export function addToOwnCounter(
   counter: CounterRun,
   writer: WriterId,
@@ -77,7 +82,10 @@ export function addToOwnCounter(
   return true;
 }
 
-/** Adds `by` to the run (writer, first), which starts with this commit if `first` is `sequence`. */
+/**
+ * Returns a copy of the counter with `change.by` added to the run that `writer` began at sequence
+ * `change.first`. The run is created if it is missing.
+ */
 export function addToCounter(
   counter: CounterRun | undefined,
   writer: WriterId,
@@ -127,7 +135,7 @@ export function isCounterPresent(counter: CounterRun): boolean {
   return false;
 }
 
-/** The run that `writer` continues, or 0 if it has to start one. */
+/** The first sequence of the counter run that `writer` can add to, or 0 if it needs a new run. */
 export function openRun(counter: CounterRun | undefined, writer: WriterId): number {
   let first = 0;
   for (let run = counter; run !== undefined; run = run.next) {
@@ -142,7 +150,10 @@ export function counterBytes(counter: CounterRun | undefined): number {
   return bytes;
 }
 
-/** Removes what the remover had seen. @returns `undefined` if nothing is left, not even floors. */
+/**
+ * Returns the counter without the additions that the removing commit had seen, or `undefined` if
+ * not even tombstones are left.
+ */
 export function removeFromCounter(
   counter: CounterRun,
   removal: Removal,
@@ -162,24 +173,25 @@ export function removeFromCounter(
   return linked(kept);
 }
 
-/** Who retires which writers. */
+/**
+ * The retired writers whose counter totals are to be combined, and the commit that retires them.
+ */
 export interface Folding {
   readonly writers: ReadonlySet<WriterId>;
-  /** The commit that does it. */
+  /** The writer of the retiring commit, which takes over the retired writers' counter totals. */
   readonly writer: WriterId;
   readonly sequence: number;
 }
 
 /**
- * Folds the runs of all retired writers into one, which the retiring writer continues.
- *
- * @returns the counter itself if it has none, `undefined` if nothing is left
+ * Moves the totals of the retired writers' runs into the run of the writer that retires them.
+ * @returns the same counter if no run belongs to a retired writer, `undefined` if nothing is left
  */
 export function foldRuns(counter: CounterRun, folding: Folding): CounterRun | undefined {
   const { writers, writer, sequence } = folding;
   const kept: RunFields[] = [];
   let isSame = true;
-  /** Not just a number: adding 0 also makes a key of a map appear. */
+  /** `undefined` differs from 0 here, because adding 0 would make a map's key appear. */
   let by: number | undefined;
   for (const run of runsOf(counter)) {
     if (!writers.has(run.writer)) {
@@ -196,13 +208,13 @@ export function foldRuns(counter: CounterRun, folding: Folding): CounterRun | un
   return addToCounter(rest, writer, sequence, { first: open === 0 ? sequence : open, by });
 }
 
-/** A copy of a counter and the context it lives in. */
+/** One replica's copy of a counter, with that replica's version vector. */
 export interface CounterCopy {
   readonly counter: CounterRun | undefined;
   readonly vector: CausalVector;
 }
 
-/** Joins two copies: a run that one side has seen but does not hold was dropped there. */
+/** Merges two copies of a counter. A run that one side has seen but lacks stays removed. */
 export function mergeCounters(a: CounterCopy, b: CounterCopy): CounterRun | undefined {
   const merged: RunFields[] = [];
   const others = runsOf(b.counter);
@@ -224,7 +236,7 @@ export function mergeCounters(a: CounterCopy, b: CounterCopy): CounterRun | unde
   return linked(merged);
 }
 
-/** The runs in order. */
+/** A counter's runs as an array, ordered by writer and first sequence. */
 export function runsOf(counter: CounterRun | undefined): RunFields[] {
   const runs: RunFields[] = [];
   for (let run = counter; run !== undefined; run = run.next) runs.push(run);
@@ -232,7 +244,8 @@ export function runsOf(counter: CounterRun | undefined): RunFields[] {
 }
 
 /**
- * Builds the list, without runs that are fully removed and that their writer no longer continues.
+ * Sorts runs and links them into a counter, omitting fully deleted runs whose writer has a later
+ * one.
  */
 export function linked(runs: RunFields[]): CounterRun | undefined {
   runs.sort((a, b) => a.writer - b.writer || a.first - b.first);
@@ -245,7 +258,6 @@ export function linked(runs: RunFields[]): CounterRun | undefined {
   return next;
 }
 
-/** The run with another floor. */
 function floored(run: RunFields, floor: number, floorTotal: number): RunFields {
   const { writer, first, last, total } = run;
   return { writer, first, last, total, floor, floorTotal };
@@ -255,7 +267,7 @@ function isRun(run: RunFields, writer: WriterId, first: number): boolean {
   return run.first === first && run.writer === writer;
 }
 
-/** Sums of finite numbers can overflow. */
+/** Clamps a sum that has overflowed to the finite range. */
 function finite(value: number): number {
   if (value > Number.MAX_VALUE) return Number.MAX_VALUE;
   return value < -Number.MAX_VALUE ? -Number.MAX_VALUE : value;

@@ -32,7 +32,7 @@ export class DictNode {
     this.children = children;
   }
 
-  /** This dict if it has `token`, otherwise a copy that has it. */
+  /** Returns a dict that the holder of `token` may modify: this one if it owns it, else a copy. */
   ownedBy(token: CopyOnWriteToken): DictNode {
     return this.token === token ? this : new DictNode(token, this.children.fork());
   }
@@ -58,7 +58,7 @@ export function nodeBytes(node: StateNode | undefined): number {
   }
 }
 
-/** Whether readers see anything here; tombstones of counters are invisible. */
+/** Whether a node holds anything visible to readers. The tombstones of counters are invisible. */
 export function isPresent(node: StateNode | undefined): boolean {
   if (node === undefined) return false;
   if (node.type === "cell") return true;
@@ -69,7 +69,7 @@ export function isPresent(node: StateNode | undefined): boolean {
   return false;
 }
 
-/** The node as a leaf of the expected type. @throws LatticeError `incompatible` */
+/** Narrows a node to a counter. @throws LatticeError `incompatible` if it has another type */
 export function asCounter(node: StateNode | undefined): CounterRun | undefined {
   if (node !== undefined && node.type !== "counter") throw mixed("a counter", node);
   return node;
@@ -85,7 +85,7 @@ export function asDict(node: StateNode | undefined): DictNode | undefined {
   return node;
 }
 
-/** Removes what the remover had seen. @returns `undefined` if nothing is left. */
+/** Returns the node without the writes that `removal` had seen; `undefined` if nothing is left. */
 export function removeFromNode(
   node: StateNode,
   removal: Removal,
@@ -108,13 +108,13 @@ export function removeFromNode(
   }
 }
 
-/** A copy of a node and the context it lives in. */
+/** One replica's copy of a state node, with that replica's version vector. */
 export interface NodeCopy {
   readonly node: StateNode | undefined;
   readonly vector: CausalVector;
 }
 
-/** Joins two copies of one place. The result owns its dicts. */
+/** Merges two copies of a state node. The dicts of the result are new, and owned by `token`. */
 export function mergeNodes(
   a: NodeCopy,
   b: NodeCopy,

@@ -16,26 +16,26 @@ import { isSharedKind } from "../../model/documents.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { Value } from "../../model/value.ts";
 
-/** The kind of node that the innermost letter of a tag stands for. */
+/** The type of the leaves in a field's state tree. */
 export type LeafType = "counter" | "cell";
 
-/** Internal field for the time of expiry: fields of users never have an empty name. */
+/** The key of the hidden field for the expiry time. Users' fields never have an empty name. */
 export const expiryField = "r/";
-/** Internal field for the timers, by id. */
+/** The key of the hidden field that holds an entity's timers, by id. */
 export const timersField = "v/";
-/** Internal field for the journal of tasks (`../envelope/task-records.ts`). */
+/** The key of the hidden field that holds task records (`../envelope/task-records.ts`). */
 export const taskRecordsField = "mmr/";
-/** Internal field for the version of the code that wrote last. */
+/** The key of the hidden field that holds the version of the code that last wrote the state. */
 export const versionField = "n/";
-/** Internal field for the entities that it follows: a token by name. */
+/** The key of the hidden field that maps the name of each followed entity to a token. */
 export const followedField = "mr/";
-/** The one field of the feed, which is kept apart from the contents (`../envelope/feed.ts`). */
+/** The key of the field that holds an entity's event feed, which is stored apart from its state. */
 export const feedField = "mv/";
-/** A write to this internal field starts a fresh document, which is named after the commit. */
+/** The key of a hidden field. Writing it starts a fresh Yjs document, identified by that commit. */
 export const documentField = "f/";
-/** Internal field for the Yjs client ids of editors, each with the principal who may write under it. */
+/** The key of the hidden field that records which principal owns each editor's Yjs client id. */
 export const authorsField = "mf/";
-/** Internal field of a key that a restore has yet to fill (`features/backup/README.md`). */
+/** The key of the hidden field that marks an entity which a restore has yet to fill. */
 export const reservedField = "x/";
 
 const letters: Readonly<Record<KindName, string>> = {
@@ -57,7 +57,10 @@ const tagPattern = new RegExp(
   `^m{0,${kindDepthMax}}[${innermost.map((kind) => letters[kind]).join("")}]$`,
 );
 
-/** The tag of a kind. @throws LatticeError `invalid_argument` */
+/**
+ * The type tag of a kind of state, such as `mc` for a map of counters.
+ * @throws LatticeError `invalid_argument` for an unsupported kind
+ */
 export function tagOf(kind: Kind<unknown, unknown, unknown>, path: string): string {
   const letter = (letters as Readonly<Record<string, string | undefined>>)[kind.kind];
   if (letter === undefined) {
@@ -70,7 +73,7 @@ export function tagOf(kind: Kind<unknown, unknown, unknown>, path: string): stri
   return letter + tagOf(inner, path);
 }
 
-/** For people, such as "a map of counter". */
+/** Describes a type tag for messages, such as "a map of counter". */
 export function describedTag(tag: string): string {
   const kinds = Object.entries(letters);
   const names = Array.from(tag, (letter) => kinds.find(([, own]) => own === letter)?.[0] ?? letter);
@@ -78,8 +81,8 @@ export function describedTag(tag: string): string {
 }
 
 /**
- * The kind that a tag stands for, as far as it tells: what a register holds by default, and which of two
- * concurrent changes of a flag wins, only the definition knows.
+ * Reconstructs a kind of state from its type tag. Tags do not record options, so registers default
+ * to `null` and flags are enable-wins.
  */
 export function kindOf(tag: string): Kind<unknown, unknown, unknown> {
   const kind = kindNames.find((name) => letters[name] === tag.charAt(0)) ?? "register";
@@ -92,14 +95,14 @@ export function fieldKey(tag: string, name: string): string {
   return `${tag}/${name}`;
 }
 
-/** The same of a root of its document, by its plain value. */
+/** The key of a text, list or document field, whose kind is inferred from its plain value. */
 export function sharedFieldKey(name: string, plain: Value): string {
   if (typeof plain === "string") return fieldKey(letters.text, name);
   return fieldKey(Array.isArray(plain) ? letters.list : letters.document, name);
 }
 
 /**
- * The length of a full path in this field, including the field itself; 0: not a field of scalars.
+ * The length of a path to a leaf of `field`, counting the field itself; 0 unless it holds scalars.
  */
 export function pathLengthOf(field: string): number {
   const tag = field.slice(0, Math.max(0, field.indexOf("/")));
@@ -108,7 +111,7 @@ export function pathLengthOf(field: string): number {
   return tag.length + (leaf === 0x73 || leaf === 0x76 ? 1 : 0);
 }
 
-/** The type of node at the end of a full path. */
+/** The type of the leaves in the field with this key. */
 export function leafOf(field: string): LeafType {
   return field.charCodeAt(field.indexOf("/") - 1) === 0x63 ? "counter" : "cell";
 }

@@ -14,7 +14,7 @@ export class LayeredMap<V extends object> {
   #size: number;
   #changeCount = 0;
 
-  /** @param base is owned by the map from now on. */
+  /** Creates a map that takes ownership of `base`. */
   constructor(base = new Map<string, V>()) {
     this.#base = base;
     this.#size = base.size;
@@ -24,12 +24,12 @@ export class LayeredMap<V extends object> {
     return this.#size;
   }
 
-  /** Tells whoever has read all of it whether that still holds. */
+  /** The number of modifications to this map, by which caches detect that they are stale. */
   get changeCount(): number {
     return this.#changeCount;
   }
 
-  /** Returns a map for further changes. This one must not change any more. */
+  /** Returns a cheap, writable copy. The original map must not be modified afterwards. */
   fork(): LayeredMap<V> {
     const fork = new LayeredMap(this.#base);
     fork.#size = this.#size;
@@ -101,5 +101,7 @@ export class LayeredMap<V extends object> {
   }
 }
 
-/** Up to so many changes are cheaper to keep than any base is to copy. */
+/**
+ * A forked map keeps at least this many changes in its overlay before it copies the shared base.
+ */
 const changesMin = 8;

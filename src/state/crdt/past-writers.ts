@@ -15,16 +15,22 @@ export interface PastWriters {
    * Digest of all commits of all retired writers, so that a copy which lacked one stays different.
    */
   readonly digest: number;
-  /** More copies with another genesis may name any of the writers, so none is retired any more. */
+  /**
+   * Whether retiring writers is disabled. It is set after a merge with a separately bootstrapped
+   * cluster, whose other copies may still refer to any writer.
+   */
   readonly stays: boolean;
 }
 
-/** Once so many are listed, all but the last to be retired are forgotten. */
+/** When the list of retired writers would exceed this length, only the latest batch is kept. */
 const leftMax = 64;
 
 export const noPast: PastWriters = { left: [], digest: 0, stays: false };
 
-/** @param pairs flat (writer, sequence) pairs of the writers to retire, ascending; at least one */
+/**
+ * Returns `past` with more writers recorded as retired.
+ * @param pairs flat (writer, sequence) pairs of the writers to retire, ascending; at least one
+ */
 export function pastAfter(past: PastWriters, pairs: readonly number[]): PastWriters {
   const leaving = pairs.filter((_, index) => index % 2 === 0);
   const isLong = past.left.length + leaving.length > leftMax;
@@ -33,8 +39,8 @@ export function pastAfter(past: PastWriters, pairs: readonly number[]): PastWrit
 }
 
 /**
- * Joins the pasts of two copies. Keeps one of their digests, so that joining the same copy again
- * changes nothing.
+ * Merges two copies' records of retired writers. Keeps the larger digest, so that merging the same
+ * copy again changes nothing.
  */
 export function joinedPast(a: PastWriters, b: PastWriters): PastWriters {
   return {

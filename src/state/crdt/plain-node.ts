@@ -8,7 +8,9 @@ import { asCell, asCounter, asDict, isPresent, type StateNode } from "./dict-nod
 import type { AnyKind } from "../drafts/draft-node.ts";
 import { showValue, storeValue } from "./stored-value.ts";
 
-/** @returns `undefined` for an extreme without any observed value. */
+/**
+ * The plain value of a state node, or `undefined` for a maximum or minimum that has no value yet.
+ */
 export function plainOfNode(kind: AnyKind, node: StateNode | undefined): Value | undefined {
   switch (kind.kind) {
     case "counter":
@@ -38,10 +40,13 @@ export function plainOfCell(kind: AnyKind, cell: CellEntry | undefined): Value |
   }
 }
 
-/** A cache of frozen copies: all keys share the initial value, which is the user's own object. */
+/**
+ * Caches a frozen copy of each register's initial value, which all keys share. The original is the
+ * user's own object, and could be modified.
+ */
 const initialValues = new WeakMap<AnyKind, Value>();
 
-/** The value of a register, which must not be handed out as it is. */
+/** A register's stored or initial value. Copy or freeze it before passing it to user code. */
 export function storedInRegister(kind: AnyKind, cell: CellEntry | undefined): Value {
   if (cell !== undefined) return winner(cell).value;
   const initial = (kind as RegisterKind<Value>).default;
@@ -55,7 +60,7 @@ export function setOf(entries: [string, Value][]): Value {
   return entries.sort(compareKeys).map(([, value]) => value);
 }
 
-/** A plain object of entries. */
+/** Builds a plain object from entries, skipping `undefined` values. */
 export function recordOf(entries: Iterable<readonly [string, Value | undefined]>): Value {
   const record: Record<string, Value> = {};
   for (const [key, value] of entries) {
@@ -78,7 +83,7 @@ function cells(node: StateNode | undefined): [string, CellEntry][] {
   return entries;
 }
 
-/** With "enable" one `true` among concurrent writes is enough, with "disable" one `false`. */
+/** Resolves a flag's concurrent writes: any `true` wins if `enableWins`, otherwise any `false`. */
 function flagValue(cell: CellEntry | undefined, enableWins: boolean): boolean {
   if (cell === undefined) return false;
   for (let entry: CellEntry | undefined = cell; entry !== undefined; entry = entry.next) {

@@ -12,12 +12,12 @@ import { LayeredMap } from "./layered-map.ts";
 import type { RetireOperation } from "../operation.ts";
 import type { CopyOnWriteToken } from "./copy-on-write.ts";
 
-/** Ended terms that an entity names before they are retired. */
+/** The writers of ended terms are retired once an entity's version vector has this many of them. */
 export const retireAtDefault = 32;
 
 /**
- * The operation that retires the ended terms, if there are `retireAt` of them and `writer` belongs
- * to a term.
+ * The operation that retires the writers of ended terms from a version vector. Returns `undefined`
+ * if there are fewer than `retireAt`, retirement is disabled, or `writer` is a fork.
  */
 export function retirementBy(
   writer: WriterId,
@@ -35,9 +35,8 @@ export function retirementBy(
 }
 
 /**
- * Folds the counters at and below a node.
- *
- * @param token of the dicts that change
+ * Moves retired writers' totals to the current writer, in all counters at and below a node.
+ * @param token the owner of any dicts that are created
  * @returns the node itself if there is nothing to fold, `undefined` if nothing is left
  */
 export function foldNode(

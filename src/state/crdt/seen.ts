@@ -7,7 +7,9 @@
 import type { WriterId } from "../../model/ids.ts";
 import type { CausalVector } from "./causal-vector.ts";
 
-/** Flat (writer, sequence) pairs. */
+/**
+ * The latest commit that an operation had seen of each writer, as flat (writer, sequence) pairs.
+ */
 export type Seen = readonly number[];
 
 export const nothingSeen: Seen = [];
@@ -32,7 +34,7 @@ export function seenPart(seen: Seen, vector: CausalVector, covered: boolean): Se
   return part;
 }
 
-/** All of `vector` but `writer` itself. */
+/** The (writer, sequence) pairs of `vector`, except the pair of `writer` itself. */
 export function seenByAll(vector: Pick<CausalVector, "pairs">, writer: WriterId): Seen {
   const { pairs } = vector;
   if (pairs.length === 0 || (pairs.length === 2 && pairs[0] === writer)) return nothingSeen;
@@ -43,10 +45,12 @@ export function seenByAll(vector: Pick<CausalVector, "pairs">, writer: WriterId)
   return seen;
 }
 
-/** The writer of a removal, and what it had seen. */
+/** The commit that removes or overwrites something, and the earlier commits that it had seen. */
 export interface Removal {
   readonly writer: WriterId;
-  /** Sequence of the removing commit: what its writer wrote before it was seen. */
+  /**
+   * The sequence number of the removing commit, which has seen all earlier commits of its writer.
+   */
   readonly sequence: number;
   readonly seen: Seen;
   /** Totals of other writers' counter runs as the remover saw them, by `floorKey`. */

@@ -6,7 +6,10 @@
 import { checkValue } from "../../model/value-check.ts";
 import { setProperty, type Value } from "../../model/value.ts";
 
-/** Checks `value` and makes it the state's own. @throws LatticeError `invalid_argument`, `too_large` */
+/**
+ * Validates `value` and returns a frozen copy that is safe to store in state.
+ * @throws LatticeError `invalid_argument`, `too_large`
+ */
 export function storeValue(value: unknown, path: string): Value {
   const checked = checkValue(value, path);
   return typeof checked === "object" && checked !== null ? frozenCopy(checked) : checked;
@@ -19,7 +22,7 @@ export function showValue(value: Value): Value {
   return Object.isFrozen(value) ? value : freeze(value);
 }
 
-/** Estimated encoded bytes. */
+/** The estimated encoded size of a value. */
 export function valueBytes(value: Value): number {
   switch (typeof value) {
     case "string":

@@ -1,6 +1,6 @@
 /**
- * Makes the changes of a patch in a document that others may have changed. What was inserted gets in,
- * unless the type that held it is gone; what was removed goes where it is still as it was.
+ * Applies a patch to a document that may have changed since the patch was made. Insertions are kept
+ * unless their containing type is gone. Removals apply only to content that is unchanged.
  */
 import type { Array as SharedArray, Doc, Text, Transaction } from "yjs";
 import { hashText } from "../../model/hash-text.ts";
@@ -42,7 +42,7 @@ function apply(transaction: Transaction, type: SharedType, patch: Patch): void {
   const writer = new TreeWriter(transaction, transaction.doc.clientID);
   const isLookedUp = patch.nested.length + patch.list.length > 0;
   const elements = isLookedUp ? cellsOf(type).filter(isElement) : [];
-  // Taken first: the patch knows the elements as they were before it.
+  // Fingerprint the elements first, because the patch refers to them as they were before it.
   const jsons = elements.map((cell) => jsonOf(cell));
   const prints = jsons.map(hashText);
   for (const [at, inner] of patch.nested) {
@@ -67,7 +67,7 @@ function sharedIn(cell: Cell | undefined): SharedType | undefined {
 
 function editText(writer: TreeWriter, text: Text, edits: readonly RichEdit[]): void {
   let string = stringOf(text);
-  // "+" for each character that earlier edits have inserted: a misplaced one must not touch these.
+  // "+" marks the characters that earlier edits inserted, which a misplaced edit must not touch.
   let marks = "-".repeat(string.length);
   const note = (from: number, to: number, inserted: string): void => {
     string = string.slice(0, from) + inserted + string.slice(to);
@@ -130,8 +130,9 @@ function editList(
 }
 
 /**
- * Whether an element that an edit removes has gone already, so that what looks like it is a twin that is to
- * stay. @param index where its place begins now
+ * Whether the `nth` element that a list edit removes is already gone. Any equal element in the list
+ * is then a duplicate that must stay.
+ * @param index the current start of the edited range
  */
 function hasGone(prints: readonly number[], index: number, edit: ListEdit, nth: number): boolean {
   const { before, elements, after, twinCounts } = edit;
@@ -140,7 +141,7 @@ function hasGone(prints: readonly number[], index: number, edit: ListEdit, nth: 
   const found = prints[index] ?? null;
   if (found !== print && found === after) return true;
   if (found === print && print !== before && print !== after) return false;
-  // Its place does not tell.
+  // The position is ambiguous, so count the equal elements.
   return prints.filter((other) => other === print).length <= twinCount;
 }
 
@@ -149,7 +150,7 @@ function elementOf(part: Part): unknown {
   return typeof part.value === "bigint" ? null : (part.value ?? null);
 }
 
-/** Where a place begins now. */
+/** Finds the current start of a range of list elements, by its neighbours' fingerprints. */
 function startOf(prints: readonly number[], { index, before, elements, after }: Place): number {
   if (before === null) return 0;
   const previous = nearest(prints, before, index - 1);
@@ -158,7 +159,10 @@ function startOf(prints: readonly number[], { index, before, elements, after }: 
   return next < 0 ? Math.min(index, prints.length) : Math.max(0, next - elements.length);
 }
 
-/** The element of a place: the same one, else the most similar between its neighbours; or −1. */
+/**
+ * The current index of the element that `place` describes: an exact match, or else the most similar
+ * element between its old neighbours. Returns −1 if none fits.
+ */
 function find(prints: readonly number[], jsons: readonly string[], place: ElementPlace): number {
   const { index, before, after, traits } = place;
   const start = startOf(prints, place);

@@ -1,17 +1,18 @@
 /**
- * The document section of an entity: one Yjs document whose root types are its texts, lists and documents.
+ * The document section of an entity: one Yjs document whose root types are its texts, lists and
+ * documents.
  *
- * It is stored as bytes, a base and later updates, because a backup needs no more: a change only
- * costs an append. The document is parsed when somebody reads or edits it. Afterwards it stays
- * parsed as long as there is memory, and is guaranteed to from `keep` to `passivate`. Only V1
- * updates: `mergeUpdatesV2` hangs on some inputs in Yjs 13.6.
+ * It is stored as bytes, a base and later updates, because a follower needs no more: a change only
+ * costs an append. The document is parsed when it is read or edited. It then stays parsed until it
+ * is garbage-collected, which cannot happen between `keep` and `passivate`. Only V1 updates are
+ * used, because `mergeUpdatesV2` hangs on some inputs in Yjs 13.6.
  *
  * Merged updates keep all text that was ever deleted; only a parsed document forgets it. So every
  * copy parses its section when it has grown by half, and stores what is left. The positions of
- * deleted text still remain, until a fresh document replaces them (`fresh-document.ts`).
+ * deleted text remain until a fresh document replaces them (`fresh-document.ts`).
  *
  * A turn edits a *working document*: it takes the parsed document from here (`take`). Its commit
- * returns the changed document (`apply` with `working`); if there is none, the document is
+ * returns the changed document (`apply` with `working`). Without a commit, a changed document is
  * discarded.
  */
 import type { Doc } from "yjs";
@@ -23,11 +24,11 @@ import { treeOf } from "./tree.ts";
 import { plainOfPart } from "./values.ts";
 import { preloadYjs, loadedYjs, requireYjs } from "../yjs.ts";
 
-/** Bytes of all texts, lists and documents of one entity. */
+/** The size limit for all texts, lists and documents of one entity together, excluding history. */
 export const documentBytesMax = 4 * 1024 * 1024;
-/** Beyond this many updates the latest are merged into one. */
+/** When a document has more stored Yjs updates than this, the latest are merged into one. */
 const updatesMax = 64;
-/** Fewer bytes are not worth parsing a document. */
+/** A stored document is compacted only after it has grown by half, plus this many bytes. */
 const slackBytes = 8 * 1024;
 
 /** A document that a turn edits, and the state of the section that it was made from. */
@@ -38,29 +39,32 @@ export interface WorkingDocument {
 }
 
 export class DocumentSection {
-  /** Is told of each update; `undefined` stands for the end of this document. Clones have none. */
+  /**
+   * Called with each Yjs update, or `undefined` when the document is replaced. It is not cloned.
+   */
   listener: ((update: Uint8Array | undefined) => void) | undefined;
   readonly #guid: string;
   #updates: readonly Uint8Array[] = [];
   #bytes = 0;
-  /** Size after the last compaction; 0 before that. */
+  /** The stored document's size after its last compaction, or 0 if it has had none. */
   #compactBytes = 0;
   /**
-   * Counts changes, so that a working document is only taken back by the state that it was made
-   * from.
+   * Counts changes, to detect whether a document that was lent to a turn is outdated on its return.
    */
   #version = 0;
   #parsed: WeakRef<Doc> | undefined;
   #isKept = false;
-  /** What `#parsed` refers to, while it is kept. */
+  /** A strong reference that keeps the parsed document in memory from `keep` until `passivate`. */
   #kept: Doc | undefined;
 
-  /** @param guid name of the Yjs document; by default Yjs would use a random one */
+  /**
+   * Creates an empty section. `guid` names the Yjs document, which would otherwise get a random id.
+   */
   constructor(guid: string) {
     this.#guid = guid;
   }
 
-  /** Makes a section of stored updates, without reading them. */
+  /** Creates a document section from stored Yjs updates, without parsing them. */
   static of(guid: string, updates: readonly Uint8Array[]): DocumentSection {
     const section = new DocumentSection(guid);
     section.#updates = updates;
@@ -72,7 +76,7 @@ export class DocumentSection {
     return this.#bytes;
   }
 
-  /** Whether its document is in memory beside its bytes. */
+  /** Whether the parsed Yjs document is in memory, in addition to the stored bytes. */
   get isParsed(): boolean {
     return this.#document !== undefined;
   }
@@ -81,7 +85,9 @@ export class DocumentSection {
     return this.#updates;
   }
 
-  /** Appends one V1 update; `working` already holds it. */
+  /**
+   * Appends a Yjs V1 update. `working`, if given, is a parsed document that already contains it.
+   */
   apply(update: Uint8Array, working: WorkingDocument | undefined): void {
     const isCurrent = working?.section === this && working.version === this.#version;
     this.#updates = [...this.#updates, update];
@@ -110,7 +116,7 @@ export class DocumentSection {
     return this.#updates.length === 0 ? undefined : this.#open();
   }
 
-  /** The fields that hold something, as a string, an array or an object. */
+  /** The document's non-empty fields, each with its value as a string, an array or an object. */
   fields(): readonly (readonly [string, Value])[] {
     return [...(this.read()?.share ?? [])].flatMap(([name, root]) => {
       const tree = treeOf(root);
@@ -120,19 +126,19 @@ export class DocumentSection {
     });
   }
 
-  /** Hands the document to one turn. */
+  /** Lends the parsed document to one turn, which may edit it. */
   take(): WorkingDocument {
     const document = this.#open();
     this.#document = undefined;
     return { document, section: this, version: this.#version };
   }
 
-  /** Its turn has not changed it. */
+  /** Takes back a document that a turn borrowed and left unchanged, to avoid parsing it again. */
   takeBack({ document, version }: WorkingDocument): void {
     if (version === this.#version) this.#document = document;
   }
 
-  /** A parsed document is in use: it stays until `passivate`. */
+  /** Keeps the parsed document in memory until `passivate` is called. */
   keep(): void {
     this.#isKept = true;
     this.#kept = this.#document;
@@ -144,7 +150,7 @@ export class DocumentSection {
     this.#document = undefined;
   }
 
-  /** Joins another copy; Yjs ignores duplicates. */
+  /** Merges in the updates of another copy of the document. Yjs ignores duplicates. */
   merge(other: DocumentSection): void {
     const known = new Set(this.#updates.map(fingerprint));
     for (const update of other.#updates) {
@@ -161,8 +167,8 @@ export class DocumentSection {
   }
 
   /**
-   * A hash of what the document holds, deletes included: state vector, delete set and content. The
-   * encoded form depends on the order of updates.
+   * A hash of the document's state vector, delete set and content. Unlike the encoded form, it does
+   * not depend on the order of updates.
    */
   contentHash(): number {
     if (this.#updates.length === 0) return 0;
@@ -200,7 +206,7 @@ export class DocumentSection {
     // one when it finds its own id in an update.
     document.clientID = 0;
     try {
-      // In one transaction, because Yjs does extra work at the end of each.
+      // Use one transaction, because Yjs does extra work at the end of each.
       document.transact(() => {
         for (const update of this.#updates) yjs.applyUpdate(document, update);
       });
@@ -211,7 +217,9 @@ export class DocumentSection {
     return document;
   }
 
-  /** Stores only what the parsed document holds. */
+  /**
+   * Replaces the stored updates with one encoding of the parsed document, dropping deleted text.
+   */
   #compact(): void {
     const yjs = loadedYjs();
     if (yjs === undefined) {
@@ -223,14 +231,14 @@ export class DocumentSection {
       this.#updates = [update];
       this.#bytes = update.length;
     } catch {
-      // It cannot be read. The error is left to callers that want to read it.
+      // The document is unreadable. The error surfaces when a caller tries to read it.
     }
     this.#compactBytes = this.#bytes;
   }
 
   /**
-   * Merges the latest updates, and earlier ones that are not longer than those together, so that
-   * each byte is merged only a few times and not with every change.
+   * Merges the latest Yjs updates into one. An older update is included only if it is no larger
+   * than all later ones together, so that each byte is merged only a few times.
    */
   #mergeLatest(): void {
     const yjs = loadedYjs();

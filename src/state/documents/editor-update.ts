@@ -1,6 +1,7 @@
 /**
- * Updates from editors, who are not trusted. Whoever may write can delete all of a document, but must not
- * harm the node, or silence other writers by using up their clocks.
+ * Validates updates from editors, who are not trusted. An editor with write access can delete a
+ * whole document, but must not be able to harm the node, or silence other writers by using up their
+ * clocks.
  */
 import type { Doc, Item } from "yjs";
 import { editorLimits, editorIdsEnd, isDocumentId, rejection } from "../../model/documents.ts";
@@ -14,16 +15,19 @@ const clockMax = 2 ** 31;
 const unreadable = "is no update of Yjs 13 in the V1 format";
 
 export interface Author {
-  /** The id of the document, which Yjs clients carry as a client of their own. */
+  /** The id of the document, which editors store in their Yjs state as an extra client id. */
   readonly documentId: number;
   owns(client: number): boolean;
   claim(client: number): void;
-  /** The same two for the nodes. */
+  /**
+   * Checks and claims the Yjs client ids that belong to the cluster's nodes rather than to editors.
+   */
   readonly nodes: Pick<Author, "owns" | "claim">;
 }
 
 /**
- * Looks at an update without applying it: Yjs allocates whatever an update claims to hold.
+ * Validates an editor's update without applying it, since Yjs would allocate whatever the update
+ * claims to hold. Claims the update's new client ids for `author`.
  * @throws LatticeError `invalid_argument`, or a `rejection`
  */
 export function checkUpdate({ store }: Doc, update: Uint8Array, author: Author): void {
@@ -57,7 +61,7 @@ function clockEndsOf(update: Uint8Array): ReadonlyMap<number, number> {
     ends.set(client, Math.max(end, ends.get(client) ?? 0));
   }
   for (const ranges of ds.clients.values()) {
-    // Each of overlapping ranges would cost a pass over the document.
+    // Each overlapping range would cost another pass over the document.
     const isOrdered = ranges.every(
       ({ clock, len }, at) => len > 0 && clock + len <= (ranges[at + 1]?.clock ?? Infinity),
     );
@@ -77,7 +81,7 @@ function checkContent(content: Item["content"]): void {
 function checkDepth(value: unknown, depth: number): void {
   if (typeof value !== "object" || value === null || ArrayBuffer.isView(value)) return;
   if (depth > maxValueDepth) throw invalid("nests values too deeply");
-  // What its key `__proto__` has set.
+  // Decoding a `__proto__` key replaces the object's prototype, which is detected here.
   if (!Array.isArray(value) && Object.getPrototypeOf(Object.getPrototypeOf(value)) !== null) {
     throw invalid("has an object with the key __proto__");
   }
@@ -85,7 +89,7 @@ function checkDepth(value: unknown, depth: number): void {
 }
 
 /**
- * Applies a checked update. If it throws, the document is of no more use.
+ * Applies an update that has passed `checkUpdate`. If this throws, the document must be discarded.
  * @throws LatticeError `invalid_argument`, or a `rejection`
  */
 export function applyChecked(step: Step, update: Uint8Array, documentId: number): void {
@@ -97,7 +101,7 @@ export function applyChecked(step: Step, update: Uint8Array, documentId: number)
   store.clients.set(documentId, [new yjs.GC(yjs.createID(documentId, 0), 1)]);
   readable(() => yjs.applyUpdate(document, update));
   store.clients.delete(documentId);
-  // Nothing waits here for what it builds on: the editor sends it again.
+  // An update with missing dependencies is not buffered: the editor sends it again.
   if (store.pendingStructs !== null || store.pendingDs !== null) throw rejection("early");
   Object.assign(store, { pendingStructs, pendingDs });
   for (const item of newItemsOf(step)) checkPlace(item);
@@ -131,7 +135,9 @@ function checkPlace({ left, right, parent, parentSub }: Item): void {
   }
 }
 
-/** Whether all that the step has put into a root belongs into a type like this. */
+/**
+ * Whether everything that `step` inserted into the root `name` is valid in a Yjs type of `type`.
+ */
 export function fitsRoot(step: Step, name: string, type: TypeName): boolean {
   const root = step.document.share.get(name);
   return [...newItemsOf(step)].every((item) => {

@@ -1,14 +1,14 @@
 /**
- * A fresh document holds the present content without its history. Yjs keeps the position of every
- * deleted piece, because somebody may still insert text next to it; in a text that is edited for
- * long, these positions outgrow the text. Then the primary starts a fresh document as part of its
- * next commit (`../README.md`, "Documents").
+ * A fresh document holds the current content without its history. Yjs keeps the position of every
+ * deleted piece, because an editor may still insert text next to it. After long editing, these
+ * positions outgrow the text, and the primary starts a fresh document as part of its next commit
+ * (`../README.md`, "Documents").
  *
- * For every client of the old document, its update contains one deleted piece as long as everything
- * that client had written. So it is also an edit of the old document, which deletes the whole text
- * and inserts it again: owners that do not know fresh documents can apply it like any other update,
- * and copies that still have the old document can merge with it. The pieces also remember which client ids
- * are retired, and how much of each had arrived.
+ * For every client of the old document, the fresh document's update contains one deleted piece as
+ * long as everything that client had written. So it is also an edit of the old document, which
+ * deletes the whole text and inserts it again: owners that do not know fresh documents can apply it
+ * like any other update, and copies that still have the old document can merge with it. The pieces
+ * also record which client ids are retired, and how much of each had arrived.
  */
 import type { Doc } from "yjs";
 import { ByteWriter } from "../../codec/byte-writer.ts";
@@ -18,31 +18,31 @@ import { treeOf, TreeWriter, type Past } from "./tree.ts";
 import { bytesOf } from "./values.ts";
 import { requireYjs } from "../yjs.ts";
 
-/** History that is kept of a short text. */
+/** The default amount of edit history that a document may keep however short its content is. */
 export const historyBytesDefault = 24 * 1024;
-/** The root type that contains the deleted pieces: fields of users never have an empty name. */
+/** The name of the Yjs root that stands in for discarded history. No user's field has this name. */
 const pastName = "";
-/** Ids of editors that are remembered beyond the fresh document that retires them. */
+/** The maximum number of earlier editors' client ids that a fresh document carries over. */
 const retiredEditorsMax = 1_024;
 
 export interface HistoryRule {
-  /** History of a short text, in bytes, at which a fresh document is started. */
+  /** A document's history is discarded once its size exceeds three times its content plus this. */
   readonly historyBytes: number;
-  /** Editors may have the document open, so ordinary turns keep its history. */
+  /** Whether editors may have the document open, in which case ordinary turns keep its history. */
   readonly hasEditors?: boolean;
 }
 
-/** A cache: by how much the bytes of a document exceeded its length when it was last weighed. */
+/** Caches each document's content bytes minus its Yjs length, as last measured. */
 const surplus = new WeakMap<Doc, number>();
 
 /**
- * Whether a document of so many bytes has too much history for its texts. Owners let a section grow
- * by half before they drop deleted text, and a turn may rewrite the whole text, so up to three
- * times the size of the texts is normal.
+ * Whether a document whose stored size is `bytes` has too much history for its content. Owners let
+ * a section grow by half before they drop deleted text, and a turn may rewrite the whole text, so
+ * up to three times the size of the content is normal.
  */
 export function outweighs(bytes: number, document: Doc, historyBytes: number): boolean {
   const isMore = (contentBytes: number): boolean => bytes > 3 * contentBytes + historyBytes;
-  // Known without reading the content.
+  // Try a cheap estimate first: lengths are known without reading the content.
   let length = 0;
   for (const root of document.share.values()) length += root._length;
   if (!isMore(length + (surplus.get(document) ?? 0))) return false;
@@ -57,7 +57,10 @@ export function contentBytesOf(document: Doc | undefined, past?: Past): number {
   return bytes;
 }
 
-/** @param writer of the commit that starts it; continues its numbering, so no id is used twice */
+/**
+ * Encodes a Yjs document that has the content of `old` but none of its history.
+ * @param writer the committing writer, whose Yjs clock continues so that no id is used twice
+ */
 export function freshDocument(old: Doc, writer: WriterId, hasEditors: boolean): Uint8Array {
   const yjs = requireYjs();
   const document = new yjs.Doc({ guid: old.guid });
@@ -70,15 +73,16 @@ export function freshDocument(old: Doc, writer: WriterId, hasEditors: boolean): 
   return yjs.encodeStateAsUpdate(document);
 }
 
-/** Whether this client has written in a document that this one has replaced. */
+/** Whether a Yjs client id was used in an earlier document that this fresh document replaced. */
 export function isRetired({ store, share }: Doc, client: number): boolean {
   const first = store.clients.get(client)?.[0];
   return first instanceof requireYjs().Item && first.parent === share.get(pastName);
 }
 
 /**
- * The clients of the document, with how much each has written. Of those that have only one deleted piece,
- * such as the retired ones, only editors are kept: one that comes back learns which of its edits arrived.
+ * The Yjs client ids and clocks to carry over into a fresh document. A client with just one deleted
+ * piece is kept only if it is an editor, so that on reconnecting it learns which of its edits
+ * arrived.
  */
 function clientsOf(
   { store }: Doc,

@@ -1,7 +1,7 @@
 /**
- * Changes of a document in words: what was inserted and removed, and what stood around it. Unlike an
- * update, a patch names no ids, so it still applies after the document has been replaced by a fresh one
- * (`apply-patch.ts`).
+ * A patch describes changes to a document by content: what was inserted and removed, and what
+ * surrounded it. Unlike a Yjs update, it contains no ids, so it still applies after the document
+ * has been replaced by a fresh one (`apply-patch.ts`).
  */
 import { hashText } from "../../model/hash-text.ts";
 import { requireYjs } from "../yjs.ts";
@@ -23,14 +23,14 @@ import {
 } from "./tree.ts";
 import { charactersOf, embedCharacter, plainOfPart, stringOf } from "./values.ts";
 
-/** By the name of the root, to be applied in order. */
+/** Patches to apply in order, each with the name of the document root that it changes. */
 export type Patches = readonly (readonly [string, Patch])[];
 
 export interface Patch {
   readonly type: TypeName;
-  /** Of types inside it, by their keys or places. */
+  /** The patches of nested Yjs types, each with its map key or its position in the list. */
   readonly nested: readonly (readonly [string | ElementPlace, Patch])[];
-  /** `null`: deleted. */
+  /** The changed map entries with their new values. `null` marks a deleted key. */
   readonly entries: readonly (readonly [string, Part | null])[];
   readonly text: readonly RichEdit[];
   readonly list: readonly ListEdit[];
@@ -39,13 +39,16 @@ export interface Patch {
 export type Attributes = Readonly<Record<string, unknown>>;
 
 export interface RichEdit extends TextEdit {
-  /** What is inserted, if it has formatting or embeds. */
+  /** The inserted pieces with their formatting. Absent if the insertion is plain text. */
   readonly runs?: readonly (readonly [Part, Attributes])[];
-  /** `removed` stays, and gets this formatting. */
+  /** If set, the edit applies this formatting to the text in `removed` instead of deleting it. */
   readonly format?: Attributes;
 }
 
-/** Some elements and their neighbours, by fingerprint; `null` at the ends. */
+/**
+ * A range of list elements, identified by their hashes and those of the two neighbours. A neighbour
+ * is `null` at either end of the list.
+ */
 export interface Place {
   readonly index: number;
   readonly before: number | null;
@@ -54,18 +57,22 @@ export interface Place {
 }
 
 export interface ElementPlace extends Place {
-  /** Words of its one element that its neighbours lack: they tell it when others have changed it too. */
+  /** Words that the list element has and its neighbours lack, to recognize it after other edits. */
   readonly traits: readonly string[];
 }
 
-/** Replaces the elements of its place. */
+/** An edit that replaces a range of list elements with the `inserted` ones. */
 export interface ListEdit extends Place {
   readonly inserted: readonly Part[];
-  /** For each of its elements, how many equal ones stay in the list. Stored patches may lack it. */
+  /**
+   * For each removed element, the number of equal ones that stay. Older stored patches lack this.
+   */
   readonly twinCounts?: readonly number[];
 }
 
-/** A part of a sequence. Types are only read where that is needed. */
+/**
+ * A piece of a Yjs text or list, marked as kept, inserted or removed. Nested types are read lazily.
+ */
 export interface Cell {
   readonly change: "kept" | "inserted" | "removed";
   readonly content: Part | { readonly type: "shared"; readonly shared: SharedType };
@@ -126,7 +133,7 @@ export function cellsOf(type: SharedType, past?: Past): readonly Cell[] {
   return cells;
 }
 
-/** Those that have a fingerprint. */
+/** Whether a cell is a list element or embed that existed before the change. */
 export function isElement({ change, content: { type } }: Cell): boolean {
   return change !== "inserted" && type !== "string" && type !== "format";
 }
@@ -195,7 +202,7 @@ function listEdits(cells: readonly Cell[], past: Past): readonly ListEdit[] {
   return edits;
 }
 
-/** By fingerprint. */
+/** Counts the list elements that a change keeps, by fingerprint. */
 function keptCountsOf(cells: readonly Cell[], past: Past): ReadonlyMap<number, number> {
   const counts = new Map<number, number>();
   for (const cell of cells) {
@@ -213,7 +220,7 @@ function* changedRanges(cells: readonly Cell[]): Generator<readonly [number, num
   }
 }
 
-/** Characters or an embed, with where they stand and how they are formatted: before, and now. */
+/** A run of characters or an embed, with its position and formatting before and after a change. */
 interface Span extends Cell {
   readonly length: number;
   readonly was: Position;
@@ -243,7 +250,10 @@ function spansOf(cells: readonly Cell[]): readonly Span[] {
   return spans;
 }
 
-/** From left to right: before each one the text is the new one, and behind it still the old one. */
+/**
+ * The edits that turn `old` into `present`, from left to right. Each edit's left context comes from
+ * the new text, and its right context from the old.
+ */
 function textEdits(spans: readonly Span[], old: string, present: string): readonly RichEdit[] {
   const editOf = (from: number, to: number): TextEdit => {
     const { was, is } = spans[from]!;
@@ -265,7 +275,7 @@ function textEdits(spans: readonly Span[], old: string, present: string): readon
   });
 }
 
-/** Half a surrogate pair would not arrive as it is. */
+/** Removes unpaired surrogates, which would not survive encoding as UTF-8. */
 function withoutHalves(context: string): string {
   return context.replace(/\p{Surrogate}/gu, "");
 }
@@ -288,7 +298,7 @@ function differenceOf(was: Attributes, is: Attributes): Attributes | undefined {
     : Object.fromEntries(changed.map((key) => [key, is[key] ?? null]));
 }
 
-/** As a Yjs update, which can carry all that a document can. */
+/** Encodes patches inside a Yjs update, which can carry any value that a document can hold. */
 export function encodePatches(patches: Patches): Uint8Array {
   const yjs = requireYjs();
   const carrier = new yjs.Doc({ guid: "" });

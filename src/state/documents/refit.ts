@@ -29,7 +29,11 @@ import type { Operation } from "../operation.ts";
 import type { Seen } from "../crdt/seen.ts";
 import { loadedYjs, requireYjs } from "../yjs.ts";
 
-/** The name of an entity's document. @param field what is in `documentField` */
+/**
+ * Identifies an entity's document by the (writer, sequence) of the commit that started it. The
+ * result is empty for the first document.
+ * @param field the node stored in `documentField`
+ */
 export function documentOf(field: StateNode | undefined): Seen {
   const cell = asCell(field);
   if (cell === undefined) return [];
@@ -37,13 +41,16 @@ export function documentOf(field: StateNode | undefined): Seen {
   return [writer, sequence];
 }
 
-/** The same as a number for editors, which also differs between generations. */
+/** The id by which editors know an entity's document. It changes on deletion or replacement. */
 export function documentIdOf({ name, incarnation, contents }: EntityParts): number {
   const named = [name, Math.ceil(incarnation / 2), ...documentOf(contents.get(documentField))];
   return editorIdsEnd + hashText(named.join(" "));
 }
 
-/** See `Entity.refit`. */
+/**
+ * Rewrites a fork's commit so that its edits apply to the entity's current document. Returns the
+ * new delta, or `undefined` if the commit is to be applied unchanged.
+ */
 export function refitted(entity: EntityParts, commit: CommitLike): Uint8Array | undefined {
   const decoded = StateCommit.decode(commit);
   const edits = decoded.operations.find((operation) => operation.type === "edits");
@@ -66,7 +73,11 @@ export function refitted(entity: EntityParts, commit: CommitLike): Uint8Array | 
   return writeDelta({ incarnation, hybridTime, begins, operations, sequence: commit.sequence });
 }
 
-/** The same for a whole entity that is joined: what is missing of its document becomes an edit. */
+/**
+ * Rewrites an incoming copy of a whole entity that has a different document, so that it inserts the
+ * content which the local document lacks. Returns `undefined` if the copy is to be merged
+ * unchanged.
+ */
 export function refittedCopy(
   parts: EntityParts,
   { writer, delta }: CommitLike,
@@ -80,7 +91,7 @@ export function refittedCopy(
       insertMissing(document, name, plain);
   });
   theirs.documentsIfAny = update && DocumentSection.of(parts.name, [update]);
-  // The name of the present document stays.
+  // Keep the identity of the local document.
   const contents = new Contents();
   if (own !== undefined) contents.put(documentField, own);
   for (const [field, node] of theirs.contents.entries(false)) {
@@ -90,7 +101,10 @@ export function refittedCopy(
   return writeImage(theirs);
 }
 
-/** An editor has sent the same edits to the other side too, before the document was replaced. */
+/**
+ * Whether the entity already has a fork commit's edits, because their editor sent them to both
+ * sides of the network partition.
+ */
 function hasArrived({ documentsIfAny }: EntityParts, { operations, writer }: StateCommit): boolean {
   const yjs = requireYjs();
   const ends = operations
@@ -138,7 +152,8 @@ function insertMissing(document: Doc, name: string, theirs: Value): void {
 }
 
 /**
- * What `ours` lacks of `theirs`, and where: everything, unless both are versions of the same text.
+ * The position and text to insert so that `ours` contains `theirs`. The text is all of `theirs`,
+ * unless it is already contained or the two differ by a single insertion.
  */
 function missingOf(theirs: string, ours: string): readonly [number, string] {
   if (ours.includes(theirs)) return [0, ""];

@@ -7,7 +7,8 @@ import { restoringIdsEnd } from "../../model/documents.ts";
 import { requireYjs } from "../yjs.ts";
 
 /**
- * Deletes the restored values of the keys that an update, which has been applied, meant to delete.
+ * Completes an applied update that deletes refused writes to map keys, by also deleting the values
+ * that the node restored in their place.
  * @param isOfNodes whether nodes write under this client id
  */
 export function deleteRestored(
@@ -19,11 +20,11 @@ export function deleteRestored(
   const restored = restoredIn(document, isOfNodes);
   if (restored.length === 0) return;
   const { structs, ds } = yjs.decodeUpdate(update);
-  // More than a delete: it may set the key again, or pass the restored value on.
+  // An update that also writes may set the key again, or relay the restored value.
   if (structs.length > 0) return;
   const meant = restored.filter(({ origin: refused }) => {
     if (refused === null || !yjs.isDeleted(ds, refused)) return false;
-    // An editor that syncs lists all that was ever deleted, and so the write before that one too.
+    // A syncing editor lists everything ever deleted, including the write before the refused one.
     const before = writeBefore(document, refused);
     return before !== null && !yjs.isDeleted(ds, before);
   });
@@ -44,7 +45,9 @@ function restoredIn({ store }: Doc, isOfNodes: (client: number) => boolean): rea
   return items;
 }
 
-/** Yjs joins successive writes of one client into one item. */
+/**
+ * The id of the previous write to the same map key, which Yjs may have joined into the same item.
+ */
 function writeBefore({ store }: Doc, write: ID): ID | null {
   const yjs = requireYjs();
   const item = yjs.getItem(store, write);

@@ -1,6 +1,7 @@
 /**
- * A stretch of changes of a document during which Yjs collects no garbage. So the state before it can
- * still be read: to judge the changes, to undo them, or to say them in words (`patch.ts`).
+ * A step is a series of changes to a document during which Yjs collects no garbage. The earlier
+ * state therefore stays readable, to validate the changes, undo them, or describe them as a patch
+ * (`patch.ts`).
  */
 import type { Doc, Item, Transaction } from "yjs";
 import { requireYjs } from "../yjs.ts";
@@ -34,10 +35,9 @@ export class Step {
   }
 
   /**
-   * Deletes what was inserted, and writes again what was deleted. (Yjs's `UndoManager` would keep what it
-   * restores from ever being collected.)
-   *
-   * @param keyClient the client that restores the values of keys; asked only if there is one
+   * Undoes the step: deletes what was inserted, and rewrites what was deleted. (Yjs's `UndoManager`
+   * would keep what it restores from ever being collected.)
+   * @param keyClient returns the client id under which map keys are restored; called only if needed
    */
   undo(client: number, keyClient = (): number => client): void {
     const { document, past } = this;
@@ -48,7 +48,7 @@ export class Step {
       const undoing = { transaction, past, writer, keyWriter };
       for (const name of this.roots) undoIn(document.share.get(name), undoing);
     };
-    // As if it came from elsewhere: then Yjs drops its cached positions.
+    // Run as a remote transaction, so that Yjs drops its cached positions.
     const { clientID } = document;
     document.clientID = 0;
     requireYjs().transact(document, undoAll, null, false);
@@ -92,7 +92,7 @@ function undoIn(type: SharedType | undefined, undoing: Undoing): void {
   }
 }
 
-/** @returns the last item that is dealt with */
+/** Undoes the changes to one Yjs item. Returns the item after which the traversal continues. */
 function undoItem(item: Item, undoing: Undoing): Item {
   const yjs = requireYjs();
   const { transaction, past, writer } = undoing;

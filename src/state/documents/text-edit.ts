@@ -9,22 +9,22 @@ export interface TextEdit {
   readonly index: number;
   readonly removed: string;
   readonly inserted: string;
-  /** The text before and after it. */
+  /** The text just before the edit, used to find its position again. */
   readonly before: string;
   readonly after: string;
 }
 
 /** An edit as applied to a text that may have changed. */
 export interface Replacement {
-  /** Where to insert. */
+  /** The position at which to insert the new text. */
   readonly index: number;
   /** Pieces to remove, as [from, to), the last one first. */
   readonly removed: readonly (readonly [number, number])[];
 }
 
-/** UTF-16 units of surrounding text on each side. */
+/** The amount of surrounding text stored on each side of an edit, in UTF-16 code units. */
 export const contextLength = 32;
-/** Fewer than this do not identify a position, unless the text had no more. */
+/** The search for an edit's position shortens its surrounding text to no less than this length. */
 const contextLengthMin = 4;
 
 /** Finds where an edit belongs in `text`, and what it removes there. */
@@ -41,12 +41,12 @@ export function placeEdit(text: string, edit: TextEdit): Replacement {
     return { index: to ?? guess(text, index), removed: [] };
   }
   const to = startOfAfter(text, after, (from ?? index) + removed.length, from ?? 0);
-  // Nothing says where it was: whatever looks like it now is the text of others.
+  // Both contexts are gone, so remove nothing: any matching text was written by others.
   if (from === undefined && to === undefined) return { index: guess(text, index), removed: [] };
   return removeWhatIsLeft(text, edit, from, to);
 }
 
-/** For an edit whose surroundings are gone: where it was, but behind the word that is there now. */
+/** Places an edit whose context is gone: at its old index, moved to the end of any word there. */
 function guess(text: string, index: number): number {
   if (index === 0 || index >= text.length) return Math.min(index, text.length);
   const word = /^[\p{L}\p{M}\p{N}]+/u.exec(text.slice(index - 1, index + contextLength));
@@ -54,8 +54,8 @@ function guess(text: string, index: number): number {
 }
 
 /**
- * For removed text that somebody else has changed meanwhile. If they changed one part of it, the
- * unchanged beginning and end are removed, and the changed part stays.
+ * Places a removal whose text was edited concurrently. The unchanged beginning and end are removed,
+ * and the changed middle stays.
  */
 function removeWhatIsLeft(
   text: string,

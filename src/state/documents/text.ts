@@ -5,7 +5,7 @@
 import type { Text, Transaction } from "yjs";
 import { requireYjs } from "../yjs.ts";
 
-/** Inside a pair it inserts before the pair. */
+/** Inserts into a Yjs text. An index inside a surrogate pair moves to the start of the pair. */
 export function insertText(text: Text, index: number, inserted: string): void {
   text.insert(edgeBefore(text, index), inserted.replace(/\p{Surrogate}/gu, "\u{fffd}"));
 }
@@ -32,7 +32,10 @@ function isInPair(text: Text, index: number): boolean {
   return code >= 0xdc00 && code <= 0xdfff;
 }
 
-/** For `afterTransaction`: Yjs would delete needless formatting after an update, and nobody would be told. */
+/**
+ * An `afterTransaction` listener that stops Yjs from deleting redundant formatting after an update.
+ * Such deletions would not be replicated.
+ */
 export function keepFormatting(transaction: Transaction): void {
   transaction._needFormattingCleanup = false;
 }

@@ -1,15 +1,17 @@
 /**
- * What a shared type of Yjs holds, as data without ids, and the way back. It works on Yjs's items, which
- * all types have in common: so a copy keeps formatting, attributes and nested types, and nobody has to
- * know what a root is, which a document does not say.
+ * Converts the content of a Yjs shared type to data without ids, and back. It works on Yjs's items,
+ * which all types have in common. So a copy keeps formatting, attributes and nested types, and does
+ * not need a root's type, which documents do not record.
  */
 import type { AbstractType, Doc, findRootTypeKey, Item, Transaction } from "yjs";
 import { requireYjs } from "../yjs.ts";
 
-/** Any of them. */
+/** Any Yjs shared type, such as a text, an array or a map. */
 export type SharedType = Parameters<typeof findRootTypeKey>[0];
 
-/** Subclasses first. */
+/**
+ * The names of Yjs's shared types. Subclasses come first, so that `instanceof` finds them first.
+ */
 const typeNames = [
   "XmlText",
   "XmlElement",
@@ -23,9 +25,9 @@ export type TypeName = (typeof typeNames)[number];
 
 export interface Tree {
   readonly type: TypeName;
-  /** Of an element or a hook. */
+  /** The name of an XML element or hook; "" for other types. */
   readonly name: string;
-  /** Of a map, or attributes; by key. */
+  /** The entries of a map or the attributes of an XML element, sorted by key. */
   readonly entries: readonly (readonly [string, Part])[];
   readonly parts: readonly Part[];
 }
@@ -37,8 +39,8 @@ export type Part =
   | { readonly type: "format"; readonly key: string; readonly value: unknown };
 
 /**
- * A state vector that names a past state. That state can be read for as long as all that was deleted
- * before it has been collected, and nothing since (`step.ts`).
+ * A Yjs state vector that identifies an earlier state of a document. That state is readable only if
+ * all earlier deletions have been garbage-collected, and no later ones (`step.ts`).
  */
 export type Past = ReadonlyMap<number, number>;
 
@@ -64,14 +66,14 @@ export function treeOf(type: SharedType, past?: Past): Tree {
   return { type: typeNameOf(type), name: nodeName ?? hookName ?? "", entries, parts };
 }
 
-/** How much of an item is visible, or was: always its beginning. */
+/** The length of a Yjs item's visible prefix, now or in the state `past`. */
 export function lengthOf(item: Item, past?: Past): number {
   if (past === undefined) return item.deleted ? 0 : item.length;
   if (item.content instanceof requireYjs().ContentDeleted) return 0;
   return Math.max(0, Math.min(item.length, (past.get(item.id.client) ?? 0) - item.id.clock));
 }
 
-/** The item that holds the value of a key, or held it. */
+/** The Yjs item that holds a map key's value, now or in the state `past`. */
 export function entryOf(type: SharedType, key: string, past?: Past): Item | undefined {
   let item = type._map.get(key) ?? null;
   if (past !== undefined) {
@@ -80,7 +82,7 @@ export function entryOf(type: SharedType, key: string, past?: Past): Item | unde
   return item !== null && lengthOf(item, past) > 0 ? item : undefined;
 }
 
-/** Of what `entryOf` has found. */
+/** The value in a map entry's Yjs item, now or in the state `past`. */
 export function valueOf(item: Item, past?: Past): Part {
   const length = lengthOf(item, past);
   return partsOf(item, [length - 1, length], past)[0]!;
@@ -104,7 +106,7 @@ export function partsOf(
     .map((value: unknown) => ({ type: "value", value }));
 }
 
-/** The type that an item holds, if it holds one. */
+/** The nested shared type that a Yjs item holds, if any. */
 export function nestedIn(item: Item | undefined): SharedType | undefined {
   return item?.content instanceof requireYjs().ContentType ? item.content.type : undefined;
 }
@@ -118,7 +120,9 @@ export function isOfText({ content }: Item): boolean {
   );
 }
 
-/** A root that nobody has asked for by its type is told by its content. */
+/**
+ * The name of a shared type's class. For a root that is still untyped, it is inferred from content.
+ */
 export function typeNameOf(type: SharedType): TypeName {
   const yjs = requireYjs();
   const known = typeNames.find((name) => type instanceof yjs[name]);
@@ -127,13 +131,13 @@ export function typeNameOf(type: SharedType): TypeName {
   return type._start === null ? "Map" : "Array";
 }
 
-/** A root as this type, unless it has one. */
+/** Returns a document's root, giving it the class `type` if it is still untyped. */
 export function rootOf(document: Doc, name: string, type: TypeName): SharedType {
   const yjs = requireYjs();
   const present = document.get(name, yjs.AbstractType);
   if (present.constructor !== yjs.AbstractType) return present;
   const root = document.get(name, yjs[type] as typeof AbstractType) as SharedType;
-  // Yjs forgets that it has formatting, and would then skip it when it looks for a position.
+  // Typing a root makes Yjs forget that it has formatting, which position lookups would then skip.
   const isFormatted = "_hasFormatting" in present;
   return isFormatted ? Object.assign(root, { _hasFormatting: true, _searchMarker: null }) : root;
 }
@@ -147,7 +151,7 @@ export function deleteAll(transaction: Transaction): void {
   }
 }
 
-/** An empty type like this one. */
+/** Creates an empty Yjs shared type with the class and name of the given tree. */
 export function shellOf({ type, name }: Tree): SharedType {
   const yjs = requireYjs();
   return (
@@ -155,7 +159,7 @@ export function shellOf({ type, name }: Tree): SharedType {
   ) as SharedType;
 }
 
-/** Writes parts as items of one client. Yjs's cached positions are not updated. */
+/** Writes content into a Yjs document under one client id, without updating cached positions. */
 export class TreeWriter {
   readonly #transaction: Transaction;
   readonly #client: number;
@@ -174,7 +178,9 @@ export class TreeWriter {
     this.#write({ parent, key, left: parent._map.get(key) ?? null }, [part]);
   }
 
-  /** @returns the last item written, or `after` */
+  /**
+   * Inserts `parts` after an item. Returns the last item written, or `after` if there are no parts.
+   */
   insert(parent: SharedType, after: Item | null, parts: readonly Part[]): Item | null {
     let left = after;
     for (let from = 0, to = 1; from < parts.length; from = to, to += 1) {
@@ -209,7 +215,7 @@ export class TreeWriter {
   }
 }
 
-/** @param run one part, or several strings or values */
+/** Builds the content of one Yjs item from a single part, or from several strings or values. */
 function contentOf(run: readonly Part[]) {
   const yjs = requireYjs();
   const first = run[0]!;

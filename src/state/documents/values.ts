@@ -1,4 +1,6 @@
-/** Between the content of documents and plain values. Editors can store more than a `Value` can be. */
+/**
+ * Converts between Yjs content and plain values. Editors can store things that are not a `Value`.
+ */
 import type { Doc } from "yjs";
 import { utf8Length } from "../../codec/utf8.ts";
 import { maxValueDepth, setProperty, type Value } from "../../model/value.ts";
@@ -17,12 +19,12 @@ import {
   type TypeName,
 } from "./tree.ts";
 
-/** Stands for an embed, so that positions in the string are those in the text. */
+/** The placeholder for an embed in a plain string, so that indexes match those of the Yjs text. */
 export const embedCharacter = "\u{fffc}";
-/** What an item takes beside its content, at most: two ids and a header. */
+/** The maximum encoded overhead of a Yjs item: two ids and a header. */
 const itemBytes = 24;
 
-/** @param root `undefined`: nothing has been written */
+/** The plain value of a document's root. A missing root gives the empty value of `type`. */
 export function plainOfRoot(root: SharedType | undefined, type: TypeName, past?: Past): Value {
   if (root === undefined) return plainOfPart({ type, name: "", entries: [], parts: [] });
   return isText(type) ? stringOf(root, past) : plainOfPart({ ...treeOf(root, past), type });
@@ -43,7 +45,10 @@ export function stringOf(text: SharedType, past?: Past): string {
   return string;
 }
 
-/** Without formatting. What is no value, or lies too deep for one, is `null`. */
+/**
+ * Converts document content to a plain value without formatting. Unsupported or too deeply nested
+ * content becomes `null`.
+ */
 export function plainOfPart(part: Part, depth = 0): Value {
   if (!isTree(part)) return fromStored(part.value, depth);
   if (isText(part.type)) return part.parts.map(charactersOf).join("");
@@ -61,13 +66,13 @@ export function charactersOf(part: Part): string {
   return part.type === "format" ? "" : embedCharacter;
 }
 
-/** Of anything that a map or an array of Yjs returns. */
+/** Converts an element of a Yjs map or array to a plain value. */
 export function plainOfElement(element: unknown): Value {
   const isShared = element instanceof requireYjs().AbstractType;
   return isShared ? plainOfPart(treeOf(element)) : fromStored(element, 0);
 }
 
-/** Of the plain value of a root. */
+/** Whether a string, an array or an object is empty. */
 export function isEmpty(plain: Value): boolean {
   return (typeof plain === "string" ? plain : Object.keys(plain as object)).length === 0;
 }
@@ -84,7 +89,7 @@ export function appendPlain(document: Doc, name: string, plain: Value): void {
   }
 }
 
-/** Objects become maps and arrays become lists, whose parts merge one by one. */
+/** Converts objects and arrays to Yjs maps and arrays, whose elements merge individually. */
 export function toShared(value: Value): unknown {
   const yjs = requireYjs();
   if (!isContainer(value)) return toStored(value);
@@ -92,7 +97,9 @@ export function toShared(value: Value): unknown {
   return new yjs.Map(Object.entries(value).map(([key, one]) => [key, toShared(one)]));
 }
 
-/** A copy that Yjs keeps as one piece. It would read the key `__proto__` as a prototype. */
+/**
+ * Copies a value for Yjs to store atomically. Escapes `__proto__` keys, which Yjs would misread.
+ */
 export function toStored(value: Value): Value {
   if (!isContainer(value)) return value instanceof Uint8Array ? new Uint8Array(value) : value;
   if (Array.isArray(value)) return value.map(toStored);
@@ -125,7 +132,7 @@ function isContainer(value: Value): value is Exclude<Value & object, Uint8Array>
   return typeof value === "object" && value !== null && !(value instanceof Uint8Array);
 }
 
-/** Encoded bytes without history: exact for plain text, else estimated. */
+/** The encoded size of a tree without edit history: exact for plain text, otherwise estimated. */
 export function bytesOf({ name, entries, parts }: Tree): number {
   let bytes = name.length;
   for (const [key, part] of entries) bytes += itemBytes + utf8Length(key) + bytesOfPart(part);

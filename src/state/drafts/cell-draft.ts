@@ -13,7 +13,7 @@ import { plainOfCell, storedInRegister } from "../crdt/plain-node.ts";
 import { nothingSeen, type Seen } from "../crdt/seen.ts";
 import { showValue, storeValue, valueBytes } from "../crdt/stored-value.ts";
 
-/** Estimated bytes of an entry without key and value. */
+/** The estimated encoded size of a cell's entry, excluding its key and value. */
 export const entryGrowth = 16;
 
 export class CellDraft implements DraftNode {
@@ -30,7 +30,7 @@ export class CellDraft implements DraftNode {
     return this.#written !== undefined || this.#committed() !== undefined;
   }
 
-  /** @param value belongs to the state from now on. */
+  /** Writes the cell. The state takes ownership of `value`, so the caller must not modify it. */
   write(value: Value): void {
     const { scope, path } = this.place;
     const bytes = entryGrowth + path[path.length - 1]!.length + valueBytes(value);
@@ -57,7 +57,7 @@ export class CellDraft implements DraftNode {
     return plainOfCell(this.place.kind, this.#committed());
   }
 
-  /** Of a register; not to be handed out. */
+  /** The register's stored value. Copy it before passing it to user code. */
   stored(): Value {
     if (this.#written !== undefined) return this.#written;
     return storedInRegister(this.place.kind, this.#committed());

@@ -15,20 +15,25 @@ interface Place {
 interface Copy {
   readonly value: Value;
   readonly original: Value;
-  /** What the state holds there now. */
+  /** Reads the current value of the field or entry that was copied. */
   readonly read: () => Value | undefined;
-  /** The original is the stored object itself, and not one that was put together for this read. */
+  /**
+   * Whether the copy's original is the stored object itself, rather than one built for the read.
+   */
   readonly isStored: boolean;
 }
 
-/** A change of a copy that never reached the state. */
+/** A change that a handler made to a value read from state, without writing the value back. */
 export interface UnsavedChange {
   readonly place: Place;
   readonly isStored: boolean;
 }
 
 export class Copies {
-  /** One for each place and key, so that reading in a loop does not pile them up. */
+  /**
+   * The copies given to the handler. One is tracked per place and key, so loops do not pile them
+   * up.
+   */
   readonly #byPlace = new Map<Place, Map<string, Copy>>();
 
   /** A copy of a stored value: the same one until something else is stored there. */
@@ -83,7 +88,7 @@ function isUnsaved({ value, original, read, isStored }: Copy): boolean {
   return isStored ? read() === original : isSame(original, read());
 }
 
-/** @param other anything, since a handler has had it */
+/** Tests deep equality. `other` may be anything, since a handler may have modified it. */
 function isSame(value: Value, other: unknown): boolean {
   if (typeof value !== "object" || value === null) return value === other;
   if (typeof other !== "object" || other === null) return false;

@@ -14,7 +14,7 @@ const counterGrowth = 24;
 export class CounterDraft implements DraftNode {
   readonly place: Place;
   #added = 0;
-  /** Cached, because handlers usually both read and write a counter. */
+  /** The writable handle, cached because handlers usually both read and write a counter. */
   #handle: CounterHandle | undefined = undefined;
 
   constructor(place: Place) {
@@ -31,7 +31,10 @@ export class CounterDraft implements DraftNode {
     return counterValue(this.#committed()) + this.#added;
   }
 
-  /** @throws LatticeError `invalid_argument` unless `by` and the new value are finite */
+  /**
+   * Adds to the counter.
+   * @throws LatticeError `invalid_argument` unless `by` and the new value are finite
+   */
   add(by: number): void {
     const added = this.#added + by;
     if (!Number.isFinite(by)) {

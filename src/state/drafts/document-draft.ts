@@ -27,27 +27,29 @@ import {
 } from "../documents/fresh-document.ts";
 import { requireYjs } from "../yjs.ts";
 
-/** Most bytes of a document with its history. */
+/** The size limit of a document including its edit history. */
 export const historyBytesMax = 3 * documentBytesMax;
 /**
- * Most bytes of a turn's change during a network partition, update and edits, which must fit in one
- * message: enough to rewrite a whole text.
+ * The size limit of one turn's document change during a network partition. The change must fit in
+ * one message, and the limit is enough to rewrite a whole text.
  */
 const changeBytesMax = 13 * 1024 * 1024;
 
 /** What a turn did to the document. */
 export interface DocumentChange {
   readonly update: Uint8Array;
-  /** The update is a fresh document, which replaces the old one. */
+  /** Whether the update is a fresh document, which replaces the old one and its history. */
   readonly isFresh: boolean;
-  /** The same in words, in case the document has been replaced where the commit arrives; only for forks. */
+  /**
+   * The change as plain edits, in case the receiver has replaced the document. Only forks set it.
+   */
   readonly edits?: Edits;
 }
 
 type EditedSection = Pick<DocumentSection, "take" | "bytes" | "read">;
 
 export class DocumentDraft {
-  /** That the turn begins a fresh document, whatever editors there may be. */
+  /** Whether this turn discards the document's edit history, even if editors have it open. */
   compacts: "never" | "if it pays" | "always" = "never";
   readonly #name: string;
   readonly #section: EditedSection;
@@ -55,15 +57,18 @@ export class DocumentDraft {
   readonly #updates: Uint8Array[] = [];
   readonly #patches: Patches[] = [];
   readonly #collect = (update: Uint8Array): void => void this.#updates.push(update);
-  /** The document as the turn leaves it. */
+  /** The document that this turn edits. */
   readonly working: WorkingDocument;
-  /** In a fork, all changes are made in steps. */
+  /**
+   * Tracks the edits in progress, so that they can be undone or, in a fork, turned into a patch.
+   */
   #step: Step | undefined;
-  /** The document holds more than `#updates` say, or belongs to the section again. */
+  /** Whether the borrowed document must not be given back: it was already, or is partly updated. */
   #isSpent = false;
 
   /**
-   * @param section its initial state; the parsed document is taken for this turn
+   * Starts a turn's edits of an entity's document.
+   * @param section the stored document, whose parsed form this turn borrows
    * @param writer becomes the Yjs client id. Yjs itself uses 32 bits; 53 work in all of 13.6
    */
   constructor(name: string, section: EditedSection, writer: WriterId) {
@@ -75,7 +80,7 @@ export class DocumentDraft {
     this.working.document.on("update", this.#collect);
   }
 
-  /** The document, to be changed. */
+  /** Returns the Yjs document for editing. */
   edit(): Doc {
     const { document } = this.working;
     if (!isTermWriter(this.#writer)) this.#step ??= new Step(document);
@@ -83,10 +88,10 @@ export class DocumentDraft {
   }
 
   /**
-   * Applies the update of an editor. One that is refused is undone, and not dropped: what its editor
-   * writes next builds on it.
-   *
-   * @param judge returns why it is refused, if it is
+   * Applies an editor's update. A refused update is undone rather than dropped, because the
+   * editor's next updates build on it.
+   * @param judge returns the reason to refuse the update, if there is one
+   * @returns the reason if the update was refused
    * @throws LatticeError as `checkUpdate` and `applyChecked` do
    */
   receive(
@@ -112,7 +117,7 @@ export class DocumentDraft {
     step.undo(this.#writer, () => this.#restoringId(author));
     step.end();
     this.#step = undefined;
-    // Encoded anew, so that nobody is sent what was refused.
+    // Encode the update again, so that the refused content is never sent on.
     const yjs = requireYjs();
     const undone = yjs.encodeStateAsUpdate(document, yjs.encodeStateVector(new Map(step.past)));
     this.#updates.splice(earlierCount, Infinity, undone);
@@ -148,7 +153,9 @@ export class DocumentDraft {
     return update && { update, isFresh: false };
   }
 
-  /** The turn is over. A document that it has not changed need not be parsed again. */
+  /**
+   * Gives an unchanged document back at the end of the turn, so that it need not be parsed again.
+   */
   release(): void {
     if (this.#isSpent || this.#updates.length > 0) return;
     this.#isSpent = true;
@@ -157,9 +164,10 @@ export class DocumentDraft {
   }
 
   /**
-   * An id so low that a restored key loses to what its editor has written there since. Terms follow one
-   * another, so they can share such ids; each begins elsewhere, in case editors have seen a commit that was
-   * lost. A fork cannot know which ids the other side uses, and keeps its own.
+   * The Yjs client id under which refused writes to map keys are undone. It is low, so that the
+   * editor's later writes win. Successive primaries can share these ids, but each starts at a
+   * different one, in case editors have seen a commit that was lost. A fork cannot know which ids
+   * the other side uses, so it uses its writer id.
    */
   #restoringId({ nodes }: Author): number {
     if (!isTermWriter(this.#writer)) return this.#writer;
@@ -187,7 +195,9 @@ export class DocumentDraft {
     return isDue || bytes > 1.5 * fresh.length + historyBytes ? fresh : undefined;
   }
 
-  /** Whether the content has grown beyond its limit, in this step or in the whole turn. */
+  /**
+   * The error to report if `step`, or else the whole turn, has grown the content past its limit.
+   */
   #excess(step?: Step): LatticeError | undefined {
     const atMost = this.#updates.reduce((sum, { length }) => sum + length, this.#section.bytes);
     if (atMost <= documentBytesMax) return undefined;
@@ -225,7 +235,10 @@ export class DocumentDraft {
   }
 }
 
-/** Yjs deletes formatting that has no effect by itself, and would do so again after each refusal. */
+/**
+ * Whether a step only deletes redundant formatting. Yjs does that by itself, and would repeat it
+ * after every refusal.
+ */
 function isTidying(step: Step): boolean {
   const [inserted] = newItemsOf(step);
   return inserted === undefined && patchesOf(step).length === 0;

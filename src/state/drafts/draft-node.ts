@@ -19,15 +19,15 @@ import type { Scope } from "./scope.ts";
 export type AnyKind = Kind<unknown, unknown, unknown>;
 
 export interface DraftNode {
-  /** Whether a reader sees anything here. */
+  /** Whether this field or map entry holds anything visible to readers. */
   readonly isPresent: boolean;
-  /** Forgets this turn's changes here and below. */
+  /** Discards this turn's changes to this node and its children. */
   reset(): void;
-  /** Appends this turn's operations here. `sequence`: that of the new commit. */
+  /** Appends this node's changes to `operations`. `sequence` is the number of the new commit. */
   collect(operations: OperationList, sequence: number): void;
   /** The plain value, this turn's changes included. */
   plain(): Value | undefined;
-  /** The object that users work with. */
+  /** The object through which user code accesses this node, such as a `Counter`. */
   handle(isWritable: boolean): unknown;
 }
 
@@ -36,14 +36,16 @@ export interface Container {
   committedChild(key: string): StateNode | undefined;
 }
 
-/** The location of a node. */
+/** The location of a field or map entry in a turn's draft of the state. */
 export class Place {
   readonly scope: Scope;
   readonly kind: AnyKind;
   readonly path: Path;
   readonly #container: Container | undefined;
 
-  /** @param container `undefined` for a field. */
+  /**
+   * Creates a location inside the map `container`, or of a top-level field if that is `undefined`.
+   */
   constructor(scope: Scope, kind: AnyKind, path: Path, container: Container | undefined) {
     this.scope = scope;
     this.kind = kind;
@@ -58,25 +60,27 @@ export class Place {
     return this.#container.committedChild(key);
   }
 
-  /** What handlers have read in this turn. */
+  /** Tracks the copies of state values that the handler has read in this turn. */
   get copies(): Copies {
     return (this.scope.copies ??= new Copies());
   }
 
-  /** The field and keys, for messages. */
+  /** The field's name and the map keys, joined by dots, for error messages. */
   get label(): string {
     const [field, ...keys] = this.path;
     return [field!.slice(field!.indexOf("/") + 1), ...keys].join(".");
   }
 
-  /** The error for an impossible request of a handler. @param problem must not quote state */
+  /**
+   * Creates the error for a handler's invalid use of this field. `problem` must not quote state.
+   */
   refusal(problem: string): DataError {
     return new DataError("invalid_argument", this.label, problem);
   }
 
   /**
-   * Any well-formed text can be a key of a map, even an empty one. @throws DataError
-   * `invalid_argument`
+   * Checks that a map key is a well-formed string within the size limit. It may be empty.
+   * @throws DataError `invalid_argument`
    */
   checkKey(key: unknown): asserts key is string {
     if (typeof key !== "string") throw this.refusal(`a key must be a string, not ${typeOf(key)}`);

@@ -17,10 +17,10 @@ import type { Seen } from "../crdt/seen.ts";
 import { showValue, storeValue, valueBytes } from "../crdt/stored-value.ts";
 
 interface Change {
-  /** `undefined`: removed. */
+  /** The element's new value, or `undefined` if it was removed. */
   readonly value: Value | undefined;
   readonly seen: Seen;
-  /** What it counts towards the growth of the turn. */
+  /** The estimated size of this change, which counts towards the turn's write limit. */
   readonly bytes: number;
 }
 
@@ -57,7 +57,7 @@ export class ElementsDraft implements DraftNode {
     return stored === undefined ? undefined : showValue(stored);
   }
 
-  /** The same as a copy, for users. */
+  /** A copy of the value under `key`, which is safe to pass to user code. */
   copy(key: string, isWritable: boolean): Value | undefined {
     const stored = this.#stored(key);
     if (typeof stored !== "object" || stored === null) return stored;
@@ -65,7 +65,7 @@ export class ElementsDraft implements DraftNode {
     return this.place.copies.ofStored(this.place, key, stored, () => this.#stored(key));
   }
 
-  /** Committed elements first, in their order, then this turn's. */
+  /** Iterates over the committed keys first, then over the keys that this turn added. */
   *keys(): IterableIterator<string> {
     this.place.scope.checkReadable();
     const children = this.#committed();
@@ -81,7 +81,7 @@ export class ElementsDraft implements DraftNode {
     for (const key of this.keys()) yield [key, this.get(key)!];
   }
 
-  /** @param value belongs to the state from now on. */
+  /** Writes an element. The state takes ownership of `value`, so the caller must not modify it. */
   write(key: string, value: Value): void {
     const bytes = entryGrowth + key.length + valueBytes(value);
     this.#count(key, bytes);
@@ -142,7 +142,7 @@ export class ElementsDraft implements DraftNode {
     return cell === undefined ? undefined : winner(cell).value;
   }
 
-  /** Counts these bytes in place of what the turn has written under the key before. */
+  /** Counts a write towards the turn's size limit, replacing its earlier write to `key`, if any. */
   #count(key: string, bytes: number): void {
     this.place.scope.grow(bytes - (this.#changes?.get(key)?.bytes ?? 0));
   }
@@ -252,7 +252,7 @@ class ValueMapHandle implements ValueMap<Value> {
 
   delete(key: string): void {
     this.#draft.place.scope.checkWritable(this.#isWritable);
-    // A number would miss the key that it spells.
+    // Reject a number that matches a string key, since the delete would silently do nothing.
     if (typeof key === "number" && this.#draft.has(String(key))) this.#draft.place.checkKey(key);
     this.#draft.remove(key);
   }

@@ -1,4 +1,7 @@
-/** A turn's changes of the envelope, apart from its recorded result. Few turns have any. */
+/**
+ * A turn's changes to the entity's outbox, feed and call records, apart from its own result. Few
+ * turns have any.
+ */
 import { DataError } from "../../model/data-error.ts";
 import { limits } from "../../model/limits.ts";
 import { eventBytes, type Feed, type StoredEvent } from "../envelope/feed.ts";
@@ -29,7 +32,7 @@ export class EnvelopeDraft {
     return this.#sends > 0 || this.emitted.length > 0;
   }
 
-  /** See `Draft.endCalls`. */
+  /** Lets the dedupe records of a caller's calls numbered under `below` expire by `until`. */
   endCalls(ended: Omit<EndOperation, "type">): void {
     this.#add({ type: "end", ...ended });
   }
@@ -77,7 +80,7 @@ export class EnvelopeDraft {
     this.confirm([id]);
   }
 
-  /** Drops a finally refused call. Returns it, or `undefined` if there is none. */
+  /** Discards a refused send. Returns it, or `undefined` if there is none. */
   discard(id: SendId): FailedSend | undefined {
     const { failed, failures } = this.#scope.entity.outbox;
     const send = failed.find((kept) => isSameSend(kept, id));
@@ -92,7 +95,7 @@ export class EnvelopeDraft {
     return send;
   }
 
-  /** See `Draft.adoptEnvelope`. */
+  /** Adds the call records, sends and feed that the entity had in another cluster. */
   adopt({ records, entries, failed, feed }: WholeEnvelope): void {
     for (const call of records) this.#add({ type: "record", call });
     if (entries.length + failed.length > 0) this.#add({ type: "outbox", entries, failed });
@@ -100,7 +103,7 @@ export class EnvelopeDraft {
   }
 
   collect(operations: OperationList): void {
-    // A feed has no counters, which alone need the sequence.
+    // Only counters need the sequence number, and a feed has none.
     if (this.#adoptedFeed !== undefined) collectFields(this.#adoptedFeed, operations, 0);
     for (const operation of this.#operations) operations.push(operation);
     this.feed?.collect(operations, this.#scope.writer);

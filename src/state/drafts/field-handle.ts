@@ -7,15 +7,15 @@ import { DataError } from "../../model/data-error.ts";
 import { LatticeError } from "../../model/error.ts";
 import { liveState } from "../../model/value-check.ts";
 
-/** `toJSON` returns the plain value. */
+/** A state handle whose `toJSON` returns its plain value. */
 interface Printable {
   toJSON(): unknown;
 }
 
 /**
- * Completes a class of handles. A proxy at the end of the prototype chain sees assignments to unknown
- * names, so that the methods cost no more than those of any class.
- * @param advice how this kind is changed
+ * Makes a class of state handles printable, and makes assignments to them throw. A proxy at the end
+ * of the prototype chain catches unknown names, so method calls are not slowed down.
+ * @param advice the part of the error message that says how to change this kind of state
  */
 export function guardHandles(
   { prototype }: { readonly prototype: Printable },
@@ -32,10 +32,15 @@ export function guardHandles(
   Object.setPrototypeOf(prototype, new Proxy(printing, { set: (_, name) => refuse(name) }));
 }
 
-/** The members by which `ctx.state` and its fields are printed, and `checkValue` knows them. */
+/**
+ * The prototype that makes `ctx.state` and its fields printable, and marks them for `checkValue`.
+ */
 export const printing = {
   [liveState]: true,
-  /** Or `${count}` would be "[object Object]", and `balance < amount` always false. */
+  /**
+   * Coerces a handle to its value. Otherwise `${count}` would be "[object Object]", and `balance <
+   * amount` always false.
+   */
   [Symbol.toPrimitive](this: Printable): unknown {
     const plain = this.toJSON();
     return typeof plain === "object" && plain !== null ? JSON.stringify(plain) : plain;

@@ -10,7 +10,7 @@ import type { OperationList } from "./operation-list.ts";
 import { plainOfNode, recordOf } from "../crdt/plain-node.ts";
 import { removalAt } from "./removal-draft.ts";
 
-/** Makes the draft of one kind. Passed in, because maps can contain maps. */
+/** Creates the draft of a map's entry. It is passed in because maps can contain maps. */
 export type MakeDraft = (place: Place) => DraftNode;
 
 export class MapDraft implements DraftNode, Container {
@@ -48,7 +48,7 @@ export class MapDraft implements DraftNode, Container {
     return isPresent(node) ? plainOfNode(this.#childKind, node) : undefined;
   }
 
-  /** The same as a copy, for users. */
+  /** A copy of the value under `key`, which is safe to pass to user code. */
   copy(key: string, isWritable: boolean): Value | undefined {
     const plain = this.get(key);
     if (typeof plain !== "object") return plain;
@@ -58,7 +58,7 @@ export class MapDraft implements DraftNode, Container {
     return this.place.copies.ofComposed(this.place, key, plain, () => this.get(key));
   }
 
-  /** Committed keys first, in their order, then this turn's. */
+  /** Iterates over the committed keys first, then over the keys that this turn added. */
   *keys(): IterableIterator<string> {
     this.place.scope.checkReadable();
     const committed = this.#committed();
@@ -169,7 +169,7 @@ class MapHandle implements MapOf<unknown, Value | undefined> {
 
   delete(key: string): void {
     this.#draft.place.scope.checkWritable(this.#isWritable);
-    // A number would miss the key that it spells.
+    // Reject a number that matches a string key, since the delete would silently do nothing.
     if (typeof key === "number" && this.#draft.has(String(key))) this.#draft.place.checkKey(key);
     this.#draft.remove(key);
   }

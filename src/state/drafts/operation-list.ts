@@ -8,7 +8,7 @@ export class OperationList {
   readonly #items: (Operation | undefined)[] = [];
   #count = 0;
 
-  /** Clears what an abandoned draft has left. */
+  /** Empties the list, which may still hold the operations of an abandoned draft. */
   begin(): void {
     this.#count = 0;
   }
@@ -22,9 +22,9 @@ export class OperationList {
     this.#count += 1;
   }
 
-  /** Returns the operations in a new array of exactly their number. */
+  /** Moves the operations into a new, exactly sized array, and leaves the list empty. */
   take(): Operation[] {
-    // By hand: for so few, `slice` and `fill` cost more as calls into the engine.
+    // For a few items, a loop is faster than `slice` and `fill`.
     const taken = new Array<Operation>(this.#count);
     for (let index = 0; index < taken.length; index++) {
       taken[index] = this.#items[index]!;

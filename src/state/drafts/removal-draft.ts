@@ -9,8 +9,7 @@ import type { Scope } from "./scope.ts";
 import { seenByAll, type Seen } from "../crdt/seen.ts";
 
 /**
- * `undefined` if there is nothing to remove, such as the remains of a deleted counter whose term
- * has not been retired yet.
+ * The operation that removes `node` at `path`, or `undefined` if it is absent or only tombstones.
  */
 export function removalAt(
   scope: Scope,
@@ -27,7 +26,7 @@ export function removalAt(
   return { type: "remove", path, seen, floors };
 }
 
-/** Entries that retired writers left in cells: these writers are not in the vector any more. */
+/** The latest sequence of each retired writer with entries under `node`. The vector omits them. */
 function seenOfRetired(context: CausalVector, node: StateNode): Seen {
   const latest = new Map<WriterId, number>();
   collectRetired(context, node, latest);

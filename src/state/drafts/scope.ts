@@ -10,7 +10,7 @@ import type { StateNode } from "../crdt/dict-node.ts";
 import type { DocumentDraft } from "./document-draft.ts";
 import type { Entity } from "../entity.ts";
 
-/** Encoded bytes of an entity's scalars. */
+/** The limit on the encoded size of an entity's state, excluding texts, lists and documents. */
 export const scalarBytesMax = 1024 * 1024;
 
 export class Scope {
@@ -18,9 +18,11 @@ export class Scope {
   readonly writer: WriterId;
   /** The document as this turn sees it; made when a text is first written. */
   document: DocumentDraft | undefined;
-  /** Made when a handler first reads an object, an array or bytes. */
+  /**
+   * Tracks the copies given to the handler. Created when it first reads an object, array or bytes.
+   */
   copies: Copies | undefined;
-  /** Nothing of the entity is seen: it has expired, or this turn has deleted it. */
+  /** Whether the committed state is hidden, because it has expired or this turn has deleted it. */
   isBlank: boolean;
   /** Whether this turn has deleted the entity. */
   isDeleted = false;
@@ -45,7 +47,7 @@ export class Scope {
     return this.isBlank ? undefined : this.entity.contents.get(field);
   }
 
-  /** @throws LatticeError `cancelled` after `revoke`. */
+  /** Checks that the turn is still running. @throws LatticeError `cancelled` after `revoke` */
   checkReadable(): void {
     if (!this.#isRevoked) return;
     throw new LatticeError(
@@ -54,7 +56,10 @@ export class Scope {
     );
   }
 
-  /** @throws LatticeError `cancelled` after `revoke`, `invalid_argument` through a view */
+  /**
+   * Checks that the state may be written, and marks the turn as having written.
+   * @throws LatticeError `cancelled` after `revoke`, `invalid_argument` for a read-only handle
+   */
   checkWritable(isWritable: boolean): void {
     this.checkReadable();
     this.isWritten ||= isWritable;
@@ -64,8 +69,9 @@ export class Scope {
   }
 
   /**
-   * Counts the bytes of a write, less those of the turn's own write that it replaces.
-   * @throws LatticeError `too_large` if one turn writes too much; the bytes are then not counted
+   * Adds to the bytes that this turn has written. `bytes` is negative if it shrinks an earlier
+   * write.
+   * @throws LatticeError `too_large` if the turn writes too much; the bytes are then not counted
    */
   grow(bytes: number): void {
     const growth = this.#growth + bytes;
@@ -73,7 +79,7 @@ export class Scope {
     this.#growth = growth;
   }
 
-  /** Disables all handles. */
+  /** Ends the turn's access to the state: from now on, every handle throws `cancelled`. */
   revoke(): void {
     this.#isRevoked = true;
     this.document?.release();

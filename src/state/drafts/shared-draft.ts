@@ -40,12 +40,12 @@ export class SharedDraft implements DraftNode {
     return !isEmpty(this.plain());
   }
 
-  /** The scope drops the whole document. */
+  /** Discards this turn's edits of all text, list and document fields, which share one document. */
   reset(): void {
     this.#place.scope.document = undefined;
   }
 
-  /** The scope's document contains the changes of all its fields; the draft collects it. */
+  /** Does nothing, because `Draft` collects the edits of all document fields together. */
   collect(): void {
     return;
   }
@@ -63,8 +63,8 @@ export class SharedDraft implements DraftNode {
 }
 
 /**
- * The document that a turn edits. That of an expired entity is emptied and not replaced, so that
- * copies which have not seen this can still merge with it.
+ * Opens the entity's document for a turn to edit. An expired entity's document is emptied rather
+ * than replaced, so that other copies can still merge with it.
  */
 export function openDocument(scope: Scope): DocumentDraft {
   if (scope.document !== undefined) return scope.document;
@@ -80,7 +80,7 @@ function readDocument({ document, isBlank, entity }: Scope): Yjs.Doc | undefined
   return isBlank ? undefined : entity.documents.read();
 }
 
-/** A field, or something inside it. */
+/** A path to a text, list or document field, or to a value nested inside one. */
 class Location {
   readonly #place: Place;
   readonly #steps: Steps;
@@ -99,7 +99,7 @@ class Location {
     return new Location(this.#place, [...this.#steps, ...steps], this.#isWritable);
   }
 
-  /** A shared type or a stored value; `undefined` if there is nothing. */
+  /** The Yjs type or stored value at this location, or `undefined` if there is none. */
   find(): unknown {
     this.#place.scope.checkReadable();
     const document = readDocument(this.#place.scope);
@@ -111,7 +111,7 @@ class Location {
     return found === undefined ? undefined : plainOfElement(found);
   }
 
-  /** The same for users. @param empty stands for nothing */
+  /** A copy of the value at this location for user code, or `empty` if there is no value. */
   copy(empty?: Value): Value | undefined {
     const read = (): Value | undefined => {
       const plain = this.plain();
@@ -122,14 +122,19 @@ class Location {
     return this.#place.copies.ofComposed(this.#place, JSON.stringify(this.#steps), plain, read);
   }
 
-  /** The text or list here, or the value that stands for one. */
+  /**
+   * The text or list at this location, as a Yjs type or a plain value. Throws for any other kind.
+   */
   sequence(kind: "text" | "list"): { readonly length: number } {
     const found = this.find() ?? emptyOf[kind];
     if (isLike(found, kind) || isShared(found, kind)) return found as { length: number };
     throw this.refusal(`it holds no ${kind} there`);
   }
 
-  /** The shared type here, to be changed. It is made if there is nothing, or a plain value like it. */
+  /**
+   * The Yjs type at this location, for editing. It is created, or converted from a plain value, if
+   * needed.
+   */
   open<K extends SharedKindName>(kind: K): Shared[K] {
     this.#place.scope.checkWritable(this.#isWritable);
     openDocument(this.#place.scope).edit();
@@ -142,7 +147,7 @@ class Location {
     return shared as Shared[K];
   }
 
-  /** @param element `undefined` deletes */
+  /** Stores `element` at this location, or deletes the current value if it is `undefined`. */
   put(element: unknown): void {
     this.#place.scope.checkWritable(this.#isWritable);
     if (element === undefined && this.find() === undefined) return;
@@ -156,7 +161,9 @@ class Location {
     else parent.open("document").set(step, element);
   }
 
-  /** Checks it as deep inside the field as it is going to be. */
+  /**
+   * Validates a value to be stored here, counting this location's depth towards the nesting limit.
+   */
   checked(value: unknown): Value {
     const whole = checkValue(
       this.#steps.reduce((inner) => [inner], value),

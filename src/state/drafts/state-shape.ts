@@ -35,7 +35,10 @@ export interface StateShape {
 /** A cache: each shape is compiled once. */
 const compiled = new WeakMap<Shape, StateShape>();
 
-/** @throws LatticeError `invalid_argument` for an unsupported kind. */
+/**
+ * Compiles a function's `state` definition, and caches the result.
+ * @throws LatticeError `invalid_argument` for an unsupported kind
+ */
 export function stateShape(shape: Shape): StateShape {
   let ready = compiled.get(shape);
   if (ready === undefined) {
@@ -51,7 +54,7 @@ export class FieldDrafts {
   readonly #shape: StateShape;
   #only: DraftNode | undefined = undefined;
   #onlyIndex = 0;
-  /** By field, with holes, once several are used. */
+  /** The drafts by field index, allocated once the turn uses a second field. */
   #nodes: (DraftNode | undefined)[] | undefined = undefined;
 
   constructor(scope: Scope, shape: StateShape) {
@@ -77,7 +80,7 @@ export class FieldDrafts {
     return recordOf(this.#shape.fields.map(({ name }, index) => [name, this.at(index).plain()]));
   }
 
-  /** Those made so far, with their fields. */
+  /** The fields that this turn has accessed so far, with their drafts. */
   used(): readonly (readonly [FieldShape, DraftNode])[] {
     const { fields } = this.#shape;
     if (this.#only === undefined) return [];
@@ -136,7 +139,7 @@ function compile(shape: Shape): StateShape {
   return { fields, stateOf: (nodes, isWritable) => new Proxy(new State(nodes, isWritable), traps) };
 }
 
-/** What lies behind `ctx.state`. */
+/** The target of the `ctx.state` proxy. */
 class State {
   readonly #nodes: FieldDrafts;
   readonly #isWritable: boolean;
@@ -159,8 +162,8 @@ class State {
 Object.setPrototypeOf(State.prototype, printing);
 
 /**
- * A proxy, because the fields have to be own properties for `{ ...ctx.state }` and `Object.keys`, and
- * defining them anew in every turn would cost more.
+ * The proxy traps of `ctx.state`. Fields must be own properties for `{ ...ctx.state }` and
+ * `Object.keys`, and a proxy is cheaper than defining them in every turn.
  */
 function trapsOf(names: readonly string[]): ProxyHandler<State> {
   const indexes = new Map<string | symbol, number>(names.map((name, index) => [name, index]));

@@ -32,7 +32,7 @@ interface Used {
 export class TimersDraft {
   readonly #scope: Scope;
   readonly #elements: ElementsDraft;
-  /** Of the pending timers without a lease; computed when one is set. */
+  /** The count and input size of the timers without a lease. Computed when a timer is first set. */
   #used: Used | undefined = undefined;
 
   constructor(scope: Scope) {
@@ -70,7 +70,7 @@ export class TimersDraft {
     this.#used = { count, inputBytes };
   }
 
-  /** The same for one with a lease. */
+  /** Sets a timer that waits for a client to disconnect. Such timers have a limit of their own. */
   setLeased(timer: TimerSetting): void {
     this.#scope.checkReadable();
     const { size } = this.#elements;
@@ -82,7 +82,7 @@ export class TimersDraft {
     this.#write(timer);
   }
 
-  /** @returns whether there was one */
+  /** Cancels a timer, and returns whether it existed. */
   cancel(id: string): boolean {
     this.#scope.checkReadable();
     if (!this.#elements.has(id)) return false;
@@ -106,7 +106,7 @@ export class TimersDraft {
     return true;
   }
 
-  /** Forgets this turn's changes: the entity is deleted. */
+  /** Discards this turn's changes to timers. Called when the turn deletes the entity. */
   reset(): void {
     this.#elements.reset();
     this.#used = undefined;

@@ -2,7 +2,10 @@
 import { MalformedBytes } from "../../codec/malformed.ts";
 import { LatticeError } from "../../model/error.ts";
 
-/** @throws LatticeError `incompatible` instead of what decoding throws */
+/**
+ * Runs the decoder `read`.
+ * @throws LatticeError `incompatible`, naming `what`, if the bytes are malformed
+ */
 export function decoding<T>(what: string, read: () => T): T {
   try {
     return read();
@@ -17,7 +20,7 @@ export function decoding<T>(what: string, read: () => T): T {
   }
 }
 
-/** Reports a problem inside `decoding`. */
+/** Throws the error for malformed bytes, which `decoding` turns into a `LatticeError`. */
 export function malformed(problem: string): never {
   throw new MalformedBytes(problem);
 }

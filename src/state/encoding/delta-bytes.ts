@@ -50,7 +50,9 @@ export const codes = {
   outbox: 12,
 } as const;
 
-/** It never overwrites bytes that it has returned, so one shared writer is safe. */
+/**
+ * The writer for all deltas. Sharing is safe, as it never overwrites bytes that it has returned.
+ */
 const shared = new ByteWriter(8 * 1024);
 
 export function writeDelta(commit: CommitBody & { readonly sequence: number }): Uint8Array {
@@ -67,7 +69,7 @@ export function writeDelta(commit: CommitBody & { readonly sequence: number }): 
   return writer.take();
 }
 
-/** @throws LatticeError `incompatible` */
+/** Decodes and validates a commit's body. @throws LatticeError `incompatible` if it is malformed */
 export function readDelta(commit: CommitLike): CommitBody {
   return decoding(`a change of ${commit.entity}`, () => {
     if (!isPositive(commit.writer) || !isPositive(commit.sequence)) malformed("has no number");
@@ -90,7 +92,7 @@ export function readDelta(commit: CommitLike): CommitBody {
   });
 }
 
-/** Writes an operation without its code; `sequence` is that of its commit. */
+/** Encodes an operation without its type code. `sequence` is the number of its commit. */
 export function writeOperation(writer: ByteWriter, operation: Operation, sequence: number): void {
   switch (operation.type) {
     case "add":
@@ -154,7 +156,7 @@ export function writeOperation(writer: ByteWriter, operation: Operation, sequenc
   }
 }
 
-/** Reads an operation, its code first. */
+/** Decodes an operation, starting at its type code. */
 export function readOperation(reader: ByteReader, sequence: number): Operation {
   const code = reader.u8();
   switch (code) {
@@ -254,7 +256,7 @@ export function readCall(reader: ByteReader): EndedCall {
   };
 }
 
-/** The code in front of an operation. */
+/** The type code that precedes an encoded operation. */
 export function codeOf({ type }: Operation): number {
   return codes[type];
 }
@@ -264,7 +266,7 @@ function writePath(writer: ByteWriter, path: Path): void {
   for (const step of path) writer.string(step);
 }
 
-/** @param leaf the type that it must end at; `undefined`: the path may end anywhere. */
+/** Decodes a state path. If `leaf` is given, the path must end at a leaf of that type. */
 function readPath(reader: ByteReader, leaf: LeafType | undefined): Path {
   const length = reader.varint();
   const field = scalars.readName(reader);

@@ -6,9 +6,9 @@ import type { HybridTime } from "../../model/time.ts";
 
 const varintBytesMax = 8;
 
-/** @param delta a commit's body; returns 0 if it is malformed */
+/** The timestamp in an encoded commit, or 0 if the commit is malformed. */
 export function stampOf(delta: Uint8Array): HybridTime {
-  // After the version and the incarnation: see `delta-bytes.ts`.
+  // Skip the version and the incarnation (see `delta-bytes.ts`).
   let at = 1;
   while (at < delta.length && delta[at]! >= 0x80) at += 1;
   at += 1;

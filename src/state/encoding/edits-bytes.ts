@@ -38,7 +38,7 @@ function isPlain({ type, nested, entries, text }: Patch): boolean {
   return type === "Text" && nested.length + entries.length === 0 && !isRich;
 }
 
-/** Whether an update is one that only brings edits. */
+/** Whether the bytes are plain edits appended to an empty Yjs update, rather than a real update. */
 export function isEdits(update: Uint8Array): boolean {
   return update.length > 2 && update[0] === 0 && update[1] === 0;
 }

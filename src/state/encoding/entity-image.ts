@@ -28,10 +28,16 @@ import { valueBytes } from "../crdt/stored-value.ts";
 
 const imageVersion = 5;
 const output = new ByteWriter(8 * 1024);
-/** Bits that state which parts of the past are present. */
+/**
+ * The flag bits of an encoded `PastWriters`: retirement is disabled, and retired writers follow.
+ */
 const pastBits = { stays: 1, left: 2 } as const;
 
-/** @param hashAt for a hash: the watermark below which calls do not come again */
+/**
+ * Encodes a whole entity.
+ * @param hashAt selects the canonical form for hashing, which omits call records that expired
+ *   before this time
+ */
 export function writeImage(parts: StoredParts, hashAt?: number): Uint8Array {
   const canonical = hashAt !== undefined;
   const writer = output;
@@ -54,7 +60,7 @@ export function writeImage(parts: StoredParts, hashAt?: number): Uint8Array {
   return writer.take();
 }
 
-/** @throws LatticeError `incompatible` */
+/** Decodes a whole entity. @throws LatticeError `incompatible` if the image is malformed */
 export function readImage(name: string, image: Uint8Array): StoredParts {
   return decoding(`a copy of ${name}`, () => {
     const reader = new ByteReader(image);
@@ -155,7 +161,7 @@ function writeNode(writing: Writing, node: StateNode): void {
   }
 }
 
-/** @param depth how many dicts are above the leaf */
+/** Decodes a state node that has `depth` levels of dicts above its leaves. */
 function readNode(reading: Reading, depth: number, leaf: LeafType): StateNode {
   const { reader } = reading;
   const count = reader.count(scalars.lengthMax, 2);

@@ -23,7 +23,10 @@ type EnvelopeParts = Pick<
 
 const noSends: Sends = { entries: [], failed: [] };
 
-/** @param hashAt see `writeImage` */
+/**
+ * Encodes an entity's call records, outbox, document and postponed changes.
+ * @param hashAt selects the canonical form for hashing, as in `writeImage`
+ */
 export function writeEnvelope(
   writer: ByteWriter,
   parts: EnvelopeParts,
@@ -31,7 +34,7 @@ export function writeEnvelope(
 ): void {
   const { dedupeIfAny: dedupe, outboxIfAny: outbox, documentsIfAny, postponed } = parts;
   writeList(writer, dedupe?.records(hashAt), (to, record) => {
-    // How long a record is kept, and what it declares as settled, is not part of its meaning.
+    // A hash leaves out a record's lifetime and the answers that it acknowledges.
     writeCall(to, hashAt === undefined ? record : { ...record, received: 0, settled: 0, until: 0 });
     to.varint(record.hybridTime);
   });
@@ -113,7 +116,7 @@ function writeList<T>(
   if (items !== undefined) for (const item of items) write(writer, item);
 }
 
-/** Items take at least one byte each, so a wrong count fails at the end of the bytes. */
+/** Decodes a length-prefixed list. A count that exceeds the remaining bytes is rejected. */
 function readList<T>(reader: ByteReader, countMax: number, read: () => T): T[] {
   const count = reader.count(countMax, 1);
   const items: T[] = [];

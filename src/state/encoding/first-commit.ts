@@ -1,6 +1,7 @@
 /**
- * Tells from the bytes of an entity's first commit (`delta-bytes.ts`) whether the entity may be
- * packed. A node that starts has a million of them, and need not build an entity for each.
+ * Decides from an entity's encoded first commit (`delta-bytes.ts`) whether the entity can be kept
+ * as bytes. A starting node may load a million such commits, and this saves building an entity for
+ * each.
  */
 import { ByteReader } from "../../codec/byte-reader.ts";
 import type { CommitLike } from "../commit-like.ts";
@@ -13,8 +14,8 @@ import { shortBytesMax } from "./short-bytes.ts";
 const deltaBytesMax = 512;
 
 /**
- * The digest of an entity that has only this commit, if it is small and nothing of it waits.
- * `undefined` in any doubt: then the commit has to be applied.
+ * The digest of the entity that this first commit creates, if the entity is small and has no
+ * pending work. Returns `undefined` in case of doubt: the commit must then be applied.
  * @throws MalformedBytes
  */
 export function packedDigestOf({
@@ -43,21 +44,27 @@ export function packedDigestOf({
 
 const tendedFields = [timersField, expiryField, feedField, taskRecordsField];
 
-/** False unless it adds or writes where nothing was, in a field that nobody has to look after. */
+/**
+ * Skips an encoded operation. Returns false unless it is a first addition or write to a field that
+ * needs no background work, unlike timers, expiry, events and tasks.
+ */
 function skipsChange(reader: ByteReader, code: number): boolean {
   if (code !== codes.add && code !== codes.write) return false;
   const stepCount = reader.varint();
   const field = readName(reader);
   if (tendedFields.includes(field)) return false;
   for (let step = 1; step < stepCount; step++) skipBytes(reader);
-  // How long ago the run of a counter began, or how many writes were seen.
+  // This is the age of a counter's run, or the number of other writers that a write had seen.
   if (reader.varint() !== 0) return false;
   if (code === codes.add) readNumber(reader);
   else skipBytes(reader);
   return true;
 }
 
-/** False unless it has succeeded with a short result: other records have to be forgotten in time. */
+/**
+ * Skips an encoded call record. Returns whether the call succeeded with a short result: any other
+ * record has to be expired later.
+ */
 function skipsCall(reader: ByteReader): boolean {
   skipBytes(reader); // caller
   reader.varint(); // number

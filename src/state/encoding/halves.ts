@@ -5,7 +5,7 @@
  */
 const lowRange = 2 ** 32;
 
-/** The upper 21 bits. */
+/** The upper 21 bits of a 53-bit integer. */
 export function highHalf(value: number): number {
   return (value / lowRange) | 0;
 }

@@ -14,7 +14,7 @@ import type { Seen } from "../crdt/seen.ts";
 /** Upper limit for strings and lists in state, which always fit in one frame. */
 export const lengthMax = limits.nodeFrameBytesMax;
 
-/** Any finite number: small integers take few bytes, others nine. */
+/** Encodes a finite number. Small integers take a few bytes, and other numbers nine. */
 export function writeNumber(writer: ByteWriter, value: number): void {
   if (Number.isSafeInteger(value) && !Object.is(value, -0)) {
     writer.u8(value < 0 ? 1 : 0);
@@ -43,7 +43,7 @@ export function readValue(reader: ByteReader): Value {
   return decodeValue(reader.bytes());
 }
 
-/** Ids, sequences and the like: at least 1. */
+/** Decodes an integer that must be at least 1, such as an id or a sequence number. */
 export function readPositive(reader: ByteReader): number {
   const value = reader.varint();
   if (value === 0) malformed("has a zero where there is none");
@@ -57,17 +57,17 @@ export function readString(reader: ByteReader): string {
 const names = new KeyCache();
 const fewBytes = 16;
 
-/** Of a caller or a field: many entities keep the same few, and so share one string. */
+/** Decodes and interns a name, such as a caller's or a field's, which many entities share. */
 export function readName(reader: ByteReader): string {
   return reader.cachedText(reader.varint(), names);
 }
 
-/** A copy, so that stored bytes do not keep a whole frame alive. */
+/** Decodes a byte string into a copy, so that stored bytes do not keep a whole frame alive. */
 export function readBytes(reader: ByteReader): Uint8Array {
   const length = reader.varint();
   if (length === 0) return emptyBytes;
   if (length > fewBytes) return reader.raw(length).slice();
-  // Cheaper than a view and its copy, as for most results.
+  // Most results are this short, and a loop is cheaper than creating a view and copying it.
   const bytes = new Uint8Array(length);
   for (let index = 0; index < length; index += 1) bytes[index] = reader.u8();
   return bytes;
@@ -85,7 +85,7 @@ export function readPairs(reader: ByteReader): number[] {
   return pairs;
 }
 
-/** Ids, ascending and without duplicates. */
+/** Encodes a list of ids, which must be ascending and without duplicates. */
 export function writeIds(writer: ByteWriter, ids: readonly number[]): void {
   writer.varint(ids.length);
   for (const id of ids) writer.varint(id);

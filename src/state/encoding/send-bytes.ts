@@ -7,7 +7,7 @@ import type { TimedSend } from "../envelope/send.ts";
 import { readRequest, writeRequest } from "./request-bytes.ts";
 import * as scalars from "./scalar-bytes.ts";
 
-/** What an outbox holds, but for refusals that were dropped. */
+/** The pending and refused sends of an outbox, excluding refused sends that were discarded. */
 export interface Sends {
   readonly entries: readonly OutboxEntry[];
   readonly failed: readonly FailedSend[];

@@ -5,12 +5,12 @@
  */
 export const shortBytesMax = 7;
 
-/** The length and the first three bytes. */
+/** Packs the length and the first three bytes of a short byte string into one integer. */
 export function shortHead(bytes: Uint8Array): number {
   return (bytes.length << 24) | packed(bytes, 0, 3);
 }
 
-/** The last four bytes. */
+/** Packs the fourth to seventh bytes of a short byte string into one integer. */
 export function shortTail(bytes: Uint8Array): number {
   return packed(bytes, 3, shortBytesMax);
 }

@@ -12,33 +12,32 @@ export interface CallName {
   readonly path: string;
 }
 
-/** What the caller has all answers to at this time: none of these calls will be repeated. */
+/** A caller's acknowledgement of the calls whose answers it has, and which it will not repeat. */
 export interface Settled {
-  /** Its own calls of this entity below this number. */
+  /** The caller has the answers to its direct calls to this entity that are numbered below this. */
   readonly received: number;
-  /** All its calls below this number, with all calls that they caused. */
+  /** All of the caller's calls numbered below this have settled, including their nested calls. */
   readonly settled: number;
 }
 
 /** A call and how it ended. */
 export interface EndedCall extends CallName, Settled {
-  /**
-   * Until when it may be repeated, and so has to be remembered, in milliseconds of the cluster's
-   * time.
-   */
+  /** The cluster time in ms until which the call may be retried, and its record must be kept. */
   readonly until: number;
-  /** `callDigest` of operation and input. */
+  /**
+   * A hash of the call's operation, input and principal (`callDigest`), which a retry must match.
+   */
   readonly digest: number;
   readonly outcome: Outcome;
 }
 
 /** One recorded call. */
 export interface CallRecord extends EndedCall {
-  /** Stamp of the commit that recorded it. */
+  /** The timestamp of the commit that recorded the call. */
   readonly hybridTime: HybridTime;
 }
 
-/** A record with its own copy of the bytes, to be kept. */
+/** Creates a call's record for long-term storage, with its own copy of the outcome's bytes. */
 export function recordOf(call: EndedCall, hybridTime: HybridTime, until = call.until): CallRecord {
   const { caller, number, path, received, settled, digest } = call;
   const outcome = ownOutcome(call.outcome);
@@ -53,7 +52,7 @@ export function isSettled({ number, path }: Omit<CallName, "caller">, known: Set
 /** Estimated bytes in memory of a record without caller and outcome. */
 const recordBytes = 300;
 
-/** Estimated bytes in memory. */
+/** The estimated memory size of a call's record. */
 export function bytesOfCall(call: Pick<EndedCall, "caller" | "outcome">): number {
   return recordBytes + call.caller.length + outcomeBytes(call.outcome);
 }

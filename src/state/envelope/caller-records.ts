@@ -13,26 +13,26 @@ import {
 } from "./call-record.ts";
 import type { CopyOnWriteToken } from "../crdt/copy-on-write.ts";
 
-/** Up to so many records are checked every time. */
+/** While a caller has at most this many records, settled ones are pruned on every addition. */
 const fewMax = 8;
 
 export class CallerRecords implements Settled {
   readonly token: CopyOnWriteToken;
   received = 0;
   settled = 0;
-  /** The latest `until` of all its records. */
+  /** The latest time until which any of this caller's recorded calls may be retried. */
   until = 0;
   bytes = 0;
   #records: CallRecord[] = [];
-  /** Bytes left after the last cleanup. */
+  /** The size of the records after the last pruning. They are pruned again when it has doubled. */
   #keptBytes = 0;
 
-  /** @param token of the copy of an entity that may change it in place */
+  /** Creates an empty list of records, which only the holder of `token` may change in place. */
   constructor(token: CopyOnWriteToken) {
     this.token = token;
   }
 
-  /** This object if it has `token`, otherwise a copy that has it. */
+  /** Returns records that the holder of `token` may modify: these if it owns them, else a copy. */
   ownedBy(token: CopyOnWriteToken): CallerRecords {
     if (this.token === token) return this;
     const copy = new CallerRecords(token);
@@ -71,7 +71,7 @@ export class CallerRecords implements Settled {
       this.bytes += bytesOfCall(first) - bytesOfCall(known);
       this.#records[at] = {
         ...first,
-        // Copies that are made of the records have to know as much.
+        // Copies are rebuilt from the records alone, so keep the highest values of both.
         received: Math.max(known.received, record.received),
         settled: Math.max(known.settled, record.settled),
         until: Math.max(known.until, record.until),
@@ -86,7 +86,7 @@ export class CallerRecords implements Settled {
     if (isDue) this.#keep(() => true);
   }
 
-  /** The caller's calls below a number cannot be repeated after `until`. */
+  /** Makes the records of calls numbered under `below` expire no later than `until`. */
   endBelow(below: number, until: number): void {
     this.#records = this.#records.map((record) =>
       record.number < below ? { ...record, until: Math.min(record.until, until) } : record,
@@ -94,10 +94,7 @@ export class CallerRecords implements Settled {
     this.until = this.#records.reduce((latest, record) => Math.max(latest, record.until), 0);
   }
 
-  /**
-   * Drops records of calls that cannot be repeated. @param watermark calls that ended before it do
-   * not run
-   */
+  /** Drops the records of calls that can no longer be retried at the time `watermark`. */
   expire(watermark: number): void {
     this.#keep((record) => record.until >= watermark);
   }

@@ -1,11 +1,12 @@
 /**
- * Which version of a function's code wrote the state last, so that a newer one knows when `migrate`
- * has to run. It is a hidden field, an ordinary cell: code that migrates raises it, older code that
- * changes the state lowers it, and what neither touches has none, which means version 1.
+ * Records which version of a function's code last wrote the state, so that newer code knows when to
+ * run `migrate`. The version is an ordinary cell in a hidden field. Migrating code raises it, and
+ * older code lowers it when it changes the state. State without the field has version 1.
  *
- * A cell alone cannot tell that a fork was merged, whose commits it had not seen. So an entry also says
- * how many commits of forks were there when it was written, and holds as long as there are no others.
- * Those of the fork that reads do not count: they came after what it began with.
+ * A cell alone cannot show that a fork's commits were merged in later. So an entry also stores the
+ * number of fork commits at the time of writing, and is valid only while that number is unchanged.
+ * A fork that reads the version does not count its own commits, which build on the state that it
+ * started from.
  */
 import type { WriterId } from "../../model/ids.ts";
 import type { Value } from "../../model/value.ts";
@@ -13,20 +14,22 @@ import { isTermWriter } from "../../model/writer.ts";
 import type { CausalVector } from "../crdt/causal-vector.ts";
 import type { CellEntry } from "../crdt/cell-entry.ts";
 
-/** The code that a turn runs. */
+/** The version of the function code that a turn runs, and whether that code migrates state. */
 export interface Code {
   readonly version: number;
-  /** It brings older state up. Only then is the version noted in state that has none. */
+  /**
+   * Whether the code migrates older state. Only such code records its version in unversioned state.
+   */
   readonly migrates: boolean;
 }
 
-/** What is known of state that no migrating code has written. */
+/** The version assumed for state that has no valid version stamp. */
 const oldestVersion = 1;
 
 /**
- * The version that all of the state is at.
- * @param cell what the field holds
- * @param reader who numbers the commits of the turn that asks; 0: it only reads
+ * The code version to which all of an entity's state is known to be migrated.
+ * @param cell the content of the hidden version field
+ * @param reader the writer id of the asking turn, or 0 for a read-only access
  */
 export function versionIn(
   cell: CellEntry | undefined,
@@ -43,7 +46,7 @@ export function versionIn(
   return version;
 }
 
-/** What the field says once `writer` has brought the state to this version. */
+/** The value to store in the hidden version field when `writer` leaves the state at `version`. */
 export function versionStamp(version: number, context: CausalVector, writer: WriterId): Value {
   const forkCommits = forkCommitsIn(context, writer);
   return forkCommits === 0 ? version : [version, forkCommits];
@@ -54,7 +57,7 @@ function versionOf(stamp: Value, forkCommits: number): number {
   return typeof version === "number" && seen === forkCommits ? version : oldestVersion;
 }
 
-/** Commits of forks, apart from `own`. Forks never leave a vector. */
+/** Counts the commits of all forks except `own`. Forks are never retired, so it never falls. */
 function forkCommitsIn({ pairs }: CausalVector, own: WriterId): number {
   let count = 0;
   for (let index = 0; index < pairs.length; index += 2) {

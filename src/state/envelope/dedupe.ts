@@ -29,7 +29,7 @@ import { newToken, noToken, type CopyOnWriteToken } from "../crdt/copy-on-write.
 import { bytesOfShort, shortBytesMax, shortHead, shortTail } from "../encoding/short-bytes.ts";
 
 export type DedupeLookup =
-  /** It has run: return this outcome if the retry has the same `digest`. */
+  /** The call has already run. A retry with the same `digest` gets this outcome. */
   | { readonly type: "hit"; readonly outcome: Outcome; readonly digest: number }
   /** A late duplicate of a call that its caller already has the answer to: it must not run. */
   | { readonly type: "forgotten" }
@@ -38,20 +38,20 @@ export type DedupeLookup =
 const isNew: DedupeLookup = { type: "new" };
 const isForgotten: DedupeLookup = { type: "forgotten" };
 /**
- * Callers sampled to estimate when an eighth of them will have expired: that is when all are
- * checked again.
+ * The number of callers sampled to schedule the next sweep of call records, which is due when an
+ * eighth of the callers have expired.
  */
 const sampleSize = 64;
 
 export class DedupeTable {
-  /** All records, once there are several. */
+  /** The call records by caller, or `undefined` while the table holds at most one record. */
   #callers: LayeredMap<CallerRecords> | undefined = undefined;
   /** Records with this token may be changed in place; `noToken` while a clone shares the records. */
   #token: CopyOnWriteToken = noToken;
   #bytes = 0;
-  /** Below this watermark hardly anything would expire, so nothing is checked. */
+  /** The watermark after which the next sweep for expired records is worthwhile. */
   #expireAt = 0;
-  /** The lone record; none without a caller. */
+  /** The caller of the table's single inline record, or `undefined` if there is no such record. */
   #caller: string | undefined = undefined;
   #path = "";
   #number = 0;
@@ -63,30 +63,34 @@ export class DedupeTable {
   #digestLow = 0;
   #timeHigh = 0;
   #timeLow = 0;
-  /** A short result, inline; other outcomes are objects. */
+  /** The length and first bytes of the inline record's result, if it is short enough to pack. */
   #shortHead = 0;
   #shortTail = 0;
   #outcome: Outcome | undefined = undefined;
 
-  /** Makes a table of records in any order. */
+  /** Builds a dedupe table from records in any order. */
   static of(records: readonly CallRecord[]): DedupeTable {
     const table = new DedupeTable();
     for (const record of records) table.#add(record);
     return table;
   }
 
-  /** Estimated bytes in memory beyond the table itself, which includes one short result. */
+  /** The estimated memory size of the records. A single record with a short result counts as 0. */
   get bytes(): number {
     if (this.#callers !== undefined) return this.#bytes;
     return this.#outcome === undefined ? 0 : bytesOfCall(this.#lone());
   }
 
-  /** See `Entity.prefetch`: of its first, middle and last fields. */
+  /**
+   * Loads this object into the CPU cache by reading fields across it. The result has no meaning.
+   */
   prefetch(): number {
     return this.#bytes + this.#number + this.#shortTail;
   }
 
-  /** What is known of a call of `caller`, which says by it what is settled. */
+  /**
+   * Looks up whether a call has already run. `settled` is the acknowledgement sent with the call.
+   */
   lookup(caller: string, call: Omit<CallName, "caller">, settled: Settled): DedupeLookup {
     if (isSettled(call, settled)) return isForgotten;
     if (this.#callers !== undefined) {
@@ -102,9 +106,9 @@ export class DedupeTable {
   }
 
   /**
-   * Records how a call ended, and drops the calls that it declares as settled. Late duplicates of
-   * those are recognized by this record, which therefore stays as long as any earlier one of its
-   * caller.
+   * Records a call's outcome, and drops the earlier records that the call acknowledges. The new
+   * record identifies late duplicates of those calls, so it is kept at least as long as they would
+   * have been.
    */
   record(call: EndedCall, hybridTime: HybridTime): void {
     const until = Math.max(call.until, this.#knownUntil(call.caller));
@@ -112,7 +116,7 @@ export class DedupeTable {
     else this.#add(recordOf(call, hybridTime, until));
   }
 
-  /** The calls of `caller` below a number cannot be repeated after `until`. */
+  /** Makes the records of `caller`'s calls numbered under `below` expire no later than `until`. */
   endBelow(caller: string, below: number, until: number): void {
     if (this.#callers !== undefined) {
       const records = this.#callers.get(caller);
@@ -123,10 +127,7 @@ export class DedupeTable {
     }
   }
 
-  /**
-   * Drops records of calls that cannot be repeated. @param watermark calls that ended before it do
-   * not run
-   */
+  /** Drops the records of calls that can no longer be retried at the time `watermark`. */
   expire(watermark: number): void {
     if (this.#callers === undefined) {
       if (this.#caller !== undefined && this.#until < watermark) this.#clear();
@@ -144,7 +145,7 @@ export class DedupeTable {
       }
       place += 1;
       if (place % step === 0) sample.push(records.until);
-      // The newest record stays as long as any.
+      // A caller's newest record expires last, so a single record needs no further check.
       if (records.count === 1) continue;
       const before = records.bytes;
       const own = this.#own(caller, records);
@@ -155,14 +156,14 @@ export class DedupeTable {
     this.#shrink();
   }
 
-  /** Whether none of its calls can be repeated. */
+  /** Whether none of the recorded calls can still be retried at the time `watermark`. */
   isOver(watermark: number): boolean {
     if (this.#callers === undefined) return this.#caller === undefined || this.#until < watermark;
     for (const { until } of this.#callers.values()) if (until >= watermark) return false;
     return true;
   }
 
-  /** Joins another copy. */
+  /** Adds the records of another copy of the table. */
   merge(other: DedupeTable): void {
     for (const record of other.records()) this.#add(record);
   }
@@ -190,7 +191,7 @@ export class DedupeTable {
     return copy;
   }
 
-  /** The records that still count, by caller and call. @param watermark see `expire` */
+  /** The records of calls that may still be retried at `watermark`, sorted by caller and call. */
   records(watermark = 0): CallRecord[] {
     if (this.#callers === undefined) {
       const isLive = this.#caller !== undefined && this.#until >= watermark;
@@ -200,7 +201,10 @@ export class DedupeTable {
     return records.filter(({ until }) => until >= watermark).sort(compareRecords);
   }
 
-  /** Whether this call can replace the lone record, because it settles it. */
+  /**
+   * Whether `call` can be stored inline: the table is empty, or `call` acknowledges its only
+   * record.
+   */
   #isReplacedBy(call: EndedCall): boolean {
     if (this.#callers !== undefined) return false;
     if (this.#caller === undefined) return true;
@@ -227,7 +231,7 @@ export class DedupeTable {
     this.#untilLow = lowHalf(until);
   }
 
-  /** The lone record, which must exist, as a separate object. */
+  /** Builds an object from the table's single inline record, which must exist. */
   #lone(): CallRecord {
     const short = (): Uint8Array => bytesOfShort(this.#shortHead, this.#shortTail);
     return {
@@ -243,10 +247,10 @@ export class DedupeTable {
     };
   }
 
-  /** Makes a call the lone record. */
+  /** Stores a call as the table's single inline record. */
   #become(call: EndedCall, until: number, hybridTime: HybridTime): void {
     const { digest, outcome } = call;
-    // Usually an equal string: keeping the old one creates no garbage.
+    // The strings are usually equal, and keeping the old ones creates no garbage.
     if (this.#caller !== call.caller) this.#caller = call.caller;
     if (this.#path !== call.path) this.#path = call.path;
     this.#number = call.number;
@@ -275,7 +279,7 @@ export class DedupeTable {
     this.#outcome = undefined;
   }
 
-  /** Adds a record to the others. */
+  /** Adds a record: inline if the table is empty, otherwise to the map of callers. */
   #add(record: CallRecord): void {
     if (this.#callers === undefined && this.#caller === undefined) {
       this.#become(record, record.until, record.hybridTime);
@@ -291,7 +295,7 @@ export class DedupeTable {
     if (this.#callers?.size === 1 && records.count === 1) this.#shrink();
   }
 
-  /** Moves the lone record to the others. */
+  /** Returns the map of callers, first creating it from the inline record if necessary. */
   #spread(): LayeredMap<CallerRecords> {
     if (this.#callers !== undefined) return this.#callers;
     this.#callers = new LayeredMap<CallerRecords>();
@@ -306,7 +310,7 @@ export class DedupeTable {
     return this.#callers;
   }
 
-  /** The callers, for changes. */
+  /** Returns the map of callers for modification, copying it first if a clone shares it. */
   #ownCallers(): LayeredMap<CallerRecords> {
     if (this.#token === noToken) {
       this.#token = newToken();
@@ -315,7 +319,7 @@ export class DedupeTable {
     return this.#callers!;
   }
 
-  /** The records of a caller, for changes. */
+  /** Returns a caller's records for modification, creating or copying them if necessary. */
   #own(caller: string, known: CallerRecords | undefined): CallerRecords {
     const callers = this.#ownCallers();
     const own = known?.ownedBy(this.#token) ?? new CallerRecords(this.#token);
@@ -323,7 +327,7 @@ export class DedupeTable {
     return own;
   }
 
-  /** Stores what is left in the smallest form. */
+  /** Switches back to inline storage if at most one record is left. */
   #shrink(): void {
     if (this.#callers === undefined || this.#callers.size > 1) return;
     const [only] = this.#callers.values();

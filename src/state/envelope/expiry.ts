@@ -1,29 +1,30 @@
 /**
- * When an entity expires: a number in a hidden field of its contents, so that it travels, merges and
- * ends with them.
+ * An entity's expiry time is a number in a hidden field, so it is replicated, merged and deleted
+ * with the other fields.
  *
  *     at > 0   expires at that time, in milliseconds since the epoch
- *     0        is kept for ever, whatever its function says
- *     -at      has expired then, and *lapsed*: a commit has noted it (`Draft.take`)
+ *     0        never expires, whatever its function says
+ *     -at      expired at that time, and has *lapsed*: a commit has noted it (`Draft.take`)
  *
- * Whoever reads an expired entity sees nothing, by the clock alone. What it held stays until it is
- * written again, or deleted long after it has lapsed, so a wrong clock destroys nothing.
+ * An expired entity reads as empty, based on the clock alone. Its contents stay until it is written
+ * again, or deleted long after it has lapsed, so a wrong clock destroys nothing.
  *
- * Of concurrent entries the latest time counts: no side of a split ends what another side keeps.
+ * Among concurrent entries the latest time wins, so one side of a network partition cannot expire
+ * what another side keeps.
  */
 import type { HybridTime } from "../../model/time.ts";
 import type { CellEntry } from "../crdt/cell-entry.ts";
 import type { EntityTimer } from "./timers.ts";
 
-/** Timers of users never have an empty id. */
+/** The id of the timer that fires when an entity expires. Users' timers never have an empty id. */
 export const expiryTimerId = "";
 
-/** The stored form of a time; `Infinity`: never. */
+/** Converts an expiry time to its stored form, in which `Infinity` (never) is 0. */
 export function expiryValue(at: number): number {
   return at === Infinity ? 0 : at;
 }
 
-/** The entry that counts, as it is stored. */
+/** The latest of a cell's concurrently written expiry times, in its stored form. */
 export function storedExpiryIn(cell: CellEntry): number {
   return latest(cell).value as number;
 }
@@ -33,7 +34,7 @@ export function expireAtIn(cell: CellEntry): number {
   return timeOf(latest(cell));
 }
 
-/** When its expiry was noted; 0: it was not. */
+/** When a commit marked the entity as expired, or 0 if none has. */
 export function lapsedAtIn(cell: CellEntry): HybridTime {
   const { value, hybridTime } = latest(cell);
   return (value as number) < 0 ? hybridTime : 0;

@@ -1,5 +1,5 @@
 /**
- * The finally refused calls of an outbox: the newest 128 refusals. A dropped one still occupies its
+ * The newest 128 permanently refused sends of an outbox. A dropped refusal still occupies its
  * place, without its contents, until newer refusals displace it. So what is displaced does not
  * depend on earlier drops, and copies that merge in any order end up equal.
  *
@@ -8,19 +8,19 @@
  */
 import { compareSends, isSameSend, type SendId, type SendRequest, type TimedSend } from "./send.ts";
 
-/** Refusals that are kept, including dropped ones; the oldest go first. */
+/** The most refused sends that an entity keeps, counting discarded ones. The oldest are evicted. */
 export const failedSendsMax = 128;
 
-/** `hybridTime` is when the refusal was recorded. */
+/** A send that was permanently refused. Its `hybridTime` is when the refusal was recorded. */
 export interface FailedSend extends TimedSend, SendRequest {
   readonly code: string;
   readonly message: string;
 }
 
-/** Immutable, so that clones can share it. */
+/** An entity's refused sends. The list is immutable, so that clones can share it. */
 export class FailedSends {
   static readonly none = new FailedSends([], []);
-  /** Oldest first, like `dropped`. */
+  /** The refused sends whose contents are still stored, oldest first. */
   readonly kept: readonly FailedSend[];
   readonly dropped: readonly TimedSend[];
 
@@ -29,7 +29,9 @@ export class FailedSends {
     this.dropped = dropped;
   }
 
-  /** Builds it from refusals in any order. */
+  /**
+   * Builds the list from kept and discarded refusals in any order, evicting the oldest if needed.
+   */
   static of(kept: readonly FailedSend[], dropped: readonly TimedSend[]): FailedSends {
     const gone = sortedOnce(dropped);
     const left = sortedOnce(kept).filter((send) => !gone.some((other) => isSame(other, send)));
@@ -40,7 +42,7 @@ export class FailedSends {
     return new FailedSends(left.filter(isNewer), gone.filter(isNewer));
   }
 
-  /** Refusals that nobody has dropped, oldest first, each call once. */
+  /** The refused sends that have not been discarded, oldest first and without duplicates. */
   get shown(): readonly FailedSend[] {
     const { kept, dropped } = this;
     if (kept.length === 0) return kept;
@@ -51,7 +53,7 @@ export class FailedSends {
     );
   }
 
-  /** Every refusal of a call, shown or not. */
+  /** All stored refusals of one send. Each side of a network partition may have recorded one. */
   refusalsOf(id: SendId): readonly TimedSend[] {
     return this.kept.filter((send) => isSameSend(send, id));
   }

@@ -1,15 +1,15 @@
 /**
- * The feed of an entity: the events that it has emitted, and how far its followers have come. It is
- * part of the envelope, so that the last event of a deleted entity still arrives. Its form is a map
- * of maps of cells, which travels and merges like other state:
+ * The feed of an entity: the events that it has emitted, and each follower's progress. It is part
+ * of the envelope, so that the last event of a deleted entity still arrives. It is stored as a map
+ * of maps of cells, which replicates and merges like other state:
  *
  *     head        ""       [id, first, next, bytes, stamp before the first, missed, cursors]
  *     <id>        number   [type, data, stamp, principal, trace]
- *     unplaced    dot      the same, of a fork
+ *     unplaced    dot      an event that a fork emitted
  *     …                    tables of `features/events`
  *
- * Only primaries number events and remove anything, and their commits are applied in the order of the
- * stream. A fork adds to `unplaced` alone; whoever leads after the merge gives these their places.
+ * Only primaries number events and remove anything, and their commits are applied in the order of
+ * the stream. A fork only adds to `unplaced`, and the primary numbers those events after the merge.
  */
 import type { WriterId } from "../../model/ids.ts";
 import type { HybridTime } from "../../model/time.ts";
@@ -22,20 +22,20 @@ import type { OperationList } from "../drafts/operation-list.ts";
 
 export interface StoredEvent {
   readonly type: string;
-  /** Encoded; empty for none. */
+  /** The event's encoded payload. Empty if there is none. */
   readonly data: Uint8Array;
-  /** Of the commit that gave it its place. */
+  /** The timestamp of the commit that appended the event to the feed. */
   readonly stamp: HybridTime;
-  /** On whose behalf, and in which span, it was emitted; "" for none. */
+  /** The principal on whose behalf the event was emitted, or "" for none. */
   readonly principal: string;
   readonly trace: string;
 }
 
-/** How far the events have been passed on to one follower. */
+/** The progress of delivering a feed's events to one follower. */
 export interface FeedCursor {
-  /** The first event that has not been passed on entirely. */
+  /** The number of the first event that has not been delivered to all its recipients. */
   readonly next: number;
-  /** The last recipient that has it; "" for none. */
+  /** The last recipient that got the partly delivered event, or "" if none has yet. */
   readonly after: string;
 }
 
@@ -52,14 +52,14 @@ type HeadTuple = readonly [
 
 const headTable = "head";
 const unplacedTable = "unplaced";
-/** What an event takes beside its data. */
+/** The estimated size of a stored event, excluding its payload. */
 const eventOverheadBytes = 128;
 
-/** A feed as it is stored, with the changes of one turn on top. */
+/** An entity's stored event feed, overlaid with the changes of one turn. */
 export class Feed {
-  /** The stamp and the writer of its first commit: no other feed has the same. */
+  /** The feed's unique id, made of the timestamp and the writer of its first commit. */
   readonly id: string;
-  /** Events are numbered from 1; those from `first` to below `next` are kept. */
+  /** The number of the oldest retained event. Events are numbered consecutively from 1. */
   #first: number;
   #next: number;
   #bytes: number;
@@ -67,12 +67,12 @@ export class Feed {
   #missedCount: number;
   readonly #cursors = new Map<string, FeedCursor>();
   #hasMoved = false;
-  /** There are other heads than this one: see `#absorb`. */
+  /** Whether a merge of two clusters has left several feeds here that have yet to be combined. */
   #hasRivals: boolean;
   readonly #stored: DictNode | undefined;
   readonly #changes = new Map<string, Map<string, Value | undefined>>();
 
-  /** The stamp and the writer are those of the commit that changes it, if there is one. */
+  /** Opens a stored feed. A new feed gets its id from the current commit's `stamp` and `writer`. */
   constructor(contents: Contents | undefined, stamp: HybridTime = 0, writer: WriterId = 0) {
     this.#stored = asDict(contents?.get(feedField));
     this.#hasRivals = this.#cell(headTable, "")?.next !== undefined;
@@ -93,34 +93,36 @@ export class Feed {
     return this.#next;
   }
 
-  /** Estimated, of the kept events. */
+  /** The estimated size of the retained events. */
   get bytes(): number {
     return this.#bytes;
   }
 
-  /** Events that were dropped before a follower had them. */
+  /** The number of events that were dropped before every follower had received them. */
   get missedCount(): number {
     return this.#missedCount;
   }
 
-  /** By follower. */
+  /** Each follower's position in the feed, by the follower's name. */
   get cursors(): ReadonlyMap<string, FeedCursor> {
     return this.#cursors;
   }
 
-  /** The first event that some follower lacks. */
+  /** The number of the first event that some follower has not received yet. */
   get firstAwaited(): number {
     let first = this.#next;
     for (const { next } of this.#cursors.values()) first = Math.min(first, next);
     return first;
   }
 
-  /** A merge has brought events that have no place yet. */
+  /**
+   * Whether a merge has brought in events that have yet to be numbered and appended to the feed.
+   */
   get hasUnplaced(): boolean {
     return this.#hasRivals || !this.isEmpty(unplacedTable);
   }
 
-  /** It holds more than events which have been passed on. */
+  /** Whether the feed holds anything besides delivered events, and so must be kept. */
   get isNeeded(): boolean {
     const tables = [...(this.#stored?.children.keys() ?? [])];
     const holdsMore = tables.some((table) => table !== headTable && table !== this.id);
@@ -132,7 +134,9 @@ export class Feed {
     return value === undefined ? undefined : eventOf(value);
   }
 
-  /** Of a kept event, or of the one before them. */
+  /**
+   * The timestamp of event `number`, if it is retained or directly precedes the retained events.
+   */
   stampOf(number: number): HybridTime | undefined {
     return number === this.#first - 1 ? this.#stampBefore : this.event(number)?.stamp;
   }
@@ -143,15 +147,15 @@ export class Feed {
     this.#hasMoved = true;
   }
 
-  /** In a fork. @param index among the events of its commit */
+  /** Stores an event without a number, as a fork must. `index` is its position in its commit. */
   addUnplaced(event: StoredEvent, writer: WriterId, index: number): void {
     const order = [event.stamp, writer, index].map((part) => part.toString(36).padStart(11, "0"));
     this.set(unplacedTable, order.join(""), valueOf(event));
   }
 
   /**
-   * Appends what merges have brought, the oldest first.
-   * @param bytesMax after so much the rest is left for another commit
+   * Numbers and appends the events that merges have brought in, oldest first.
+   * @param bytesMax once this many bytes are appended, the rest is left for another commit
    */
   place(stamp: HybridTime, bytesMax: number): void {
     if (!this.hasUnplaced) return;
@@ -165,7 +169,9 @@ export class Feed {
     }
   }
 
-  /** Two clusters have met, each with a feed: of the one that lost, what followers await is kept. */
+  /**
+   * Removes the losing feed after two clusters have merged, and takes over its undelivered events.
+   */
   #absorb([id, , next, , , , cursors]: HeadTuple): void {
     this.#hasMoved = true;
     if (id === this.id) return;
@@ -185,7 +191,7 @@ export class Feed {
     this.#hasMoved = true;
   }
 
-  /** @param cursor `undefined`: it follows no longer */
+  /** Sets a follower's cursor, or removes the follower if `cursor` is `undefined`. */
   move(follower: string, cursor: FeedCursor | undefined): void {
     if (cursor === undefined) this.#cursors.delete(follower);
     else this.#cursors.set(follower, cursor);
@@ -199,7 +205,7 @@ export class Feed {
     return cell && winner(cell).value;
   }
 
-  /** In no order. */
+  /** Up to `most` keys of one of the feed's tables, in no particular order. */
   keys(table: string, most = Infinity): string[] {
     const changes = this.#changes.get(table);
     const keys: string[] = [];
@@ -213,7 +219,7 @@ export class Feed {
     return keys;
   }
 
-  /** Before the changes of this turn. */
+  /** The number of entries in one of the feed's tables, before this turn's changes. */
   sizeOf(table: string): number {
     return this.#table(table)?.size ?? 0;
   }

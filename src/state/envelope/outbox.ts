@@ -12,16 +12,19 @@ import { FailedSends, type FailedSend } from "./failed-sends.ts";
 import { compareSends, isSameSend, type SendId, type SendRequest, type TimedSend } from "./send.ts";
 
 export const sendsMax = 1_024;
-/** Half of the largest message between nodes, so that any commit fits. */
+/** An outbox's size limit: half of the largest message between nodes, so that any commit fits. */
 export const outboxBytesMax = 8 * 1024 * 1024;
-/** A commit's sends are numbered sequence × this + index. Part of the protocol. */
+/**
+ * The most sends in one commit. It is part of the protocol, because a send's number is its commit's
+ * sequence × this limit + its index.
+ */
 export const sendsPerCommitMax = 1_024;
 
-/** `hybridTime` is that of the commit that sent it. */
+/** A send that awaits delivery. Its `hybridTime` is the timestamp of the commit that sent it. */
 export interface OutboxEntry extends TimedSend, SendRequest {}
 
 export class Outbox {
-  /** In the order of `compareSends`; replaced, never modified, so that clones can share it. */
+  /** The pending sends, oldest first. The array is never modified, so that clones can share it. */
   #entries: readonly OutboxEntry[] = [];
   #failures = FailedSends.none;
   #bytes = 0;
@@ -39,12 +42,12 @@ export class Outbox {
     return this.#entries;
   }
 
-  /** Finally refused calls, oldest first. */
+  /** The permanently refused sends, oldest first. */
   get failed(): readonly FailedSend[] {
     return this.#failures.shown;
   }
 
-  /** The same, including dropped ones. */
+  /** The refused sends, including the markers of discarded ones. */
   get failures(): FailedSends {
     return this.#failures;
   }
@@ -80,12 +83,14 @@ export class Outbox {
     this.#failures = this.#failures.with(failed);
   }
 
-  /** Drops refusals, even if they have not arrived here yet. */
+  /** Discards refused sends, even if their refusals have not reached this copy yet. */
   discard(refusals: readonly TimedSend[]): void {
     this.#failures = this.#failures.without(refusals);
   }
 
-  /** Joins another copy: an entry that one side has seen but does not hold was confirmed there. */
+  /**
+   * Merges in another copy of the outbox. A send that one side has seen but lacks stays removed.
+   */
   merge(vector: CausalVector, other: Outbox, otherVector: CausalVector): void {
     const missing = (entries: readonly OutboxEntry[], id: SendId): boolean =>
       !entries.some((entry) => isSameSend(entry, id));
@@ -121,7 +126,7 @@ export class Outbox {
   }
 }
 
-/** Whether the commit that sent the entry is covered. */
+/** Whether `vector` includes the commit that made the send `id`. */
 function coversSend(vector: CausalVector, id: SendId): boolean {
   return vector.covers(id.writer, sequenceOfSend(id));
 }
@@ -140,13 +145,14 @@ export function sendBytes(request: SendRequest): number {
   );
 }
 
-/** Calls and their bytes. */
+/** The number and total size of a group of sends. */
 export interface SendLoad {
   readonly count: number;
   readonly bytes: number;
 }
 
 /**
+ * Checks that a turn's sends fit into the outbox.
  * @throws LatticeError `overloaded` if `sent` does not fit next to the waiting calls, `too_large`
  *   if it can never fit
  */

@@ -1,4 +1,4 @@
-/** How a call ended, as recorded in the dedupe table. Final, so that a retry gets the same. */
+/** How a call ended, as recorded in the dedupe table. A retry gets the same outcome. */
 import { emptyBytes } from "../../codec/byte-reader.ts";
 import { hash53 } from "../../codec/hash53.ts";
 import { sharedEncoding } from "../../codec/value-bytes.ts";
@@ -7,11 +7,12 @@ import type { SeenPosition } from "../../model/log-position.ts";
 
 export type Outcome =
   /**
-   * `value`: the encoded result, empty for `undefined`. `seen`: what the asks of a session's call were
-   * shown, if it made any; a retry does not ask again, and its session has to learn that too.
+   * The call succeeded. `value` is its encoded result, empty for `undefined`. `seen` lists the
+   * positions that its nested calls observed: a retry does not repeat them, but its session needs
+   * them.
    */
   | { readonly type: "ok"; readonly value: Uint8Array; readonly seen?: readonly SeenPosition[] }
-  /** `data`: the encoded data of `ctx.fail`, empty for none. */
+  /** The call failed. `data` is the encoded data of `ctx.fail`, empty for none. */
   | {
       readonly type: "failed";
       readonly code: ErrorCode;
@@ -25,7 +26,7 @@ export function okOutcome(value: Uint8Array, seen?: readonly SeenPosition[]): Ou
     : { type: "ok", value, seen };
 }
 
-/** Estimated bytes in memory. */
+/** The estimated memory size of one `SeenPosition`. */
 const seenPositionBytes = 150;
 
 export function outcomeBytes(outcome: Outcome): number {
@@ -34,7 +35,7 @@ export function outcomeBytes(outcome: Outcome): number {
     : outcome.message.length + outcome.data.length + outcome.code.length;
 }
 
-/** Of every sent call, among others. */
+/** The shared outcome of successful calls without a result, which includes all delivered sends. */
 const noResult: Outcome = { type: "ok", value: emptyBytes };
 
 /** Longer outcomes make up most of the buffer that they are in, and are not worth copying. */
@@ -59,7 +60,7 @@ function ownBytes(bytes: Uint8Array): Uint8Array {
 
 const digestModulus = 2 ** 53;
 const noInputDigest = hash53(new Uint8Array(0));
-/** Most names of operations whose hashes are cached. */
+/** The maximum number of operation names whose hashes are cached. */
 const operationDigestsMax = 4_096;
 const operationDigests = new Map<string, number>();
 
@@ -73,7 +74,7 @@ export function callDigest(operation: string, input: Uint8Array, principal = "")
   return principal === "" ? call : sum(call, hash53(principal));
 }
 
-/** The sum of two 53-bit numbers may be inexact; the difference is exact. */
+/** Adds modulo 2^53, without an intermediate result that would lose precision. */
 function sum(a: number, b: number): number {
   return a >= digestModulus - b ? a - (digestModulus - b) : a + b;
 }

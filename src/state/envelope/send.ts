@@ -5,7 +5,7 @@ import type { HybridTime } from "../../model/time.ts";
 /** Identifies a sent call. */
 export interface SendId {
   readonly writer: WriterId;
-  /** Rises per sending entity and writer, with gaps. */
+  /** The send's number, which increases, with gaps, for each sending entity and writer. */
   readonly number: number;
 }
 
@@ -16,9 +16,9 @@ export interface SendRequest {
   readonly operation: string;
   /** The encoded input, empty for none. */
   readonly input: Uint8Array;
-  /** The span of the turn that sent it, as a W3C traceparent; absent if it has none. */
+  /** The W3C traceparent of the turn that sent the call, if it has one. */
   readonly trace?: string | undefined;
-  /** On whose behalf it was sent; absent for nobody's. */
+  /** The principal on whose behalf the call was sent, if any. */
   readonly principal?: string | undefined;
 }
 
@@ -37,7 +37,7 @@ export function isSameSend(a: SendId, b: SendId): boolean {
   return a.number === b.number && a.writer === b.writer;
 }
 
-/** Orders by time first. */
+/** Orders sends by time, then by writer and number. */
 export function compareSends(a: TimedSend, b: TimedSend): number {
   return a.hybridTime - b.hybridTime || a.writer - b.writer || a.number - b.number;
 }

@@ -1,7 +1,7 @@
 /**
- * The journal of an entity's tasks: cells by the token of a task and the name of an entry, in an internal
- * field. So it replicates, merges, ends and is backed up with the contents, but has a size limit of its
- * own. `features/tasks/stored-task.ts` says what the entries mean.
+ * The records of an entity's tasks: cells in a hidden field, keyed by task token and entry name.
+ * They are replicated, merged, deleted and backed up with the other fields, but have their own size
+ * limit. `features/tasks/stored-task.ts` says what the entries mean.
  */
 import type { WriterId } from "../../model/ids.ts";
 import type { Value } from "../../model/value.ts";
@@ -11,17 +11,19 @@ import { asCell, asDict, nodeBytes, type DictNode, type StateNode } from "../crd
 import { taskRecordsField } from "../crdt/field-tag.ts";
 import type { OperationList } from "../drafts/operation-list.ts";
 
-/** A journal as it is stored, with the changes of one turn on top. */
+/** An entity's stored task records, overlaid with the changes of one turn. */
 export class TaskRecords {
   readonly #stored: () => StateNode | undefined;
   readonly #changes = new Map<string, Map<string, Value | undefined>>();
 
-  /** @param stored the field, which a merge may replace while a turn awaits something */
+  /**
+   * Takes a getter for the stored field, because a merge may replace the field during an `await`.
+   */
   constructor(stored: () => StateNode | undefined) {
     this.#stored = stored;
   }
 
-  /** For reading. */
+  /** Opens the task records in an entity's contents for reading. */
   static of(contents: Contents): TaskRecords {
     return new TaskRecords(() => contents.get(taskRecordsField));
   }
@@ -41,7 +43,7 @@ export class TaskRecords {
     return [...names];
   }
 
-  /** The state's own value: not to be changed. */
+  /** The value of a task's entry. It is not a copy, so the caller must not modify it. */
   get(token: string, entry: string): Value | undefined {
     const changes = this.#changes.get(token);
     if (changes?.has(entry) === true) return changes.get(entry);
@@ -49,7 +51,7 @@ export class TaskRecords {
     return cell && winner(cell).value;
   }
 
-  /** @param value belongs to the state from now on; `undefined` removes the entry */
+  /** Sets a task's entry and takes ownership of `value`. `undefined` removes the entry. */
   set(token: string, entry: string, value: Value | undefined): void {
     const changes = this.#changes.get(token) ?? new Map<string, Value | undefined>();
     this.#changes.set(token, changes.set(entry, value));
@@ -59,7 +61,7 @@ export class TaskRecords {
     for (const entry of this.entries(token)) this.set(token, entry, undefined);
   }
 
-  /** Forgets this turn's changes: the entity is deleted. */
+  /** Discards this turn's changes to task records. Called when the turn deletes the entity. */
   reset(): void {
     this.#changes.clear();
   }
@@ -85,7 +87,7 @@ export class TaskRecords {
   }
 }
 
-/** Its share of `contents.bytes`. Costs a pass over its entries. */
+/** The part of `contents.bytes` that task records take up. Computing it visits every entry. */
 export function taskRecordsBytes(contents: Contents): number {
   return nodeBytes(contents.get(taskRecordsField));
 }

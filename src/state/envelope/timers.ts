@@ -9,25 +9,25 @@ import { winner } from "../crdt/cell-entry.ts";
 import { asCell, asDict, type StateNode } from "../crdt/dict-node.ts";
 
 export const timersMax = 256;
-/** Timers with a lease, which do not count among the others. */
+/** The separate limit, per entity, on timers that wait for a client to disconnect. */
 export const leasesMax = 4_096;
-/** Most bytes of the inputs of all timers together. */
+/** The size limit for the inputs of all of an entity's timers together. */
 export const timerInputBytesMax = 64 * 1024;
 
-/** A timer as it is set. */
+/** The settings of a timer: which handler it runs, when, and with what input. */
 export interface TimerSetting {
   readonly id: string;
-  /** The handler that it runs. */
+  /** The name of the handler that the timer runs. */
   readonly operation: string;
-  /** When it is due, in milliseconds since the epoch. */
+  /** When the timer is due, in milliseconds since the epoch. */
   readonly at: number;
-  /** Its period in milliseconds; `undefined`: it is due once. */
+  /** The timer's period in milliseconds, or `undefined` if it fires once. */
   readonly every: number | undefined;
-  /** Encoded; empty for none. */
+  /** The handler's encoded input. Empty if there is none. */
   readonly input: Uint8Array;
-  /** On whose behalf it was set; absent for nobody's. */
+  /** The principal on whose behalf the timer was set, if any. */
   readonly principal?: string | undefined;
-  /** It waits while this client is connected, and for a while after. */
+  /** Holds the timer back while `client` is connected, and for `graceMs` after it disconnects. */
   readonly lease?: readonly [client: string, graceMs: number] | undefined;
 }
 
@@ -39,11 +39,11 @@ export interface EntityTimer extends TimerSetting {
 
 export const noTimers: readonly EntityTimer[] = Object.freeze([]);
 
-/** Long lists are kept until they change: every commit of their entity asks for them. */
+/** Caches long timer lists until they change, because every commit of their entity reads them. */
 const lists = new WeakMap<object, { changeCount: number; timers: readonly EntityTimer[] }>();
 const keptListMin = 16;
 
-/** All timers in the field of timers, the next one first. */
+/** Decodes all timers in an entity's hidden timers field, sorted by due time. */
 export function timersIn(field: StateNode | undefined): readonly EntityTimer[] {
   const children = asDict(field)?.children;
   if (children === undefined) return noTimers;
@@ -59,7 +59,7 @@ export function timersIn(field: StateNode | undefined): readonly EntityTimer[] {
   return timers.sort(compareTimers);
 }
 
-/** One timer in the field of timers. */
+/** Looks up a timer by id in an entity's hidden timers field. */
 export function timerIn(field: StateNode | undefined, id: string): EntityTimer | undefined {
   return timerOf(id, asDict(field)?.children.get(id));
 }
@@ -69,7 +69,7 @@ export function compareTimers(a: TimerSetting, b: TimerSetting): number {
   return a.at - b.at || (a.id < b.id ? -1 : 1);
 }
 
-/** Whether both were set by the same commit. */
+/** Whether two timers have the same id and were set by the same commit. */
 export function isSameTimer(a: EntityTimer, b: EntityTimer): boolean {
   return a.id === b.id && a.writer === b.writer && a.sequence === b.sequence;
 }
@@ -91,7 +91,7 @@ export function timerValue({ operation, at, every, input, principal, lease }: Ti
   };
 }
 
-/** @returns `undefined` for a value that this version does not recognize as a timer */
+/** Decodes a stored timer. Returns `undefined` if this version does not recognize the value. */
 export function readTimer(id: string, value: Value): TimerSetting | undefined {
   if (typeof value !== "object" || value === null) return undefined;
   const { operation, at, every, input, principal, lease } = value as Readonly<
@@ -109,8 +109,8 @@ export function readTimer(id: string, value: Value): TimerSetting | undefined {
 }
 
 /**
- * @throws LatticeError `overloaded` if so many timers, with inputs of so many bytes, are not
- *   allowed.
+ * Checks the number and total input size of an entity's timers.
+ * @throws LatticeError `overloaded` if either exceeds its limit
  */
 export function checkTimerRoom(count: number, inputBytes: number): void {
   if (count <= timersMax && inputBytes <= timerInputBytesMax) return;
