@@ -1,4 +1,7 @@
-/** How long calls took, to two digits: so a few hundred counters are enough for any number of calls. */
+/**
+ * A histogram of call durations. Rounding to two significant digits keeps it to a few hundred
+ * counters.
+ */
 export class Latencies {
   readonly #counts = new Map<number, number>();
   count = 0;
@@ -9,7 +12,10 @@ export class Latencies {
     this.count += 1;
   }
 
-  /** In milliseconds; 0 if nothing was measured. @param share 0 … 1 of the calls, the quickest */
+  /**
+   * The duration in milliseconds within which `share` (0 to 1) of the calls finished, or 0 if none
+   * was measured.
+   */
   quantile(share: number): number {
     let left = share * this.count;
     let last = 0;

@@ -9,7 +9,10 @@ export interface NodeProgram {
   readonly auth?: Authenticate | undefined;
 }
 
-/** Its functions, and `auth`, if there is one. @throws UsageError */
+/**
+ * Picks the functions and the optional `auth` out of a module's exports.
+ * @throws UsageError if the module exports no functions
+ */
 export function programOf(file: string, exported: Readonly<Record<string, unknown>>): NodeProgram {
   const auth = exported["auth"] as Authenticate | undefined;
   const functions = functionsIn(exported);

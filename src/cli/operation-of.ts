@@ -1,10 +1,13 @@
-/** A handler or query of a handle by its name, which only the user knows. */
+/** Looks up a handler or query by a name from the command line. */
 import { reservedNames } from "../definition/checks/names.ts";
 import { UsageError } from "./usage-error.ts";
 
 export type OperationCall = (input?: unknown) => Promise<unknown>;
 
-/** @throws UsageError for what a handle has besides: `with` is no operation */
+/**
+ * The handler or query of a handle with this name.
+ * @throws UsageError for the handle's other members, such as `with`
+ */
 export function operationOf(handle: object, name: string): OperationCall {
   const call = (handle as Readonly<Record<string, unknown>>)[name];
   if (typeof call !== "function" || (reservedNames as readonly string[]).includes(name)) {

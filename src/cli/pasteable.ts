@@ -7,7 +7,10 @@ export function pasteable(words: readonly string[]): string {
   return [...ownName(), ...words.map(quoted)].join(" ");
 }
 
-/** By `npx`, unless the shell finds the command by its name. */
+/**
+ * The words that invoke this program: `latticework` if the shell can find it, otherwise `npx
+ * latticework`.
+ */
 function ownName(): readonly string[] {
   const { PATH: folders = "", npm_command: underNpm } = process.env;
   const isFound = folders.split(path.delimiter).includes(path.dirname(process.argv[1] ?? ""));

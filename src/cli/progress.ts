@@ -3,7 +3,7 @@ import type { Terminal } from "./terminal.ts";
 
 const redrawMs = 200;
 const lineMs = 10_000;
-/** Before that an estimate is worth nothing. */
+/** How long a task must have run before its remaining time is estimated. */
 const estimateAfterMs = 2_000;
 
 export class Progress {
@@ -12,14 +12,17 @@ export class Progress {
   readonly #shareAtStart: number;
   #saidAt = -Infinity;
 
-  /** @param shareAtStart what was done before, 0 to 1 */
+  /** @param shareAtStart the fraction of the work that an earlier run has done, 0 to 1 */
   constructor(terminal: Terminal, shareAtStart = 0) {
     this.#terminal = terminal;
     this.#shareAtStart = shareAtStart;
     if (!terminal.isInteractive) this.#saidAt = this.#startedAt;
   }
 
-  /** @param share what is done, 0 to 1; `undefined` if nobody knows how much there is */
+  /**
+   * Shows the progress, unless it was shown very recently.
+   * @param share the fraction done, 0 to 1, or `undefined` if the total is unknown
+   */
   show(keys: number, share: number | undefined): void {
     const { isInteractive } = this.#terminal;
     const now = performance.now();

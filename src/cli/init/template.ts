@@ -30,7 +30,10 @@ console.log(await alice.items());
 await client.close();
 `;
 
-/** `npx tsc` checks the types, and writes the JavaScript that `start` runs to `dist`. */
+/**
+ * The `tsconfig.json` of a new project. With it, `npx tsc` writes the JavaScript that `start` runs
+ * to `dist`.
+ */
 export const typescriptFile = `{
   "compilerOptions": {
     "module": "NodeNext",
@@ -52,7 +55,7 @@ dist/
 .env
 `;
 
-/** @param versions of the packages that it needs */
+/** The `package.json` of a new project. */
 export function packageFile(
   name: string,
   versions: Readonly<Record<"dependencies" | "devDependencies", Readonly<Record<string, string>>>>,

@@ -1,4 +1,4 @@
-/** `latticework doctor`: whether everything is set up well, and how to mend what is not. */
+/** `latticework doctor`: checks the cluster's setup, and suggests fixes. */
 import { setTimeout as pause } from "node:timers/promises";
 import type { DoctorView } from "../../views/views.ts";
 import { exitCodes } from "../exit-codes.ts";
@@ -24,7 +24,10 @@ export const run: RunVerb = async (invocation, terminal) => {
   return view.healthy ? exitCodes.ok : exitCodes.unhealthy;
 };
 
-/** After a start or the loss of a node, copies are made for some seconds: that is no finding. */
+/**
+ * Fetches the doctor's findings, first waiting briefly for the copying that normally follows a
+ * start or the loss of a node.
+ */
 async function settled(operator: Operator, terminal: Terminal): Promise<DoctorView> {
   let view = await operator.view("doctor");
   for (let waited = 0; waited < settleSeconds && view.isCopying; waited += 1) {

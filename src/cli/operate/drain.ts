@@ -12,7 +12,8 @@ export const run: RunVerb = async (invocation, terminal) => {
   const entry = await Operator.reach(invocation);
   const { id } = await memberOf(entry, invocation.words[0]);
   const { status, nodes } = await allNodes(entry);
-  // Behind a tunnel its address leads nowhere, or to another node: then `entry` passes the order on.
+  // Behind a tunnel the node's address leads nowhere or to another node, so `entry` forwards the
+  // request.
   const direct = nodes.find(({ member }) => member.id === id)?.reached?.operator;
   await (direct?.post("drain") ?? entry.post(`drain/${encodeURIComponent(id)}`));
   const progress = (): Promise<string | undefined> =>
@@ -25,7 +26,10 @@ export const run: RunVerb = async (invocation, terminal) => {
   terminal.next(["status", ...(status.node === id ? [] : givenNode(invocation))]);
 };
 
-/** Undefined once the node has stopped. */
+/**
+ * Describes how many partitions a draining node has left. Resolves with `undefined` once it has
+ * stopped.
+ */
 async function progressOf(node: Operator): Promise<string | undefined> {
   try {
     return `; partitions left: ${(await node.status()).copies}`;

@@ -1,6 +1,6 @@
 /**
- * Events as lines for people. A node that dies moves hundreds of partitions: what happens to many at
- * the same time is one line with their number.
+ * Formats events as readable lines. A node's death moves hundreds of partitions, so simultaneous
+ * partition events of one type become one line with a count.
  */
 import type { NodeEvent } from "latticework/node";
 import { printable } from "../../views/wording.ts";

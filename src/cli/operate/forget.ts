@@ -1,4 +1,7 @@
-/** `latticework forget 127.0.0.1:7401`: the cluster stops waiting for a node that is lost for good. */
+/**
+ * `latticework forget 127.0.0.1:7401`: the cluster stops waiting for a node that is permanently
+ * lost.
+ */
 import { givenNode } from "../given-node.ts";
 import { UsageError } from "../usage-error.ts";
 import type { RunVerb } from "../verb.ts";

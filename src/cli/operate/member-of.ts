@@ -4,7 +4,10 @@ import { didYouMean } from "../../definition/checks/known-names.ts";
 import { UsageError } from "../usage-error.ts";
 import type { Operator } from "./operator.ts";
 
-/** @throws UsageError with the ids that exist */
+/**
+ * Finds a member by its id or address.
+ * @throws UsageError that lists the existing ids, if none matches
+ */
 export async function memberOf(operator: Operator, id = ""): Promise<MemberState> {
   const { members } = await operator.status();
   const found = members.find((member) => member.id === id || member.address === id);

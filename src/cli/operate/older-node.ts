@@ -1,11 +1,11 @@
-/** During an upgrade, a command may reach a node that does not have its address yet. */
+/** During an upgrade, a command may reach an older node that lacks the HTTP route it needs. */
 import { LatticeError } from "latticework";
 import type { Operator } from "./operator.ts";
 
 /**
- * The answer to a request that older nodes do not know.
- * @param view one that came with the same version
- * @throws LatticeError `incompatible` if the node is too old for it, or what the request threw
+ * Awaits a request that older nodes do not know, and explains its failure on such a node.
+ * @param view a view introduced in the same version as the request, used to probe the node
+ * @throws LatticeError `incompatible` if the node is too old, or else the request's own error
  */
 export async function unlessOlder<T>(
   operator: Operator,
@@ -15,7 +15,7 @@ export async function unlessOlder<T>(
   try {
     return await answer;
   } catch (error) {
-    // A wrong name is `not_found` as well; this question has none.
+    // A wrong name also gives `not_found`, so probe with a view that takes no name.
     const isOlder = isNotFound(error) && (await operator.view(view).then(no, isNotFound));
     if (!isOlder) throw error;
     throw new LatticeError(

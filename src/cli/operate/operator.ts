@@ -7,12 +7,12 @@ import { entrancesOf, restartWaitMs } from "../addresses.ts";
 import { authorizationHeaders } from "../credentials.ts";
 import type { Invocation } from "../verb.ts";
 
-/** A node that does not answer for so long is not waited for. */
+/** The timeout for requests that a node can answer at once. */
 const answerTimeoutMs = 5_000;
 
-/** Whole states are read and written in pieces, and views wait for other nodes: that takes longer. */
+/** The timeout for slow requests, such as imports and views that wait for other nodes. */
 const workTimeoutMs = 60_000;
-/** An answer that stops for so long is given up. */
+/** A streamed response is aborted if no bytes arrive for this long. */
 const silenceMsMax = 20_000;
 const restartLookMs = 200;
 
@@ -27,7 +27,7 @@ interface Problem {
   readonly detail: string;
 }
 
-/** One node that answers. */
+/** A client for one node's `/admin` HTTP API. */
 export class Operator {
   #address: string;
   /** Finds the address of another node of the same cluster. */
@@ -37,15 +37,15 @@ export class Operator {
     this.#address = address;
   }
 
-  /** `ws://host:port` */
+  /** The node's address, such as `ws://host:port`. */
   get address(): string {
     return this.#address;
   }
 
   /**
-   * The first node of `--node` that answers. If it dies, questions go to the next one.
-   * @param timeoutMs for the first answer of each
-   * @throws LatticeError `unavailable` with what each address said
+   * Finds the first node of `--node` that answers. If that node dies, reads go to the next one.
+   * @param timeoutMs how long to wait for each node's first answer
+   * @throws LatticeError `unavailable` with the failure of each address
    */
   static async reach(invocation: Invocation, timeoutMs = answerTimeoutMs): Promise<Operator> {
     const { address, cluster } = await firstToAnswer(invocation, timeoutMs);
@@ -63,7 +63,7 @@ export class Operator {
     return this.#json("POST", page, { timeoutMs: answerTimeoutMs });
   }
 
-  /** What this node finds out about the whole cluster. */
+  /** Fetches a view of the whole cluster, which the node gathers from its peers. */
   view<N extends keyof Views>(name: N, ...words: readonly string[]): Promise<Views[N]> {
     return this.#ask([name, ...words].map(encodeURIComponent).join("/"), workTimeoutMs);
   }
@@ -109,7 +109,10 @@ export class Operator {
     }
   }
 
-  /** The bytes of a long answer as they come. @throws LatticeError `unavailable` if no more do */
+  /**
+   * Streams the bytes of a long response.
+   * @throws LatticeError `unavailable` if the stream stalls or breaks
+   */
   async *read(page: string): AsyncIterable<Uint8Array> {
     const silence = new AbortController();
     let isReaderBusy = false;
@@ -132,13 +135,16 @@ export class Operator {
     }
   }
 
-  /** Sends a text that takes a while to be worked on. @param limit milliseconds, or a signal */
+  /**
+   * Posts a request that may take the node a while.
+   * @param limit a timeout in milliseconds, or a signal that aborts the request
+   */
   send<T>(page: string, body: string, limit: number | AbortSignal = workTimeoutMs): Promise<T> {
     const until = typeof limit === "number" ? { timeoutMs: limit } : { signal: limit };
     return this.#json("POST", page, { ...until, body });
   }
 
-  /** Unlike an order, a question can be repeated at another node. */
+  /** Makes a GET request, and repeats it at another node if this one is unavailable. */
   async #ask<T>(page: string, timeoutMs: number): Promise<T> {
     try {
       return await this.#json<T>("GET", page, { timeoutMs });
@@ -196,7 +202,10 @@ function isUnavailable(error: unknown): error is LatticeError {
   return error instanceof LatticeError && error.code === "unavailable";
 }
 
-/** @param cluster nodes of any other are passed over */
+/**
+ * Finds the first node of `--node` that answers.
+ * @param cluster if given, nodes of other clusters are skipped
+ */
 async function firstToAnswer(
   invocation: Invocation,
   timeoutMs: number,
@@ -231,7 +240,7 @@ export interface ReachedNode {
 
 /** A cluster as one of its nodes knows it. */
 export interface AllNodes {
-  /** Of that node. */
+  /** The status of the node that was asked. */
   readonly status: NodeStatus;
   /** The members that have not left. */
   readonly nodes: readonly {
@@ -240,7 +249,10 @@ export interface AllNodes {
   }[];
 }
 
-/** Asks each member that `entry` knows. @param timeoutMs for the answer of each */
+/**
+ * Fetches the status of each member that `entry` knows.
+ * @param timeoutMs how long to wait for each member
+ */
 export async function allNodes(entry: Operator, timeoutMs = answerTimeoutMs): Promise<AllNodes> {
   const status = await entry.status();
   const self = { operator: new Operator(entry.address), status };
@@ -254,7 +266,7 @@ export async function allNodes(entry: Operator, timeoutMs = answerTimeoutMs): Pr
   return { status, nodes: await Promise.all(nodes) };
 }
 
-/** Version 0.1.0 reports them only in a view, which is slower. */
+/** Fills in the members' boot numbers, which version 0.1.0 reports only in the slower overview. */
 async function withBoots(
   members: readonly MemberState[],
   entry: Operator,
@@ -266,8 +278,8 @@ async function withBoots(
 }
 
 /**
- * Undefined unless this very process answers. From here its address may lead to another node, even one
- * with the same id and cluster name, for example when the cluster is reached through a tunnel.
+ * Contacts a member, and returns `undefined` unless exactly that process answers. Through a tunnel,
+ * its address may lead to another node, even one with the same id and cluster name.
  */
 async function reachMember(
   member: MemberState,

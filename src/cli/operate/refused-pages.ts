@@ -5,8 +5,8 @@ import { unlessOlder } from "./older-node.ts";
 import type { Operator } from "./operator.ts";
 
 /**
- * The oldest `limit` as one page. It takes no more than there were at the start, so it ends even
- * while sends keep being refused.
+ * Reads the oldest `limit` refused sends as one page. It reads no more than existed at the start,
+ * so it ends even while sends keep being refused.
  * @param sender a function, `function/key`, or "" for all
  */
 export async function readRefused(

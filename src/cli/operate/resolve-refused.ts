@@ -22,7 +22,7 @@ interface Task {
 
 const done = { redeliver: "redelivered", discard: "discarded" } as const;
 
-/** The verb that gives this order for one refused send, or with `--all` for many. */
+/** Builds the verb that redelivers or discards one refused send, or many with `--all`. */
 export function verbFor(order: Order): { readonly run: RunVerb } {
   const run: RunVerb = async (invocation, terminal) => {
     const [sender = "", id] = invocation.words;
@@ -55,7 +55,7 @@ async function resolveAll(task: Task, from: string): Promise<void> {
   // One at a time and oldest first, so that a target gets them in their original order.
   for (const { sender, id } of view.sends) {
     await resolveOne(task, sender, id).catch((error: unknown) => {
-      // Somebody else has dealt with it since it was listed.
+      // The send has been redelivered or discarded since it was listed.
       if (!isNotFound(error)) throw error;
     });
   }

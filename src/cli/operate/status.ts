@@ -33,7 +33,7 @@ export const run: RunVerb = async (invocation, terminal) => {
       `${terminal.paint("yellow", "●")} ${upgrade.what}\n  ${adviceText(upgrade, invocation)}`,
     );
   }
-  // Absent in the answer of an older node.
+  // Older nodes do not report this count.
   const hasRefused = view.refusedSendCount > 0;
   if (hasRefused) {
     const refused = counted(view.refusedSendCount, "refused send");

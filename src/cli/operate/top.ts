@@ -1,6 +1,6 @@
 /**
- * `latticework top`: which functions, or which keys of one, keep the cluster busy. On a terminal it
- * goes on until Ctrl-C, elsewhere it measures once.
+ * `latticework top`: shows the busiest functions, or the busiest keys of one. On a terminal it
+ * refreshes until Ctrl-C; elsewhere it measures once.
  */
 import { setTimeout as pause } from "node:timers/promises";
 import { LatticeError } from "latticework";

@@ -2,11 +2,11 @@
 import type { Demand } from "latticework/node";
 import type { Started } from "../start/announce.ts";
 
-/** `measure` is answered with `demand`. */
+/** The commands that `start --scale` sends to a node. The node answers `measure` with `demand`. */
 export type ToNode = "measure" | "retire" | "leave";
 
 export type FromNode =
   | ({ readonly type: "ready" } & Started)
   | { readonly type: "demand"; readonly demand: Demand }
-  /** Its copies are on other nodes. */
+  /** The node has moved all its copies to other nodes. */
   | { readonly type: "retired" };

@@ -12,7 +12,10 @@ export interface GroupEvents {
   measured(demand: Demand): void;
   died(number: number, how: Ending): void;
   removed(number: number, problem: string | undefined): void;
-  /** No process is left. @param failure how a node ended that could not start, or leave */
+  /**
+   * Called when no process is left.
+   * @param failure the exit code or signal of a node that failed to start or to leave
+   */
   ended(failure: Ending | undefined): void;
 }
 
@@ -21,7 +24,7 @@ interface Slot extends NodeSlot<ChildNode<ToNode, FromNode>, Started> {
 }
 
 const restartBackOff = { baseMs: 500, maxMs: 30_000 };
-/** A node that has run so long is restarted at once. */
+/** A node's restart back-off is reset once it has run for this long. */
 const steadyMs = 60_000;
 
 export class NodeGroup {
@@ -29,19 +32,22 @@ export class NodeGroup {
   readonly #plan: ScalePlan;
   readonly #events: GroupEvents;
   readonly #slots = new Map<number, Slot>();
-  /** Has ended. Its folder stays until the others have written down that they do without it. */
+  /**
+   * The number of a node that has retired. Its folder is kept until the other nodes have recorded
+   * that they no longer need it.
+   */
   #retired: number | undefined;
   #phase: "starting" | "running" | "ending" = "starting";
   #failure: Ending | undefined;
 
-  /** @param words of the command that is a node, without its flags */
+  /** @param words the command-line arguments that start a node, without its flags */
   constructor(words: readonly string[], plan: ScalePlan, events: GroupEvents) {
     this.#words = words;
     this.#plan = plan;
     this.#events = events;
   }
 
-  /** `undefined` unless all nodes serve. */
+  /** The ids of the group's nodes, or `undefined` unless all of them are serving. */
   get ids(): readonly string[] | undefined {
     const ids = [...this.#slots.values()].flatMap(({ ready }) => ready?.id ?? []);
     return this.#phase === "running" && ids.length === this.#slots.size ? ids : undefined;
@@ -56,7 +62,7 @@ export class NodeGroup {
     this.#slots.get(1)?.process?.send("measure");
   }
 
-  /** @returns its number */
+  /** Starts another node, and returns its number. */
   add(): number {
     let number = 1;
     while (this.#slots.has(number)) number += 1;
@@ -65,7 +71,7 @@ export class NodeGroup {
     return number;
   }
 
-  /** @returns its number */
+  /** Asks the node with the highest number to retire, and returns that number. */
   remove(): number {
     const slot = this.#slots.get(Math.max(...this.#slots.keys()))!;
     slot.ready = undefined;
@@ -116,7 +122,7 @@ export class NodeGroup {
     if (this.#phase === "ending") return slot.process?.send("leave");
     slot.ready = started;
     if (this.#phase === "running") return this.#events.ready(started, false);
-    // The first address that is shown must be one that stays.
+    // Announce node 1 first, because it is never removed.
     if (slot.number !== 1) return;
     this.#phase = "running";
     this.#events.ready(started, true);
@@ -135,7 +141,7 @@ export class NodeGroup {
     const folder = this.#plan.dataDirOf(number);
     try {
       if (folder !== undefined) {
-        // Half a folder must never be taken for a node's.
+        // Rename first, so that a half-deleted folder is never taken for a node's data.
         rmSync(`${folder}.retired`, { recursive: true, force: true });
         renameSync(folder, `${folder}.retired`);
         rmSync(`${folder}.retired`, { recursive: true });
@@ -151,7 +157,7 @@ export class NodeGroup {
       this.#events.died(slot.number, how);
       const delayMs = fullJitterMs(restartBackOff, slot.crashCount++, Math.random);
       setTimeout(() => this.#launch(slot), delayMs).unref();
-      // It may come back waiting for the disk of the node that has just retired.
+      // The restarted node may wait for the disk of the node that has just retired.
       if (this.#retired !== undefined) this.add();
       return;
     }

@@ -35,7 +35,7 @@ export const run: RunVerb = async ({ words: [file = "", flags = "{}"] }) => {
   }
 };
 
-/** Also resolves if the parent is gone. */
+/** Sends a message to the parent process. Also resolves if the parent is gone. */
 function say(message: FromNode): Promise<void> {
   return new Promise((resolve) => process.send?.(message, () => resolve()));
 }

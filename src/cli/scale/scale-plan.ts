@@ -1,4 +1,4 @@
-/** The flags of `start --scale`, checked, and what they make of each node's. */
+/** Validates the flags of `start --scale`, and derives each node's flags from them. */
 import { existsSync, readdirSync } from "node:fs";
 import { hostname } from "node:os";
 import path from "node:path";
@@ -16,14 +16,17 @@ export interface ScaleFlags extends NodeFlags {
 
 const portMax = 65_535;
 
-/** Nodes are numbered from 1. The first is the one that the same flags start without `--scale`. */
+/**
+ * The settings of each node of `start --scale`. Nodes are numbered from 1, and node 1 is the one
+ * that the same flags start without `--scale`.
+ */
 export class ScalePlan {
   readonly rules: ScaleRules;
-  /** The upper end as it was given. */
+  /** The maximum given in `--scale`, before it is capped at the number of processors. */
   readonly wantedMax: number;
   readonly #flags: NodeFlags;
 
-  /** @throws UsageError */
+  /** @throws UsageError if the flags are invalid, or conflict with `--scale` */
   constructor({ scale, scaleDownAfter, ...flags }: ScaleFlags, processorCount: number) {
     const [min, max] = rangeOf(scale);
     checkFlags(flags, min, max);
@@ -38,7 +41,10 @@ export class ScalePlan {
     };
   }
 
-  /** Also all that have a data folder, which the others may be waiting for. */
+  /**
+   * The numbers of the nodes to start with: the minimum, and all that have a data folder, since the
+   * others may wait for them.
+   */
   firstNodes(): readonly number[] {
     const { dataDir = "" } = this.#flags;
     const names = existsSync(dataDir) ? readdirSync(dataDir) : [];
@@ -78,7 +84,7 @@ export class ScalePlan {
   }
 }
 
-/** `1..8`, or `4` for exactly so many. @throws UsageError */
+/** Parses a range such as `1..8`, or a single number. @throws UsageError for anything else */
 export function rangeOf(text: string): readonly [min: number, max: number] {
   const [, first, last = first] = /^(\d{1,4})(?:\.\.(\d{1,4}))?$/.exec(text.trim()) ?? [];
   const [min, max] = [Number(first), Number(last)];

@@ -1,18 +1,23 @@
-/** Decides when a machine gets another node, or one fewer. Pure: it is told the time and the load. */
+/**
+ * Decides when a machine gains or loses a node. It is pure: the time and the load are passed in.
+ */
 import { nodesWanted, type Demand } from "../../views/nodes-wanted.ts";
 
 export interface ScaleRules {
-  /** Of this machine's nodes. */
+  /** The minimum number of nodes on this machine. */
   readonly min: number;
   readonly max: number;
-  /** How long the load must stay low. */
+  /** How long the load must stay low before a node is removed. */
   readonly downAfterMs: number;
-  /** Of the cluster. */
+  /** The number of copies that the cluster keeps of each key. */
   readonly replicas: number;
   readonly minNodes: number;
 }
 
-/** How long it must stay high. Copying is load too, but says nothing about calls. */
+/**
+ * How long the load must stay high before a node is added. The wait is longer while partitions are
+ * being copied, which adds load of its own.
+ */
 const upAfterMs = { settled: 10_000, unsettled: 60_000 };
 
 export class Scaler {
@@ -24,12 +29,15 @@ export class Scaler {
     this.#rules = rules;
   }
 
-  /** A node is starting, leaving or missing: figures from before say nothing. */
+  /** Forgets the load's trend, which is meaningless once a node is starting, leaving or missing. */
   reset(): void {
     this.#trend = undefined;
   }
 
-  /** @param own the ids of this machine's nodes, which all serve */
+  /**
+   * Takes a measurement, and decides whether to add or remove a node now.
+   * @param own the ids of this machine's nodes, which must all be serving
+   */
   decide(now: number, own: readonly string[], demand: Demand): "up" | "down" | undefined {
     const trend = this.#trendOf(own, demand);
     if (trend !== this.#trend) this.#since = now;

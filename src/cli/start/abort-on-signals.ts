@@ -1,6 +1,9 @@
 import { exitCodes } from "../exit-codes.ts";
 
-/** More than a node takes to leave, and less than the 40 s that the deployment files give it. */
+/**
+ * How long after a signal the process exits regardless. This is more than a node takes to leave,
+ * and less than the 40 s that the deployment files allow.
+ */
 const patienceMs = 35_000;
 
 /**

@@ -16,7 +16,10 @@ export function announce(terminal: Terminal, started: Started, host: string | un
   terminal.next(["status", "--node", near]);
 }
 
-/** Then it is reached from this machine without certificates. */
+/**
+ * Whether a host is a wildcard address, so that the node can be reached over loopback without
+ * certificates.
+ */
 export function isAnywhere(host: string | undefined): boolean {
   return host === "0.0.0.0" || host === "::";
 }

@@ -1,6 +1,6 @@
 /**
- * The flags of a node, which are texts, as options of `startNode`, which checks them. The secret comes
- * from the environment, where other users of the machine cannot read it.
+ * Converts a node's flags into options for `startNode`, which validates them. The secret comes from
+ * the environment, where other users of the machine cannot read it.
  */
 import type { LogLevel, NodeOptions, WatchdogMode } from "latticework/node";
 import { durationOf } from "../duration.ts";
@@ -87,7 +87,10 @@ function idleOf({ idleExit, wakeFile }: NodeFlags): NodeOptions["idle"] {
   return undefined;
 }
 
-/** What is missing the node itself says. */
+/**
+ * The TLS options from the flags. If only the key or the certificate is given, `startNode` reports
+ * it.
+ */
 function certificateOf({ tlsKey, tlsCert }: NodeFlags): NodeOptions["tls"] {
   if (tlsKey === undefined && tlsCert === undefined) return undefined;
   return { key: tlsKey ?? "", cert: tlsCert ?? "" };

@@ -1,15 +1,14 @@
 /**
- * What a handler leaves behind must not end the node that runs everybody else's handlers: a rejected
- * promise that nobody waits for, or a use of its context after its turn, which throws into its own
- * timer. Any other exception may have left something half done: that ends the process, as it does by
- * default, unless a new release is on probation.
+ * Keeps a node alive when a handler leaves an unhandled rejection, or uses its context after its
+ * turn. Any other uncaught exception may have left work half done, so it still ends the process,
+ * unless a new release is on probation.
  */
 import { format } from "node:util";
 import { LatticeError } from "latticework";
 import { isExitGuarded } from "../../platform/node/exit-guard.ts";
 
 export function outliveHandlers(): void {
-  // Nor must output that cannot be written: it often goes to a file on the disk that has filled up.
+  // Ignore output errors, because output often goes to a file on a disk that has filled up.
   for (const stream of [process.stdout, process.stderr]) {
     stream.removeAllListeners("error").on("error", () => undefined);
   }

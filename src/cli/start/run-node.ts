@@ -10,12 +10,15 @@ import { UsageError } from "../usage-error.ts";
 import { explainMissedSocket, nodeOptionsOf, type NodeFlags } from "./node-flags.ts";
 import { outliveHandlers } from "./outlive-handlers.ts";
 
-/** For what the user's module does when it is told to end, such as closing a database client. */
+/**
+ * How long the user's module gets to clean up after the node stops, such as to close a database
+ * client.
+ */
 const lingerMs = 2_000;
 
 /**
- * Resolves when the node has left.
- * @throws LatticeError why it could not start, or stopped against its will
+ * Runs a node, and resolves when it has left.
+ * @throws LatticeError if the node could not start, or stopped because of a failure
  */
 export async function runNode(
   file: string,
@@ -41,7 +44,9 @@ export async function runNode(
   }
 }
 
-/** Once and by Node itself: in production nothing is translated while it runs. */
+/**
+ * Imports the user's module with Node's own loader, so that nothing is transpiled in production.
+ */
 async function importProgram(file: string): Promise<NodeProgram> {
   const url = pathToFileURL(path.resolve(file)).href;
   let exported: Readonly<Record<string, unknown>>;

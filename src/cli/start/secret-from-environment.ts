@@ -1,7 +1,7 @@
 /**
- * The cluster's secret as programs that start nodes get it: by `LATTICEWORK_SECRET`, or by
- * `LATTICEWORK_SECRET_FILE`, a file that holds it. Two of them, while it is being changed, are
- * separated by white space, the new one first. `startNode` itself reads neither.
+ * Reads the cluster's secret from `LATTICEWORK_SECRET`, or the file named by
+ * `LATTICEWORK_SECRET_FILE`. During a rotation there are two, separated by whitespace, the new one
+ * first. `startNode` itself reads neither variable.
  */
 import { LatticeError } from "../../model/error.ts";
 import { readTextFile } from "../text-file.ts";
@@ -9,8 +9,8 @@ import { readTextFile } from "../text-file.ts";
 type Secret = string | readonly [string, string];
 
 /**
- * For the option `secret`; `undefined` if the environment has none.
- * @throws LatticeError `invalid_argument` if the file cannot be read or holds none
+ * The value for the node option `secret`, or `undefined` if the environment has none.
+ * @throws LatticeError `invalid_argument` if the file cannot be read or holds no secret
  */
 export function secretFromEnvironment(
   environment: Readonly<Record<string, string | undefined>> = process.env,

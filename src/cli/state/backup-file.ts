@@ -16,9 +16,15 @@ import { readTextFile } from "../text-file.ts";
 import { UsageError } from "../usage-error.ts";
 import { lastLineIn } from "./last-line.ts";
 
-/** The cluster at one instant, with all that was under way; the newest format that this version reads. */
+/**
+ * The backup format that holds the cluster at one instant, with its pending work. It is the newest
+ * that this version reads.
+ */
 export const cutFormat = 2;
-/** Each key at another moment, without sends and events: what a cluster gives until its upgrade is finished. */
+/**
+ * The backup format of a cluster whose upgrade is unfinished. Keys are read at different moments,
+ * and sends and events are left out.
+ */
 export const keysFormat = 1;
 export const linesName = "state.ndjson";
 export const manifestName = "manifest.json";
@@ -26,22 +32,22 @@ export const manifestName = "manifest.json";
 export interface Manifest {
   readonly format: number;
   readonly cluster: string;
-  /** The instant at which all keys were as they are here. Not in format 1. */
+  /** The instant that the backup captures. Format 1 has none. */
   readonly at?: string;
-  /** Members that did not answer at that instant, if there were any. */
+  /** The members that did not answer when the backup was taken, if any. */
   readonly absent?: readonly string[];
-  /** When it was written. In format 1 each key is as it was at some moment between these two. */
+  /** When the backup began. In format 1, each key was read between `begunAt` and `endedAt`. */
   readonly begunAt: string;
   readonly endedAt: string;
   readonly keys: number;
   /** Calls that were still to be sent. Format 1 does not restore them. */
   readonly pendingSends: number;
-  /** Of the lines. */
+  /** The size of the backup's lines, without the manifest. */
   readonly bytes: number;
   readonly sha256: string;
 }
 
-/** Sums up lines while they pass. */
+/** Computes the size, checksum and number of pending sends of a backup as its lines stream by. */
 export class Tally {
   readonly #hash = createHash("sha256");
   bytes = 0;
@@ -62,19 +68,19 @@ export class Tally {
   }
 }
 
-/** The file with the lines, and how much of it they take. */
+/** A verified backup: its manifest, and the file that holds its lines. */
 export interface Backup {
   readonly manifest: Manifest;
   readonly file: string;
-  /** Removes what was only made to read it. */
+  /** Removes any temporary files that were made to read the backup. */
   readonly close: () => Promise<void>;
 }
 
 /**
- * Reads all of it once, so that nothing is written of one that is damaged.
+ * Opens a backup and verifies all of it, so that nothing is restored from a damaged one.
  * @param from a folder, a file that may be compressed, or "-" for standard input
- * @param show is told which share has been read
- * @throws UsageError that says what is wrong with it
+ * @param show receives the fraction read so far
+ * @throws UsageError that says what is wrong with the backup
  */
 export async function openBackup(from: string, show: (share: number) => void): Promise<Backup> {
   if (from === "-") return unpacked([process.stdin], show);
@@ -88,7 +94,9 @@ export async function openBackup(from: string, show: (share: number) => void): P
   return { manifest, file, close: () => Promise.resolve() };
 }
 
-/** What comes but once is kept until it is checked. */
+/**
+ * Saves a streamed backup to a temporary file, so that it can be verified before it is restored.
+ */
 async function unpacked(
   source: readonly (NodeJS.ReadableStream | NodeJS.ReadWriteStream)[],
   show: (share: number) => void,
@@ -151,7 +159,7 @@ function manifestIn(text: string, from: string): Manifest {
   return manifest as Manifest;
 }
 
-/** @throws UsageError unless the lines are those of the manifest */
+/** Verifies a backup's size and checksum. @throws UsageError if they do not match the manifest */
 async function check(
   file: string,
   manifest: Manifest,

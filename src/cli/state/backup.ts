@@ -1,4 +1,7 @@
-/** `latticework state backup /backups/monday`: all that a cluster holds, to found another one with it. */
+/**
+ * `latticework state backup /backups/monday`: saves all that a cluster holds, to restore into a new
+ * cluster.
+ */
 import { access, mkdir, writeFile } from "node:fs/promises";
 import path from "node:path";
 import type { Terminal } from "../terminal.ts";
@@ -17,7 +20,7 @@ import { copyOut, keysOf, writeToStandardOutput, type Copying } from "./copy-out
 import { CutLost, holding, takeCut } from "./cut.ts";
 import { PartFile } from "./part-file.ts";
 
-/** How often a backup into a folder begins, if nodes die during it. */
+/** How many times a backup into a folder is attempted if nodes die during it. */
 const attemptsMax = 3;
 
 export const run: RunVerb = async (invocation, terminal) => {

@@ -2,7 +2,10 @@
 import { isNotFound } from "../operate/older-node.ts";
 import { Patience, type Cluster } from "./cluster.ts";
 
-/** Does nothing on nodes before version 0.3.0, which have no generations. */
+/**
+ * Starts a new generation, which shuts out the nodes of the cluster that a copy came from. Does
+ * nothing on nodes before version 0.3.0.
+ */
 export async function beginGeneration(cluster: Cluster): Promise<void> {
   const patience = new Patience(cluster);
   for (;;) {

@@ -1,20 +1,20 @@
 /**
- * A cluster for the length of a long task. Nodes may come and go meanwhile, and some may be out of
- * reach from here, as behind a tunnel: the others then forward.
+ * Tracks a cluster's nodes during a long command. Nodes may come and go, and requests for nodes
+ * that are out of reach, as behind a tunnel, are forwarded by the others.
  */
 import { setTimeout as pause } from "node:timers/promises";
 import { LatticeError } from "latticework";
 import { allNodes, Operator, type AllNodes, type ReachedNode } from "../operate/operator.ts";
 import type { Invocation } from "../verb.ts";
 
-/** What fails for so long, without any progress, fails for good. */
+/** How long failures are retried without any progress before the command gives up. */
 const patienceMs = 60_000;
 const retryMs = 250;
 
 /** Where to ask for the keys of a partition. */
 export interface Source {
   readonly operator: Operator;
-  /** It does not lead the partition, and has to ask the node that does. */
+  /** Whether the node has to forward the request to the node that holds the partition. */
   readonly forwards: boolean;
 }
 
@@ -23,7 +23,7 @@ export class Cluster {
   readonly partitionCount: number;
   /** The node that `--node` named. */
   readonly #entry: Operator;
-  /** Never empty: the node that told of them is among them. */
+  /** The nodes that this machine can reach. The list is never empty after construction. */
   #reached: readonly ReachedNode[] = [];
   #isAllReached = false;
   #gone: ReadonlySet<string> = new Set();
@@ -64,24 +64,29 @@ export class Cluster {
     throw new LatticeError("unavailable", message);
   }
 
-  /** The same for what only this node holds. `undefined` if it is known to be gone. */
+  /**
+   * Where to ask for data that only `node` holds, or `undefined` if that node is known to be gone.
+   */
   sourceAt(node: string): Source | undefined {
     const reached = this.#reached.find(({ status }) => status.node === node);
     if (reached !== undefined) return { operator: reached.operator, forwards: false };
     return this.#gone.has(node) ? undefined : { operator: this.next(), forwards: true };
   }
 
-  /** One node after the other, to share the work. */
+  /** Picks the reachable nodes in turn, to spread the work. */
   next(): Operator {
     this.#turn += 1;
     return this.#reached[this.#turn % this.#reached.length]!.operator;
   }
 
-  /** Finds out anew who is there. @throws LatticeError `unavailable` if nobody answers */
+  /**
+   * Refreshes the list of nodes and primaries.
+   * @throws LatticeError `unavailable` if no node answers
+   */
   async look(): Promise<void> {
     for (const { operator, status } of this.#reached) {
       const all = await allNodes(operator).catch(() => undefined);
-      // Another process at this address may be a stranger.
+      // A different process at this address may belong to another cluster.
       if (all?.status.boot !== status.boot) continue;
       this.#note(all);
       return;
@@ -116,7 +121,7 @@ export class Cluster {
   }
 }
 
-/** Tries again what fails for reasons that pass, such as a node that has just died. */
+/** Paces and limits retries after temporary failures, such as the death of a node. */
 export class Patience {
   readonly #cluster: Cluster;
   readonly #pauseMs: number;
@@ -138,12 +143,15 @@ export class Patience {
     this.#limitMs = limitMs;
   }
 
-  /** Something was achieved: patience begins anew. */
+  /** Restarts the time limit for retries, after progress was made. */
   renew(): void {
     this.#since = performance.now();
   }
 
-  /** Waits a moment after a failure, and finds out who is there now. @throws what has failed for good */
+  /**
+   * Pauses after a failure, and refreshes the list of nodes.
+   * @throws `error` if it is not retryable, or the time limit has passed
+   */
   async after(error: unknown): Promise<void> {
     const isPassing = error instanceof LatticeError && error.retryable;
     if (!isPassing || performance.now() > this.#since + this.#limitMs) throw error;
