@@ -4,7 +4,6 @@
  */
 import { quarantineFeature } from "../../src/features/quarantine/feature.ts";
 import { realWatchdog } from "../../src/features/quarantine/real-watchdog.ts";
-import { watchdogFeature } from "../../src/features/quarantine/watchdog-feature.ts";
 import { allFeatures } from "../../src/node/features.ts";
 import { checkNodeOptions } from "../../src/node/options.ts";
 import { silentLogger } from "../../src/platform/silent-logger.ts";
@@ -24,9 +23,13 @@ export const watchdog: MicroBench = {
 
 function comparisonOf(task: string, operation: string): Comparison {
   const settings = checkNodeOptions({ functions: {} });
-  const feature = watchdogFeature(settings, realWatchdog(settings, silentLogger));
+  const options = { watchdog: { settings, world: realWatchdog(settings, silentLogger) } };
   let hooks: Hooks = {};
-  const watched = batchOf(operation, [...allFeatures, (runtime) => (hooks = feature(runtime))]);
+  const watching: Feature = (runtime) => (hooks = quarantineFeature(runtime, options));
+  const watched = batchOf(
+    operation,
+    allFeatures.map((each) => (each === quarantineFeature ? watching : each)),
+  );
   return {
     task,
     // Stopped after each batch, or the reference would pay for the tracking of promises too.

@@ -3,9 +3,8 @@
  * which is loaded with the first request, writes it down and adds what it knows of the process.
  */
 import type * as Prometheus from "prom-client";
-import type { ConnectorFigures } from "../features/connectors/connector-board.ts";
-import { connectorsFeature } from "../features/connectors/feature.ts";
 import type { FunctionStats } from "../node/stats.ts";
+import type { FeatureMetric } from "../runtime/hooks.ts";
 import { latencyBoundsMs, type Latency } from "../runtime/metering/latencies.ts";
 import type { LatticeNode } from "../node/lattice-node.ts";
 import type { NodeFigures } from "../node/status.ts";
@@ -54,28 +53,12 @@ const ofNode: Metrics<NodeFigures> = {
     ({ forkedCommits }) => forkedCommits,
   ],
   outbox_depth: ["calls of ctx.send without an answer", ({ outboxDepth }) => outboxDepth],
-  timers: ["timers waiting", ({ timers }) => timers],
   memory_share: ["share of its memory that the node uses", ({ memory }) => memory],
   full: ["1 while the node is short of memory and takes no new keys", ({ full }) => Number(full)],
-  quarantined_calls: [
-    "calls that are held back because they blocked a node",
-    ({ quarantinedCalls }) => quarantinedCalls,
-  ],
-  overrunning_calls: [
-    "sends and timers that keep missing their deadline",
-    ({ overrunningCalls }) => overrunningCalls,
-  ],
   disk_failing: [
     "1 while the node cannot write to its data folder",
     ({ disk }) => Number(disk?.problem !== undefined),
   ],
-  release: [
-    "the number of the deployed release that the node runs",
-    ({ code }) => code?.release ?? 0,
-  ],
-  usage_waiting: ["usage events that wait for their receiver", ({ usage }) => usage?.waiting ?? 0],
-  usage_lost_total: ["usage events that were given up", ({ usage }) => usage?.lost ?? 0],
-  evicted_total: ["cached keys that had to make room", ({ counters }) => counters.evicted],
   calls_retried_total: ["calls that came again", ({ counters }) => counters.retried],
   calls_forwarded_total: ["calls passed on to other nodes", ({ counters }) => counters.forwarded],
   calls_aborted_total: [
@@ -87,7 +70,6 @@ const ofNode: Metrics<NodeFigures> = {
     ({ counters }) => counters.degradedReplies,
   ],
   takeovers_total: ["partitions taken over", ({ counters }) => counters.takeovers],
-  timers_failed_total: ["timers given up", ({ counters }) => counters.timersFailed],
   defects_total: ["faults of Latticework: please report", ({ counters }) => counters.defects],
 };
 
@@ -99,14 +81,6 @@ const ofFunction: Metrics<FunctionStats> = {
   call_result_bytes_total: ["encoded bytes of results", ({ bytesOut }) => bytesOut],
   state_bytes: ["estimated bytes of state served", ({ stateBytes }) => stateBytes],
   keys: ["keys told apart", ({ keys }) => keys],
-};
-
-const ofConnector: Metrics<ConnectorFigures> = {
-  connector_lag: ["messages that wait to be read or published", ({ lag }) => lag],
-  connector_failing: ["keys that cannot read or publish", ({ failingCount }) => failingCount],
-  connector_messages_total: ["messages that were read or published", ({ passed }) => passed],
-  connector_rejected_total: ["messages that were skipped", ({ rejected }) => rejected],
-  connector_dropped_total: ["events that a sink had no room for", ({ dropped }) => dropped],
 };
 
 const prefix = "latticework_";
@@ -162,23 +136,18 @@ async function metricsOf(node: LatticeNode): Promise<readonly Metric[]> {
       "nodes of the cluster as this one sees them",
       [...members].map(([is, value]) => ({ value, labels: { status: is } })),
     ),
-    ...byFunction(ofFunction, functions),
-    ...byFunction(ofConnector, node.parts.feature(connectorsFeature)?.board.figures ?? []),
+    ...Object.entries(ofFunction).map(([name, [help, value]]) =>
+      sampled({ name, help, value: new Map(functions.map((each) => [each.name, value(each)])) }),
+    ),
+    ...node.parts.hooks.metrics.flatMap((metrics) => metrics()).map(sampled),
     durations(node.latencies()),
   ];
 }
 
-function byFunction<T extends { readonly name: string }>(
-  metrics: Metrics<T>,
-  all: readonly T[],
-): readonly Metric[] {
-  return Object.entries(metrics).map(([name, [help, value]]) =>
-    metric(
-      name,
-      help,
-      all.map((each) => ({ value: value(each), labels: { function: each.name } })),
-    ),
-  );
+function sampled({ name, help, value }: FeatureMetric): Metric {
+  if (typeof value === "number") return metric(name, help, [{ value, labels: {} }]);
+  const samples = [...value].map(([key, each]) => ({ value: each, labels: { function: key } }));
+  return metric(name, help, samples);
 }
 
 function metric(name: string, help: string, values: readonly Sample[]): Metric {

@@ -8,6 +8,7 @@ import { documentsFeature } from "../features/documents/feature.ts";
 import { eventsFeature } from "../features/events/feature.ts";
 import { expiryFeature } from "../features/expiry/feature.ts";
 import { failedSendsFeature } from "../features/failed-sends/feature.ts";
+import { idleFeature } from "../features/idle/feature.ts";
 import { memoryFeature } from "../features/memory/feature.ts";
 import { migrationFeature } from "../features/migration/feature.ts";
 import { quarantineFeature } from "../features/quarantine/feature.ts";
@@ -18,8 +19,19 @@ import { transactionsFeature } from "../features/transactions/feature.ts";
 import { usageFeature } from "../features/usage/feature.ts";
 import { watchFeature } from "../features/watch/feature.ts";
 import type { Feature } from "../runtime/feature.ts";
+import type { Hooks } from "../runtime/hooks.ts";
+import type { FunctionStats } from "./stats.ts";
+import type { NodeCounters, NodeStatus } from "./status.ts";
+
+/** Hooks whose fields are checked against the public types, which features cannot import. */
+interface CheckedHooks extends Hooks {
+  readonly status?: () => Partial<NodeStatus>;
+  readonly counters?: () => Partial<NodeCounters>;
+  readonly stats?: (functionNames: readonly string[]) => readonly Partial<FunctionStats>[];
+}
 
 export const allFeatures: readonly Feature[] = [
+  // Deploys come first: no other hook may run users' code before the deployed code is loaded.
   deployFeature,
   quarantineFeature,
   migrationFeature,
@@ -38,4 +50,5 @@ export const allFeatures: readonly Feature[] = [
   computeFeature,
   backupFeature,
   usageFeature,
-];
+  idleFeature,
+] satisfies Feature<CheckedHooks>[];

@@ -3,8 +3,6 @@
  * of the event loop, so a caller is either served by this process or not accepted by it.
  */
 import { renameSync, writeFileSync } from "node:fs";
-import { eventsFeature } from "../features/events/feature.ts";
-import { timersFeature } from "../features/timers/feature.ts";
 import { isFinal } from "../membership/member.ts";
 import { isoTime } from "../platform/iso-time.ts";
 import type { Visits } from "../transport/node/visits.ts";
@@ -13,29 +11,29 @@ import type { IdleOptions } from "./serverless-options.ts";
 
 const lookMsMax = 1_000;
 
+/** Live counters of the use of a node. The port updates `visits`, and the idle feature `callCount`. */
+interface Use {
+  readonly visits: Visits;
+  readonly callCount: number;
+}
+
 export class IdleWatch {
   readonly #node: LatticeNode;
   readonly #options: IdleOptions;
-  readonly #visits: Visits;
+  readonly #use: Use;
   #usedAt = 0;
-  #callCount = 0;
   /** Calls and visits at the last look. */
   #useCount = -1;
   /** The last reason to stay that was logged. */
   #told = "";
 
-  constructor(node: LatticeNode, options: IdleOptions, visits: Visits) {
+  constructor(node: LatticeNode, options: IdleOptions, use: Use) {
     this.#node = node;
     this.#options = options;
-    this.#visits = visits;
+    this.#use = use;
   }
 
   start(): void {
-    this.#node.parts.hooks.add({
-      onSettled: ({ operation }) => {
-        if (!operation.isInternal) this.#callCount += 1;
-      },
-    });
     this.#look();
   }
 
@@ -43,11 +41,15 @@ export class IdleWatch {
     const { scheduler, foundation, turns } = this.#node.parts;
     const { afterMs } = this.#options;
     const now = foundation.platform.clock.now();
-    const useCount = this.#callCount + this.#visits.count;
+    const useCount = this.#use.callCount + this.#use.visits.count;
     foundation.watches.rest();
     if (useCount !== this.#useCount || this.#hasWork()) this.#usedAt = now;
     this.#useCount = useCount;
-    if (now - this.#usedAt >= afterMs && !this.#visits.hasCallers && turns.inFlightCount === 0) {
+    if (
+      now - this.#usedAt >= afterMs &&
+      !this.#use.visits.hasCallers &&
+      turns.inFlightCount === 0
+    ) {
       if (this.#leave()) return;
       this.#usedAt = now;
     }
@@ -57,11 +59,9 @@ export class IdleWatch {
   #hasWork(): boolean {
     const { parts } = this.#node;
     return (
-      this.#visits.openCount + parts.clients.count + parts.outbox.depth > 0 ||
+      this.#use.visits.openCount + parts.clients.count + parts.outbox.depth > 0 ||
       parts.commits.isReplaying ||
-      parts.hooks.hasWork.some((hasWork) => hasWork()) ||
-      (parts.feature(eventsFeature)?.driver.busyCount ?? 0) > 0 ||
-      parts.feature(timersFeature)?.driver.holdsTimers === true
+      parts.hooks.workBefore("sleep") !== undefined
     );
   }
 
@@ -85,11 +85,12 @@ export class IdleWatch {
   }
 
   #reasonToStay(wakeAt: number): string | undefined {
-    const { cluster, foundation } = this.#node.parts;
+    const { cluster, foundation, hooks } = this.#node.parts;
     if ([...cluster.members.values()].filter(({ status }) => !isFinal(status)).length > 1)
       return "the cluster has other nodes";
     if (foundation.disk?.failure !== undefined) return "the data folder cannot be written";
-    if ((this.#node.figures().usage?.waiting ?? 0) > 0) return "usage waits to be delivered";
+    const reason = hooks.reasonToStay.map((hook) => hook()).find((text) => text !== undefined);
+    if (reason !== undefined) return reason;
     if (wakeAt < Infinity && this.#options.wakeFile === undefined)
       return "a timer or task waits, and nothing would wake the node for it (--wake-file)";
     return undefined;

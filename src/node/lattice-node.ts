@@ -441,7 +441,7 @@ export class LatticeNode {
     while (clock.now() < until && !this.#isStopped) {
       const calls = [...turns.open, ...attempts.ofHandlers];
       const isAwaited = clients.callsInFlight > 0 && clock.now() < clientsUntil;
-      const isBusy = isAwaited || hooks.hasWork.some((hasWork) => hasWork());
+      const isBusy = isAwaited || hooks.workBefore("leave") !== undefined;
       if (!isBusy && !calls.some((call) => before?.has(call) ?? true)) return;
       before = new Set(calls);
       await this.#pause(leavePollMs);

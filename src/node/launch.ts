@@ -7,7 +7,7 @@ import type { BootId } from "../model/ids.ts";
 import { limits } from "../model/limits.ts";
 import { randomBelow } from "../model/random.ts";
 import type { Compute } from "../platform/compute.ts";
-import type { Feature } from "../runtime/feature.ts";
+import type { Feature, FeatureOptions } from "../runtime/feature.ts";
 import { loadYjs } from "../state/yjs.ts";
 import type { Folder } from "../platform/folder.ts";
 import type { NodePlatform } from "../platform/platform.ts";
@@ -36,6 +36,7 @@ export interface NodeWorld {
   readonly compute: Compute;
   /** @default all */
   readonly features?: readonly Feature[] | undefined;
+  readonly featureOptions?: FeatureOptions | undefined;
   /** Where the node keeps its log, if anywhere. */
   readonly folder?: Folder | undefined;
   /** Connects a client to the node at this address, for the watches of its own handles. */
@@ -110,6 +111,7 @@ export async function beginNode(
       transport,
       compute: world.compute,
       features: world.features,
+      featureOptions: world.featureOptions,
       defects,
       listener,
       watches: new OwnWatches(() => world.connectToWatch(listener.address, access.ownToken)),

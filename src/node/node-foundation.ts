@@ -3,7 +3,7 @@ import type { LatticeError } from "../model/error.ts";
 import type { BootId } from "../model/ids.ts";
 import type { Compute } from "../platform/compute.ts";
 import type { NodePlatform } from "../platform/platform.ts";
-import type { Feature } from "../runtime/feature.ts";
+import type { Feature, FeatureOptions } from "../runtime/feature.ts";
 import type { Listener, Transport } from "../transport/transport.ts";
 import type { NodeIdentity } from "../wire/messages.ts";
 import type { Access } from "../runtime/clients/access.ts";
@@ -19,6 +19,7 @@ export interface NodeFoundation {
   readonly compute: Compute;
   /** @default all */
   readonly features?: readonly Feature[] | undefined;
+  readonly featureOptions?: FeatureOptions | undefined;
   /** Already bound. */
   readonly listener: Listener;
   readonly identity: NodeIdentity;

@@ -1,6 +1,4 @@
 /** Reads the use of a node's functions off its parts. */
-import { eventStatsOf } from "../features/events/count-events.ts";
-import { searchFeature } from "../features/search/feature.ts";
 import type { EntityName, PartitionId } from "../model/ids.ts";
 import type { FunctionUsage } from "../runtime/metering/function-stats.ts";
 import type { NodeParts } from "./node-parts.ts";
@@ -12,14 +10,10 @@ export function statsOf(parts: NodeParts, options: StatsOptions): NodeStats {
   const { metering } = turns.meter;
   const { functionName, topCount } = checkStatsOptions(options);
   const names = functionName === undefined ? registry.names : [registry.find(functionName).name];
-  const feeds = eventStatsOf(parts, names);
-  const functions = usageOf(parts, names, topCount).map((usage) => {
-    const [index, events] = [
-      parts.feature(searchFeature)?.indexes.statsOf(usage.name),
-      feeds.get(usage.name),
-    ];
-    return { ...usage, ...(index && { index }), ...(events && { events }) };
-  });
+  const ofFeatures = parts.hooks.stats.map((stats) => stats(names));
+  const functions = usageOf(parts, names, topCount).map((usage, index) =>
+    ofFeatures.reduce<FunctionUsage>((all, fields) => ({ ...all, ...fields[index] }), usage),
+  );
   return { since: metering.since, functions };
 }
 

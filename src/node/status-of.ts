@@ -1,26 +1,21 @@
 /** Reads a node's status off its parts. */
-import { deployFeature } from "../features/deploy/feature.ts";
-import { memoryFeature } from "../features/memory/feature.ts";
-import { quarantineFeature } from "../features/quarantine/feature.ts";
-import { timersFeature } from "../features/timers/feature.ts";
-import { broadcastFeature } from "../features/broadcast/feature.ts";
-import { usageFeature } from "../features/usage/feature.ts";
-import { watchFeature } from "../features/watch/feature.ts";
 import type { NodeId, PartitionId } from "../model/ids.ts";
 import { version } from "../model/version.ts";
 import { lostLinesOf } from "../platform/steady-logger.ts";
-import { readableText } from "../platform/readable-fields.ts";
 import { newestFormat } from "../runtime/cluster/format-stage.ts";
 import type { NodeParts } from "./node-parts.ts";
 import type { NodeFigures, NodeStatus } from "./status.ts";
 import { underReplicated } from "./under-replicated.ts";
+
+// The public status has these numbers even if no feature reports them.
+const requiredFields = { timers: 0, quarantinedCalls: 0, overrunningCalls: 0, watches: 0 };
+const requiredCounters = { timersFired: 0, timersFailed: 0, evicted: 0 };
 
 export function statusOf(
   parts: NodeParts,
   life: { readonly ready: boolean; readonly leaving: boolean },
 ): NodeFigures {
   const { identity } = parts.foundation;
-  const timers = parts.feature(timersFeature)?.driver.delivery;
   return {
     node: identity.id,
     boot: identity.boot,
@@ -43,15 +38,11 @@ export function statusOf(
     partitionCount: parts.settings.partitionCount,
     ...partitionStatus(parts),
     ...diskStatus(parts),
-    ...codeStatus(parts),
-    ...usageStatus(parts),
     outboxDepth: parts.outbox.depth,
-    timers: timers?.count ?? 0,
-    ...quarantineStatus(parts),
+    ...gather(parts.hooks.status, requiredFields),
     memory: parts.memory.share,
     full: parts.memory.level === "full",
     clients: parts.clients.count,
-    watches: watchCount(parts),
     callsInFlight: parts.turns.inFlightCount,
     counters: {
       served: parts.calls.servedCount,
@@ -61,9 +52,7 @@ export function statusOf(
       dedupeHits: parts.turns.dedupeHitCount,
       outboxDelivered: parts.outbox.deliveredCount,
       outboxRedelivered: parts.outbox.redeliveredCount,
-      timersFired: timers?.firedCount ?? 0,
-      timersFailed: timers?.failedCount ?? 0,
-      evicted: parts.feature(memoryFeature)?.caches.evictedCount ?? 0,
+      ...gather(parts.hooks.counters, requiredCounters),
       aborted: parts.turns.abortedCount,
       degradedReplies: parts.turns.degradedReplyCount,
       forksMerged: parts.counts.forksMerged,
@@ -73,31 +62,16 @@ export function statusOf(
   };
 }
 
-function quarantineStatus(
-  parts: NodeParts,
-): Pick<NodeStatus, "quarantinedCalls" | "overrunningCalls"> {
-  const feature = parts.feature(quarantineFeature);
-  return {
-    quarantinedCalls: feature?.quarantine.calls.length ?? 0,
-    overrunningCalls: feature?.overruns.all.length ?? 0,
-  };
-}
-
-function codeStatus(parts: NodeParts): Pick<NodeStatus, "code"> {
-  const running = parts.feature(deployFeature)?.deploys?.running;
-  if (running === undefined) return {};
-  return { code: { release: running.release, ...problemOf(running) } };
-}
-
-function usageStatus(parts: NodeParts): Pick<NodeStatus, "usage"> {
-  const delivery = parts.feature(usageFeature)?.windows?.delivery;
-  if (delivery === undefined) return {};
-  const { waitingCount: waiting, lostCount: lost } = delivery;
-  return { usage: { waiting, lost, ...problemOf(delivery) } };
-}
-
-function problemOf({ problem }: { readonly problem: string }): { readonly problem?: string } {
-  return problem === "" ? {} : { problem: readableText(problem) };
+/** Merges the fields that the hooks return into `initial`. Numbers of the same name are added up. */
+function gather<T extends Record<string, number>>(hooks: readonly (() => object)[], initial: T): T {
+  const all: Record<string, unknown> = { ...initial };
+  for (const [name, value] of hooks.flatMap((hook): [string, unknown][] =>
+    Object.entries(hook()),
+  )) {
+    const sum = all[name];
+    all[name] = typeof sum === "number" && typeof value === "number" ? sum + value : value;
+  }
+  return all as T;
 }
 
 function diskStatus({ foundation: { disk } }: NodeParts): Pick<NodeStatus, "disk"> {
@@ -148,9 +122,4 @@ function partitionStatus(
     forkedCommits,
     entities,
   };
-}
-
-function watchCount(parts: NodeParts): number {
-  const watchers = parts.feature(watchFeature)?.server.count ?? 0;
-  return watchers + (parts.feature(broadcastFeature)?.listeners.count ?? 0);
 }

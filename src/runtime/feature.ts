@@ -22,12 +22,21 @@ import type { Scheduler } from "./scheduler/scheduler.ts";
 import type { TurnServices } from "./turns/turn-services.ts";
 import type { Turns } from "./turns/turns.ts";
 
-/** Called once for each node. Besides its hooks it may return what others need of it. */
-export type Feature<T extends Hooks = Hooks> = (runtime: Runtime) => T;
+/**
+ * A factory that is called once for each node, and returns hooks and whatever other code needs of the
+ * feature.
+ */
+export type Feature<T extends Hooks = Hooks> = (runtime: Runtime, options: FeatureOptions) => T;
+
+/** What features need from the code that starts a node. A feature adds its field by augmenting this. */
+// eslint-disable-next-line @typescript-eslint/no-empty-object-type -- features add the members
+export interface FeatureOptions {}
 
 export interface Runtime extends TurnServices {
   readonly self: NodeId;
   readonly boot: BootId;
+  /** The boot id of the last process that used this node's data folder, if any. */
+  readonly previousBoot: BootId | undefined;
   /** The cluster's time in milliseconds, like `ctx.now`: later primaries agree on it. */
   readonly clusterNow: () => number;
   /** For everything that happens later. It ends with the node. */

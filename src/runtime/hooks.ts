@@ -21,9 +21,15 @@ export interface Hooks extends Partial<Callbacks> {
   readonly context?: Readonly<Record<string, ContextMember>>;
   /** Internal operations, by name. */
   readonly operations?: Readonly<Record<string, InternalOperation>>;
+  /** The reports that other nodes can request for operators, by topic. Results are sent as JSON. */
+  readonly reports?: Partial<FeatureReports>;
   /** Wraps the user's code of each turn, `beforeHandler` and `afterCommit` included. One feature at most. */
   readonly aroundHandler?: AroundHandler;
 }
+
+/** The signature of each report topic. A feature declares its topics by augmenting this interface. */
+// eslint-disable-next-line @typescript-eslint/no-empty-object-type -- features add the members
+export interface FeatureReports {}
 
 /** Returns `run(turn, argument)`. The argument saves a closure per call. */
 export type AroundHandler = <A>(
@@ -56,8 +62,13 @@ interface Callbacks {
    */
   readonly onPartition: (partition: PartitionId, leads: boolean) => void;
   readonly onNode: (event: NodeChange) => void;
-  /** Whether a node that is leaving should wait, within its budget, for work of this feature. */
-  readonly hasWork: () => boolean;
+  /**
+   * Describes the work that must end before the node can reach `goal`, such as "has 3 timers". A
+   * feature that ignores the argument delays every goal, which is the safe default.
+   */
+  readonly pendingWork: (goal: Goal) => string | undefined;
+  /** Why an idle node must not sleep after all. Unlike pending work, this is logged as a warning. */
+  readonly reasonToStay: () => string | undefined;
   /** The node has stopped. Its end waits for this, which must be short and never rejects. */
   readonly finish: () => Promise<void>;
 
@@ -65,6 +76,37 @@ interface Callbacks {
   readonly onMessage: (client: ConnectedClient, message: Message) => boolean;
   /** A client's connection takes messages again, or is gone. */
   readonly onConnection: (client: ConnectedClient, event: "drained" | "closed") => void;
+
+  /**
+   * The feature's fields of `node.status()`, which must be cheap to compute. Numbers of the same name
+   * are added up. If a field is an object with a `problem` text, `doctor` reports that problem.
+   */
+  readonly status: () => object;
+  /** The feature's fields of `node.status().counters`. */
+  readonly counters: () => object;
+  /** The feature's fields of `node.stats()`: one object for each of the functions, in their order. */
+  readonly stats: (functionNames: readonly string[]) => readonly object[];
+  /** The feature's part of `/metrics`. */
+  readonly metrics: () => readonly FeatureMetric[];
+}
+
+/** A state that a node reaches only when its features have no pending work. */
+export type Goal =
+  /** Nothing is running that a shutdown, or a jump of a test's clock, would interrupt. */
+  | "leave"
+  /** The node is unused and may exit. The scheduler's jobs do not count: the node is woken for them. */
+  | "sleep"
+  /** Nothing is due now, so `cluster.settled()` may resolve. */
+  | "settle"
+  /** Nothing is scheduled for later either, so a simulation may judge the final state. */
+  | "quiesce";
+
+export interface FeatureMetric {
+  /** The name without `latticework_`. One that ends in `_total` is a counter, any other a gauge. */
+  readonly name: string;
+  readonly help: string;
+  /** One value for the node, or one for each function name. */
+  readonly value: number | ReadonlyMap<string, number>;
 }
 
 /** What a part of a task, or a computation in a thread, has used for a principal. */
@@ -112,10 +154,25 @@ type NodeChange =
   | { readonly type: "memory-ample" };
 
 const callbackNames: readonly (keyof Callbacks)[] = [
-  ...(["admit", "beforeHandler", "beforeCommit", "afterTurn", "onSettled", "onSpent"] as const),
-  "onCharge" as const,
-  ...(["onCommit", "onPartition", "onNode", "hasWork", "finish"] as const),
-  ...(["onMessage", "onConnection"] as const),
+  "admit",
+  "beforeHandler",
+  "beforeCommit",
+  "afterTurn",
+  "onSettled",
+  "onSpent",
+  "onCharge",
+  "onCommit",
+  "onPartition",
+  "onNode",
+  "pendingWork",
+  "reasonToStay",
+  "finish",
+  "onMessage",
+  "onConnection",
+  "status",
+  "counters",
+  "stats",
+  "metrics",
 ];
 
 /** The hooks of all features of a node. */
@@ -132,10 +189,16 @@ export class HookLists {
   readonly onCommit: Callbacks["onCommit"][] = [];
   readonly onPartition: Callbacks["onPartition"][] = [];
   readonly onNode: Callbacks["onNode"][] = [];
-  readonly hasWork: Callbacks["hasWork"][] = [];
+  readonly pendingWork: Callbacks["pendingWork"][] = [];
+  readonly reasonToStay: Callbacks["reasonToStay"][] = [];
   readonly finish: Callbacks["finish"][] = [];
   readonly onMessage: Callbacks["onMessage"][] = [];
   readonly onConnection: Callbacks["onConnection"][] = [];
+  readonly status: Callbacks["status"][] = [];
+  readonly counters: Callbacks["counters"][] = [];
+  readonly stats: Callbacks["stats"][] = [];
+  readonly metrics: Callbacks["metrics"][] = [];
+  readonly reports: Partial<FeatureReports> = {};
   aroundHandler: AroundHandler | undefined = undefined;
 
   add(hooks: Hooks): void {
@@ -143,11 +206,21 @@ export class HookLists {
     for (const [name, member] of Object.entries(context)) this.context.define(name, member);
     for (const [name, operation] of Object.entries(operations))
       this.operations.add(name, operation);
+    Object.assign(this.reports, hooks.reports);
     assert(!this.aroundHandler || !hooks.aroundHandler, "only one feature can wrap handlers");
     this.aroundHandler ??= hooks.aroundHandler;
     for (const name of callbackNames) {
       if (hooks[name] !== undefined) (this[name] as unknown[]).push(hooks[name]);
     }
+  }
+
+  /** Describes the first work of any feature that keeps the node from `goal`. */
+  workBefore(goal: Goal): string | undefined {
+    for (const pendingWork of this.pendingWork) {
+      const work = pendingWork(goal);
+      if (work !== undefined) return work;
+    }
+    return undefined;
   }
 
   tellNode(event: NodeChange): void {

@@ -3,9 +3,6 @@
  * partition has one primary, the owners of the placement, and all of them up to date; and nothing
  * is pending. Reads the nodes' internals, so it sends no messages and changes nothing.
  */
-import { eventsFeature } from "../features/events/feature.ts";
-import { tasksFeature } from "../features/tasks/feature.ts";
-import { timersFeature } from "../features/timers/feature.ts";
 import { nodeOf, type PartitionId, type ProcessId } from "../model/ids.ts";
 import { sameTerm } from "../model/term.ts";
 import type { LatticeNode } from "../node/lattice-node.ts";
@@ -30,10 +27,8 @@ export function whyBusy(nodes: readonly LatticeNode[]): string | undefined {
 /** Pending timers and tasks. They do not keep a cluster from being idle, but will cause more changes. */
 export function timersWaiting(nodes: readonly LatticeNode[]): string | undefined {
   for (const { parts, identity } of nodes) {
-    const count = parts.feature(timersFeature)?.driver.delivery.count ?? 0;
-    if (count > 0) return `${identity.id} has ${count} timers`;
-    const withTasks = parts.feature(tasksFeature)?.driver.count ?? 0;
-    if (withTasks > 0) return `${identity.id} has ${withTasks} keys with tasks`;
+    const work = parts.hooks.workBefore("quiesce");
+    if (work !== undefined) return `${identity.id} ${work}`;
   }
   return undefined;
 }
@@ -41,9 +36,7 @@ export function timersWaiting(nodes: readonly LatticeNode[]): string | undefined
 /** Milliseconds until a timer or a task is due; 0 while a task runs. */
 export function idleMs(nodes: readonly LatticeNode[]): number {
   const idle = nodes.map(({ parts }) =>
-    parts.hooks.hasWork.some((hasWork) => hasWork())
-      ? 0
-      : parts.scheduler.nextAt - parts.clusterNow(),
+    parts.hooks.workBefore("leave") !== undefined ? 0 : parts.scheduler.nextAt - parts.clusterNow(),
   );
   return Math.min(...idle);
 }
@@ -139,20 +132,11 @@ function ownersAtWork(
 }
 
 function callsUnderWay(parts: readonly NodeParts[]): string | undefined {
-  for (const node of parts) {
-    const { turns, outbox, self } = node;
+  for (const { turns, outbox, hooks, self } of parts) {
     if (turns.inFlightCount > 0) return `${self} has ${turns.inFlightCount} turns`;
     if (outbox.depth > 0) return `${self} has ${outbox.depth} calls in outboxes`;
-    if ((node.feature(eventsFeature)?.driver.busyCount ?? 0) > 0) return `${self} passes events on`;
-    if (hasBusyTasks(node)) return `${self} has tasks that are due`;
-    const dueCount = node.feature(timersFeature)?.driver.delivery.dueCount(node.clusterNow()) ?? 0;
-    if (dueCount > 0) return `${self} has ${dueCount} timers that are due`;
+    const work = hooks.workBefore("settle");
+    if (work !== undefined) return `${self} ${work}`;
   }
   return undefined;
-}
-
-/** A task that sleeps, waits or is inside a step does not count. */
-function hasBusyTasks(node: NodeParts): boolean {
-  const tasks = node.feature(tasksFeature);
-  return tasks !== undefined && (tasks.driver.isBusy || tasks.runs.isBusy);
 }

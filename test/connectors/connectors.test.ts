@@ -12,9 +12,7 @@ import {
   type SourceAdapter,
 } from "latticework/connectors";
 import { createTestCluster, type TestCluster } from "latticework/testing";
-import { reportingUsage } from "../../src/features/usage/feature.ts";
 import type { UsageEvent } from "../../src/features/usage/usage-event.ts";
-import { allFeatures } from "../../src/node/features.ts";
 import { VirtualCluster } from "../node/support/virtual-cluster.ts";
 
 function pipeline(padding = "") {
@@ -166,7 +164,7 @@ test("an idle source is billed no calls, and a paused one leaves no timer", asyn
   const receiver = (events: readonly UsageEvent[]): void => {
     for (const { data } of events) callCount += data.calls;
   };
-  cluster.features = [...allFeatures, reportingUsage({ cluster: "c", everyMs: 10_000, receiver })];
+  cluster.featureOptions = () => ({ usage: { cluster: "c", everyMs: 10_000, receiver } });
   await cluster.form(["a"], { functions, partitionCount: 16 });
   const source = cluster.node("a").get<typeof functions.readings>("readings", "0");
   await cluster.settled(source.start());

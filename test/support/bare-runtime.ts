@@ -32,7 +32,7 @@ export function bareRuntime(
     ...more,
   } as unknown as Runtime;
   for (const feature of list) {
-    features.set(feature, feature(runtime));
+    features.set(feature, feature(runtime, {}));
     hooks.add(features.get(feature)!);
   }
   return runtime;

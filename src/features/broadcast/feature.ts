@@ -8,7 +8,6 @@ import { Listeners } from "./listeners.ts";
 export const broadcastFeature = (runtime: Runtime) => {
   const listeners = new Listeners(runtime);
   return {
-    listeners,
     context: { broadcast: broadcastMember(runtime.values, listeners) },
     // Listening travels as a watch, so this feature comes before `watch`, which takes all others.
     onMessage: (client, message) => {
@@ -21,5 +20,6 @@ export const broadcastFeature = (runtime: Runtime) => {
       if (event === "closed") listeners.linkClosed(link);
     },
     onPartition: (partition) => listeners.partitionChanged(partition),
-  } satisfies Hooks & { listeners: Listeners };
+    status: () => ({ watches: listeners.count }),
+  } satisfies Hooks;
 };

@@ -3,24 +3,47 @@ import { portMember, type ConnectorPort } from "../../definition/connector.ts";
 import { checkKey } from "../../model/names.ts";
 import { sendRequestOf } from "../../runtime/context/send-request.ts";
 import type { Runtime } from "../../runtime/feature.ts";
-import type { Hooks } from "../../runtime/hooks.ts";
+import type { FeatureMetric, Hooks } from "../../runtime/hooks.ts";
 import { turnError } from "../../runtime/turns/turn-failures.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import { sendsMax } from "../../state/envelope/outbox.ts";
 import { eventsFeature } from "../events/feature.ts";
 import { onPrefix } from "../events/messages.ts";
-import { ConnectorBoard } from "./connector-board.ts";
+import { ConnectorBoard, type ConnectorFigures } from "./connector-board.ts";
+
+declare module "../../runtime/hooks.ts" {
+  interface FeatureReports {
+    connectors(): readonly ConnectorFigures[];
+  }
+}
+
+const metrics = [
+  ["connector_lag", "messages that wait to be read or published", "lag"],
+  ["connector_failing", "keys that cannot read or publish", "failingCount"],
+  ["connector_messages_total", "messages that were read or published", "passed"],
+  ["connector_rejected_total", "messages that were skipped", "rejected"],
+  ["connector_dropped_total", "events that a sink had no room for", "dropped"],
+] as const;
 
 export const connectorsFeature = (runtime: Runtime) => {
   const board = new ConnectorBoard(runtime.registry, runtime.use(eventsFeature).missedBy);
   return {
-    board,
     context: { [portMember]: (turn) => portFor(turn, runtime, board) },
     onPartition: (partition, leads) => {
       if (!leads) board.partitionEnded(partition);
     },
-  } satisfies Hooks & { board: ConnectorBoard };
+    reports: { connectors: () => board.figures },
+    metrics: () => metricsOf(board.figures),
+  } satisfies Hooks;
 };
+
+function metricsOf(connectors: readonly ConnectorFigures[]): readonly FeatureMetric[] {
+  return metrics.map(([name, help, figure]) => ({
+    name,
+    help,
+    value: new Map(connectors.map((connector) => [connector.name, connector[figure]])),
+  }));
+}
 
 function portFor(turn: Turn, runtime: Runtime, board: ConnectorBoard): ConnectorPort {
   const { registry, values, partitions } = runtime;

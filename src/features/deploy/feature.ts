@@ -1,6 +1,7 @@
-/** Deploys. Every node stores and guards code; only those with `acceptingDeploys` run it. */
+/** Deploys. Every node stores and guards code; only those with the `deploy` option run it. */
 import { noop } from "../../model/empty.ts";
-import type { Feature } from "../../runtime/feature.ts";
+import { readableText } from "../../platform/readable-fields.ts";
+import type { FeatureOptions, Runtime } from "../../runtime/feature.ts";
 import type { Admission, Hooks } from "../../runtime/hooks.ts";
 import { turnError } from "../../runtime/turns/turn-failures.ts";
 import { isUnattended } from "../../runtime/turns/turn-request.ts";
@@ -10,30 +11,33 @@ import { Deploys } from "./deploys.ts";
 import { answer, ask, deployOperation } from "./requests.ts";
 import { RunningCode, type CodeWorld } from "./running-code.ts";
 
-interface DeployHooks extends Hooks {
-  readonly store: CodeStore;
-  /** `undefined` on a node that does not accept deploys. */
-  deploys: Deploys | undefined;
+declare module "../../runtime/feature.ts" {
+  interface FeatureOptions {
+    /** The means to load deployed code. Without them the node accepts no deploys. */
+    readonly deploy?: CodeWorld | undefined;
+  }
 }
 
 const retryAfterMs = 100;
 
-export const deployFeature: Feature<DeployHooks> = (runtime) => {
+export const deployFeature = (runtime: Runtime, { deploy: world }: FeatureOptions) => {
   const { self, requests, registry } = runtime;
   const store = new CodeStore(runtime);
-  const hooks: DeployHooks = {
-    store,
-    deploys: undefined,
+  const running = world && new RunningCode(runtime, store, world);
+  return {
+    deploys: world && running && new Deploys(runtime, store, world, running),
     operations: {
       ...store.operations,
       [deployOperation]: {
         runsOn: "node",
-        respond: ({ input }) => answer(hooks.deploys?.running.answers, input as string),
+        respond: ({ input }) => answer(running?.answers, input as string),
       },
     },
     admit: (turn) => {
+      if (!isOfCode(turn))
+        return running && running.phase !== "running" ? withoutCode(turn, running) : undefined;
       // A restored key can send anything.
-      const isSent = isOfCode(turn) && isUnattended(turn.request) && !registry.has(codeFunction);
+      const isSent = isUnattended(turn.request) && !registry.has(codeFunction);
       if (!isSent) return undefined;
       const error = turnError(turn, "permission_denied", "only a deploy can change code");
       return { type: "refused", error };
@@ -44,27 +48,25 @@ export const deployFeature: Feature<DeployHooks> = (runtime) => {
       for (const node of [self, ...requests.peers]) ask(runtime, node, "look", null).catch(noop);
       store.sweep().catch(noop);
     },
-  };
-  return hooks;
-};
-
-/** It comes after `deployFeature`. */
-export function acceptingDeploys(world: CodeWorld): Feature {
-  return (runtime) => {
-    const hooks = runtime.use(deployFeature);
-    const running = new RunningCode(runtime, hooks.store, world);
-    hooks.deploys = new Deploys(runtime, hooks.store, world, running);
-    return {
-      admit: (turn) =>
-        running.phase === "running" || isOfCode(turn) ? undefined : withoutCode(turn, running),
-      onNode: ({ type }) => {
-        if (type === "started") running.start();
-        else if (type === "linked") void running.look();
-        else if (type === "stopped") world.close();
+    onNode: ({ type }) => {
+      if (type === "started") running?.start();
+      else if (type === "linked") void running?.look();
+      else if (type === "stopped") world?.close();
+    },
+    status: () => {
+      if (running === undefined) return {};
+      const { release, problem } = running;
+      return { code: { release, ...(problem !== "" && { problem: readableText(problem) }) } };
+    },
+    metrics: () => [
+      {
+        name: "release",
+        help: "the number of the deployed release that the node runs",
+        value: running?.release ?? 0,
       },
-    };
-  };
-}
+    ],
+  } satisfies Hooks & { deploys: Deploys | undefined };
+};
 
 function isOfCode({ request }: Turn): boolean {
   return request.address.functionName === codeFunction;

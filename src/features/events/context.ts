@@ -20,7 +20,9 @@ import type { TurnServices, ValueCodec } from "../../runtime/turns/turn-services
 import { eventNamesOf, followersOf, schemaOfEvent } from "./declared.ts";
 import { followCall, followOf, followOperation, type Follow } from "./messages.ts";
 
-export function eventMembers(services: TurnServices): Record<string, ContextMember> {
+export function eventMembers(
+  services: TurnServices,
+): Record<"emit" | "follow" | "unfollow", ContextMember> {
   const nameOf = (definition: AnyFunction, key: string): EntityName => {
     checkKey(key);
     return entityName(services.registry.nameOf(definition), key);

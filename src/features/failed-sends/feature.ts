@@ -8,6 +8,12 @@ import {
   redeliverOperation,
 } from "./failed-send-operations.ts";
 
+declare module "../../runtime/hooks.ts" {
+  interface FeatureReports {
+    refusedCount(): number;
+  }
+}
+
 export const failedSendsFeature = (runtime: Runtime) => {
   const index = new FailedSendIndex();
   return {
@@ -22,5 +28,6 @@ export const failedSendsFeature = (runtime: Runtime) => {
     onPartition: (partition, leads) => {
       if (!leads) index.partitionEnded(partition);
     },
+    reports: { refusedCount: () => index.count },
   } satisfies Hooks & { index: FailedSendIndex };
 };

@@ -25,6 +25,14 @@ export const memoryFeature = (runtime: Runtime) => {
       if (event.type === "memory-short") caches.makeRoom(event.node, event.share);
       else if (event.type === "memory-ample") caches.hasRoom();
     },
+    counters: () => ({ evicted: caches.evictedCount }),
+    metrics: () => [
+      {
+        name: "evicted_total",
+        help: "cached keys that had to make room",
+        value: caches.evictedCount,
+      },
+    ],
   } satisfies Hooks & { caches: Caches };
 };
 

@@ -1,20 +1,36 @@
-/** Holds back calls that have blocked a node. `watchdog-feature.ts` finds them. */
+/** Holds back calls that have blocked a node. `watchdog-hooks.ts` finds them. */
 import { ofNodes } from "../../runtime/clients/access.ts";
-import type { Runtime } from "../../runtime/feature.ts";
+import type { FeatureOptions, Runtime } from "../../runtime/feature.ts";
 import type { Hooks } from "../../runtime/hooks.ts";
 import { reserved } from "../../runtime/operations.ts";
 import { Overruns } from "./overruns.ts";
 import { Quarantine } from "./quarantine.ts";
 import { quarantineOperation } from "./warning.ts";
+import { watchdogHooks, type WatchdogOptions } from "./watchdog-hooks.ts";
 
-export const quarantineFeature = (runtime: Runtime) => {
+declare module "../../runtime/hooks.ts" {
+  interface FeatureReports {
+    quarantine(): { readonly calls: Quarantine["calls"]; readonly overruns: Overruns["all"] };
+  }
+}
+
+declare module "../../runtime/feature.ts" {
+  interface FeatureOptions {
+    /** Without a watchdog, the node holds back only the calls that other nodes report. */
+    readonly watchdog?: WatchdogOptions | undefined;
+  }
+}
+
+export const quarantineFeature = (runtime: Runtime, { watchdog }: FeatureOptions) => {
   const quarantine = new Quarantine(runtime);
   const overruns = new Overruns(runtime.platform.clock);
   runtime.registry.userCode.refusal = (site, deadlineAt) =>
     quarantine.siteRefusal(site, deadlineAt);
+  if (watchdog?.world.file) quarantine.keepIn(watchdog.world.file);
+  const watching = watchdog && watchdogHooks(runtime, quarantine, watchdog);
   return {
     quarantine,
-    overruns,
+    ...(watching && { aroundHandler: watching.aroundHandler }),
     operations: {
       [quarantineOperation]: {
         runsOn: "node",
@@ -34,6 +50,7 @@ export const quarantineFeature = (runtime: Runtime) => {
     },
     onSettled: (turn, outcome) => {
       overruns.ended(turn, outcome);
+      watching?.onSettled(turn, outcome);
     },
     onPartition: (partition, leads) => {
       if (leads) quarantine.tookOver(partition);
@@ -42,6 +59,24 @@ export const quarantineFeature = (runtime: Runtime) => {
       if (event.type === "linked") quarantine.linkedTo(event.node);
       else if (event.type === "started") quarantine.pardon();
       else if (event.type === "reloaded") quarantine.reloaded(event.releasedAt);
+      watching?.onNode(event);
     },
-  } satisfies Hooks & { quarantine: Quarantine; overruns: Overruns };
+    status: () => ({
+      quarantinedCalls: quarantine.calls.length,
+      overrunningCalls: overruns.all.length,
+    }),
+    reports: { quarantine: () => ({ calls: quarantine.calls, overruns: overruns.all }) },
+    metrics: () => [
+      {
+        name: "quarantined_calls",
+        help: "calls that are held back because they blocked a node",
+        value: quarantine.calls.length,
+      },
+      {
+        name: "overrunning_calls",
+        help: "sends and timers that keep missing their deadline",
+        value: overruns.all.length,
+      },
+    ],
+  } satisfies Hooks & { quarantine: Quarantine };
 };

@@ -6,7 +6,7 @@ import { nodeStallMonitor } from "../../platform/node/node-stall-monitor.ts";
 import type { Logger } from "../../platform/platform.ts";
 import type { QuarantineFile } from "./quarantine.ts";
 import type { WatchdogMode } from "./stall.ts";
-import type { WatchdogWorld } from "./watchdog-feature.ts";
+import type { WatchdogWorld } from "./watchdog-hooks.ts";
 
 /** Starts nothing yet. */
 export function realWatchdog(

@@ -17,7 +17,6 @@ export const searchFeature = (runtime: Runtime) => {
   const live = new LiveSearches(runtime, indexes, (name) => watches.changed(name));
   watches.addRunner(searchOperation, (selection) => live.run(selection));
   return {
-    indexes,
     operations: {
       [searchOperation]: {
         runsOn: "node",
@@ -38,5 +37,10 @@ export const searchFeature = (runtime: Runtime) => {
     onNode: ({ type }) => {
       if (type === "reloaded" || type === "clock-set") indexes.rebuild();
     },
-  } satisfies Hooks & { indexes: Indexes };
+    stats: (names) =>
+      names.map((name) => {
+        const index = indexes.statsOf(name);
+        return index ? { index } : {};
+      }),
+  } satisfies Hooks;
 };

@@ -1,7 +1,7 @@
 /** Tasks: `tasks` of a function, `ctx.start`, `ctx.notify`, `ctx.cancelTask` and `ctx.tasks`. */
 import { hybridTicksPerMs } from "../../model/time.ts";
 import type { Runtime } from "../../runtime/feature.ts";
-import type { Hooks } from "../../runtime/hooks.ts";
+import type { Goal, Hooks } from "../../runtime/hooks.ts";
 import type { InternalOperation } from "../../runtime/operations.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import { eventsFeature } from "../events/feature.ts";
@@ -19,10 +19,8 @@ export const tasksFeature = (runtime: Runtime) => {
   const turns = new TaskTurns(runtime);
   const runs = new Runs(runtime);
   const driver = new TaskDriver(runtime, turns, runs);
-  runtime.use(eventsFeature).keepRules.push(outputKeptSince);
+  runtime.use(eventsFeature).addKeepRule(outputKeptSince);
   return {
-    driver,
-    runs,
     context: taskMembers(runtime),
     operations: {
       [cancelTaskOperation]: cancellation(runtime),
@@ -47,9 +45,22 @@ export const tasksFeature = (runtime: Runtime) => {
       if (type === "leaving") runs.leave();
       else if (type === "stopped") runs.stop();
     },
-    hasWork: () => runs.count > 0,
-  } satisfies Hooks & { driver: TaskDriver; runs: Runs };
+    pendingWork: (goal) => pendingTasks(goal, driver, runs),
+  } satisfies Hooks;
 };
+
+function pendingTasks(goal: Goal, driver: TaskDriver, runs: Runs): string | undefined {
+  switch (goal) {
+    case "leave":
+    case "sleep":
+      return runs.count > 0 ? "runs tasks" : undefined;
+    case "settle":
+      // A task that sleeps, waits or is inside a step does not count.
+      return driver.isBusy || runs.isBusy ? "has tasks that are due" : undefined;
+    case "quiesce":
+      return driver.count > 0 ? `has ${driver.count} keys with tasks` : undefined;
+  }
+}
 
 function answer<N extends keyof Requests>(
   name: N,

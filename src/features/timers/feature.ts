@@ -1,6 +1,6 @@
 /** Timers: `ctx.schedule`, `ctx.whileConnected`, and the turns that they start. */
 import type { Runtime } from "../../runtime/feature.ts";
-import type { Hooks } from "../../runtime/hooks.ts";
+import type { Goal, Hooks } from "../../runtime/hooks.ts";
 import { presentClients, presentOperation } from "./leases.ts";
 import { timerMembers } from "./schedule.ts";
 import { TimerDriver } from "./timer-driver.ts";
@@ -8,6 +8,7 @@ import { takeTimer } from "./timer-turn.ts";
 
 export const timersFeature = (runtime: Runtime) => {
   const driver = new TimerDriver(runtime);
+  const { delivery } = driver;
   return {
     driver,
     context: timerMembers(runtime),
@@ -19,5 +20,27 @@ export const timersFeature = (runtime: Runtime) => {
     onPartition: (partition, leads) => {
       if (!leads) driver.partitionEnded(partition);
     },
+    pendingWork: (goal) => pendingTimers(goal, driver, runtime),
+    status: () => ({ timers: delivery.count }),
+    counters: () => ({ timersFired: delivery.firedCount, timersFailed: delivery.failedCount }),
+    metrics: () => [
+      { name: "timers", help: "timers waiting", value: delivery.count },
+      { name: "timers_failed_total", help: "timers given up", value: delivery.failedCount },
+    ],
   } satisfies Hooks & { driver: TimerDriver };
 };
+
+function pendingTimers(goal: Goal, driver: TimerDriver, runtime: Runtime): string | undefined {
+  switch (goal) {
+    case "leave":
+      return undefined;
+    case "sleep":
+      return driver.holdsTimers ? "holds timers back" : undefined;
+    case "settle": {
+      const dueCount = driver.delivery.dueCount(runtime.clusterNow());
+      return dueCount > 0 ? `has ${dueCount} timers that are due` : undefined;
+    }
+    case "quiesce":
+      return driver.delivery.count > 0 ? `has ${driver.delivery.count} timers` : undefined;
+  }
+}

@@ -4,7 +4,6 @@ import { LatticeError, observeErrors } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
 import { routingKey } from "../../ring/partition.ts";
 import { checkEnd, writing } from "../../runtime/context/member-checks.ts";
-import type { ContextMember } from "../../runtime/context/turn-context.ts";
 import type { Feature, Runtime } from "../../runtime/feature.ts";
 import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
 import { turnError } from "../../runtime/turns/turn-failures.ts";
@@ -13,7 +12,7 @@ import { eventsFeature } from "../events/feature.ts";
 
 export const transactionsFeature: Feature = (runtime) => {
   const { registry, addresses } = runtime;
-  const emitOf: ContextMember = runtime.use(eventsFeature).context["emit"]!;
+  const { emitOf } = runtime.use(eventsFeature);
   return {
     context: {
       transact:

@@ -22,5 +22,6 @@ export const watchFeature = (runtime: Runtime) => {
     },
     // Watchers come back at once, wherever it is served now and by whichever code.
     onPartition: (partition) => server.partitionEnded(partition),
+    status: () => ({ watches: server.count }),
   } satisfies Hooks & { server: WatchServer };
 };

@@ -1,9 +1,13 @@
 /** What is wrong in a cluster, in words, each with the way out. */
 import type { Report } from "../../node/reports/reports.ts";
+import type { NodeStatus } from "../../node/status.ts";
 import type { Remark } from "../../views/views.ts";
 import { printable } from "../../views/wording.ts";
 import type { MemberUpdate } from "../../wire/membership-messages.ts";
 import type { Survey } from "./survey.ts";
+
+/** The fields of a node's status whose problems have their own wording and advice in this file. */
+const explainedFields = new Set(["disk", "code", "usage"]);
 
 /** Lost nodes first, because they are often the reason for the rest. */
 export function troublesOf(
@@ -103,5 +107,14 @@ function troublesOfNode(
   const others = troubles
     .filter(([is]) => is)
     .map(([, what, advice]) => ({ what: `${id} ${what}`, advice }));
-  return [...awaited, ...others];
+  return [...awaited, ...others, ...otherProblemsOf(status)];
+}
+
+/** Reports the `problem` of any other field that a feature has added to the status. */
+function otherProblemsOf(status: NodeStatus): readonly Remark[] {
+  return Object.entries(status).flatMap(([name, field]) => {
+    const problem = (field as { readonly problem?: unknown } | null)?.problem;
+    if (typeof problem !== "string" || explainedFields.has(name)) return [];
+    return [{ what: `on ${status.node}, ${printable(problem)}`, advice: "check its log" }];
+  });
 }

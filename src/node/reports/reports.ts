@@ -3,15 +3,12 @@
  * The node that asks has checked the grants.
  */
 import { valueToJson } from "../../codec/value-json.ts";
-import { connectorsFeature } from "../../features/connectors/feature.ts";
-import { failedSendsFeature } from "../../features/failed-sends/feature.ts";
-import { quarantineFeature } from "../../features/quarantine/feature.ts";
-import { usageFeature } from "../../features/usage/feature.ts";
 import type { FailingHandler } from "../../runtime/metering/handler-failures.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { NodeId } from "../../model/ids.ts";
 import { hybridTimeToMs } from "../../model/time.ts";
 import type { NodeRequest } from "../../runtime/operations.ts";
+import type { FeatureReports } from "../../runtime/hooks.ts";
 import { writtenOf } from "../../state/plain.ts";
 import { isLoopbackHost } from "../../transport/loopback.ts";
 import type { NodeParts } from "../node-parts.ts";
@@ -29,7 +26,7 @@ interface Life {
   leave(): Promise<void>;
 }
 
-type Reporters = ReturnType<typeof reportersOf>;
+type Reporters = ReturnType<typeof reportersOf> & FeatureReports;
 export type Topic = keyof Reporters;
 export type Report<T extends Topic> = Awaited<ReturnType<Reporters[T]>>;
 
@@ -51,13 +48,13 @@ const lackingLooks = 5;
 const lackingLookMs = 100;
 
 export function answerReports(parts: NodeParts, life: Life): void {
-  const reporters = reportersOf(parts, life);
+  const reporters = { ...parts.hooks.reports, ...reportersOf(parts, life) };
   const respond = async ({ input }: NodeRequest): Promise<string> => {
     const [topic, ...words] = input as [Topic, ...string[]];
     // A later version may ask for more.
     if (!Object.hasOwn(reporters, topic)) throw new LatticeError("not_found", "no such report");
     // Values have a limit of depth, which a state inside a report could exceed.
-    return JSON.stringify(await reporters[topic](words));
+    return JSON.stringify(await reporters[topic]!(words));
   };
   for (const name of [firstOperation, laterOperation]) {
     parts.hooks.operations.add(name, { runsOn: "node", respond });
@@ -119,20 +116,13 @@ function reportersOf(parts: NodeParts, life: Life) {
     copy: ([functionName = "", key = ""]: readonly string[]) => copyOf(parts, functionName, key),
     failures: ([functionName = "", latestCount]: readonly string[]) =>
       failingHandlersOf(parts, functionName, Number(latestCount)),
-    refusedCount: () => parts.feature(failedSendsFeature)?.index.count ?? 0,
     refusedSends: ([query = ""]: readonly string[]) =>
       refusedSendsOf(parts, JSON.parse(query) as RefusedQuery),
     pendingWork: ([name = ""]: readonly string[]) => pendingWorkOf(parts, name),
-    quarantine: () => {
-      const feature = parts.feature(quarantineFeature);
-      return { calls: feature?.quarantine.calls ?? [], overruns: feature?.overruns.all ?? [] };
-    },
     demand: async () => ({
       demand: demand.report(),
       isWhole: (await lackingCountOf(parts)) === 0,
     }),
-    usage: () => parts.feature(usageFeature)?.windows?.totals ?? null,
-    connectors: () => parts.feature(connectorsFeature)?.board.figures ?? [],
     ping: () => true,
     roundTrips: (nodes: readonly NodeId[]) =>
       Promise.all(nodes.map((to) => roundTripMs(parts, to))),

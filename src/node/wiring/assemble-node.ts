@@ -16,7 +16,7 @@ export function assembleNode(settings: NodeSettings, foundation: NodeFoundation)
   const parts = new NodeParts(settings, foundation, wiring);
   const runtime = runtimeOf(parts);
   for (const feature of foundation.features ?? allFeatures) {
-    const hooks = feature(runtime);
+    const hooks = feature(runtime, foundation.featureOptions ?? {});
     parts.features.set(feature, hooks);
     parts.hooks.add(hooks);
   }
@@ -28,7 +28,7 @@ export function assembleNode(settings: NodeSettings, foundation: NodeFoundation)
 function runtimeOf(parts: NodeParts): Runtime {
   const { clusterNow, scheduler, addresses, turns, partitions, memory, caller, requests } = parts;
   const { routes, cluster, format, clients, events } = parts;
-  const { identity, compute, defects, watches, access } = parts.foundation;
+  const { identity, compute, defects, watches, access, disk } = parts.foundation;
   return {
     ...parts.turnServices,
     clusterNow,
@@ -48,6 +48,8 @@ function runtimeOf(parts: NodeParts): Runtime {
     defects,
     self: identity.id,
     boot: identity.boot,
+    // The disk learns the boot id of this process only after the node has been assembled.
+    previousBoot: disk?.owner?.lives.at(-1),
     ownToken: access.ownToken,
     follow: watches.watch,
     replaceFunctions: (functions, releasedAt) => parts.replaceFunctions(functions, releasedAt),

@@ -3,9 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crdt, defineFunction } from "../../../src/entry/main.ts";
 import { codeFunction, historyName } from "../../../src/features/deploy/code-store.ts";
-import { acceptingDeploys } from "../../../src/features/deploy/feature.ts";
 import type { CodeWorld } from "../../../src/features/deploy/running-code.ts";
-import { allFeatures } from "../../../src/node/features.ts";
 import { sha256 } from "../../../src/platform/node/sha256.ts";
 import { VirtualCluster } from "../../node/support/virtual-cluster.ts";
 
@@ -38,7 +36,7 @@ function newStage(seed = 1) {
   };
   let orderCount = 0;
   cluster.settings = { functions: own, partitionCount: 16 };
-  cluster.features = (host) => {
+  cluster.featureOptions = (host) => {
     const world: CodeWorld = {
       own,
       sha256,
@@ -52,7 +50,7 @@ function newStage(seed = 1) {
           ? Promise.reject(new Error("no database"))
           : Promise.resolve(functionsOf(new TextDecoder().decode(source).trim())),
     };
-    return host === "plain" ? allFeatures : [...allFeatures, acceptingDeploys(world)];
+    return host === "plain" ? {} : { deploy: world };
   };
   const greet = (host: string, key: string): Promise<[string, number]> =>
     cluster.node(host).get<typeof own.greeter>("greeter", key).greet();

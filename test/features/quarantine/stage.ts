@@ -2,15 +2,11 @@
 import { defineFunction } from "../../../src/definition/define-function.ts";
 import { crdt } from "../../../src/definition/kinds.ts";
 import { sendWarning, type Warning } from "../../../src/features/quarantine/warning.ts";
-import {
-  watchdogFeature,
-  type WatchdogWorld,
-} from "../../../src/features/quarantine/watchdog-feature.ts";
-import { allFeatures } from "../../../src/node/features.ts";
+import type { WatchdogWorld } from "../../../src/features/quarantine/watchdog-hooks.ts";
 import { checkNodeOptions, type NodeSettings } from "../../../src/node/options.ts";
 import type { StallSample, StallWatcher } from "../../../src/platform/stall-monitor.ts";
 import type { VirtualMemory } from "../../../src/platform/virtual/virtual-memory.ts";
-import type { Feature, Runtime } from "../../../src/runtime/feature.ts";
+import type { VirtualNode } from "../../../src/platform/virtual/virtual-node.ts";
 import { VirtualCluster } from "../../node/support/virtual-cluster.ts";
 
 const tickMs = 100;
@@ -34,12 +30,10 @@ export class Stage {
   /** Data folders hold nothing but the quarantine. */
   static async form(hosts: readonly string[], changes: Partial<NodeSettings> = {}): Promise<Stage> {
     const stage = new Stage();
-    // Each node starts on the host of its id.
-    const watchdog: Feature = (runtime) => {
-      const settings = { ...checkNodeOptions({ functions: {} }), ...changes };
-      return watchdogFeature(settings, stage.#worldOf(runtime))(runtime);
-    };
-    stage.cluster.features = [...allFeatures, watchdog];
+    const settings = { ...checkNodeOptions({ functions: {} }), ...changes };
+    stage.cluster.featureOptions = (host, platform) => ({
+      watchdog: { settings, world: stage.#worldOf(host, platform) },
+    });
     await stage.cluster.form(hosts, { functions: { ledger: stage.ledger }, ...changes });
     return stage;
   }
@@ -115,8 +109,8 @@ export class Stage {
     };
   }
 
-  #worldOf({ self: host, platform }: Runtime): WatchdogWorld {
-    this.#memories.set(host, platform.memory as VirtualMemory);
+  #worldOf(host: string, platform: VirtualNode): WatchdogWorld {
+    this.#memories.set(host, platform.memory);
     return {
       monitor: {
         watch: (watcher) => {

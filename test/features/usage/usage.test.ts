@@ -3,10 +3,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crdt, defineFunction } from "../../../src/entry/main.ts";
 import type { UsageEvent } from "../../../src/entry/node.ts";
-import { reportingUsage } from "../../../src/features/usage/feature.ts";
 import { backlogMax, UsageDelivery } from "../../../src/features/usage/usage-delivery.ts";
 import { usageOf } from "../../../src/gateway/views/usage.ts";
-import { allFeatures } from "../../../src/node/features.ts";
 import { VirtualCluster } from "../../node/support/virtual-cluster.ts";
 
 const log = defineFunction({
@@ -33,7 +31,7 @@ async function started(hosts: readonly string[]) {
     if (receiver.isDown) throw new Error("billing is down");
     receiver.events.push(...events);
   };
-  cluster.features = [...allFeatures, reportingUsage({ cluster: "c", everyMs, receiver: receive })];
+  cluster.featureOptions = () => ({ usage: { cluster: "c", everyMs, receiver: receive } });
   await cluster.form(hosts, { functions: { shop, log }, partitionCount: 16 });
   const total = (name: string, figure: "calls" | "failures", principal = "ann"): number =>
     receiver.events

@@ -9,7 +9,7 @@ import { checkNodeOptions, type NodeSettings } from "../../../src/node/options.t
 import type { Logger, LogLevel } from "../../../src/platform/platform.ts";
 import type { VirtualNode } from "../../../src/platform/virtual/virtual-node.ts";
 import { VirtualTime } from "../../../src/platform/virtual/virtual-time.ts";
-import type { Feature } from "../../../src/runtime/feature.ts";
+import type { Feature, FeatureOptions } from "../../../src/runtime/feature.ts";
 import { InProcessCompute } from "../../../src/testing/in-process-compute.ts";
 import { MemoryNetwork } from "../../../src/transport/memory-network.ts";
 import type { Transport } from "../../../src/transport/transport.ts";
@@ -44,7 +44,8 @@ export class VirtualCluster {
   readonly old = new Set<string>();
 
   /** Of the nodes that start from now on; all of them by default. */
-  features: readonly Feature[] | ((host: string) => readonly Feature[]) | undefined;
+  features: readonly Feature[] | undefined;
+  featureOptions: ((host: string, platform: VirtualNode) => FeatureOptions) | undefined;
   /** Of the nodes that start from now on. */
   settings: Partial<NodeSettings> = {};
 
@@ -80,12 +81,12 @@ export class VirtualCluster {
       ...this.settings,
       ...changes,
     };
-    const features = typeof this.features === "function" ? this.features(host) : this.features;
     const world = {
       platform,
       transport,
       compute: this.compute,
-      features,
+      features: this.features,
+      featureOptions: this.featureOptions?.(host, platform),
       connectToWatch: (address: string, auth: string) =>
         connectToWatch(address, auth, { platform, transport }),
     };

@@ -1,9 +1,8 @@
-/** The half of the quarantine that needs a real process. Whoever starts a node in one adds it. */
+/** The hooks that find calls which block the event loop or leak memory. They need a real process. */
 import type { AllocationMeter } from "../../platform/allocation-meter.ts";
 import type { StallMonitor } from "../../platform/stall-monitor.ts";
-import type { Feature, Runtime } from "../../runtime/feature.ts";
+import type { Runtime } from "../../runtime/feature.ts";
 import type { Hooks } from "../../runtime/hooks.ts";
-import { quarantineFeature } from "./feature.ts";
 import { LeakWatch } from "./leak-watch.ts";
 import type { Quarantine, QuarantineFile } from "./quarantine.ts";
 import { RunningCode } from "./running-code.ts";
@@ -17,22 +16,17 @@ export interface WatchdogWorld {
   readonly file?: QuarantineFile | undefined;
 }
 
-/** It comes after `quarantineFeature`. */
-export function watchdogFeature(settings: WatchdogSettings, world: WatchdogWorld): Feature {
-  return (runtime) => {
-    const { monitor, meter, file } = world;
-    const { quarantine } = runtime.use(quarantineFeature);
-    if (file !== undefined) quarantine.keepIn(file);
-    return monitor === undefined ? {} : watching(runtime, quarantine, { monitor, meter }, settings);
-  };
+export interface WatchdogOptions {
+  readonly settings: WatchdogSettings;
+  readonly world: WatchdogWorld;
 }
 
-function watching(
+export function watchdogHooks(
   runtime: Runtime,
   quarantine: Quarantine,
-  { monitor, meter }: { readonly monitor: StallMonitor; readonly meter: AllocationMeter },
-  settings: WatchdogSettings,
-): Hooks {
+  { settings, world: { monitor, meter } }: WatchdogOptions,
+): Required<Pick<Hooks, "aroundHandler" | "onSettled" | "onNode">> | undefined {
+  if (monitor === undefined) return undefined;
   const running = new RunningCode(runtime);
   runtime.registry.userCode.watch = running.runSite;
   const watchdog = new Watchdog({ runtime, quarantine, monitor, settings, running });

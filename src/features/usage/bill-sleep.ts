@@ -1,0 +1,44 @@
+/**
+ * Bills the storage of a single node for the time between two of its processes. In a cluster there is no
+ * such gap: the others take over the keys of a node that leaves, and bill them.
+ */
+import { isFinal } from "../../membership/member.ts";
+import type { Runtime } from "../../runtime/feature.ts";
+import type { Hooks } from "../../runtime/hooks.ts";
+import { readSleep, writeSleep, type Sleep } from "./sleep-file.ts";
+import type { UsageWindows } from "./usage-windows.ts";
+
+/** Returns a hook that bills the last sleep when the node starts, and records the next when it has left. */
+export function billSleep(
+  runtime: Runtime,
+  windows: UsageWindows,
+  dataDir: string,
+): Hooks["onNode"] {
+  const { self, boot, previousBoot, cluster, platform } = runtime;
+  const attempt = (work: () => void): void => {
+    try {
+      work();
+    } catch (error) {
+      platform.logger.error("storage cannot be billed for the time that the node is down", {
+        error,
+      });
+    }
+  };
+  const isAlone = (): boolean =>
+    [...cluster.members.values()].every(({ id, status }) => id === self || isFinal(status));
+
+  const billLastSleep = (): void => {
+    const sleep = readSleep(dataDir);
+    // The file of any earlier process is stale: the node has run, and has billed, since then.
+    if (sleep && sleep.boot === previousBoot) windows.slept(sleep.since, new Map(sleep.stored));
+  };
+
+  let stored: Sleep["stored"] = [];
+  return ({ type }) => {
+    if (type === "started") attempt(billLastSleep);
+    if (type === "leaving" && isAlone()) stored = [...windows.stored];
+    if (type !== "stopped" || stored.length === 0) return;
+    const since = Math.floor(platform.clock.wallNow());
+    attempt(() => writeSleep(dataDir, { boot, since, stored }));
+  };
+}
