@@ -1,34 +1,44 @@
 /**
- * Which segments of the log are still needed, and whose image should be written so that the oldest
- * one is not. A segment goes when each partition has a whole, synced image behind it.
+ * Decides which segments of the log are still needed, and which partition's image to write next so
+ * that the oldest segment can go. A segment is deleted once every partition has a complete, synced
+ * image after it.
  *
- * Images are paid for by changes: every byte of changes earns about half a byte of images, always of
- * the partition whose last one is the oldest. So they are spread over time, an idle node writes none,
- * and while 2 bytes of changes come for each byte of state, every image is written anew. With L bytes
- * of images, the log takes at most some 3 × L and three segments.
+ * Changes pay for images: each byte of changes earns a budget of about half a byte, which is spent
+ * on the partition whose last image is the oldest. Images are thus spread over time, an idle node
+ * writes none, and all are rewritten by the time the changes add up to twice the state. With L
+ * bytes of images, the log takes at most about 3 × L plus three segments.
  */
 import type { RecordKind } from "./records.ts";
 
 export interface Segment {
   readonly firstGroup: number;
   bytes: number;
-  /** Partitions whose records are needed from here on. */
+  /**
+   * The number of partitions whose oldest needed record is in this segment. While it is above 0,
+   * this segment and all later ones must stay.
+   */
   pins: number;
 }
 
 interface Kept {
   readonly partition: number;
-  /** Has its first record that is needed; `undefined` if this log has none. */
+  /** The segment with the partition's oldest needed record; `undefined` if this log has none. */
   from: Segment | undefined;
-  /** The group in which its newest image began; `nowhere` if this log has none. */
+  /**
+   * The number of the group in which the partition's newest image began; `nowhere` if this log has
+   * none.
+   */
   begun: number;
-  /** Of its last whole image. */
+  /** The size of the partition's last complete image. */
   bytes: number;
-  /** Of the image that has begun and not ended. */
+  /** The bytes written so far of the partition's unfinished image; `undefined` if there is none. */
   partBytes: number | undefined;
 }
 
-/** Takes effect when this group is on the disk. */
+/**
+ * A pending update: once `group` is on disk, the partition needs only the records from group `from`
+ * on.
+ */
 interface Settling {
   readonly group: number;
   readonly kept: Kept;
@@ -38,26 +48,31 @@ interface Settling {
 const nowhere = 0;
 const liveFactor = 3;
 const spareSegments = 3;
-/** What a small segment counts at least, as a share of a full one: files take time to open. */
+/**
+ * A small segment counts as at least this fraction of a full one, because files take time to open.
+ */
 const segmentShareMin = 1 / 64;
-/** When the log is too long, images of as many bytes may be written before they are earned. */
+/**
+ * When the log is too long, this fraction of a segment may be written as images without waiting for
+ * changes to earn the budget.
+ */
 const advanceShare = 1 / 16;
 
 export class Cleaning {
   readonly #segmentBytes: number;
-  /** By partition; the one whose newest image is the oldest comes first. */
+  /** The cleaning state of each partition, ordered by the age of its last image, oldest first. */
   readonly #kept = new Map<number, Kept>();
   #segments: Segment[] = [];
   #settling: Settling[] = [];
   /** How many partitions need records that this log does not have. */
   #missing = 0;
   #isRestarting = false;
-  /** Of all last whole images. */
+  /** The total size of all partitions' last complete images. */
   #imageBytes = 0;
-  /** Bytes of images that changes have paid for. */
+  /** The budget for writing images, in bytes. Changes add to it, and images use it up. */
   #earned = 0;
   #lastChange = nowhere;
-  /** Whose image was begun last. */
+  /** The partition whose image was started most recently. */
   #latest: Kept | undefined;
 
   constructor(segmentBytes: number) {
@@ -68,17 +83,19 @@ export class Cleaning {
     return this.#segments;
   }
 
-  /** Of the last whole images, which is about what all would take now. */
+  /**
+   * The total size of all partitions' last complete images, which estimates the size of a new log.
+   */
   get imageBytes(): number {
     return this.#imageBytes;
   }
 
-  /** All that it was told of is in this log. */
+  /** Whether this log has the needed records of every known partition on disk. */
   get isComplete(): boolean {
     return this.#missing === 0;
   }
 
-  /** A new log begins, which needs an image of every partition. */
+  /** Resets the bookkeeping for a new log, which needs an image of every partition. */
   restart(): void {
     for (const kept of this.#kept.values()) {
       kept.from = undefined;
@@ -92,7 +109,10 @@ export class Cleaning {
     this.#earned = 0;
   }
 
-  /** The log has been read. Images that have not ended never will, so their partitions are next. */
+  /**
+   * Discards the images that a crash left unfinished, after the log has been read. Their partitions
+   * get new images first.
+   */
   abandonImages(): void {
     for (const kept of [...this.#kept.values()]) {
       if (kept.partBytes === undefined) this.#moveToEnd(kept);
@@ -104,12 +124,12 @@ export class Cleaning {
     }
   }
 
-  /** The new log replaces the old one. */
+  /** Notes that the restarted log has replaced the old one, so normal cleaning resumes. */
   replaced(): void {
     this.#isRestarting = false;
   }
 
-  /** It replaces the last one if that began with the same group. */
+  /** Registers a segment file. It replaces the last one if both begin with the same group. */
   addSegment(firstGroup: number, bytes: number): Segment {
     const last = this.#segments.at(-1);
     if (last?.firstGroup === firstGroup) {
@@ -121,12 +141,14 @@ export class Cleaning {
     return segment;
   }
 
-  /** There is such a partition, although nothing of it can be appended now. */
+  /**
+   * Registers a partition while the log cannot be written, so that a restarted log gets its image.
+   */
   know(partition: number): void {
     if (!this.#kept.has(partition)) this.#keep(partition);
   }
 
-  /** A record becomes part of this group. */
+  /** Accounts for a record of a partition that was appended to, or read from, the given group. */
   note(partition: number, bytes: number, kind: RecordKind, group: number): void {
     const known = this.#kept.get(partition);
     if (kind === "plain" && known !== undefined) {
@@ -152,7 +174,10 @@ export class Cleaning {
     }
   }
 
-  /** Everything up to this group is on the disk. Returns the segments that may go, oldest first. */
+  /**
+   * Notes that everything up to this group is on disk. Returns the segments that may be deleted,
+   * oldest first.
+   */
   synced(group: number): Segment[] {
     while ((this.#settling[0]?.group ?? Infinity) <= group) this.#apply(this.#settling.shift()!);
     if (this.#isRestarting) return [];
@@ -165,12 +190,12 @@ export class Cleaning {
     return unneeded;
   }
 
-  /** Whose image should be written next. */
+  /** The partition whose image should be written next; `undefined` if none is due. */
   next(): number | undefined {
     const [oldest] = this.#kept.values();
     if (oldest === undefined) return undefined;
     if (this.#isRestarting) return oldest.begun === nowhere ? oldest.partition : undefined;
-    // Nothing has changed since: the log would only get longer.
+    // Nothing has changed since the oldest image, so rewriting it would only lengthen the log.
     if (oldest.begun > this.#lastChange) return undefined;
     return this.#earned > 0 ? oldest.partition : undefined;
   }
@@ -199,7 +224,10 @@ export class Cleaning {
     this.#earned += (bytes * live) / ((liveFactor - 1) * live + this.#segmentBytes);
   }
 
-  /** It is paid for by what the last one took. One that nobody asked for costs no more than that. */
+  /**
+   * Starts an image, and charges the size of the partition's previous one to the budget. Earlier
+   * debt is dropped, so unrequested images do not add up.
+   */
   #begin(kept: Kept, bytes: number, group: number): void {
     this.#earned = Math.max(this.#earned, 0) - kept.bytes;
     this.#latest = kept;
@@ -214,11 +242,11 @@ export class Cleaning {
   }
 
   /**
-   * What is left of the price comes back, and more: if a lot was deleted from this partition, the
-   * images of others will be smaller as well.
+   * Completes an image, and corrects the budget by its real size. An image that shrank earns a
+   * bonus, as the other partitions have probably shrunk too.
    */
   #end(kept: Kept, bytes: number, group: number): void {
-    // Its beginning is not in this log.
+    // The image's beginning is not in this log.
     if (kept.partBytes === undefined) return;
     const imageBytes = kept.partBytes + bytes;
     const saved = kept.bytes - imageBytes;

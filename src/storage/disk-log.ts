@@ -29,27 +29,33 @@ import { SegmentWriter } from "./segment-writer.ts";
 export interface DiskLogOptions {
   readonly folder: Folder;
   readonly platform: Pick<Platform, "clock" | "timers" | "random">;
-  /** Everything up to this mark is on the disk. */
+  /** Called when all records up to `mark`, a number returned by `append`, are on disk. */
   readonly onSynced: (mark: number) => void;
   /**
-   * Nothing more reaches the disk until `restart`. Told once for each failure; the text names the
-   * folder, the cause and the way out.
+   * Called once for each disk failure. Nothing more is written until `restart`. The error names the
+   * folder, the cause and the fix.
    */
   readonly onFailed: (error: LatticeError) => void;
-  /** Changes may wait so long for others to share their sync, unless `hurry` is called. @default 0 */
+  /**
+   * How long changes may wait to share a sync with later ones, unless `hurry` is called.
+   * @default 0
+   */
   readonly lingerMs?: number;
-  /** @default logSizes */
+  /** The size limits of segments, groups and the write backlog. @default logSizes */
   readonly sizes?: LogSizes;
 }
 
 export interface LogSizes {
-  /** A segment that has as many is followed by another. */
+  /** The size at which the log starts a new segment file. */
   readonly segmentBytes: number;
-  /** A group that has as many is followed by another. */
+  /** The size at which a group, the records that share one write and sync, is closed. */
   readonly groupBytes: number;
-  /** With more in memory the log is behind. */
+  /** With more unwritten bytes than this, the log reports `isBehind`, and images pause. */
   readonly behindBytes: number;
-  /** With more it gives up. */
+  /**
+   * With more unwritten bytes than this, not counting the largest record, the log fails as too
+   * slow.
+   */
   readonly waitingBytesMax: number;
 }
 
@@ -62,20 +68,20 @@ export const logSizes: LogSizes = {
 };
 
 /**
- * A sync and the messages that follow it cost the processor more than the calls in a small group do. So a
- * group waits for as long as the process was busy while the one before was written, up to this. Where the
- * processor is idle or the disk is quick, that is no time.
+ * The longest delay before writing the next group of records. A sync costs more CPU than the calls
+ * in a small group, so a group waits as long as the process was busy during the previous write. An
+ * idle process or a fast disk adds no delay.
  */
 const commitDelayMsMax = 5;
 
-/** For status and metrics. */
+/** Statistics of the disk log, for status reports and metrics. */
 export interface LogFigures {
-  /** On the disk, without what was put aside. */
+  /** The log's size on disk, excluding logs that were set aside. */
   readonly bytes: number;
   readonly segments: number;
-  /** In memory, not yet on the disk. */
+  /** The bytes that were appended but are not on disk yet. */
   readonly waitingBytes: number;
-  /** Since the start: groups that were synced, their bytes, and how long that took in all. */
+  /** The number of record groups synced since startup. */
   readonly groupCount: number;
   readonly syncedBytes: number;
   readonly syncMs: number;
@@ -83,12 +89,12 @@ export interface LogFigures {
 
 /** What `restart` does to the old log when the new one is complete. */
 interface Replacement {
-  /** Of the new log then. */
+  /** The folder name that the new log gets once it is complete. */
   readonly name: string;
-  /** `undefined` if there was none. */
+  /** The old log's folder name; `undefined` if there was no log. */
   readonly old: string | undefined;
   readonly oldSegments: readonly SegmentFile[];
-  /** To keep the old one under. */
+  /** The folder name under which the old log is kept; `undefined` to delete it. */
   readonly asideName: string | undefined;
 }
 
@@ -97,22 +103,27 @@ export class DiskLog {
   readonly #sizes: LogSizes;
   #cleaning: Cleaning;
   #backlog: Backlog;
-  /** `undefined` while nothing can be written. */
+  /**
+   * The writer of the current log; `undefined` before `read`, after a failure and after `close`.
+   */
   #writer: SegmentWriter | undefined;
-  /** Until the new log is complete. */
+  /** The plan for replacing the old log. It is set from `restart` until the new log is complete. */
   #replacement: Replacement | undefined;
   #failure: LatticeError | undefined;
-  /** Else it may be of a later version, which nobody here may replace. */
+  /**
+   * Whether `read` found a usable log. Until then `restart` is forbidden, as it could replace the
+   * log of a later version.
+   */
   #isRead = false;
   #version = firstVersion;
   #mark = 0;
-  /** Up to here records do not linger, and up to here they have left the backlog. */
+  /** Records up to this mark are written without waiting for `lingerMs`. */
   #urgentMark = 0;
   #takenMark = 0;
-  /** See `commitDelayMsMax`. */
+  /** When the next group of records may be written. A busy process waits, to sync less often. */
   #delayedUntil = -Infinity;
   #endLinger: (() => void) | undefined;
-  /** Ends when nothing waits. */
+  /** The running write loop, which resolves when the backlog is empty or the log has stopped. */
   #writing: Promise<void> | undefined;
   #writingBytes = 0;
   #groupCount = 0;
@@ -127,11 +138,11 @@ export class DiskLog {
   }
 
   /**
-   * Holds the folder and replays the log; the first thing to do. Blocks the event loop for some 10 ms
-   * at a time, and needs memory for one group. A full disk can still be read: then it resolves, and
-   * `onFailed` is told.
-   * @param progress called now and then
-   * @throws `failed_precondition` when another process uses the folder, or it cannot be read
+   * Locks the folder and replays the log. Call this first. It blocks the event loop for about 10 ms
+   * at a time, and needs memory for one group. On a full disk it still resolves, and calls
+   * `onFailed`.
+   * @param progress called periodically
+   * @throws `failed_precondition` if another process uses the folder, or it cannot be read
    */
   async read(
     visit: RecordVisitor,
@@ -168,10 +179,10 @@ export class DiskLog {
   }
 
   /**
-   * Adds a record and returns its mark: 1 for the first, and one more for each. Never fails: what is
-   * appended while the disk is out of order will be part of the images after `restart`.
-   * @param partition or `ofNode`
-   * @param bytes also in several pieces; copied, so the memory may be used again
+   * Adds a record and returns its mark, which counts up from 1. It never throws: while the disk is
+   * failing, records are dropped, and the images after `restart` cover them.
+   * @param partition a partition number, or `ofNode`
+   * @param bytes the record, whole or in pieces; it is copied, so the memory may be reused
    */
   append(
     partition: number,
@@ -208,37 +219,42 @@ export class DiskLog {
     return mark > this.#takenMark && this.#backlog.bytes > 0;
   }
 
-  /** Once the next record is on the disk, older programs refuse this log. That cannot be undone. */
+  /**
+   * Raises the log's format version. Once the next record is on disk, older releases refuse this
+   * log, which cannot be undone.
+   */
   raiseVersion(version: number): void {
     this.#version = Math.max(this.#version, version);
   }
 
-  /** Somebody waits for what has been appended. */
+  /**
+   * Writes the records appended so far without waiting for `lingerMs`, because a caller is waiting.
+   */
   hurry(): void {
     this.#urgentMark = this.#mark;
     this.#endLinger?.();
   }
 
-  /** The disk does not follow: write no images. */
+  /** Whether the disk is falling behind the appends. No images should be written meanwhile. */
   get isBehind(): boolean {
     return this.#backlog.bytes > this.#sizes.behindBytes;
   }
 
   /**
-   * The partition (or `ofNode`) whose image should be written next, `undefined` for none. Write it,
-   * and ask again; one that this node does not hold any more gets an image that says so. After
-   * `restart` it names all that the log was ever told of, one after the other.
+   * The partition (or `ofNode`) whose image should be written next, if any. Write it and ask again.
+   * A partition that this node no longer holds needs an image that says so. After `restart`, this
+   * returns every known partition in turn.
    */
   nextImage(): number | undefined {
     return this.#writer === undefined ? undefined : this.#cleaning.next();
   }
 
   /**
-   * Begins a new log after a failure; try it now and then. When all images that `nextImage` names are
-   * on the disk, it replaces the old one, and all that was appended by then is synced. Until then
-   * nothing is, and after a crash the old log counts. Waits for a write that hangs.
-   * @param options.keepOld puts the old log aside instead of removing it
-   * @throws the failure, if its cause is still there
+   * Starts a new log after a failure; retry it periodically. Once all images that `nextImage` names
+   * are on disk, the new log replaces the old one. Until then nothing is reported as synced, and a
+   * crash restores the old log. It first waits for any write in progress.
+   * @param options.keepOld sets the old log aside instead of removing it
+   * @throws the failure, if its cause persists
    */
   async restart({ keepOld = false }: { readonly keepOld?: boolean } = {}): Promise<void> {
     const { folder, platform } = this.#options;
@@ -267,7 +283,7 @@ export class DiskLog {
     this.#open({ path: partOf(this.#replacement.name), exists: false, marker, nextGroup });
   }
 
-  /** Why nothing reaches the disk at present. */
+  /** The error that has stopped the log from writing; `undefined` while the disk works. */
   get failure(): LatticeError | undefined {
     return this.#failure;
   }
@@ -284,7 +300,7 @@ export class DiskLog {
     };
   }
 
-  /** Brings what waits to the disk, and lets go of the folder. Append nothing after that. */
+  /** Flushes the pending records and unlocks the folder. Do not append after calling this. */
   async close(): Promise<void> {
     this.hurry();
     await this.#writing;
@@ -309,7 +325,7 @@ export class DiskLog {
     return this.#writer;
   }
 
-  /** Writes until nothing waits, or nothing more can be written. */
+  /** Writes groups of records until the backlog is empty or the log has stopped. */
   async #write(writer: SegmentWriter): Promise<void> {
     const { clock } = this.#options.platform;
     try {
@@ -331,7 +347,10 @@ export class DiskLog {
     else await this.#abandon(writer);
   }
 
-  /** Lets the next group grow: by what arrives at the same time, and longer if nobody waits or the process is busy. */
+  /**
+   * Waits so that more records can share the next write: one pass of the event loop, or longer if
+   * no caller is waiting or the process is busy.
+   */
   #gather(): Promise<void> {
     const { platform, lingerMs = 0 } = this.#options;
     const { clock, timers } = platform;
@@ -394,13 +413,16 @@ export class DiskLog {
     });
   }
 
-  /** Nothing more is written: a file that failed once may have lost what it says it has. */
+  /**
+   * Stops writing and discards the backlog. A file that failed once is never reused, as it may have
+   * lost data that it appears to hold.
+   */
   #stop(): void {
     const writer = this.#writer;
     this.#writer = undefined;
     this.#backlog.clear();
     this.#endLinger?.();
-    // Else it is closed when the present write has ended.
+    // If a write is in progress, the write loop closes the file afterwards.
     if (this.#writing === undefined) this.#writing = this.#abandon(writer);
   }
 
@@ -408,7 +430,7 @@ export class DiskLog {
     try {
       await writer?.close();
     } catch {
-      // It has failed before, and that was told.
+      // An earlier failure of this file has already been reported.
     }
     this.#writing = undefined;
   }

@@ -1,7 +1,7 @@
-/** What went wrong with the folder of the log, in words that name the way out. */
+/** Turns file system errors of the data folder into messages that name the cause and the fix. */
 import { LatticeError } from "../model/error.ts";
 
-/** Cause and way out, by the codes of Node.js. */
+/** The cause and the suggested fix for each Node.js error code. */
 const texts: Readonly<Record<string, readonly [string, string]>> = {
   EBUSY: [
     "another process uses it",
@@ -23,7 +23,10 @@ const texts: Readonly<Record<string, readonly [string, string]>> = {
   ENFILE: ["the system has too many open files", "Raise its limit"],
   ETIMEDOUT: ["the disk does not keep up", "Find out what slows it down, or use a faster one"],
 };
-/** Other codes of the same causes, such as devices and network folders that went away. */
+/**
+ * Error codes that share another code's message, such as those of vanished devices and network
+ * folders.
+ */
 const sameAs: Readonly<Record<string, string>> = {
   EEXIST: "ENOTDIR",
   ENODEV: "ENOENT",
@@ -39,7 +42,10 @@ export function isFull(failure: LatticeError): boolean {
   return fullCodes.has((failure.cause as { code?: unknown } | undefined)?.code);
 }
 
-/** @param path of the folder */
+/**
+ * Converts a file system error in the data folder at `path` to an error that names the cause and
+ * the fix.
+ */
 export function storageFailure(path: string, cause: unknown): LatticeError {
   if (cause instanceof LatticeError) return cause;
   const { code = "", message = String(cause) } = cause as { code?: string; message?: string };

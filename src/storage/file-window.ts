@@ -12,10 +12,10 @@ export class FileWindow {
   readonly #folder: Pick<Folder, "read">;
   #buffer = Buffer.allocUnsafeSlow(windowBytes);
   #file: StoredFile = { path: "", bytes: 0 };
-  /** Of the buffer, what is not yet skipped. */
+  /** The offset in the buffer of the first byte that has not been consumed. */
   #start = 0;
   #end = 0;
-  /** The place in the file that follows. */
+  /** The file offset at which the next read starts. */
   #readTo = 0;
 
   constructor(folder: Pick<Folder, "read">) {
@@ -29,17 +29,17 @@ export class FileWindow {
     this.#end = 0;
   }
 
-  /** What is in memory of the rest of the file. Good until the next `need`. */
+  /** The buffered bytes that have not been consumed. The view is valid until the next `need`. */
   get bytes(): Buffer {
     return this.#buffer.subarray(this.#start, this.#end);
   }
 
-  /** The place in the file where `bytes` begins. */
+  /** The file offset of the first byte that has not been consumed. */
   get position(): number {
     return this.#readTo - (this.#end - this.#start);
   }
 
-  /** From there to the end of the file. */
+  /** The number of bytes from `position` to the end of the file. */
   get restBytes(): number {
     return this.#file.bytes - this.position;
   }
@@ -48,7 +48,7 @@ export class FileWindow {
     this.#start += count;
   }
 
-  /** Makes `bytes` at least as long, if the file is. */
+  /** Reads until at least `count` bytes are buffered, or the file ends. */
   async need(count: number): Promise<void> {
     const held = this.bytes;
     if (held.length >= Math.min(count, this.restBytes)) return;

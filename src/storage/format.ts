@@ -1,19 +1,19 @@
 /**
- * The bytes of a log. It is a folder of segments, each named after the number of its first group;
- * groups are numbered from 1 without a gap.
+ * The on-disk format of a log. A log is a folder of segments, each named after the number of its
+ * first group. Groups are numbered from 1 without gaps.
  *
- *   segment  "lattice\n" · version u32 · marker · CRC-32 of these u32 | group | group | …
+ *   segment  "lattice" and a line feed · version u32 · marker · CRC-32 of these u32 | group | …
  *   group    marker · number f64 · length u32 · CRC-32 of both and the records u32 | records
  *   record   length varint · 4 × (partition + 1) + kind varint · bytes
  *
- * The marker, as in Avro's files, is 8 random bytes that all segments of one log share: by it groups
- * are found behind a damaged one, and no bytes that a user stores can pass for a group.
+ * As in Avro files, the marker is 8 random bytes that all segments of one log share. It lets a
+ * reader find groups after a damaged one, and keeps user data from passing for a group.
  */
 import { crc32 } from "node:zlib";
 
 /**
- * The newest version, and that in which a log begins. Their bytes differ only in this number, which keeps
- * an earlier release from opening a log whose records it may not understand.
+ * The newest version of the log format. All versions have the same layout; the number only keeps an
+ * earlier release from opening a log whose records it may not understand.
  */
 export const formatVersion = 3;
 export const firstVersion = 1;
@@ -24,7 +24,7 @@ const crcBytes = 4;
 const versionAt = magic.length;
 const markerAt = versionAt + 4;
 const headerCrcAt = markerAt + markerBytes;
-/** In all versions, and up to here they are all alike. */
+/** The size of a segment's header, whose layout must be the same in all format versions. */
 export const segmentHeaderBytes = headerCrcAt + crcBytes;
 
 export function segmentHeader(marker: Buffer, version: number): Buffer {
@@ -41,7 +41,7 @@ export interface SegmentHeader {
   readonly marker: Buffer;
 }
 
-/** `undefined` if it is damaged, or cut off. */
+/** Parses a segment's header; `undefined` if it is damaged or truncated. */
 export function readSegmentHeader(bytes: Buffer): SegmentHeader | undefined {
   if (bytes.length < segmentHeaderBytes || !bytes.subarray(0, versionAt).equals(magic)) return;
   if (crc32(bytes.subarray(0, headerCrcAt)) !== bytes.readUInt32LE(headerCrcAt)) return;
@@ -54,7 +54,7 @@ const lengthAt = numberAt + 8;
 const groupCrcAt = lengthAt + 4;
 export const groupHeaderBytes = groupCrcAt + crcBytes;
 
-/** @param records in pieces */
+/** Builds the header of a group, with the length and checksum of its encoded records. */
 export function groupHeader(
   marker: Buffer,
   number: number,
@@ -74,15 +74,15 @@ export function groupHeader(
 
 export type GroupFound =
   | { readonly type: "group"; readonly number: number; readonly records: Buffer }
-  /** To tell, so many bytes are needed. */
+  /** The buffer must hold this many bytes before the group can be checked. */
   | { readonly type: "more"; readonly bytes: number }
   | { readonly type: "bad" };
 
 const bad: GroupFound = { type: "bad" };
 
 /**
- * What `bytes` begins with.
- * @param fileBytes how many there are to the end of the file
+ * Parses and verifies the group of records at the start of `bytes`.
+ * @param fileBytes the number of bytes from there to the end of the file
  */
 export function findGroup(bytes: Buffer, fileBytes: number, marker: Buffer): GroupFound {
   if (fileBytes < groupHeaderBytes) return bad;
@@ -98,17 +98,19 @@ export function findGroup(bytes: Buffer, fileBytes: number, marker: Buffer): Gro
 }
 
 const segmentName = /^(\d+)\.segment$/;
-/** So that they are listed in order. */
+/** Segment names are padded to this many digits, so that they sort in order. */
 const digits = 12;
 
 export function segmentNameOf(firstGroup: number): string {
   return `${String(firstGroup).padStart(digits, "0")}.segment`;
 }
 
-/** Added to its name until its first group is on the disk. */
+/** The suffix of an incomplete log, and of a segment whose first group is not on disk yet. */
 export const partEnding = ".part";
 
-/** The number of its first group; `undefined` if it is no segment. */
+/**
+ * The number of a segment's first group, parsed from its file name; `undefined` for other files.
+ */
 export function firstGroupOf(name: string): number | undefined {
   const found = segmentName.exec(name);
   return found === null ? undefined : Number(found[1]);

@@ -1,20 +1,23 @@
-/** Which logs there are in the folder of a node, and by what names. */
+/** Finds and names the logs in a node's data folder. */
 import { dateText } from "../platform/date-text.ts";
 import type { Folder } from "../platform/folder.ts";
 import { firstGroupOf, partEnding } from "./format.ts";
 import type { SegmentFile } from "./replay.ts";
 
-/** `log-3` is a log; `log-4.part` one that is not complete, and counts for nothing. */
+/**
+ * Matches the name of a log, such as `log-3`, or of an incomplete one that is never read, such as
+ * `log-4.part`.
+ */
 const logName = /^log-(\d+)(\.part)?$/;
 
 export interface LogFolders {
-  /** The log that counts: of several the newest, which has replaced the others. */
+  /** The name of the newest complete log, which has replaced any others. */
   readonly current: string | undefined;
-  /** What may be removed. */
+  /** The names of replaced and incomplete logs, which may be removed. */
   readonly leftovers: readonly string[];
-  /** For a new one. */
+  /** A free name for a new log. */
   readonly unused: string;
-  /** For a log that is put aside at this time. */
+  /** A free, dated name for a log that is set aside for inspection. */
   asideName(wallNow: number): string;
 }
 
@@ -45,7 +48,7 @@ function numberOf(name: string): number {
 }
 
 export async function removeLeftovers(folder: Folder, { leftovers }: LogFolders): Promise<void> {
-  // The log that has replaced them may have its name only in memory.
+  // Sync first: the rename of the log that replaced these may not be on disk yet.
   await folder.syncFolder("");
   for (const leftover of leftovers) await folder.remove(leftover);
 }
@@ -57,7 +60,7 @@ export async function removeUnnamed(folder: Folder, log: string): Promise<void> 
   }
 }
 
-/** In order. */
+/** Lists the segment files of a log, oldest first. */
 export async function findSegments(folder: Folder, log: string): Promise<SegmentFile[]> {
   const segments: SegmentFile[] = [];
   for (const { name, bytes } of await folder.list(log)) {

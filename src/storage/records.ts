@@ -1,37 +1,39 @@
-/** What the log of a node consists of: records, which are bytes to it. */
+/** The records of a node's log, which treats their contents as opaque bytes. */
 
-/** Instead of a partition's number: a record of the node as a whole. */
+/** The partition number for records that belong to the node as a whole. */
 export const ofNode = -1;
 
 /**
- * An image is all that there is to know of a partition at some point: once it is whole, what the log
- * had of that partition before it is not needed any more. It is one record (`image`), or several from
- * `image-begin` to `image-end` with any `plain` ones in between, parts and changes alike. One that is
- * begun again before it has ended never counts.
+ * Whether a record is a change or belongs to an image, the full state of a partition. A complete
+ * image makes the partition's earlier records unnecessary. It is one `image` record, or runs from
+ * `image-begin` to `image-end`, with its parts and any changes as `plain` records in between. An
+ * unfinished image never counts.
  */
 export type RecordKind = (typeof recordKinds)[number];
 
-/** By their numbers on the disk. */
+/** The kinds of log records. Their indexes are stored on disk, so this list must not change. */
 export const recordKinds = ["plain", "image", "image-begin", "image-end"] as const;
 
 /**
- * Gets one record after the other, in the order in which they were appended.
- * @param partition or `ofNode`
- * @param bytes only until this returns: the memory is used again, so copy what stays
+ * Receives each record of the log, in the order in which they were appended.
+ * @param partition a partition number, or `ofNode`
+ * @param bytes valid only during the call, so copy what you keep
  */
 export type RecordVisitor = (partition: number, bytes: Uint8Array, kind: RecordKind) => void;
 
-/** How reading a log ended. In all cases but `newer` what was good has been visited. */
+/** How reading a log ended. Except for `newer`, all records before any damage have been visited. */
 export type ReadOutcome =
   /** There is no log: a new disk, or one that was lost. */
   | { readonly type: "blank" }
   | { readonly type: "whole" }
-  /** The last write was cut off by a crash, as happens: nothing is missing that counted. */
+  /**
+   * A crash cut off the last write. This is normal: nothing that was reported as synced is missing.
+   */
   | { readonly type: "torn" }
   /**
-   * Something is missing that once counted, so this disk speaks for nobody. The log is blank now;
-   * its old files are kept under names that begin with `aside`.
+   * Synced data is missing, so replication cannot rely on this disk. The log starts empty, and its
+   * old files are kept in the folder `aside`.
    */
   | { readonly type: "damaged"; readonly problem: string; readonly aside: string }
-  /** Nothing was read or changed, and nothing can be appended. */
+  /** A later release wrote the log. Nothing was read or changed, and nothing can be appended. */
   | { readonly type: "newer"; readonly version: number; readonly known: number };

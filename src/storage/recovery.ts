@@ -1,4 +1,4 @@
-/** What a node finds in its folder when it starts, and where its log goes on. */
+/** Reads a node's data folder at startup, and determines where its log continues. */
 import { randomBelow, type Random } from "../model/random.ts";
 import type { Folder } from "../platform/folder.ts";
 import type { Platform } from "../platform/platform.ts";
@@ -10,7 +10,7 @@ import type { ReadOutcome, RecordVisitor } from "./records.ts";
 import { Replay, type ReplayOutcome, type SegmentFile } from "./replay.ts";
 
 export interface RecoveryOptions {
-  /** Held by this process. */
+  /** The data folder, which this process must already have locked. */
   readonly folder: Folder;
   readonly platform: Pick<Platform, "clock" | "timers" | "random">;
   readonly segmentBytes: number;
@@ -21,20 +21,23 @@ export interface RecoveryOptions {
 export interface Recovery {
   readonly outcome: ReadOutcome;
   readonly cleaning: Cleaning;
-  /** To be removed. */
+  /** The segments that are no longer needed, which the caller should delete. */
   readonly unneeded: readonly Segment[];
-  /** `undefined` if nothing may be written. */
+  /** Where to continue writing the log; `undefined` if a later release wrote it. */
   readonly place: LogPlace | undefined;
-  /** To be written there before anything else. */
+  /**
+   * The last group that was read. It must be rewritten before anything else, as it may never have
+   * been synced.
+   */
   readonly lastGroup?: Group | undefined;
-  /** Of the log that goes on, if there is one. */
+  /** The format version of the existing log, if that is continued. */
   readonly version?: number;
 }
 
-/** Where a log goes on. */
+/** The folder and group number at which writing to a log continues. */
 export interface LogPlace {
   readonly path: string;
-  /** Else the folder is made when there is something to write. */
+  /** Whether the log's folder exists. If not, the first write creates it. */
   readonly exists: boolean;
   readonly marker: Buffer;
   readonly nextGroup: number;
@@ -61,7 +64,7 @@ export async function recover(options: RecoveryOptions): Promise<Recovery> {
     return { outcome: { type: "blank" }, cleaning, unneeded, place };
   }
   if (found.type === "damaged") {
-    // Not before the older logs are gone for good: the newest one counts.
+    // Sync the removal of older logs first, or one of them could count again after a crash.
     await folder.syncFolder("");
     const aside = logs.asideName(platform.clock.wallNow());
     await folder.rename(path, aside);

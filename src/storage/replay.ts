@@ -2,11 +2,11 @@
  * Reads a log from its first group to the last, and finds out how it ends:
  *
  *   … 7 8 9 ✗             a torn tail: the write of group 10 was cut off
- *   … 7 8 9 ✗ 11 12       damage: 11 was only written when 10 was on the disk
- *   … 7 8 9 ✗ | 9 10 11   a torn tail in an earlier life
+ *   … 7 8 9 ✗ 11 12       damage: 11 was written only after 10 was on disk
+ *   … 7 8 9 ✗ | 9 10 11   a torn tail left by an earlier process
  *
- * Each life begins a segment, and repeats in it the last group that it has read: a process that was
- * killed, or whose disk failed, may have left it where it can be read and is gone after a power cut.
+ * Each process starts a new segment, and repeats in it the last group that it read. Its predecessor
+ * may have left that group readable but not synced, so that a power cut would lose it.
  */
 import { ByteReader } from "../codec/byte-reader.ts";
 import type { Folder } from "../platform/folder.ts";
@@ -29,10 +29,10 @@ export interface SegmentFile extends StoredFile {
 }
 
 export interface ReplayVisitor {
-  /** Its first group is whole. */
+  /** Called at the start of each segment, once its first group has been verified. */
   readonly beginSegment: (segment: SegmentFile) => void;
   readonly record: (partition: number, bytes: Uint8Array, kind: RecordKind, group: number) => void;
-  /** All records of this group were visited. */
+  /** Called after all records of a group have been visited. */
   readonly endGroup: (number: number) => void;
   readonly progress: (readBytes: number) => void;
 }
@@ -41,19 +41,19 @@ export type ReplayOutcome =
   | {
       readonly type: "read";
       readonly isTorn: boolean;
-      /** `undefined` if there is none. */
+      /** The last intact group of records in the log, if there is one. */
       readonly lastGroup: Group | undefined;
       readonly nextGroup: number;
       readonly marker: Buffer;
-      /** The latest among its segments. */
+      /** The highest format version among the log's segments. */
       readonly version: number;
     }
   | { readonly type: "damaged"; readonly problem: string }
   | { readonly type: "newer"; readonly version: number };
 
-/** The event loop gets its turn after this time. */
+/** How long a replay runs before it yields to the event loop. */
 const sliceMs = 8;
-/** Between two looks at the clock. */
+/** How many records are replayed between two checks of the clock. */
 const recordsPerLook = 32;
 
 export class Replay {
@@ -65,7 +65,7 @@ export class Replay {
   #marker: Buffer = Buffer.alloc(0);
   #nextGroup = 0;
   #last: { number: number; segment: SegmentFile; position: number } | undefined;
-  /** Of the segments before the present one. */
+  /** The total size of the segments before the one being read. */
   #readBytes = 0;
   #recordCount = 0;
   #sliceEndsAt = 0;
@@ -81,7 +81,7 @@ export class Replay {
     this.#window = new FileWindow(folder);
   }
 
-  /** @param segments all of a log, at least one, in order */
+  /** Replays a log. @param segments all its segments, oldest first; at least one */
   async run(segments: readonly SegmentFile[]): Promise<ReplayOutcome> {
     const version = await this.#readHeaders(segments);
     if (version > formatVersion) return { type: "newer", version };
@@ -107,7 +107,10 @@ export class Replay {
     return { type: "read", isTorn, lastGroup, nextGroup, marker, version };
   }
 
-  /** Finds the marker, and returns the latest version. */
+  /**
+   * Reads all segment headers to learn the log's sync marker, and returns the highest format
+   * version.
+   */
   async #readHeaders(segments: readonly SegmentFile[]): Promise<number> {
     let version = 0;
     let guess = this.#marker;
@@ -119,7 +122,7 @@ export class Replay {
         version = Math.max(version, header.version);
         this.#marker = header.marker;
       } else if (guess.length === 0) {
-        // If no header is whole, it also stands at the beginning of each group.
+        // In case no header is intact: each group also starts with the marker.
         guess = bytes.subarray(segmentHeaderBytes);
       }
     }
@@ -127,7 +130,10 @@ export class Replay {
     return version;
   }
 
-  /** False at the end of the segment, and where the next group should be but is not. */
+  /**
+   * Replays the segment's next group. Returns false at the end of the segment, or if that group is
+   * damaged or missing.
+   */
   async #readGroup(segment: SegmentFile): Promise<boolean> {
     const found = await this.#findGroup();
     if (found.type !== "group") return false;
@@ -168,8 +174,8 @@ export class Replay {
   }
 
   /**
-   * Whether the rest of the segment has a group that was written after the next one. Groups of lower
-   * numbers are what the disk held there before.
+   * Whether an intact later group follows the missing one in this segment, which proves damage
+   * rather than a torn write. Groups with lower numbers are stale disk contents.
    */
   async #findLaterGroup(): Promise<boolean> {
     const window = this.#window;
@@ -191,7 +197,8 @@ export class Replay {
   async #visit(records: Buffer): Promise<void> {
     const reader = this.#records;
     const { clock } = this.#platform;
-    // Plain bytes: `slice` of a `Buffer` makes no copy, and visitors copy what they keep.
+    // Visitors get a plain `Uint8Array`, because `slice` on a `Buffer` would not copy what they
+    // keep.
     reader.reset(new Uint8Array(records.buffer, records.byteOffset, records.length));
     while (reader.remaining > 0) {
       const length = reader.varint();

@@ -5,11 +5,13 @@ import type { Group } from "./backlog.ts";
 import type { Cleaning, Segment } from "./cleaning.ts";
 import { groupHeader, partEnding, segmentHeader, segmentNameOf } from "./format.ts";
 
-/** A file that was deleted goes on taking writes: so often it is looked up by its name. */
+/**
+ * How often to check that the open segment still exists: writes to a deleted file keep succeeding.
+ */
 const lookEveryMs = 1_000;
 /**
- * A look takes three turns of the event loop, for which all durable calls wait. Where writes are slow, it
- * comes only once in the time of so many.
+ * On a slow disk, the check for a deleted segment runs only once in the time of this many writes.
+ * It delays all durable calls by three passes of the event loop.
  */
 const writesPerLook = 50;
 const lookEveryMsMax = 10_000;
@@ -19,12 +21,12 @@ export interface SegmentWriterOptions {
   readonly clock: Clock;
   readonly cleaning: Cleaning;
   readonly segmentBytes: number;
-  /** Of the log. */
+  /** The path of the log's folder, within the data folder. */
   readonly path: string;
-  /** Else the log is made when there is something to write. */
+  /** Whether the log's folder exists. If not, the first write creates it. */
   readonly exists: boolean;
   readonly marker: Buffer;
-  /** Of the segment that the next group needs. */
+  /** Returns the format version to write. A change starts a new segment. */
   readonly version: () => number;
 }
 
@@ -65,7 +67,7 @@ export class SegmentWriter {
     else await this.#name(segment);
   }
 
-  /** @param segments oldest first: so what is left has no gap, even after a power cut */
+  /** Deletes segments, which must be given oldest first, so that even a power cut leaves no gap. */
   async remove(segments: readonly Segment[]): Promise<void> {
     const { folder } = this.#options;
     for (const segment of segments) {
@@ -74,7 +76,7 @@ export class SegmentWriter {
     }
   }
 
-  /** Gives the log another name. What follows goes to a new segment. */
+  /** Renames the log's folder. Later writes go to a new segment. */
   async rename(path: string): Promise<void> {
     const { folder } = this.#options;
     // Windows does not rename a folder with an open file in it.

@@ -6,15 +6,15 @@
 import type { ClusterSettings, NodeIdentity, RefusalCode, RefusedMessage } from "./messages.ts";
 
 /**
- * Oldest and newest protocol version that this code speaks. A version covers the layout of every
- * message and what the messages mean; each release speaks those of earlier releases as well.
+ * The oldest protocol version that this code speaks. A version covers the layout and the meaning of
+ * every message.
  */
 export const protocolMin = 7;
 export const protocolMax = 10;
 /** The oldest version between nodes: that of the last release. Older ones are only spoken with clients. */
 export const nodeProtocolMin = 9;
 
-/** The way out for nodes that speak only versions before `nodeProtocolMin`. */
+/** The advice for operators whose nodes speak only versions before `nodeProtocolMin`. */
 export const tooOldAdvice =
   "nodes older than version 0.2.0 must be upgraded to 0.2.0 first, one at a time; or stop them " +
   "all, and start the new version on their data folders or restore a backup into it";
@@ -33,7 +33,7 @@ export function negotiate(
   return highest >= Math.max(mine.protocolMin, theirs.protocolMin) ? highest : undefined;
 }
 
-/** This end. */
+/** This node's cluster name and identity, against which a peer's handshake is checked. */
 export interface LocalSide {
   readonly cluster: string;
   readonly node: NodeIdentity;
@@ -44,9 +44,9 @@ export interface LocalSide {
  * range.
  */
 export interface RemoteSide extends ProtocolRange {
-  /** Clients may leave it "": any cluster. */
+  /** The peer's cluster name. A client may send "" to accept any cluster. */
   readonly cluster: string;
-  /** Absent for clients. */
+  /** The peer's identity if it is a node; absent for clients. */
   readonly node?: NodeIdentity;
 }
 

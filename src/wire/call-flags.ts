@@ -1,26 +1,29 @@
-/** What a call says in single bits, and its number of copies: as they cross the network. */
+/** The wire encoding of a call's flags and of its `acks` option. */
 import type { Acks, OwnReadFrom, WhenSplit } from "../model/acks.ts";
 import type { CallMessage } from "./messages.ts";
 
 export const callFlags = {
   degradedAllowed: 1,
-  /** `whenSplit`: neither bit if the function's own holds. */
+  /**
+   * The bit for `whenSplit: "serve"`. Without it or `splitRefuse`, the function's own setting
+   * applies.
+   */
   splitServe: 2,
   splitRefuse: 4,
   outbox: 16,
   retry: 32,
   session: 64,
-  /** `readFrom`, "primary" without any of them. */
+  /** The bit for `readFrom: "any"`. Without any read bit, a query reads from the primary. */
   readAny: 128,
   readLinearizable: 256,
-  /** Times a number of owners, 1 … 7, in three bits. */
+  /** The lowest of the three bits that hold a numeric `readFrom`: 1 … 7 owners. */
   readCount: 512,
   piped: 4096,
 } as const;
 
-/** The number of copies that stands for all owners; 0: as set by the function. */
+/** The byte that encodes `acks: "all"`. */
 const allOwners = 255;
-/** Stands for a majority of disks. No partition has so many owners. */
+/** The byte that encodes `acks: "durable"`. No partition has this many owners. */
 const onDisk = 254;
 
 export function flagsOf({ metadata, degradedAllowed, retry, piped }: CallMessage): number {

@@ -22,7 +22,7 @@ const elements = 2;
 const arraySplice = 3;
 const textSplice = 4;
 
-/** Shorter text is sent whole, because a splice would save next to nothing. */
+/** Text below this length is sent whole, because a splice would save next to nothing. */
 const spliceTextLengthMin = 32;
 
 type ValueArray = readonly Value[];
@@ -50,8 +50,8 @@ export function applyDifference(base: Value | undefined, difference: Value): Val
 }
 
 /**
- * Whether a receiver can decode it: a difference is nested deeper than the compared values, and has
- * to obey the same limit.
+ * Whether a difference is within the depth limit of values, so that a receiver can decode it. It is
+ * nested deeper than the values compared.
  */
 export function canTravel(difference: Value): boolean {
   return !isDeeperThan(difference, maxValueDepth);

@@ -12,13 +12,14 @@ export type LinkKind = "greeting" | "from-client" | "to-client" | "control" | "d
 
 export interface LinkRules extends NameLimits {
   readonly kind: LinkKind;
-  /** Payload of one message, the bytes after its length. */
+  /** The maximum size of one message, excluding its type and length. */
   readonly messageBytesMax: number;
   readonly frameBytesMax: number;
   /** A sender completes its frame once it is longer than this. */
   readonly sealBytes: number;
   /**
-   * By message number: the first protocol version in which that message is accepted; 255: never.
+   * The first protocol version that accepts each message, indexed by message number; 255 means
+   * never.
    */
   readonly acceptedSince: Uint8Array;
 }
@@ -26,9 +27,15 @@ export interface LinkRules extends NameLimits {
 const kibibyte = 1024;
 /** How much longer than its payload a message can be. */
 const envelopeBytesMax = 128 * kibibyte;
-/** Longer frames would not be more efficient per byte; shorter ones would cost more per call. */
+/**
+ * The size at which a sender ends a frame. Longer frames would be no more efficient, and shorter
+ * ones would cost more per call.
+ */
 const sealBytes = 64 * kibibyte;
-/** The frame around a message: version, type, length and earlier messages. */
+/**
+ * The room that a frame needs beyond its largest message: for the version, type, length and earlier
+ * messages.
+ */
 const frameSlackBytes = 2 * sealBytes;
 
 const nodeMessages: readonly MessageType[] = Object.keys(messageCodes) as MessageType[];
@@ -55,9 +62,9 @@ const answersToClients: readonly MessageType[] = [
   "watch-end",
 ];
 
-/** Messages between clients and nodes that came with a later protocol version. */
+/** The protocol version that introduced each newer message between clients and nodes. */
 const newWithClients = { echo: 8, time: 8, credentials: 8, renew: 8 };
-/** The same between nodes. */
+/** The protocol version that introduced each newer message between nodes. */
 const newBetweenNodes = { format: 9, generation: 10 };
 
 const betweenNodes = {
@@ -100,7 +107,10 @@ export const linkRules: Readonly<Record<LinkKind, LinkRules>> = {
   bulk: { ...betweenNodes, kind: "bulk" },
 };
 
-/** @param since the protocol version that introduced each newer message */
+/**
+ * Builds the `acceptedSince` table of a link that accepts these message types.
+ * @param since the protocol version that introduced each newer message
+ */
 function accepting(
   types: readonly MessageType[],
   since: Partial<Record<MessageType, number>> = {},

@@ -12,28 +12,28 @@ export type MemberStatus = "alive" | "suspect" | "dead" | "left" | "gone";
 export interface MemberIdentity {
   readonly id: NodeId;
   readonly boot: BootId;
-  /** Where others can dial it. */
+  /** The address at which other nodes can dial this member. */
   readonly address: string;
   readonly zone: string;
-  /** A multiple of 0.1, at least 0.1. */
+  /** The member's relative share of the partitions: a multiple of 0.1, at least 0.1. */
   readonly weight: number;
 }
 
 /** One statement about one member; the unit of gossip. */
 export interface MemberUpdate extends MemberIdentity {
   /**
-   * With `boot` it is the incarnation: raised only by the member itself, when it refutes what others
-   * say or announces a change.
+   * A counter that the member raises to refute a suspicion or announce a change. With `boot`, it
+   * forms SWIM's incarnation number.
    */
   readonly refutations: number;
   readonly status: MemberStatus;
-  /** Announced by the member itself before it leaves: it takes no more partitions. */
+  /** Whether the member has announced that it is leaving, and so takes no more partitions. */
   readonly leaving: boolean;
-  /** Recent restarts without having left in order, 0 … 15, as announced by itself. */
+  /** How often the member has recently restarted without a graceful shutdown, 0 … 15. */
   readonly restarts: number;
-  /** Announced by the member itself after too many restarts: it takes no partitions for now. */
+  /** Whether the member takes no partitions for now, because it has restarted too often. */
   readonly damped: boolean;
-  /** Who made the statement; a suspicion by another node counts as confirmation. */
+  /** The node that made the statement. The same suspicion from a second node confirms it. */
   readonly from: NodeId;
 }
 
@@ -49,7 +49,7 @@ export type MembershipMessage =
       readonly sequence: number;
       /** The sender's clock when it answered; 0: a relayed answer. */
       readonly clock: HybridTime;
-      /** That clock shows the time of a cluster, not just that of a wall clock at the start. */
+      /** Whether the sender's clock shows a cluster's time, rather than just its own wall clock. */
       readonly clockSynchronized: boolean;
       readonly updates: readonly MemberUpdate[];
     }
@@ -61,9 +61,9 @@ export type MembershipMessage =
     }
   | { readonly type: "nack"; readonly sequence: number }
   | { readonly type: "gossip"; readonly updates: readonly MemberUpdate[] }
-  /** Push/pull, first step: a digest of the table. Equal digests end it. */
+  /** Starts a push/pull comparison of member tables. If the digests are equal, nothing follows. */
   | { readonly type: "digest"; readonly digest: number; readonly reply: boolean }
-  /** Push/pull: members that the sender knows, at most 512 a message. */
+  /** A part of the sender's member table, with at most 512 members, in a push/pull comparison. */
   | { readonly type: "state"; readonly members: readonly MemberUpdate[]; readonly reply: boolean }
   /**
    * Hard evidence: the sender lost its link to this boot of `node`, and a re-dial was refused or

@@ -37,21 +37,28 @@ export type Message =
   | { readonly type: "membership"; readonly message: MembershipMessage }
   | {
       readonly type: "replication";
-      /** Sender and receiver process; dropped if `to` is an earlier boot of the receiver. */
+      /**
+       * The sending process. The message is dropped if `to` names an earlier boot of the receiver.
+       */
       readonly from: ProcessId;
       readonly to: ProcessId;
       readonly message: ReplicationMessage;
     };
 
-/** From a node, before it speaks of any partition: whose copies it may have read from its disk. */
+/**
+ * Reports the state of a node's disk, and which of its earlier processes wrote it. It is sent
+ * before any message about partitions.
+ */
 export interface DiskMessage {
   readonly type: "disk";
   readonly state: DiskState;
-  /** The boots of this node that wrote it before. */
+  /** The earlier boots of the sending node that wrote to its current disk. */
   readonly lives: readonly BootId[];
 }
 
-/** Whether a node writes down what its copies hold; `fails`: it should, and cannot at present. */
+/**
+ * Whether a node persists its data. `fails` means that it has a disk but cannot write to it now.
+ */
 export type DiskState = "none" | "works" | "fails";
 
 /** The stages of a step from one cluster format to the next, in rising order (`runtime/cluster/format-stage.ts`). */
@@ -59,26 +66,35 @@ export const formatStages = ["fresh", "upgrading", "promised", "native", "finish
 export type FormatStage = (typeof formatStages)[number];
 
 export interface FormatStages {
-  /** The stage of the step from format 8 to 9. */
+  /** How far the node is in the upgrade from cluster format 8 to 9. */
   readonly stage: FormatStage;
-  /** The stage of the step from format 9 to 10. */
+  /** How far the node is in the upgrade from cluster format 9 to 10. */
   readonly stage10: FormatStage;
 }
 
-/** A node sends this first on a new link, and whenever one of its stages changes. */
+/**
+ * Reports a node's progress in upgrading the cluster format. It is sent first on a new link, and on
+ * every change.
+ */
 export interface FormatMessage extends FormatStages {
   readonly type: "format";
 }
 
-/** Marks a cluster that was filled from a copy (`runtime/cluster/generation.ts`). */
+/**
+ * Identifies a cluster that was restored from a backup or an export
+ * (`runtime/cluster/generation.ts`).
+ */
 export interface Generation {
   /** The id that the cluster got when it was created. */
   readonly genesis: string;
-  /** The wall time at which the filling began. */
+  /** When the restore began, in milliseconds since the epoch. */
   readonly restoredAt: number;
 }
 
-/** A node that has a generation sends this on a new link, and on all links when it gets one. */
+/**
+ * Announces that the sender's cluster was restored from a backup or an export. It is sent on each
+ * new link, and on all links when the node learns of the restore.
+ */
 export interface GenerationMessage extends Generation {
   readonly type: "generation";
 }
@@ -100,7 +116,7 @@ export interface HelloMessage {
   readonly features: readonly string[];
   readonly channel: ChannelName;
   readonly cluster: string;
-  /** Absent for clients. */
+  /** The sender's identity if it is a node; absent for clients. */
   readonly node?: NodeIdentity;
 }
 
@@ -108,7 +124,7 @@ export interface NodeIdentity extends MemberIdentity {
   readonly settings: ClusterSettings;
 }
 
-/** The accepting side agrees. A client then receives a full `table` too. */
+/** Accepts a connection's `hello`. A client then also receives a full `table`. */
 export interface WelcomeMessage {
   readonly type: "welcome";
   readonly protocol: number;
@@ -117,16 +133,16 @@ export interface WelcomeMessage {
   readonly node: NodeIdentity;
 }
 
-/** Tells a client the cluster's time, in which it states when its calls end. */
+/** Gives a client the cluster time, which it needs to set the expiry of its calls. */
 export interface TimeMessage {
   readonly type: "time";
-  /** Milliseconds since the epoch. */
+  /** The cluster time, in milliseconds since the epoch. */
   readonly time: number;
 }
 
 /**
- * Says who a client is. Follows its hello at once if that names the feature `credentials`, and later
- * every `renew`.
+ * Authenticates a client. It directly follows a `hello` that lists the feature `credentials`, and
+ * answers every `renew`.
  */
 export interface CredentialsMessage {
   readonly type: "credentials";
@@ -138,13 +154,19 @@ export interface RenewMessage {
   readonly type: "renew";
 }
 
-/** The feature of clients that send their credentials after the hello. */
+/** A client lists this feature in its `hello` if its credentials follow. */
 export const credentialsFeature = "credentials";
 
-/** The feature of clients that stay with one node, which has to forward their watches too. */
+/**
+ * A client lists this feature in its `hello` if it uses only one node, which must then forward its
+ * watches too.
+ */
 export const stayingFeature = "staying";
 
-/** Begins the feature by which a client says under which id it calls, for `ctx.whileConnected`. */
+/**
+ * The prefix of the `hello` feature in which a client states its caller id, for
+ * `ctx.whileConnected`.
+ */
 export const callerFeature = "caller=";
 
 export type RefusalCode =
@@ -160,7 +182,7 @@ export type RefusalCode =
   | "malformed"
   | "unauthenticated";
 
-/** The accepting side does not agree; it closes after sending. */
+/** Rejects a connection's handshake. The sender then closes the connection. */
 export interface RefusedMessage {
   readonly type: "refused";
   readonly code: RefusalCode;
@@ -172,7 +194,7 @@ export interface RefusedMessage {
 /** Last message before an intended close, so that it is not taken for a crash. */
 export interface GoodbyeMessage {
   readonly type: "goodbye";
-  /** `done` is sent by clients of protocol 7 instead of `closed`. */
+  /** Why the connection is closing. Clients of protocol 7 send `done` instead of `closed`. */
   readonly reason: "leaving" | "duplicate_link" | "idle" | "closed" | "done";
 }
 
@@ -188,10 +210,16 @@ export interface EchoMessage {
 /** One attempt of a call of one handler or query. */
 export interface CallMessage {
   readonly type: "call";
-  /** Chosen by the sender, unique among its calls in flight on this link. */
+  /**
+   * The id that matches an answer to this call. It is unique among the sender's calls in flight on
+   * this link.
+   */
   readonly id: number;
   readonly partition: PartitionId;
-  /** Low 32 bits of the sender's table id; a mismatch triggers a `table`, never a failure. */
+  /**
+   * The low 32 bits of the id of the sender's routing table. A mismatch triggers a `table` message,
+   * never a failure.
+   */
   readonly tableId: number;
   /** Network hops so far, this one included: 1 … 3. */
   readonly hop: number;
@@ -201,23 +229,28 @@ export interface CallMessage {
   readonly keySlot?: number;
   readonly operation: string;
   readonly metadata: CallMetadata;
-  /** Milliseconds left when sent. */
+  /** The time left until the call's deadline when it was sent. */
   readonly timeoutMs: number;
-  /** Below this number the caller has the answers to all its calls of this key. */
+  /**
+   * The caller has the answers to all its calls to this key that are numbered below this, so their
+   * records may be dropped.
+   */
   readonly received: number;
-  /** Below this number the caller has the answers to all its calls. */
+  /** The caller has the answers to all its calls, to any key, that are numbered below this. */
   readonly settled: number;
-  /** It was sent before: an earlier attempt may have run. */
+  /** Whether the call was sent before, so that an earlier attempt may have run. */
   readonly retry: boolean;
   /** The caller agreed to degraded service. */
   readonly degradedAllowed: boolean;
   /**
-   * The first of a chain of calls: `input` is a map with its own `input` and the remaining stages.
+   * Whether this call starts a chain. `input` is then a map of its own input and the remaining
+   * stages.
    */
   readonly piped: boolean;
   /**
-   * The newest position that the call's session has seen of the partition, if there is a session. With
-   * `readFrom: 1` it is not a query but tells the owner what others have.
+   * The newest position of the partition that the call's session has seen, if any. Combined with
+   * `readFrom: 1`, the call runs no query and only informs an owner that others have reached this
+   * position.
    */
   readonly seen: LogPosition | undefined;
   /** The encoded `Value`; empty when there is no input. */
@@ -227,14 +260,17 @@ export interface CallMessage {
 export interface ReplyMessage {
   readonly type: "reply";
   readonly id: number;
-  /** Bits, see `replyFlags`. */
+  /** A combination of the bits in `replyFlags`. */
   readonly flags: number;
   readonly copies: number;
   /** Network hops of the call. */
   readonly hops: number;
-  /** Node that ran it. */
+  /** The node that ran the call. */
   readonly node: NodeId;
-  /** For a call in a session: what it was shown, by partition; with the flag `seen`. */
+  /**
+   * The position that a call in a session saw in each partition. It is sent only with the flag
+   * `seen`.
+   */
   readonly seen: readonly SeenPosition[] | undefined;
   /** The encoded result; empty means `undefined`. */
   readonly value: Uint8Array;
@@ -243,9 +279,9 @@ export interface ReplyMessage {
 export const replyFlags = { degraded: 1, fromDedupe: 2, seen: 4, synced: 8 } as const;
 
 /**
- * The last two are handled by callers; nothing took effect. `degraded_offered`: resend with
- * `degradedAllowed` to be served without a majority. `late`: the call had already ended by the
- * node's clock, whose time is in `data`.
+ * An error code, or one of two codes that callers handle internally, after which nothing took
+ * effect. `degraded_offered`: resend with `degradedAllowed` to be served without a majority.
+ * `late`: the call had already expired by the node's clock, whose time is in `data`.
  */
 export type FailureCode = ErrorCode | "degraded_offered" | "late";
 
@@ -276,7 +312,10 @@ export interface CancelMessage {
  */
 export interface TableMessage {
   readonly type: "table";
-  /** Rises with every table this node sends; deltas apply to the previous one. */
+  /**
+   * A counter that rises with every routing table this node sends. A partial table applies to the
+   * previous version.
+   */
   readonly version: number;
   readonly tableId: number;
   readonly partitionCount: number;
@@ -285,13 +324,13 @@ export interface TableMessage {
     readonly address: string;
     readonly boot: BootId;
   }[];
-  /** All partitions (full table) or those that changed. */
+  /** Whether the table lists all partitions, rather than only those that changed. */
   readonly full: boolean;
   readonly owners: readonly {
     readonly partition: PartitionId;
     readonly members: readonly number[];
   }[];
-  /** Present in full tables. */
+  /** The functions that the cluster serves. Full tables include them. */
   readonly functions?: readonly CatalogueEntry[];
 }
 
@@ -304,14 +343,20 @@ export interface PrimariesMessage {
   readonly entries: readonly { readonly partition: PartitionId; readonly term: number }[];
 }
 
-/** How a node stands with its memory: `tight` ones want room, `full` ones take no new keys. */
+/**
+ * A node's memory pressure. A `tight` node asks for memory to be freed, and a `full` one also takes
+ * no new keys.
+ */
 export type MemoryLevel = "ample" | "tight" | "full";
 
-/** Between nodes: how the sender stands. While it wants room, it asks for it with each of these. */
+/**
+ * Reports the sender's memory pressure to other nodes. While memory is short, each report also asks
+ * them to free some.
+ */
 export interface MemoryMessage {
   readonly type: "memory";
   readonly level: MemoryLevel;
-  /** Of its memory that it uses. */
+  /** The percentage of the sender's memory that is in use. */
   readonly percent: number;
 }
 
@@ -321,16 +366,22 @@ export interface CatalogueEntry {
   readonly handlers: readonly string[];
   readonly queries: readonly string[];
   readonly whenSplit: "serve" | "refuse";
-  /** 0: no protection needed (`acks: 1`); the number of copies, 255 for all. */
+  /**
+   * How many copies the function's calls wait for: 255 means all, and 0 means `acks: 1`, which
+   * needs no deduplication.
+   */
   readonly acks: number;
   readonly deadlineMs: number;
-  /** It has no state: any node runs its calls, and they are not protected against running twice. */
+  /**
+   * Whether the function has no state. Any node then runs its calls, and they are not protected
+   * against running twice.
+   */
   readonly stateless: boolean;
 }
 
 /**
- * What the sender runs, from node to node: on a new link, and when it has changed. During a deploy they
- * differ, and a node can tell a handler that it does not have yet from one that nobody has.
+ * Lists the sender's functions for another node, on a new link and after a change. During a deploy,
+ * this lets a node tell a handler that it does not have yet from one that no node has.
  */
 export interface FunctionsMessage {
   readonly type: "functions";
@@ -348,15 +399,18 @@ export interface WatchMessage {
   readonly partition: PartitionId;
   readonly functionName: string;
   readonly key: string;
-  /** "" for the whole state, else a field; with `query` a query name. */
+  /**
+   * The state field to watch, or "" for the whole state. If `query` is set, this is the query's
+   * name.
+   */
   readonly field: string;
   readonly query: boolean;
   readonly input: Uint8Array;
-  /** Version last seen, "" for none. */
+  /** The version that the watcher last saw, from which it resumes; "" for none. */
   readonly resume: string;
-  /** The id of the principal for whom a node watches. Of clients it is ignored. */
+  /** The id of the principal on whose behalf a node watches. It is ignored if a client sends it. */
   readonly principal?: string | undefined;
-  /** Absent, or 0: no limit. */
+  /** The watcher's rate limit. If it is absent or 0, there is no limit. */
   readonly maxUpdatesPerSecond?: number | undefined;
 }
 
@@ -368,10 +422,10 @@ export interface UnwatchMessage {
 export interface SnapshotMessage {
   readonly type: "snapshot";
   readonly id: number;
-  /** Opaque. */
+  /** The version of the watched value, which is opaque to clients. */
   readonly version: string;
   readonly degraded: boolean;
-  /** Encoded plain value. */
+  /** The watched value, encoded. */
   readonly value: Uint8Array;
 }
 
@@ -381,7 +435,9 @@ export interface ChangeMessage {
   readonly base: string;
   readonly version: string;
   readonly degraded: boolean;
-  /** Encoded difference (`difference.ts`). */
+  /**
+   * The encoded difference between the previous watched value and the new one (`difference.ts`).
+   */
   readonly difference: Uint8Array;
 }
 

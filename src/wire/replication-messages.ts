@@ -1,5 +1,6 @@
 /**
- * The messages between processes that hold a partition (rules 1–21 of `src/replication/README.md`).
+ * The messages between processes that hold a partition. `src/replication/README.md` specifies the
+ * protocol.
  */
 import type { EntityName, PartitionId, ProcessId, WriterId } from "../model/ids.ts";
 import type { Term } from "../model/term.ts";
@@ -7,11 +8,15 @@ import type { Term } from "../model/term.ts";
 /** The owner set, and the position of the stream at which it was set. */
 export interface Owners {
   readonly processes: readonly ProcessId[];
-  /** Stream position of the change that set it; 0: came with the snapshot. */
+  /**
+   * The stream position at which this owner set was introduced; 0 if it came with the term's
+   * snapshot.
+   */
   readonly position: number;
   /**
-   * The sets before it whose replacement is not known to be committed. Until it is, each of them must
-   * agree as well (`src/replication/README.md`, "Neighbouring sets"); at most 8.
+   * Up to 8 earlier owner sets whose replacement is not yet known to be committed or, if they have
+   * disks, on those. Each must also agree to every commit (`src/replication/README.md`,
+   * "Neighbouring sets").
    */
   readonly previous: readonly PreviousOwners[];
 }
@@ -20,7 +25,10 @@ export interface Owners {
 export interface PreviousOwners {
   readonly processes: readonly ProcessId[];
   readonly position: number;
-  /** Some of them keep a disk: the set counts until its replacement is on them (rule 27). */
+  /**
+   * Whether any member of this replaced set has a disk. The set then counts in quorums until its
+   * replacement is on those disks (rule 27).
+   */
   readonly hasDisks: boolean;
 }
 
@@ -38,39 +46,46 @@ export interface Standing {
   readonly promised: Term | undefined;
   /** The term that the copy belongs to; `undefined` if there is no copy. */
   readonly synced: Term | undefined;
-  /** Where in that term's stream the copy stands. */
+  /** The last position that the sender's copy holds in the term `synced`. */
   readonly position: number;
   readonly owners: readonly ProcessId[];
-  /** The primary that it follows, or itself; "" if unknown. */
+  /** The process that the sender believes to be the primary, possibly itself; "" if unknown. */
   readonly primary: ProcessId;
   /** Identity of the bootstrap of this partition's history; the smaller wins when two meet (rule 20). */
   readonly genesis: string;
 }
 
-/** One entity's commit: one turn's change. */
+/** The change that one run of a handler made to one entity. */
 export interface Commit {
   readonly entity: EntityName;
   readonly writer: WriterId;
   readonly sequence: number;
-  /** The encoded delta; of a `whole` one an encoded entity, of a `reap` nothing. */
+  /**
+   * The encoded change. For the kind `whole` it is an encoded entity, and for `reap` it is empty.
+   */
   readonly delta: Uint8Array;
-  /** Set for special commits only. */
+  /** The kind of a special commit; absent for an ordinary change by a handler. */
   readonly kind?: CommitKind;
-  /** Of a `transaction`: the commits that share its position. Its own fields say nothing. */
+  /**
+   * The commits of a transaction, which share one position. The enclosing commit's own data fields
+   * are then unused.
+   */
   readonly parts?: readonly Commit[];
 }
 
 /**
- * - `begin`: the first commit of an entity that the fork's copy did not hold;
- * - `whole`: a whole entity to join, from a cluster that was bootstrapped apart (rule 20);
- * - `reap`: the entity, deleted long ago, is forgotten;
- * - `transaction`: commits of several entities (rule 32). A log holds its parts instead. Needs format 9.
+ * The kinds of special commit:
+ * - `begin`: a fork creates an entity that its copy did not hold;
+ * - `whole`: a whole entity to merge, from a separately bootstrapped cluster (rule 20);
+ * - `reap`: an entity that was deleted long ago is removed permanently;
+ * - `transaction`: commits of several entities (rule 32). A log holds its parts instead. It needs
+ *   format 9.
  */
 export type CommitKind = "begin" | "whole" | "reap" | "transaction";
 
 /** A commit with a position in the stream that is not known to be committed. */
 export interface LogEntry {
-  /** 0 for what a new term inherited. */
+  /** The commit's position in the current term; 0 if it was inherited from an earlier term. */
   readonly position: number;
   readonly commit: Commit;
 }
@@ -80,15 +95,24 @@ export type PartitionMessage =
       readonly type: "prepare";
       readonly term: Term;
       readonly handover: boolean;
-      /** The disks of dead owners are to speak (rule 28). */
+      /**
+       * Whether this election is a leap, in which successors vote with the disks of dead owners
+       * (rule 28).
+       */
       readonly leap: boolean;
-      /** Of another genesis: answered with `hello`, never with a promise. */
+      /**
+       * The id of the bootstrap that started the candidate's history. A process with a smaller id
+       * replies `hello` instead of promising (rule 20).
+       */
       readonly genesis: string;
     }
   | {
       readonly type: "promise";
       readonly term: Term;
-      /** `undefined`: it has no copy, which counts in a leap only. */
+      /**
+       * The term of the sender's copy. It is `undefined` if the sender promises without a copy, as
+       * it may in a leap (rule 28).
+       */
       readonly synced: Term | undefined;
       readonly position: number;
       readonly committed: number;
@@ -113,15 +137,15 @@ export type PartitionMessage =
       readonly owners: Owners | undefined;
       /** Present when this position moves the watermark. */
       readonly watermark: Watermark | undefined;
-      /** `synced` is to tell when this position is on disk. */
+      /** Whether the follower should send `synced` once this position is on its disk. */
       readonly sync: boolean;
     }
-  /** Tells the committed position when no delta carries it. */
+  /** Announces how many positions are committed, when no delta is due to carry that number. */
   | { readonly type: "committed"; readonly term: Term; readonly committed: number }
   | { readonly type: "ack"; readonly term: Term; readonly position: number }
-  /** Its disk holds everything up to this position. */
+  /** The sending follower's disk holds everything up to this position. */
   | { readonly type: "synced"; readonly term: Term; readonly position: number }
-  /** Replaced owner sets up to this position do not count any more (rule 27). */
+  /** The owner sets that were replaced up to this position no longer count in quorums (rule 27). */
   | { readonly type: "sets-dropped"; readonly term: Term; readonly position: number }
   /**
    * Asks for a snapshot. `have`: the position of the copy that it can build on; `undefined` asks
@@ -137,10 +161,13 @@ export type PartitionMessage =
       readonly term: Term;
       readonly position: number;
       readonly digest: number;
-      /** The same for the contents of one share of the entities. */
+      /**
+       * A checksum of the full contents of one share of the partition's entities, if this round
+       * compares any.
+       */
       readonly content: { readonly share: number; readonly sum: number } | undefined;
     }
-  /** To a removed process: all owners are up to date, so its copy can go (rule 14). */
+  /** Dismisses a removed owner: all owners are up to date, so it may drop its copy (rule 14). */
   | { readonly type: "removed"; readonly term: Term; readonly owners: Owners }
   | { readonly type: "handover"; readonly term: Term }
   | { readonly type: "forked"; readonly commits: readonly Commit[] }
@@ -159,20 +186,26 @@ export type PartitionMessage =
  * time. Neither ever decreases.
  */
 export interface Watermark {
-  /** No protected call runs that ended before it. */
+  /**
+   * Protected calls that expire before this cluster time are refused, so their records can be
+   * dropped.
+   */
   readonly time: number;
-  /** No call that an entity of this partition sends ends after it. */
+  /**
+   * The cluster time until which this partition may deliver outbox calls that have outlasted their
+   * first delivery window (rule H9).
+   */
   readonly deliveryDeadline: number;
 }
 
-/** The same, with its position in the stream. */
+/** A watermark together with the stream position at which it was set. */
 export interface WatermarkEntry extends Watermark {
   readonly position: number;
 }
 
 /** The copy that a partial image builds on. */
 export interface ImageBasis extends StreamPosition {
-  /** How many positions of that stream the sender knows to be committed. */
+  /** How many positions of the term `synced` the image's sender knows to be committed. */
   readonly committed: number;
 }
 
@@ -186,40 +219,43 @@ export interface CopyImage {
   /** The incarnation that new entities start with: above that of every reaped one. */
   readonly newIncarnation: number;
   readonly watermark: WatermarkEntry;
-  /** The known-committed part, each entity encoded whole. */
+  /** The known-committed state of the entities, each encoded whole. */
   readonly entities: readonly { readonly name: EntityName; readonly image: Uint8Array }[];
   /** The uncommitted log, in stream order. */
   readonly log: readonly LogEntry[];
   /**
-   * If set, the image builds on a copy that holds this stream up to at least this position: it
-   * names only entities touched above it, and the receiver replaces its log from `committed` on.
+   * The base of a partial image; `undefined` for a full one. The image lists only entities changed
+   * after this position, which the receiver's copy must have reached.
    */
   readonly from: ImageBasis | undefined;
 }
 
-/** A message that carries a copy. */
+/** A message that carries a copy of a partition. */
 export type ImageMessage = Extract<PartitionMessage, { readonly type: "snapshot" | "copy" }>;
 
 /** A part of a copy that is too large for one message. */
 export interface ImagePiece {
   readonly type: "piece";
-  /** Identifies the image among those of its sender. */
+  /** The id of the image that this piece belongs to, unique for its sender. */
   readonly image: number;
   /** Counts the pieces of one image, from 0. */
   readonly index: number;
   readonly entities: CopyImage["entities"];
   readonly log: CopyImage["log"];
-  /** In the last piece: the message itself, without the entities and commits of the pieces. */
+  /** The original message without its entities and log. Only the last piece carries it. */
   readonly rest: ImageMessage | undefined;
 }
 
-/** Batched over all partitions that two nodes share. */
+/** A batch of replication messages, for any of the partitions that two nodes share. */
 export interface ReplicationMessage {
   readonly entries: readonly {
     readonly partition: PartitionId;
     readonly message: PartitionMessage | ImagePiece;
   }[];
-  /** Asks for a receipt. Rises with each message of a process that does. Since protocol 9. */
+  /**
+   * The batch's number, which requests a receipt. It rises with each such batch of the sender.
+   * Since protocol 9.
+   */
   readonly batch?: number;
   readonly receipt?: Receipt;
 }
@@ -227,6 +263,9 @@ export interface ReplicationMessage {
 /** Stands for an `ack` of each `delta` in a batch, with that delta's term and position. */
 export interface Receipt {
   readonly batch: number;
-  /** Indexes of the deltas that it does not acknowledge, ascending. They are answered one by one. */
+  /**
+   * The ascending indexes of the deltas that this receipt does not acknowledge. They are answered
+   * individually.
+   */
   readonly except: readonly number[];
 }

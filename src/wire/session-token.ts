@@ -15,7 +15,7 @@ import { limits } from "../model/limits.ts";
 import type { LogPosition } from "../model/log-position.ts";
 
 export interface SessionToken {
-  /** Partition count of the cluster that it is from. */
+  /** The partition count of the cluster that the token is from. */
   readonly partitionCount: number;
   readonly positions: ReadonlyMap<PartitionId, LogPosition>;
 }
@@ -39,7 +39,10 @@ export function writeToken({ partitionCount, positions }: SessionToken): string 
   return [version, partitionCount.toString(base), names, written.join("~")].join(".");
 }
 
-/** @throws LatticeError `invalid_argument` for anything but a token of this version. */
+/**
+ * Parses a session token.
+ * @throws LatticeError `invalid_argument` for anything but a token of this version
+ */
 export function readToken(text: string): SessionToken {
   const positions = new Map<PartitionId, LogPosition>();
   try {
@@ -80,7 +83,7 @@ function toNumber(text: string): number {
   return number;
 }
 
-/** `btoa` and `atob` exist in browsers and in Node.js. */
+/** Encodes a name as base64url, using `btoa`, which browsers and Node.js both have. */
 function toText(name: string): string {
   return btoa(encodeURIComponent(name))
     .replaceAll("=", "")

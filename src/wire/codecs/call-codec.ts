@@ -36,24 +36,24 @@ import {
 } from "../messages.ts";
 
 /**
- * Well above what `checkKey` allows, so that a key that is slightly too long gets a helpful error
- * instead of a closed connection.
+ * The wire limit for a key. It is well above what `checkKey` allows, so that a slightly long key
+ * gets a helpful error instead of a closed connection.
  */
 export const keyBytesMax = 4096;
-/** `function/key`, with the same margin. */
+/** The wire limit for an entity name, `function/key`. */
 export const entityBytesMax = keyBytesMax + limits.nameLengthMax + 1;
 const ageIdBytesMax = 256;
-/** More than chains of 16 calls can produce. */
+/** The wire limit for a nested call's path, such as `2.1`. Calls nested 16 deep stay below it. */
 const pathBytesMax = 256;
 
 const key = text(keyBytesMax);
 const ageId = text(ageIdBytesMax);
 const path = text(pathBytesMax);
 const chain: Field<readonly string[]> = list(text(entityBytesMax), limits.callDepthMax);
-/** For receivers that do not need the keys of calls. */
+/** An empty key table, for receivers that do not cache the keys of calls. */
 const noKeys: CallKeys = /* @__PURE__ */ new KeyTable();
 
-/** A term and a position; their process is one of the link's names. */
+/** The codec of a term and a position. The term's process is sent as an interned name. */
 const logPosition: Field<LogPosition> = {
   bytesMin: 3,
   write(to, { term, position }) {
@@ -71,7 +71,10 @@ const seenPartitions: Field<readonly SeenPosition[]> = list(
   limits.seenPositionsMax,
 );
 
-/** One byte. Its last bit is kept free, so that it can become a varint when more are needed. */
+/**
+ * The bits of the byte that says which optional parts a call has. The top bit is kept free, so that
+ * the byte can become a varint.
+ */
 const parts = {
   protection: 1,
   acks: 2,
@@ -99,7 +102,7 @@ export function writeCall(to: Outgoing, call: CallMessage): void {
   names.write(bytes, call.operation);
   milliseconds.write(to, call.timeoutMs);
   if ((present & parts.protection) !== 0) {
-    // There can be as many outboxes as entities, so they get no slots.
+    // There can be as many outboxes as entities, so their names are not interned.
     if (metadata.outbox) names.writeInline(bytes, metadata.caller);
     else names.write(bytes, metadata.caller);
     bytes.varint(metadata.number);
@@ -195,7 +198,10 @@ export function readCall(from: Incoming): CallMessage {
 
 type Protection = CallName & Pick<CallMessage, "received" | "settled">;
 
-/** One literal for all cases, which V8 then need not allocate. */
+/**
+ * Reads a call's deduplication fields. All cases share one object literal, so that V8 can avoid
+ * allocating it.
+ */
 function readProtection({ agreed, bytes, names }: Incoming, isProtected: boolean): Protection {
   const hasEnd = isProtected && agreed.protocol >= 8;
   return {
@@ -280,7 +286,10 @@ export function readReply(from: Incoming): ReplyMessage {
   };
 }
 
-/** The rest of the message. Small numbers, which are common answers, share their bytes. */
+/**
+ * Reads the rest of the message as an encoded value. Small integers, which are common results,
+ * share their bytes.
+ */
 function readPayload(bytes: ByteReader): Uint8Array {
   if (bytes.remaining !== 1) return bytes.raw(bytes.remaining);
   const byte = bytes.u8();

@@ -18,7 +18,7 @@ export const clientFrameLimits: FrameLimits = {
   codecs: clientCodecs,
 };
 
-/** The rules of client links never let this happen. */
+/** Stands in for the codecs that only nodes need. The rules of client links make it unreachable. */
 function notOfClients(): never {
   assert(false, "a client used a codec of nodes");
 }

@@ -1,7 +1,7 @@
 /**
  * Codecs built from small pieces. One description serves both directions, so that writing and
- * reading cannot diverge, and the types require a description for every field. What every call
- * causes is written by hand instead (`call-codec.ts`, and commits in `replication-fields.ts`).
+ * reading cannot diverge, and the types require a description for every field. Codecs on the hot
+ * path are written by hand instead (`call-codec.ts`, and commits in `replication-fields.ts`).
  */
 import type { ByteReader } from "../../codec/byte-reader.ts";
 import type { ByteWriter } from "../../codec/byte-writer.ts";
@@ -25,7 +25,10 @@ export interface Outgoing {
   readonly names: SenderNames;
 }
 
-/** A receiver's table of keys, in which calls find their `keySlot`. */
+/**
+ * A node's cache of known keys, which lets the decoder look up a call's key without building a
+ * string.
+ */
 export type CallKeys = KeyTable<unknown>;
 
 /** One direction of a connection, on the receiver's side. */
@@ -35,20 +38,20 @@ export interface Incoming {
   readonly names: ReceiverNames;
   readonly keys: CallKeys | undefined;
   /**
-   * Who is at the other end of a client's link: its calls are made on nobody else's behalf, whatever
-   * they say. `undefined` between nodes.
+   * The id of the client's principal, which overrides any that its calls claim; `undefined` between
+   * nodes.
    */
   principal: string | undefined;
 }
 
 export interface Field<T> {
   /**
-   * The fewest bytes that a value takes; ≥ 1 for items, which limits the length that a list can
-   * claim.
+   * The smallest encoded size of a value. For list items it must be at least 1, as it bounds the
+   * count that a list can claim.
    */
   readonly bytesMin: number;
   write(to: Outgoing, value: T): void;
-  /** @throws MalformedBytes */
+  /** Decodes one value. @throws MalformedBytes if the bytes are invalid */
   read(from: Incoming): T;
 }
 
@@ -74,7 +77,7 @@ export const milliseconds: Field<number> = {
   },
 };
 
-/** Any number. */
+/** The codec of any number, as an 8-byte double. */
 export const float: Field<number> = {
   bytesMin: 8,
   write(to, value) {
@@ -97,7 +100,10 @@ export const bool: Field<boolean> = {
   },
 };
 
-/** A name that repeats on this link; see `link-names.ts`. */
+/**
+ * The codec of a string that repeats on a link, which is sent once and then as a number
+ * (`link-names.ts`).
+ */
 export const name: Field<string> = {
   bytesMin: 1,
   write(to, value) {
@@ -291,7 +297,10 @@ export function union<M extends { readonly type: string }>(variants: Variants<M>
 
 type Properties = Record<string, unknown>;
 
-/** A struct; with `type`, its objects carry that as their first property. */
+/**
+ * Builds an object's codec from the codecs of its fields. If `type` is given, decoded objects get
+ * it as their first property.
+ */
 export function compile<T extends object>(fields: object, type: string | undefined): Field<T> {
   const keys = Object.keys(fields);
   const optionals = Object.values(fields).map((field: object) => "absent" in field);

@@ -10,7 +10,7 @@ export const fragmentsSince = 10;
 export const fragmentedBytesMax = 1024 ** 3;
 
 const fragmentBytes = 1024 * 1024;
-/** A tag stands where other frames have their version. */
+/** The first byte of a fragment, which stands where other frames have their version. */
 const tags = { more: 0xf0, last: 0xf1 };
 
 /** Cuts a frame into fragments, which must be sent with nothing in between. */

@@ -21,7 +21,7 @@ import type {
   WelcomeMessage,
 } from "../messages.ts";
 
-/** Room for 128 characters of 3 bytes. */
+/** The wire limit for a node id: 128 characters of 3 bytes. */
 export const nodeIdBytesMax = 384;
 export const addressBytesMax = 1024;
 const featuresMax = 64;
@@ -32,7 +32,8 @@ const zoneBytesMax = 512;
 const features = list(text(featureBytesMax), featuresMax);
 const cluster = text(clusterBytesMax);
 
-// Names in the handshake get no slots, because no limits are agreed on yet.
+// The codec of a node's identity. Its strings are not interned, because the handshake has not set
+// the link's limits yet.
 const identity: Field<NodeIdentity> = struct<NodeIdentity>({
   id: text(nodeIdBytesMax),
   boot: varint,

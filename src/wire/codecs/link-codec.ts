@@ -42,7 +42,7 @@ const { call: callCode, hello: helloCode, reply: replyCode } = messageCodes;
 
 /** What an end of a connection accepts. */
 export interface FrameLimits {
-  /** For the transport: the largest frame at any time. */
+  /** The largest frame that the transport should accept, in any phase of the connection. */
   readonly maxFrameBytes: number;
   /** The kind of a dialled connection after its welcome. */
   readonly afterWelcome: LinkKind;
@@ -50,7 +50,10 @@ export interface FrameLimits {
   readonly codecs: Codecs;
 }
 
-/** Valid until the welcome: before that only the handshake is sent, which all versions share. */
+/**
+ * The protocol version to assume until `welcome` sets it. Before that only the handshake is sent,
+ * which all versions share.
+ */
 export function newestProtocol(): Agreed {
   return { protocol: protocolMax };
 }
@@ -62,13 +65,13 @@ export function newestProtocol(): Agreed {
 export class LinkEncoder {
   readonly #to: Outgoing;
   readonly #codecs: Codecs;
-  /** Cached, because nodes mostly write replies. */
+  /** The codec of replies, cached because nodes mostly write those. */
   readonly #reply: MessageCodec;
   #rules: LinkRules = linkRules.greeting;
   readonly #sealed: Uint8Array[] = [];
   #sealedBytes = 0;
 
-  /** @param agreed shared with the decoder of this end, because a welcome concerns both */
+  /** @param agreed the negotiated protocol version, shared with this connection's decoder */
   constructor({ codecs }: Pick<FrameLimits, "codecs">, agreed: Agreed = newestProtocol()) {
     const names = new SenderNames(linkRules.greeting);
     this.#to = { agreed, bytes: new ByteWriter(), names };
@@ -81,7 +84,10 @@ export class LinkEncoder {
     return this.#sealedBytes + this.#to.bytes.length;
   }
 
-  /** Sets the kind of this direction from now on. Hello and welcome do that automatically. */
+  /**
+   * Sets the link kind whose limits apply to outgoing messages. Writing `hello` or `welcome` does
+   * so automatically.
+   */
   become(kind: LinkKind): void {
     this.#rules = linkRules[kind];
     this.#to.names.setLimits(this.#rules);
@@ -194,7 +200,7 @@ export class LinkEncoder {
 export class LinkDecoder {
   readonly #from: Incoming;
   readonly #codecs: Codecs;
-  /** Cached, because nodes mostly read calls. */
+  /** The codec of calls, cached because nodes mostly read those. */
   readonly #call: MessageCodec;
   readonly #afterWelcome: LinkKind;
   #rules: LinkRules = linkRules.greeting;
@@ -203,8 +209,8 @@ export class LinkDecoder {
   #advice: CloseAdvice | undefined;
 
   /**
-   * @param keys in which calls find their `keySlot`
-   * @param agreed shared with the encoder of this end
+   * @param keys the cache in which the keys of incoming calls are looked up
+   * @param agreed the negotiated protocol version, shared with this connection's encoder
    */
   constructor(frameLimits: FrameLimits, keys?: CallKeys, agreed: Agreed = newestProtocol()) {
     this.#from = {
@@ -219,17 +225,20 @@ export class LinkDecoder {
     this.#afterWelcome = frameLimits.afterWelcome;
   }
 
-  /** Whose calls arrive from now on, on a client's link. */
+  /** Sets the principal to which all further calls on this client link are attributed. */
   set principal(id: string) {
     this.#from.principal = id;
   }
 
-  /** The present kind of the connection. */
+  /** The link's current kind, which decides what messages and sizes it accepts. */
   get kind(): LinkKind {
     return this.#rules.kind;
   }
 
-  /** Sets the kind of this direction from now on. Hello and welcome do that automatically. */
+  /**
+   * Sets the link kind whose rules apply to incoming messages. Reading `hello` or `welcome` does so
+   * automatically.
+   */
   become(kind: LinkKind): void {
     this.#rules = linkRules[kind];
     this.#from.names.setLimits(this.#rules);
@@ -337,7 +346,10 @@ function hasFragments({ kind }: LinkRules, { protocol }: Agreed): boolean {
   return kind === "data" && protocol >= fragmentsSince;
 }
 
-/** Whether a message may exceed the limit of its link: only those that can carry a whole key may. */
+/**
+ * Whether a message above its link's limit may be sent in fragments. Only calls and replication
+ * messages may, as they can carry a whole entity.
+ */
 function fitsFragments(code: number, length: number, rules: LinkRules, agreed: Agreed): boolean {
   const carriesKeys = code === callCode || code === messageCodes.replication;
   return carriesKeys && length <= fragmentedBytesMax && hasFragments(rules, agreed);

@@ -14,13 +14,13 @@ import { MalformedBytes } from "../../codec/malformed.ts";
 import { utf8Length } from "../../codec/utf8.ts";
 import { LatticeError } from "../../model/error.ts";
 
-/** How much a receiver keeps for one direction of one connection. */
+/** The limits of the table of interned names, for one direction of one connection. */
 export interface NameLimits {
   readonly namesMax: number;
   readonly nameBytesMax: number;
 }
 
-/** Limit for names, with or without a slot. */
+/** The maximum size of any name on the wire, interned or not. */
 const inlineNameBytesMax = 1024;
 
 const emptyName = 0;
@@ -30,7 +30,9 @@ const firstSlot = 2;
 export class SenderNames {
   readonly #slots = new Map<string, number>();
   readonly #names: string[] = [];
-  /** Slots that were filled by the message being written. */
+  /**
+   * The slots of the names that the message being written has interned, in case it is discarded.
+   */
   readonly #fresh: number[] = [];
   #next = 0;
   #limits: NameLimits;
@@ -39,7 +41,7 @@ export class SenderNames {
     this.#limits = limits;
   }
 
-  /** Changes the limits; only before any name has a slot. */
+  /** Changes the limits of the name table. This is allowed only before any name is interned. */
   setLimits(limits: NameLimits): void {
     this.#limits = limits;
   }
@@ -52,7 +54,7 @@ export class SenderNames {
     else this.writeInline(to, name);
   }
 
-  /** For names that will hardly be repeated. */
+  /** Writes a name without interning it, for names that are unlikely to repeat. */
   writeInline(to: ByteWriter, name: string): void {
     if (byteLength(name) > inlineNameBytesMax) {
       const most = String(inlineNameBytesMax);
@@ -74,12 +76,12 @@ export class SenderNames {
     to.string(name);
   }
 
-  /** The message was written: its new slots are kept. */
+  /** Keeps the names that the current message interned, now that it is fully written. */
   keep(): void {
     if (this.#fresh.length > 0) this.#fresh.length = 0;
   }
 
-  /** The message was discarded: the receiver will never see its new slots. */
+  /** Forgets the names that a discarded message interned, as the receiver will never see them. */
   forget(): void {
     for (const slot of this.#fresh) {
       this.#slots.delete(this.#names[slot]!);
@@ -103,7 +105,10 @@ export class ReceiverNames {
     this.#limits = limits;
   }
 
-  /** @throws MalformedBytes for an empty slot, or one beyond the limits */
+  /**
+   * Reads a name, which may refer to or fill a slot of the link's name table.
+   * @throws MalformedBytes for an empty slot, or one beyond the limits
+   */
   read(from: ByteReader): string {
     const code = from.varint();
     if (code === emptyName) return "";

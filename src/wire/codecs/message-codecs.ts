@@ -30,11 +30,11 @@ type MessageOf<T extends MessageType> = Extract<Message, { readonly type: T }>;
 
 interface ByHand<M> {
   readonly write: (to: Outgoing, message: M) => void;
-  /** @throws MalformedBytes */
+  /** Decodes one message. @throws MalformedBytes if the bytes are invalid */
   readonly read: (from: Incoming) => M;
 }
 
-/** Of every message: its fields in their order, or functions of its own. */
+/** The wire layout of each message type: its fields in order, or a hand-written codec. */
 export type Layouts = {
   readonly [T in MessageType]: FieldsOf<Omit<MessageOf<T>, "type">> | ByHand<MessageOf<T>>;
 };
@@ -50,7 +50,7 @@ type CodecsByType = Readonly<
 /** What one side of a connection can write and read. */
 export interface Codecs {
   readonly byType: CodecsByType;
-  /** By number. */
+  /** The codecs, indexed by the message's number on the wire. */
   readonly byCode: readonly (MessageCodec | undefined)[];
 }
 

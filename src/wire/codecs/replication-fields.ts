@@ -38,14 +38,14 @@ import type {
 const processesMax = 64;
 const previousOwnersMax = 8;
 const genesisBytesMax = 512;
-/** For lists that are limited only by the size of a frame. */
+/** The item limit for lists that are in practice bounded only by the size of a frame. */
 const itemsMax = 1_048_576;
 
 const entity = text(entityBytesMax);
 const genesis = text(genesisBytesMax);
 const processes = list(name, processesMax);
 
-/** Written by hand, like all that crosses the network with every commit. */
+/** The codec of a term. It is written by hand for speed, as every commit carries one. */
 export const term: Field<Term> = {
   bytesMin: 2,
   write(to, value) {
@@ -57,7 +57,7 @@ export const term: Field<Term> = {
   },
 };
 
-/** By index: the first is by far the most common. */
+/** The kinds of commit, indexed by their number on the wire. `undefined` is an ordinary commit. */
 const kinds: readonly (CommitKind | undefined)[] = [
   undefined,
   "begin",
@@ -93,7 +93,10 @@ const commit: Field<Commit> = {
 
 const commits = list(commit, itemsMax);
 
-/** Only a position can be a transaction, so they do not nest. */
+/**
+ * The codec of a commit that may be a transaction. Its parts are plain commits, so transactions do
+ * not nest.
+ */
 const commitOrTransaction: Field<Commit> = {
   bytesMin: commit.bytesMin,
   write(to, value) {
@@ -180,7 +183,7 @@ const delta: Field<Extract<PartitionMessage, { readonly type: "delta" }>> = {
   }),
 };
 
-/** How far a follower has come. */
+/** Builds the codec of a message in which a follower reports a position: `ack` or `synced`. */
 function progress<T extends string>(type: T): Field<{ type: T; term: Term; position: number }> {
   return {
     bytesMin: 3,

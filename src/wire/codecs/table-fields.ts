@@ -38,10 +38,12 @@ const partitionsMax = 65_536;
 const ownersMax = 64;
 const functionsMax = 10_000;
 const operationsMax = 1_024;
-/** Opaque to clients; a version vector of 64 writers is about 1 KiB. */
+/**
+ * The wire limit for the version of a watched value. A version vector of 64 writers is about 1 KiB.
+ */
 const versionBytesMax = 16 * 1024;
 
-/** 256 characters. */
+/** The wire limit for a principal's id, enough for 256 characters. */
 const principalBytesMax = 1_024;
 
 const operation = text(limits.nameLengthMax * 3);
