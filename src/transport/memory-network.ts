@@ -3,8 +3,8 @@
  * time, for the simulator. Hosts have names; `ws://name:port` is an address in it. Its faults are
  * those of real networks and processes, by host names:
  *
- *   cut / heal     nothing arrives any more, in one or both directions; nobody is told (black hole)
- *   reset          connections between two hosts break; both ends are told
+ *   cut / heal     nothing arrives any more, in one or both directions, without an error (black hole)
+ *   reset          connections between two hosts break; both ends notice
  *   crash          a process dies: peers see "lost", later dials are refused
  *   powerOff       a machine dies: peers see nothing until they ask, later dials time out
  *   setLink        delay distribution and bandwidth of one direction

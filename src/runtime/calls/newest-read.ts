@@ -2,7 +2,7 @@
  * A query of several owners (`readFrom: n`): the owner that receives it asks `n` owners, itself
  * included, and returns the answer of the one furthest ahead in the partition's stream. Copies are
  * prefixes of one stream, so that answer includes everything that the others show. Owners that turn
- * out to be behind are told, and catch up at once.
+ * out to be behind are notified, and catch up at once.
  *
  * Only answers from copies with the same owner set as the copy here count, and every owner shows
  * everything it held when it was asked. So some member of any majority shows whatever a majority

@@ -1,6 +1,6 @@
 /**
  * One reader of a node's events: an async iterator with a bounded backlog. Events are kept until
- * they are read; beyond the bound the oldest are dropped, and the reader is told how many it
+ * they are read; beyond the bound the oldest are dropped, and the reader learns how many it
  * missed.
  */
 import { limits } from "../../model/limits.ts";

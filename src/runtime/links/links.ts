@@ -360,7 +360,7 @@ export class Links {
       if (outcome.type === "unproven") events.unproven(address, outcome.message);
       this.#tellAbout(address, outcome.type === "nobody" ? "refused" : "unreachable");
     }
-    // One channel alone is no link, and would stay open for ever.
+    // One channel alone is no link, and would stay open forever.
     if (kind === "data") this.#linkTo(address)?.terminate();
     if (this.#isSought(address)) this.#dialler.dialLater(address, outcome.type === "hung-up");
   }

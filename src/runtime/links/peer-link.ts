@@ -5,7 +5,7 @@
  * reach.
  *
  * If both nodes dialled, one of the two channels of a kind is superseded. It is still read for a
- * while, because the peer may go on using it until it hears of the other one.
+ * while, because the peer may keep using it until it hears of the other one.
  */
 import type { MessageChannel } from "../../transport/message-channel.ts";
 import type { Message, NodeIdentity } from "../../wire/messages.ts";
