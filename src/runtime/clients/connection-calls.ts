@@ -17,7 +17,8 @@ import { TransientMap } from "../../platform/transient-map.ts";
 import type { Principal } from "../../model/principal.ts";
 import { anybody } from "./access.ts";
 import type { CallServer } from "../calls/call-server.ts";
-import { checkClientCall } from "./client-call-check.ts";
+import { reserved } from "../operations.ts";
+import { oversizedInput } from "../../wire/codecs/call-codec.ts";
 import { failureOf, lateFailure, type CallUnderWay, type Origin } from "../calls/served-call.ts";
 
 const retryAfterMs = 20;
@@ -231,4 +232,40 @@ function unsendable(
 
 function mayCallAll(principal: Principal): boolean {
   return principal === anybody || principal.grants === undefined;
+}
+
+/**
+ * The first characters of caller names that only nodes may use: `@` for outboxes, `=` for
+ * idempotency keys.
+ */
+const nodeMadeFirst = new Set(["@", "="]);
+/**
+ * Matches characters that are reserved for the caller names of calls made by handlers
+ * (`state/envelope/dedupe.ts`).
+ */
+const nodeMadeInside = /[\t\n]/;
+
+/**
+ * Rejects a client's call that is too large or uses flags and names reserved for nodes. With those,
+ * a client could pose as an entity's outbox or as another call. The key is checked later, when its
+ * address is created.
+ * @param trusted a caller name that has already passed this check
+ * @throws LatticeError `invalid_argument`, `too_large`
+ */
+function checkClientCall(call: CallMessage, trusted: string): void {
+  const oversized = oversizedInput(call);
+  if (oversized !== undefined) throw oversized;
+  const { caller, number, outbox, chain } = call.metadata;
+  if (outbox) throw reserved("the flag `outbox`");
+  if (chain.length > 0) throw reserved("a chain of calls");
+  if (call.piped && isInternalName(call.operation))
+    throw reserved(`the operation ${call.operation.slice(0, 64)}`);
+  // With the number 0, the caller is an idempotency key, which may be any string.
+  if (number > 0 && caller !== trusted && isNodeMade(caller)) {
+    throw reserved(`the caller ${JSON.stringify(caller.slice(0, 64))}`);
+  }
+}
+
+function isNodeMade(caller: string): boolean {
+  return nodeMadeFirst.has(caller.slice(0, 1)) || nodeMadeInside.test(caller);
 }
