@@ -4,7 +4,7 @@
  */
 import type { Change } from "./changes.ts";
 
-/** By their addresses below `/admin/`. */
+/** The response type of each view, by its path below `/admin/`. */
 export interface Views {
   readonly overview: Overview;
   readonly nodes: NodesView;
@@ -12,57 +12,57 @@ export interface Views {
   readonly timeline: readonly Moment[];
   readonly top: readonly FunctionLoad[];
   readonly doctor: DoctorView;
-  /** Followed by `/{function}/{key}`; the primary's first. */
+  /** The copies of a key, the primary's first, at `/admin/copies/{function}/{key}`. */
   readonly copies: readonly CopyView[];
-  /** May be followed by `/{function}`. */
+  /** Failed calls by handler. Append `/{function}` to the path to select one function. */
   readonly failures: FailuresView;
-  /** May be followed by `/{function}` or `/{function}/{key}`, of the senders. */
+  /** Refused sends. Append `/{function}` or `/{function}/{key}` to the path to filter by sender. */
   readonly refused: RefusedView;
   readonly quarantine: QuarantineView;
   readonly usage: UsageView;
-  /** Followed by `/{function}/{key}`. */
+  /** The pending work of a key, at `/admin/inspect/{function}/{key}`. */
   readonly inspect: InspectionView;
 }
 
 export interface Overview extends Percentiles {
   readonly cluster: string;
   readonly healthy: boolean;
-  /** One sentence. */
+  /** The cluster's health in one sentence. */
   readonly summary: string;
   readonly troubles: readonly Remark[];
   readonly undefinedFunctions: readonly UndefinedFunctionView[];
-  /** Of the cluster. Absent in the answer of an older node. */
+  /** The version of the cluster's data format. Older nodes do not report it. */
   readonly format?: number;
   /** The next step of an unfinished upgrade. It does not make the cluster unhealthy. */
   readonly upgrade?: Remark;
-  /** On the nodes that report them. They do not make the cluster unhealthy. */
+  /** The number of refused sends that nodes report. They do not make the cluster unhealthy. */
   readonly refusedSendCount: number;
   readonly callsPerS: number;
   readonly failuresPerS: number;
-  /** Changes that too few copies are known to hold yet. */
+  /** The number of commits that too few copies have acknowledged so far. */
   readonly unconfirmedCommits: number;
-  /** Partitions of which a copy is missing or being made. */
+  /** The number of partitions with a copy that is missing or still being made. */
   readonly lackingCount: number;
   readonly nodes: readonly NodeView[];
-  /** The newest first. Absent if the node that answers does not accept deploys. */
+  /** Deploys and rollbacks, newest first. Absent if the answering node does not accept deploys. */
   readonly releases?: readonly ReleaseView[];
-  /** Absent if there are none. */
+  /** The cluster's sources and sinks. Absent if there are none. */
   readonly connectors?: readonly ConnectorView[];
 }
 
-/** A source or a sink. Counts are since the nodes started. */
+/** The status of a source or sink connector, with counts since the nodes started. */
 export interface ConnectorView {
   readonly name: string;
   readonly kind: "source" | "sink";
-  /** Of its keys. */
+  /** The distinct states of the connector's keys, separated by commas. */
   readonly state: string;
-  /** Messages that wait. */
+  /** The number of messages waiting to be processed. */
   readonly lag: number;
   readonly passed: number;
   readonly rejected: number;
-  /** Events that a sink has missed because its backlog was full. */
+  /** The number of events that a sink has missed because its backlog was full. */
   readonly dropped: number;
-  /** Why it does not go on, or else why a message was rejected. */
+  /** Why the connector is stuck, or else why it rejected a message; "" if neither applies. */
   readonly lastError: string;
 }
 
@@ -72,13 +72,13 @@ export interface ReleaseView {
   readonly id: string;
   readonly at: number;
   readonly by: string;
-  /** Absent: each node runs the code that it was started with. */
+  /** The deployed code. If absent, each node runs the code that it was started with. */
   readonly bundle?: { readonly file: string; readonly sha256: string } | undefined;
   readonly rollbackTo?: number | undefined;
 }
 
 export interface UsageView {
-  /** Since the nodes started, the most processor time first. */
+  /** Usage by function and principal since the nodes started, highest CPU time first. */
   readonly rows: readonly UsageRow[];
   /** Nodes that did not answer, or do not count usage. */
   readonly notReported: readonly string[];
@@ -98,57 +98,62 @@ export interface UsageRow {
 export interface Remark {
   readonly what: string;
   readonly advice?: string;
-  /** Ends the advice: the words after `latticework`. */
+  /** The command that the advice recommends, as the arguments after `latticework`. */
   readonly command?: readonly string[];
 }
 
 export interface UndefinedFunctionView {
   readonly name: string;
-  /** Keys led by nodes that do not define it. */
+  /** The number of the function's keys whose primary does not define the function. */
   readonly entities: number;
-  /** These nodes. */
+  /** The nodes that lead keys of the function but do not define it. */
   readonly nodes: readonly string[];
 }
 
-/** Of the calls of the last seconds; absent if there were none. */
+/** Call latency percentiles over the last few seconds. They are absent if there were no calls. */
 export interface Percentiles {
   readonly p50Ms?: number;
   readonly p99Ms?: number;
   readonly p999Ms?: number;
 }
 
-/** Without figures if it does not answer. */
+/** The status of one node. Its metrics are absent if it does not answer. */
 export interface NodeView extends Partial<NodeNumbers> {
   readonly node: string;
   readonly address: string;
   readonly state: string;
-  /** Of Latticework. */
+  /** The version of Latticework that the node runs. */
   readonly version?: string;
-  /** The release that it runs; absent if it does not accept deploys. */
+  /** The number of the release that the node runs. Absent if it does not accept deploys. */
   readonly release?: number;
   readonly boot: number;
-  /** Rises within a boot whenever the node refutes a suspicion or announces a change. */
+  /**
+   * The node's gossip counter, which rises whenever it refutes a suspicion or announces a change.
+   */
   readonly incarnation: number;
 }
 
 export interface NodeNumbers {
   readonly upMs: number;
-  /** Partitions, like `holds`. */
+  /** The number of partitions for which the node is primary. */
   readonly leads: number;
   readonly holds: number;
   readonly keys: number;
   readonly clients: number;
   readonly callsPerS: number;
   readonly callsInFlight: number;
-  /** The 99th percentile of the last second. */
+  /** The 99th percentile of the event-loop delay over the last second. */
   readonly loopDelayMs: number;
-  /** 0 … 1. */
+  /** The fraction of the node's memory that is in use, from 0 to 1. */
   readonly memory: number;
 }
 
 export interface NodesView {
   readonly nodes: readonly NodeView[];
-  /** From each of these nodes to each, in the same order; `null` to itself, and without an answer. */
+  /**
+   * A matrix of round-trip times between nodes, with columns in the order of the rows. An entry is
+   * `null` from a node to itself, or if there was no answer.
+   */
   readonly roundTrips: readonly {
     readonly from: string;
     readonly ms: readonly (number | null)[];
@@ -157,7 +162,7 @@ export interface NodesView {
 
 export interface RingView {
   readonly partitionCount: number;
-  /** Partitions that no answering node leads are in none of them. */
+  /** The partitions grouped by primary. A partition is omitted if no answering node leads it. */
   readonly arcs: readonly {
     readonly node: string;
     readonly partitions: readonly RingPartition[];
@@ -169,39 +174,39 @@ export interface RingView {
 export interface RingPartition {
   readonly partition: number;
   readonly callsPerS: number;
-  /** Its node has taken the lead since `movedSince`. */
+  /** Whether the partition has changed its primary since the last join, leave or crash. */
   readonly hasMoved: boolean;
 }
 
-/** Something that happened to a node, `count` times in a row. */
+/** A timeline entry: an event that happened to a node `count` consecutive times. */
 export interface Moment {
   readonly at: number;
   readonly node: string;
-  /** That of a node's event, `node.started` or `functions.reloaded`. */
+  /** The type of a node event, or one of `node.started` and `functions.reloaded`. */
   readonly type: string;
   readonly count: number;
 }
 
-/** Of a function or of a key. */
+/** The call rates, CPU use and state size of a function or a key. */
 export interface Load {
   readonly name: string;
   readonly callsPerS: number;
   readonly failuresPerS: number;
   readonly cpuMsPerS: number;
-  /** Since the nodes started, like `failures`. */
+  /** The total number of calls since the nodes started. */
   readonly calls: number;
   readonly failures: number;
   readonly stateBytes: number;
 }
 
 export interface FunctionLoad extends Load, Percentiles {
-  /** The busiest of those that the asker may list. */
+  /** The function's busiest keys, among those that the requester may list. */
   readonly keys: readonly Load[];
 }
 
 export interface DoctorView {
   readonly healthy: boolean;
-  /** Copies are missing or being made, which mostly ends by itself. */
+  /** Whether any copies of partitions are missing or being made, which usually resolves itself. */
   readonly isCopying: boolean;
   readonly findings: readonly Finding[];
 }
@@ -210,7 +215,7 @@ export interface Finding extends Remark {
   readonly isGood: boolean;
 }
 
-/** `/fn/{function}` */
+/** One page of a function's keys, as returned by `/fn/{function}`. */
 export interface KeysView {
   readonly keys: readonly string[];
   readonly hasMore: boolean;
@@ -218,10 +223,10 @@ export interface KeysView {
 
 export type IndexedValue = string | number | boolean | null;
 
-/** `/fn/{function}:find` */
+/** One page of search results, as returned by `/fn/{function}:find`. */
 export interface MatchesView {
   readonly matches: readonly MatchView[];
-  /** For `after`. Absent on the last page. */
+  /** The cursor to pass as `after` for the next page. Absent on the last page. */
   readonly next?: string;
 }
 
@@ -230,7 +235,7 @@ export interface MatchView {
   readonly values: Readonly<Record<string, IndexedValue>>;
 }
 
-/** `/fn/{function}:total` */
+/** The count and sum over a search's matches, as returned by `/fn/{function}:total`. */
 export interface TotalView {
   readonly count: number;
   readonly sum: number;
@@ -244,70 +249,72 @@ export interface TotalView {
 export interface CopyView {
   readonly node: string;
   readonly role: "primary" | "copy";
-  /** Absent if the node does not answer. */
+  /** Details of the node's copy of the key. Absent if the node does not answer. */
   readonly held?: {
     readonly stateBytes: number;
-    /** What is kept beside the state: versions, answers for retries, calls to send. */
+    /** The size of the key's metadata: versions, answers kept for retries, and pending sends. */
     readonly otherBytes: number;
-    /** 0 if it holds nothing of the key. */
+    /** The time of the copy's last commit, or 0 if the node holds nothing for the key. */
     readonly changedAt: number;
-    /** From the first copy in the list that answered. */
+    /** How this copy differs from the first copy that was reported, normally the primary's. */
     readonly differences: readonly Change[];
   };
 }
 
 export interface FailuresView {
-  /** Those that have failed since the nodes started, the most errors first. */
+  /** The handlers that have failed since the nodes started, with the most errors first. */
   readonly handlers: readonly HandlerView[];
   /** Nodes that did not answer, or run a version without this report. */
   readonly notReported: readonly string[];
 }
 
-/** Of a handler or query. */
+/** The failure counts and latest failures of one handler or query. */
 export interface HandlerView {
   readonly function: string;
   readonly handler: string;
-  /** `ctx.fail`, and inputs that were rejected. */
+  /** The number of calls refused by `ctx.fail` or for invalid input. */
   readonly refusals: number;
-  /** All other failures: exceptions, deadlines, overload. */
+  /** The number of failures other than refusals, such as exceptions, timeouts and overload. */
   readonly errors: number;
   readonly latest: readonly FailureView[];
 }
 
-/** In this and the following views, an optional text is absent if the asker may not see it. */
+/** One failed call. Its key and messages are absent if the requester may not see them. */
 export interface FailureView {
   readonly at: number;
   readonly node: string;
   readonly kind: "refusal" | "error";
   readonly code: string;
   readonly key?: string | undefined;
-  /** What the caller was told. */
+  /** The error message that the caller received. */
   readonly message?: string | undefined;
   /** What the handler threw, if anything. */
   readonly thrown?: string | undefined;
 }
 
 export interface QuarantineView {
-  /** Oldest first. */
+  /** The quarantined calls, oldest first. */
   readonly calls: readonly QuarantinedCallView[];
   readonly overruns: readonly OverrunView[];
 }
 
-/** A call that has blocked a node. */
+/**
+ * A call that has blocked or crashed a node. Its key and stack may be hidden from the requester.
+ */
 export interface QuarantinedCallView {
   readonly id: string;
   readonly function: string;
   readonly key?: string | undefined;
   readonly operation: string;
-  /** The operation is held back for all keys. */
+  /** Whether the operation is quarantined for all keys, rather than for one. */
   readonly isWide: boolean;
-  /** The call ended the process of its node. */
+  /** Whether the call ended its node's process. */
   readonly hasExited?: boolean | undefined;
   /** When the quarantine ends by itself, for a call that is only too slow. */
   readonly pausedUntil?: number | undefined;
   readonly node: string;
   readonly at: number;
-  /** Innermost first. */
+  /** The stack frames of the offending code, innermost first. */
   readonly stack?: readonly string[] | undefined;
 }
 
@@ -317,7 +324,7 @@ export interface OverrunView {
   readonly key?: string | undefined;
   readonly operation: string;
   readonly kind: "send" | "timer";
-  /** In a row. */
+  /** The number of consecutive missed deadlines. */
   readonly missCount: number;
   readonly deadlineMs: number;
 }
@@ -326,34 +333,36 @@ export interface OverrunView {
 export const refusedPageMax = 500;
 
 export interface RefusedView {
-  /** Of all pages, including the hidden ones. */
+  /** The total number of refused sends on all pages, including those hidden from the requester. */
   readonly count: number;
-  /** Left out, because the asker may not list their senders. */
+  /** The number of sends omitted because the requester may not list their senders. */
   readonly hiddenCount: number;
-  /** Oldest first. */
+  /** The refused sends on this page, oldest first. */
   readonly sends: readonly RefusedSendView[];
-  /** Pass it as `after` for the next page; absent on the last. */
+  /** The cursor to pass as `after` for the next page. Absent on the last page. */
   readonly next?: string | undefined;
-  /** Not covered: their primaries did not report, or have no majority. */
+  /** The number of partitions left out because their primary did not report or has no majority. */
   readonly missingPartitions: number;
   readonly notReported: readonly string[];
 }
 
-/** A call of `ctx.send`. */
+/** A call made with `ctx.send`. Its input is absent if the requester may not see it. */
 export interface SendView {
-  /** Identifies it among those of its sender. */
+  /** The send's id, which is unique among the sends of its sender. */
   readonly id: string;
-  /** `function/key`, or only the function if the asker may not list the key. */
+  /**
+   * The recipient as `function/key`, or only the function if the requester may not list the key.
+   */
   readonly target: string;
   readonly operation: string;
-  /** For people: JSON that may be cut short, or the size of a large input; "" for none. */
+  /** The input for display: possibly truncated JSON, the size of a large input, or "" for none. */
   readonly input?: string | undefined;
-  /** When it was sent, or refused. */
+  /** When the call was sent or, for a refused send, when it was refused. */
   readonly at: number;
 }
 
 export interface RefusedSendView extends SendView {
-  /** `function/key` */
+  /** The sending entity, as `function/key`. */
   readonly sender: string;
   readonly code: string;
   readonly message?: string | undefined;
@@ -362,21 +371,21 @@ export interface RefusedSendView extends SendView {
 export interface InspectionView {
   /** The primary of the key; "" while it has none. */
   readonly node: string;
-  /** Absent if that node does not report it. */
+  /** The key's pending work. Absent if its primary does not report it. */
   readonly work?: PendingWork;
 }
 
 export interface PendingWork {
-  /** Absent if the key does not expire. */
+  /** When the key expires. Absent if it never does. */
   readonly expireAt?: number | undefined;
   readonly timerCount: number;
-  /** The first hundred that are due. */
+  /** The key's next timers, at most 100. */
   readonly timers: readonly TimerView[];
   readonly sendCount: number;
-  /** The oldest hundred that have no answer yet. */
+  /** The key's oldest unanswered sends, at most 100. */
   readonly sends: readonly SendView[];
   readonly refused: readonly RefusedSendView[];
-  /** All that have not ended, the oldest first. Absent from nodes of the last release. */
+  /** The key's unfinished tasks, oldest first. Older nodes do not report them. */
   readonly tasks?: readonly PendingTaskView[];
 }
 
@@ -384,11 +393,11 @@ export interface PendingTaskView {
   readonly id: string;
   readonly name: string;
   readonly startedAt: number;
-  /** As in `ctx.tasks()`, like the rest. */
+  /** The task's status, as reported by `ctx.tasks()`. */
   readonly status: string;
   readonly step?: string | undefined;
   readonly attempt?: number | undefined;
-  /** Without a message if the reader's grants do not show it. */
+  /** The task's latest error. The message is absent if the requester may not see it. */
   readonly lastError?: { readonly code: string; readonly message?: string | undefined } | undefined;
   readonly wakeAt?: number | undefined;
 }
@@ -397,15 +406,15 @@ export interface TimerView {
   readonly id: string;
   readonly operation: string;
   readonly at: number;
-  /** Absent if it fires once. */
+  /** The timer's period. Absent if it fires once. */
   readonly everyMs?: number | undefined;
-  /** It waits until the client that set it has disconnected. */
+  /** Whether the timer waits until the client that set it has disconnected. */
   readonly whileConnected: boolean;
-  /** As that of a send. */
+  /** The timer's input for display, possibly truncated. Absent if the requester may not see it. */
   readonly input?: string | undefined;
 }
 
-/** `/console/visitor`: who asks, or why that is not known. */
+/** The response of `/console/visitor`: the user's id and grants, or why authentication failed. */
 export type Visitor =
   | { readonly id: string; readonly mayObserve: boolean; readonly mayOperate: boolean }
   | { readonly refusal: string };

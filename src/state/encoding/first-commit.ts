@@ -30,7 +30,7 @@ export function packedDigestOf({
   const isFirst = version === beginningVersion || (version === followingVersion && sequence === 1);
   if (!isFirst) return undefined;
   const incarnation = reader.varint();
-  reader.varint(); // its time
+  reader.varint(); // hybrid time
   if (incarnation % 2 === 1) return undefined;
   for (let left = reader.varint(); left > 0; left--) {
     const code = reader.u8();
