@@ -7,7 +7,7 @@
  *
  * Nodes that disagree about who is placed hand partitions back and forth, so the member itself
  * announces whether it is damped, in its usual statements. A new process does not know how often it
- * was restarted: whoever has a record of the previous boot counts on from it, assumes that count
+ * was restarted: a node with a record of the previous boot continues from it, assumes that count
  * until the new process has announced its own, and tells it. The member adopts the highest count
  * that it hears in its first seconds.
  */

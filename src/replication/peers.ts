@@ -10,8 +10,8 @@ export interface Peers {
   reachable(process: ProcessId): boolean;
   /**
    * Whether the process seems to have failed, which justifies an election (rule 6): a redial was
-   * refused or unanswered for 250 ms; or it is listed as dead, left or gone; or it is suspect,
-   * silent for 2 s and owes a pong. This is also true for every earlier boot of a node.
+   * refused or unanswered for 250 ms; or it is listed as dead, left or gone; or it is suspect and
+   * its data channel has been silent for 2 s. This is also true for every earlier boot of a node.
    */
   lost(process: ProcessId): boolean;
   /**
@@ -24,7 +24,7 @@ export interface Peers {
    * process.
    */
   presentOf(node: NodeId): ProcessId | undefined;
-  /** Whether membership lists the node as dead or gone. This is a belief, not a proof. */
+  /** Whether membership lists the node as dead, left or gone. This is a belief, not a proof. */
   holdsDead(node: NodeId): boolean;
   /** Whether the node has announced that it is leaving the cluster. */
   isLeaving(node: NodeId): boolean;

@@ -175,15 +175,15 @@ export class Replica<E extends ReplicatedEntity<E>> {
     return this.#state.copy?.calls.committed ?? 0;
   }
   /**
-   * The cluster time by which all outbox deliveries from this partition expire, whichever primary
-   * made them.
+   * The newest delivery deadline, committed or not. No primary has extended an outbox delivery
+   * beyond this cluster time (rule H9).
    */
   get deliveryDeadline(): number {
     return this.#state.copy?.calls.watermark.deliveryDeadline ?? 0;
   }
   /**
-   * The newest committed delivery deadline: the latest expiry that a delivery from an outbox may be
-   * given.
+   * The newest committed delivery deadline: the cluster time to which outbox deliveries may be
+   * extended.
    */
   get committedDeliveryDeadline(): number {
     return this.#state.copy?.calls.committedDeliveryDeadline ?? 0;

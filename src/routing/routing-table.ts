@@ -1,5 +1,5 @@
 /**
- * Who owns which partition, as told by nodes: only they compute tables. Members have numbered
+ * Who owns which partition, as nodes report: only they compute tables. Members have numbered
  * slots, and the owners of all partitions are one flat array of slots with the actual primary
  * first, so that finding a route is one array access.
  *

@@ -10,7 +10,7 @@
  * | `[3, start, deleteCount, [inserted …]]` | array splice |
  * | `[4, start, deleteCount, inserted]` | text splice, in UTF-16 units |
  *
- * It is in `wire` because both ends need it, and browser clients must not include `live`.
+ * It is in `wire` because both ends need it, and clients must not import the code of nodes.
  */
 import { sameBytes } from "../codec/same-bytes.ts";
 import { LatticeError } from "../model/error.ts";

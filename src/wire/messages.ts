@@ -367,8 +367,8 @@ export interface CatalogueEntry {
   readonly queries: readonly string[];
   readonly whenSplit: "serve" | "refuse";
   /**
-   * How many copies the function's calls wait for: 255 means all, and 0 means `acks: 1`, which
-   * needs no deduplication.
+   * How many copies the function's calls wait for: 255 means "all" or "durable", and 0 means `acks:
+   * 1`, which needs no deduplication.
    */
   readonly acks: number;
   readonly deadlineMs: number;

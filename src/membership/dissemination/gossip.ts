@@ -1,7 +1,8 @@
 /**
  * Passes news on: immediately, then in rounds, and piggybacked on every probe and ack. Rounds go
  * through the members in a fixed cycle rather than at random, so that nobody is left out in small
- * clusters. Only rounds count as retransmissions: a probe may well reach somebody who knows already.
+ * clusters. Only rounds count as retransmissions: a probe may well reach a member that already
+ * knows.
  *
  * Each statement is sent a limited number of times, the least often sent first, so that fresh news
  * never waits behind old. They are kept in tiers by how often they were sent, so that filling a
@@ -25,10 +26,11 @@ const fanOut = 3;
 export const newsCountMax = 4096;
 
 /**
- * How often one node sends one piece of news: `4 × ceil(log10(n + 1))`, as in memberlist, but at least
- * `ln n + 9`, because a rumour that everybody tells L times misses about `n × e^−L` members: the first
- * term alone misses somebody in a few percent of all cases at 100 members. That never asks for more
- * than n − 1 times, which reach everybody, since rounds go through the members in a cycle.
+ * How often one node sends one piece of news: `4 × ceil(log10(n + 1))`, as in memberlist, but at
+ * least `ln n + 9`, because a rumour that everybody tells L times misses about `n × e^−L` members:
+ * the first term alone misses a member in a few percent of all cases at 100 members. That never
+ * asks for more than n − 1 times, which reach everybody, since rounds go through the members in a
+ * cycle.
  */
 export function retransmitLimit(memberCount: number): number {
   const enough = Math.min(memberCount - 1, Math.ceil(Math.log(memberCount) + 9));

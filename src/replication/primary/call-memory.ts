@@ -4,9 +4,9 @@
  * stays some seconds behind the primary's clock; safety does not depend on any clock.
  *
  * A primary retries the calls in an entity's outbox for as long as it takes. So that targets can
- * eventually forget them, each attempt expires, and none after the partition's committed *delivery
- * deadline*. A later primary can thus tell from its copy when all attempts of its predecessors are
- * over.
+ * eventually forget them, each attempt expires: a minute after the sending commit or at the
+ * partition's committed *delivery deadline*, whichever is later. A later primary can thus tell from
+ * its copy when all attempts of its predecessors are over.
  *
  * This file also tracks which entities keep records of more than their last call, and how many
  * bytes those take.
@@ -45,8 +45,8 @@ export class CallMemory<E extends ReplicatedEntity<E>> {
   }
 
   /**
-   * The newest committed delivery deadline: the latest expiry that a delivery from an outbox may be
-   * given.
+   * The newest committed delivery deadline: the cluster time to which outbox deliveries may be
+   * extended.
    */
   get committedDeliveryDeadline(): number {
     return this.#committedDeliveryDeadline;

@@ -60,8 +60,8 @@ export class Handover {
     return this.#phase !== "idle";
   }
   /**
-   * Whether the target has been asked to take over. Nothing may be appended meanwhile, so that its
-   * copy stays complete.
+   * Whether the target has been asked to take over. The owner set must not change meanwhile, so
+   * that the target's copy stays complete.
    */
   get isAsked(): boolean {
     return this.#phase === "asked";

@@ -131,7 +131,7 @@ function mergeForks(s: PartitionState, leadership: Leadership, now: number): voi
   }
   if (s.degraded !== undefined && leadership.isCommitted) {
     s.endDegraded(now);
-    s.isMoving = true; // what had to wait: owner changes, a handover
+    s.isMoving = true; // Owner changes and handovers may resume.
   }
   if (s.forkAt > now) return;
   flushFork(s, now);
