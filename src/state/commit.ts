@@ -17,7 +17,7 @@ export class StateCommit implements CommitLike {
   readonly hybridTime: HybridTime;
   readonly operations: readonly Operation[];
   readonly begins: boolean;
-  /** The document that the turn has edited; never sent. */
+  /** The parsed document with the turn's edits, which the primary reuses. It is never sent. */
   readonly working: WorkingDocument | undefined;
   #delta: Uint8Array | undefined;
 

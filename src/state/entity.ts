@@ -230,7 +230,9 @@ export class Entity implements EntityParts {
     return hash53(writeImage(this, watermark));
   }
 
-  /** Estimated bytes kept for retries of calls, beyond what every entity has. */
+  /**
+   * The estimated size of the call records kept for retries, not counting a single short result.
+   */
   get retryBytes(): number {
     return this.dedupeIfAny?.bytes ?? 0;
   }

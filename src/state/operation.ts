@@ -56,7 +56,7 @@ export interface RemoveOperation {
   readonly floors: readonly Floor[];
 }
 
-/** The total of another writer's counter run as the remover saw it. */
+/** The amount that a removal subtracts from a counter: what it had seen another writer add. */
 export interface Floor {
   readonly path: Path;
   readonly writer: WriterId;

@@ -29,7 +29,7 @@ export class Postponed {
   #held: readonly StateCommit[] = [];
   #deferred: readonly DeferredOperation[] = [];
 
-  /** Restores the lists from their stored form. */
+  /** Rebuilds an entity's postponed changes from decoded commits and operations. */
   static of(held: StateCommit[], deferred: DeferredOperation[]): Postponed {
     const postponed = new Postponed();
     postponed.#held = held.sort(compareDots);

@@ -310,7 +310,9 @@ export interface QuarantinedCallView {
   readonly isWide: boolean;
   /** Whether the call ended its node's process. */
   readonly hasExited?: boolean | undefined;
-  /** When the quarantine ends by itself, for a call that is only too slow. */
+  /**
+   * When the quarantine ends automatically. Set only for a call that was slow rather than stuck.
+   */
   readonly pausedUntil?: number | undefined;
   readonly node: string;
   readonly at: number;

@@ -86,7 +86,7 @@ export class VirtualNode implements NodePlatform {
   #isWakeScheduled = false;
   #heldTimers: VirtualEvent[] = [];
   #heldInput: VirtualEvent[] = [];
-  /** One pass of the event loop over held events: timers first, then input. */
+  /** The delayed events that the current event-loop iteration runs: timers first, then input. */
   #pass: VirtualEvent[] = [];
   #passIndex = 0;
 

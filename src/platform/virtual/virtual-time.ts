@@ -245,7 +245,7 @@ export class VirtualTime {
     return event;
   }
 
-  /** One step of a run; called when no other microtask is waiting. */
+  /** Advances the simulation by one step. Called when no other microtask is waiting. */
   readonly #step = (): void => {
     if (this.#stillCount > 0) {
       setImmediate(this.#nextStep);

@@ -53,11 +53,14 @@ export interface Removal {
    */
   readonly sequence: number;
   readonly seen: Seen;
-  /** Totals of other writers' counter runs as the remover saw them, by `floorKey`. */
+  /**
+   * The counter totals that the removal subtracts: what it had seen other writers add, by
+   * `floorKey`.
+   */
   readonly floors: ReadonlyMap<string, number> | undefined;
 }
 
-/** Whether the dot (writer, sequence) was seen by the remover. */
+/** Whether the removing commit had seen commit number `sequence` of `writer`. */
 export function isSeen(removal: Removal, writer: WriterId, sequence: number): boolean {
   if (writer === removal.writer) return sequence < removal.sequence;
   return removal.seen.length > 0 && seenUpTo(removal.seen, writer) >= sequence;

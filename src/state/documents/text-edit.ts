@@ -18,7 +18,7 @@ export interface TextEdit {
 export interface Replacement {
   /** The position at which to insert the new text. */
   readonly index: number;
-  /** Pieces to remove, as [from, to), the last one first. */
+  /** The [from, to) ranges to remove from the text, from right to left. */
   readonly removed: readonly (readonly [number, number])[];
 }
 
@@ -83,7 +83,7 @@ function pieces(...all: readonly (readonly [number, number])[]): Replacement["re
   return all.filter(([from, to]) => to > from);
 }
 
-/** The end of the text before the edit; `undefined` if it is gone. */
+/** Finds an edit's left context in `text`, and returns where it ends; `undefined` if it is gone. */
 function endOfBefore(text: string, before: string, near: number): number | undefined {
   if (before === "") return 0;
   for (const length of lengthsOf(before)) {
@@ -94,7 +94,9 @@ function endOfBefore(text: string, before: string, near: number): number | undef
   return undefined;
 }
 
-/** The start of the text after the edit; `undefined` if it is gone. */
+/**
+ * Finds an edit's right context in `text`, and returns where it starts; `undefined` if it is gone.
+ */
 function startOfAfter(text: string, after: string, near: number, min: number): number | undefined {
   if (after === "") return text.length;
   for (const length of lengthsOf(after)) {

@@ -152,7 +152,7 @@ class ExtremeHandle implements Extreme {
     return this.#draft.plain() as number | undefined;
   }
 
-  /** A value that does not exceed the present extreme changes nothing. */
+  /** Stores `value` if it is a new maximum or minimum, and otherwise changes nothing. */
   observe(value: number): void {
     this.#draft.place.scope.checkWritable(this.#isWritable);
     if (!Number.isFinite(value)) {

@@ -36,7 +36,9 @@ export class Copies {
    */
   readonly #byPlace = new Map<Place, Map<string, Copy>>();
 
-  /** A copy of a stored value: the same one until something else is stored there. */
+  /**
+   * Copies a stored value for a handler. Repeated reads share the copy until the value is replaced.
+   */
   ofStored(place: Place, key: string, original: Value, read: Copy["read"]): Value {
     const copies = this.#at(place);
     const earlier = copies.get(key);

@@ -42,7 +42,9 @@ export class Scope {
     return this.#growth;
   }
 
-  /** The committed field as this turn sees it, without its changes. */
+  /**
+   * A field's committed content, without this turn's writes; `undefined` after expiry or deletion.
+   */
   committed(field: string): StateNode | undefined {
     return this.isBlank ? undefined : this.entity.contents.get(field);
   }

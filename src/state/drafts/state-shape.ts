@@ -90,7 +90,7 @@ export class FieldDrafts {
     );
   }
 
-  /** Forgets all changes. */
+  /** Discards this turn's changes to all fields. */
   reset(): void {
     if (this.#nodes === undefined) this.#only?.reset();
     else for (const node of this.#nodes) node?.reset();

@@ -31,7 +31,7 @@ export interface EndedCall extends CallName, Settled {
   readonly outcome: Outcome;
 }
 
-/** One recorded call. */
+/** A finished call as stored in the dedupe table. */
 export interface CallRecord extends EndedCall {
   /** The timestamp of the commit that recorded the call. */
   readonly hybridTime: HybridTime;

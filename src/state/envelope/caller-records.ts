@@ -49,12 +49,12 @@ export class CallerRecords implements Settled {
     return this.#records.length;
   }
 
-  /** The unsettled records, in the order of their calls. */
+  /** The records of the calls whose answers the caller has not acknowledged, in call order. */
   get records(): readonly CallRecord[] {
     return this.#records.filter((record) => !isSettled(record, this));
   }
 
-  /** The record of a call, settled or not. */
+  /** Finds a call's record, even if the caller has already acknowledged the answer. */
   find(call: Omit<CallName, "caller">): CallRecord | undefined {
     const record = this.#records[this.#placeOf(call)];
     return record !== undefined && compareCalls(record, call) === 0 ? record : undefined;
