@@ -1,7 +1,7 @@
-/** Rows of text in columns; numbers stand to the right. */
+/** Formats rows as text columns, with numbers aligned to the right. */
 import type { Row } from "../views/rows.ts";
 
-/** The names of the columns are those of the first row's fields. */
+/** Formats rows as a table whose columns are the fields of the first row. */
 export function tableOf(rows: readonly Row[]): string {
   const names = Object.keys(rows[0] ?? {});
   const columns = names.map((name) => {
@@ -16,7 +16,7 @@ export function tableOf(rows: readonly Row[]): string {
   ).join("\n");
 }
 
-/** One below the other; those without rows are left out. */
+/** Formats several tables, one below the other, and skips empty ones. */
 export function tablesOf(...tables: readonly (readonly Row[])[]): string {
   return tables
     .filter((rows) => rows.length > 0)

@@ -6,7 +6,7 @@ export interface Target {
   readonly key: string;
 }
 
-/** @throws UsageError */
+/** Splits `function/key` at its first slash. @throws UsageError if either part is missing */
 export function targetOf(word = ""): Target {
   const slash = word.indexOf("/");
   const key = word.slice(slash + 1);

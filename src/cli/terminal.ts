@@ -9,38 +9,38 @@ import { pasteable } from "./pasteable.ts";
 
 type Style = "bold" | "dim" | "green" | "red" | "yellow";
 
-/** ANSI: the cursor to the top left, and everything after it erased. */
+/** The ANSI sequence that moves the cursor to the top left and erases the screen. */
 const clearScreen = "\u001B[H\u001B[J";
-/** The cursor to the left, and the line erased. */
+/** The ANSI sequence that returns the cursor to the start of its line and erases the line. */
 const startOfLine = "\r\u001B[K";
 
 export class Terminal {
   readonly isJson: boolean;
-  /** The last line of standard error tells of progress, and makes room for whatever comes. */
+  /** Whether a progress line is showing, which must be erased before any other output. */
   #isBusy = false;
 
   constructor(isJson: boolean) {
     this.isJson = isJson;
   }
 
-  /** Whether lines may be redrawn and somebody can answer questions. */
+  /** Whether lines can be redrawn and the user can answer questions. */
   get isInteractive(): boolean {
     return !this.isJson && process.stderr.isTTY && process.stdin.isTTY;
   }
 
-  /** One result: as JSON, or as people read it. */
+  /** Prints a result: `data` with `--json`, and otherwise `text()`. */
   result(data: unknown, text: () => string): void {
     this.#settle();
     process.stdout.write(`${this.isJson ? JSON.stringify(data) : text()}\n`);
   }
 
-  /** A result that takes the place of the one before, where lines can be redrawn. */
+  /** Prints a result that replaces the previous one if the terminal is interactive. */
   refresh(data: unknown, text: () => string): void {
     if (this.isInteractive) process.stdout.write(clearScreen);
     this.result(data, text);
   }
 
-  /** Where a long task is: one line that changes, and nothing where lines cannot be redrawn. */
+  /** Shows or updates the progress line. Does nothing unless the terminal is interactive. */
   progress(text: string): void {
     if (!this.isInteractive) return;
     process.stderr.write(`${startOfLine}${text}`);
@@ -52,7 +52,7 @@ export class Terminal {
     this.#isBusy = false;
   }
 
-  /** Asks the person in front of it; false where there is none. */
+  /** Asks the user a yes-or-no question. Returns false if the terminal is not interactive. */
   async confirm(question: string): Promise<boolean> {
     if (!this.isInteractive) return false;
     const { createInterface } = await import("node:readline/promises");
@@ -62,7 +62,7 @@ export class Terminal {
     return /^y(es)?$/i.test(answer.trim());
   }
 
-  /** Asks for something that must not be shown; "" where there is nobody. */
+  /** Prompts for input without echoing it. Returns "" if the terminal is not interactive. */
   async askSecretly(question: string): Promise<string> {
     if (!this.isInteractive) return "";
     const { createInterface } = await import("node:readline/promises");
@@ -85,9 +85,9 @@ export class Terminal {
   }
 
   /**
-   * The command that follows, ready to be pasted.
-   * @param words without `latticework`
-   * @param before another command that must come first
+   * Suggests the next command, ready to be pasted.
+   * @param words the arguments after `latticework`
+   * @param before a shell command that must run first
    */
   next(words: readonly string[], before?: string): void {
     const command = pasteable(words);
@@ -95,13 +95,13 @@ export class Terminal {
     this.comment(`${this.paint("dim", "Next:")} ${whole}`);
   }
 
-  /** For comments. */
+  /** Styles text for standard error, if that shows colours. */
   paint(style: Style, text: string): string {
     return usesColours(process.stderr) ? styleText(style, text) : text;
   }
 }
 
-/** https://no-color.org */
+/** Whether a stream should be coloured, following https://no-color.org. */
 function usesColours(stream: NodeJS.WriteStream): boolean {
   const { NO_COLOR: refused = "", TERM: terminal } = process.env;
   return stream.isTTY && refused === "" && terminal !== "dumb";

@@ -7,7 +7,10 @@ export function readTextFile(file: string): string {
   return new TextDecoder(encodingOf(bytes)).decode(bytes).replaceAll(/\r\n?/g, "\n");
 }
 
-/** Without a mark, UTF-16 shows in the zero byte of a first character from ASCII. */
+/**
+ * Detects an encoding from the byte-order mark, or from the zero byte of an ASCII character in
+ * UTF-16.
+ */
 function encodingOf([first, second]: Uint8Array): string {
   if ((first === 0xff && second === 0xfe) || second === 0) return "utf-16le";
   if ((first === 0xfe && second === 0xff) || first === 0) return "utf-16be";

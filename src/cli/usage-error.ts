@@ -1,7 +1,7 @@
 /** An argument, an option or a file that the command line cannot use. */
 export class UsageError extends Error {
   override readonly name = "UsageError";
-  /** Words of a command that shows the way out. */
+  /** The arguments of a command to suggest to the user, if any. */
   readonly next: readonly string[] | undefined;
 
   constructor(message: string, next?: readonly string[]) {

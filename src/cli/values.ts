@@ -6,8 +6,8 @@ import { quoted } from "../views/wording.ts";
 import { UsageError } from "./usage-error.ts";
 
 /**
- * JSON, or the word itself: `tea` needs no quotes within quotes.
- * @throws UsageError for a number that would arrive as another
+ * Parses an argument as JSON, or else takes it as a string, so that `tea` needs no quotes.
+ * @throws UsageError for a number that would lose precision
  */
 export function inputOf(word: string): Value {
   let json: unknown;
@@ -26,12 +26,12 @@ export function inputOf(word: string): Value {
   return valueFromJson(json, "input");
 }
 
-/** `undefined` has no JSON; `null` comes nearest. */
+/** Converts a value to JSON, with `null` for `undefined`. */
 export function jsonOf(value: unknown): JsonValue {
   return value === undefined ? null : valueToJson(value as Value);
 }
 
-/** Short values stay on one line. */
+/** Formats a value as JSON: on one line if it is short, and otherwise indented. */
 export function textOf(value: unknown): string {
   const lineMax = 100;
   const json = jsonOf(value);

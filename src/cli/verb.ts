@@ -3,43 +3,49 @@ import type { ExitCode } from "./exit-codes.ts";
 import type { Terminal } from "./terminal.ts";
 
 export interface Verb {
-  /** With its arguments as commander writes them: `call <function/key> <operation> [input]`. */
+  /**
+   * The verb and its arguments in commander's syntax, such as `call <function/key> <operation>
+   * [input]`.
+   */
   readonly usage: string;
   readonly group: VerbGroup;
-  /** One line without a full stop. */
+  /** A one-line description for the help, without a full stop. */
   readonly summary: string;
-  /** What the line cannot say. */
+  /** Further text that the verb's own help shows after the summary. */
   readonly details?: string;
   readonly options?: readonly VerbOption[];
   /** Words after `latticework`, and what they do. */
   readonly examples: readonly (readonly [command: string, does: string])[];
   readonly load: () => Promise<{ readonly run: RunVerb }>;
-  /** Only for processes that this command starts itself. */
+  /** Hides the verb from the help, because only this program runs it, in child processes. */
   readonly isInternal?: boolean;
 }
 
 export type VerbGroup = "Get started" | "Use" | "Operate" | "Set up";
 
 export interface VerbOption {
-  /** As commander writes them: `--nodes <count>`. */
+  /** The option in commander's syntax, such as `--nodes <count>`. */
   readonly flags: string;
   readonly says: string;
   readonly default?: string;
-  /** May be given several times, or once with commas. */
+  /** Whether the option can be repeated, or given a comma-separated list. */
   readonly isList?: true;
-  /** Can also be set as a variable of the environment: `--min-nodes` as `LATTICEWORK_MIN_NODES`. */
+  /**
+   * Whether an environment variable can set the option, as `LATTICEWORK_MIN_NODES` sets
+   * `--min-nodes`.
+   */
   readonly isSetting?: true;
 }
 
-/** @returns the exit code; nothing means success */
+/** Runs a verb, and returns its exit code. Returning nothing means success. */
 export type RunVerb = (
   invocation: Invocation,
   terminal: Terminal,
 ) => Promise<ExitCode | undefined | void>;
 
 export interface Invocation {
-  /** The arguments, in order; those left out are missing. */
+  /** The positional arguments that were given, in order. */
   readonly words: readonly string[];
-  /** By the names of the flags in camel case. */
+  /** The values of the options, keyed by their names in camel case. */
   readonly options: Readonly<Record<string, string | readonly string[] | boolean | undefined>>;
 }

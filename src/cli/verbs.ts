@@ -28,7 +28,7 @@ const logLevel: VerbOption = {
   default: "warn",
 };
 
-/** Options of nodes, which those who deploy them set once for all machines. */
+/** Marks options as settings, which environment variables can also provide. */
 function settings(options: readonly VerbOption[]): readonly VerbOption[] {
   return options.map((option) => ({ ...option, isSetting: true }));
 }

@@ -1,4 +1,4 @@
-/** Writes the lines of a file into a cluster, and tells how far it is. */
+/** Writes the lines of a file into a cluster, and shows the progress. */
 import { stat } from "node:fs/promises";
 import { Progress } from "../progress.ts";
 import type { Terminal } from "../terminal.ts";
@@ -7,16 +7,18 @@ import { lineBytesMax, linesOf } from "./text-lines.ts";
 import { LineWriter, type Line, type LineWriterOptions } from "./write-lines.ts";
 
 export interface CopyingIn extends LineWriterOptions {
-  /** "-" for standard input. */
+  /** The file to read, or "-" for standard input. */
   readonly path: string;
-  /** Only so much of the file. @default all */
+  /** How many bytes of the file to read. The default is all of them. */
   readonly bytes?: number;
   readonly terminal: Terminal;
-  /** What to write for a line; "" for nothing. */
+  /** Transforms a line before it is written. Returning "" skips the line. */
   readonly edit?: (text: string) => string;
 }
 
-/** @returns what has become of the lines that were not refused */
+/**
+ * Writes a file's lines into the cluster, and returns how many were written or already up to date.
+ */
 export async function copyIn(copying: CopyingIn): Promise<Pick<LineWriter, "written" | "same">> {
   const { path, terminal, refused, bytes, edit = cleaned } = copying;
   const size = bytes ?? (await sizeOf(path));
@@ -44,7 +46,7 @@ const noText = {
   message: `not valid UTF-8: save the file as UTF-8, with lines of at most ${lineBytesMax / 2 ** 20} MiB`,
 };
 
-/** Of a list that has each item on a line of its own, only the items count. */
+/** Strips the brackets and commas of a JSON array that has one item per line. */
 function cleaned(text: string): string {
   const line = text.trim().replace(/,$/, "");
   return line === "[" || line === "]" ? "" : line;

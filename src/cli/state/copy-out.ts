@@ -1,4 +1,4 @@
-/** Writes everything that a cluster holds to a file or to standard output, and tells how far it is. */
+/** Writes a cluster's keys to a file or to standard output, and shows the progress. */
 import { once } from "node:events";
 import { Progress } from "../progress.ts";
 import type { Terminal } from "../terminal.ts";
@@ -9,11 +9,11 @@ export interface Copying {
   readonly cluster: Cluster;
   readonly terminal: Terminal;
   readonly wanted: Wanted;
-  /** Takes whole lines. */
+  /** Writes a chunk of output, which always consists of complete lines. */
   readonly write: (lines: Buffer) => Promise<void>;
 }
 
-/** @returns how many keys it wrote */
+/** Writes out the wanted keys, and returns their number. */
 export async function copyOut({ cluster, terminal, wanted, write }: Copying): Promise<number> {
   const { partitionCount } = cluster;
   const progress = new Progress(terminal, wanted.partition / partitionCount);
@@ -26,7 +26,7 @@ export async function copyOut({ cluster, terminal, wanted, write }: Copying): Pr
   return keys;
 }
 
-/** Waits while the reader takes no more. */
+/** Writes to standard output, and waits if its buffer is full. */
 export async function writeToStandardOutput(lines: Buffer): Promise<void> {
   if (!process.stdout.write(lines)) await once(process.stdout, "drain");
 }

@@ -2,23 +2,23 @@
 import { LatticeError } from "latticework";
 import { Patience, type Cluster } from "./cluster.ts";
 
-/** The answer of `/admin/cut`. */
+/** A consistent snapshot that the nodes hold for a backup, as `/admin/cut` describes it. */
 export interface Cut {
   readonly id: string;
   readonly at: string;
-  /** By partition, the node that holds it. */
+  /** The node that holds each partition's snapshot, indexed by partition. */
   readonly holders: readonly string[];
-  /** Members that took no part. */
+  /** The members that did not take part in the snapshot. */
   readonly absent: readonly string[];
 }
 
-/** Nodes let a cut go after a minute without this. */
+/** How often to renew a backup's snapshot. Nodes discard one that is not renewed for a minute. */
 const keepMs = 10_000;
-/** Each attempt may make calls wait for a moment. */
+/** The pause between attempts to take a snapshot, since each attempt may briefly delay calls. */
 const attemptPauseMs = 1_000;
 
 /**
- * `undefined` if the cluster cannot take one before its upgrade is finished.
+ * Takes a consistent snapshot, or returns `undefined` if the cluster must finish its upgrade first.
  * @throws LatticeError once attempts have failed for a minute
  */
 export async function takeCut(cluster: Cluster): Promise<Cut | undefined> {
@@ -45,7 +45,7 @@ export async function holding<T>(
   { id }: Cut,
   read: () => Promise<T>,
 ): Promise<T> {
-  // What one node does not pass on, the next one will; at worst the cut lapses.
+  // Failures are ignored: the next renewal uses another node, and at worst the cut expires.
   const tell = (page: string): Promise<unknown> =>
     cluster
       .next()

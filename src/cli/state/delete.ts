@@ -40,7 +40,10 @@ export const run: RunVerb = async (invocation, terminal) => {
   terminal.next(["status", ...givenNode(invocation)]);
 };
 
-/** @throws LatticeError unless the function was removed and has left keys behind */
+/**
+ * Counts the keys that a removed function has left behind.
+ * @throws LatticeError if the function is still defined, or has no keys
+ */
 async function keyCountOf(name: string, cluster: Cluster): Promise<number> {
   const defined = await cluster.next().get<readonly FunctionSummary[]>("functions");
   if (defined.some((each) => each.name === name)) {
@@ -57,7 +60,10 @@ async function keyCountOf(name: string, cluster: Cluster): Promise<number> {
   throw new LatticeError("not_found", `no removed function ${quote(name)} has keys${advice}`);
 }
 
-/** Without their states, so that a node which does not know `delete` refuses them. */
+/**
+ * Reduces exported lines to function and key. Without their state, a node too old to know `delete`
+ * refuses them instead of importing them.
+ */
 function keysIn(lines: Buffer): readonly Line[] {
   const texts = lines.toString().split("\n").slice(0, -1);
   return texts.map((text, at) => {

@@ -1,6 +1,6 @@
 /**
- * `latticework state export carts.ndjson`: all keys as lines that people and other programs can read, while
- * calls go on. Into a file it can go on after an interruption.
+ * `latticework state export carts.ndjson`: writes all keys as JSON lines while the cluster keeps
+ * serving. An interrupted export to a file can be resumed.
  */
 import type { FunctionSummary, KeyPlace } from "latticework/node";
 import { didYouMean, quote } from "../../definition/checks/known-names.ts";
@@ -82,7 +82,7 @@ async function exportToFile(
   }
 }
 
-/** Where the cluster has the key of a line, to go on behind it. */
+/** The partition and key of an exported line, after which a resumed export continues. */
 async function placeBehind(line: string, cluster: Cluster): Promise<Partial<Wanted>> {
   const after = nameIn(line);
   const [functionName = "", ...key] = after.split("/");
@@ -95,7 +95,7 @@ function functionsOf({ options }: Invocation): readonly string[] {
   return (options["functions"] ?? []) as readonly string[];
 }
 
-/** A mistyped name would export nothing, and say nothing. */
+/** Warns about unknown function names, because a typo would otherwise silently export nothing. */
 async function warnOfUnknown(
   functions: readonly string[],
   cluster: Cluster,

@@ -1,4 +1,4 @@
-/** `latticework state get cart/alice`: a state, once. */
+/** `latticework state get cart/alice`: prints a key's current state. */
 import { connected } from "../connected.ts";
 import { givenNode } from "../given-node.ts";
 import { targetOf } from "../target.ts";

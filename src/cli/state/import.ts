@@ -1,6 +1,6 @@
 /**
- * `latticework state import carts.ndjson`: writes the keys of a file into a cluster that runs. Nothing is
- * written over a later change, so the same command can be given again, after an interruption or by mistake.
+ * `latticework state import carts.ndjson`: writes the keys of a file into a running cluster. Newer
+ * changes are not overwritten, so the command is safe to repeat.
  */
 import { openSync, writeSync } from "node:fs";
 import { exitCodes } from "../exit-codes.ts";
@@ -52,7 +52,10 @@ export const run: RunVerb = async (invocation, terminal) => {
   return failedCount === 0 ? exitCodes.ok : exitCodes.failed;
 };
 
-/** What is changed while an import goes on stays, also if that has to begin again. */
+/**
+ * The time before which `--replace` overwrites changes. Later changes are kept, even if the import
+ * is resumed.
+ */
 async function replaceBefore(
   { options }: Invocation,
   cluster: Cluster,
@@ -66,7 +69,7 @@ async function replaceBefore(
   return time;
 }
 
-/** @returns what keeps a line that was not written */
+/** Returns a function that saves a rejected line to the `--rejects` file, if one was given. */
 function rejectsTo(path: unknown): (text: string) => void {
   if (typeof path !== "string") return () => undefined;
   try {

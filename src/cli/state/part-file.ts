@@ -1,6 +1,6 @@
 /**
- * A file that bears its name only once it is whole: until then it is called `….part`. What an interruption
- * has left ends with a whole line, behind which the next attempt can go on.
+ * An output file that has the suffix `.part` until it is complete. After an interruption, writing
+ * can resume after its last complete line.
  */
 import { open, rename, type FileHandle } from "node:fs/promises";
 import { UsageError } from "../usage-error.ts";
@@ -17,12 +17,15 @@ export class PartFile {
     this.#bytes = bytes;
   }
 
-  /** Begins anew. */
+  /** Creates an empty `.part` file, replacing any existing one. */
   static async create(path: string): Promise<PartFile> {
     return new PartFile(path, await openFile(`${path}.part`, "w"), 0);
   }
 
-  /** Goes on behind its last whole line, which is returned: "" if there is none. */
+  /**
+   * Reopens a `.part` file after its last complete line, and returns that line, or "" if there is
+   * none.
+   */
   static async resume(path: string): Promise<{ file: PartFile; lastLine: string }> {
     const file = await openFile(`${path}.part`, "r+");
     const { text, end } = await lastLineIn(file);
@@ -30,7 +33,7 @@ export class PartFile {
     return { file: new PartFile(path, file, end), lastLine: text };
   }
 
-  /** In bytes. */
+  /** The file's size in bytes. */
   get size(): number {
     return this.#bytes;
   }
@@ -46,7 +49,7 @@ export class PartFile {
     }
   }
 
-  /** It is whole, and on the disk. */
+  /** Syncs the file to disk, and gives it its final name. */
   async finish(): Promise<void> {
     await this.#file.sync();
     await this.#file.close();

@@ -1,7 +1,7 @@
 /**
- * Everything that a cluster holds, as lines: partition after partition, each from the node that leads it.
- * If that node dies, the next one goes on behind the last line. A cut is read from the nodes that hold it,
- * and is lost with any of them.
+ * Reads a cluster's keys as lines, one partition at a time, each from its primary. If a primary
+ * dies, its successor continues after the last line. A cut is read from the nodes that hold it, and
+ * is lost if any of them dies.
  */
 import { LatticeError } from "latticework";
 import { Patience, type Cluster, type Source } from "./cluster.ts";
@@ -9,24 +9,27 @@ import { CutLost, type Cut } from "./cut.ts";
 
 export interface Wanted {
   readonly form: "values" | "images";
-  /** Only of these functions; none: of all. */
+  /** The functions whose keys to read. An empty list means all. */
   readonly functions: readonly string[];
-  /** Where to begin: behind this key (`function/key`, "" for none) of this partition. */
+  /**
+   * The partition at which to begin. Its keys up to `after` (`function/key`, or "" for none) are
+   * skipped.
+   */
   readonly partition: number;
   readonly after: string;
   readonly cut?: Cut;
 }
 
 export interface Piece {
-  /** Whole lines, each with its end; may be none. */
+  /** Zero or more complete lines, each with its newline. */
   readonly lines: Buffer;
-  /** Partitions that are read to their end. */
+  /** The number of partitions that have been read completely. */
   readonly doneCount: number;
 }
 
 const lineEnd = 0x0a;
 
-/** Partitions that are asked for before their turn, so that nobody waits for each answer. */
+/** How many partitions are requested at once, to hide the latency of each request. */
 const aheadCount = 4;
 
 interface Reader {
@@ -34,7 +37,11 @@ interface Reader {
   readonly others: AsyncGenerator<Buffer>;
 }
 
-/** @throws LatticeError once a partition has been out of reach for a minute; `CutLost` */
+/**
+ * Streams the wanted keys in the order of their partitions.
+ * @throws LatticeError once a partition has been unreachable for a minute
+ * @throws CutLost if a node has lost its part of the cut
+ */
 export async function* readCluster(cluster: Cluster, wanted: Wanted): AsyncGenerator<Piece> {
   const { partitionCount } = cluster;
   const readers: Reader[] = [];
@@ -59,7 +66,7 @@ export async function* readCluster(cluster: Cluster, wanted: Wanted): AsyncGener
 
 function begin(others: AsyncGenerator<Buffer>): Reader {
   const first = others.next();
-  // Whoever takes it hears of the failure.
+  // A failure is reported later, when `first` is awaited.
   first.catch(() => undefined);
   return { first, others };
 }
@@ -100,7 +107,10 @@ function queryOf({ form, functions, after, cut }: Wanted): URLSearchParams {
   return query;
 }
 
-/** @throws LatticeError `not_found` if the holder of a cut is gone */
+/**
+ * The node to read a partition from.
+ * @throws LatticeError `not_found` if the holder of a cut is gone
+ */
 function sourceOf(cluster: Cluster, partition: number, holder: string | undefined): Source {
   if (holder === undefined) return cluster.sourceOf(partition);
   const source = cluster.sourceAt(holder);
@@ -112,7 +122,7 @@ function isNotFound(error: unknown): error is LatticeError {
   return error instanceof LatticeError && error.code === "not_found";
 }
 
-/** A leader that is too old to export through another node may have been unknown only for a moment. */
+/** Whether a primary that proved too old for a forwarded export can now be reached directly. */
 async function isLeaderBack(cluster: Cluster, partition: number, error: unknown): Promise<boolean> {
   if (!isLeaderTooOld(error)) return false;
   await cluster.look();
@@ -132,7 +142,7 @@ async function* wholeLines(source: AsyncIterable<Uint8Array>): AsyncGenerator<Bu
   }
 }
 
-/** Without its end. @param lines whole ones */
+/** The last of some complete lines, without its newline. */
 function lastLineOf(lines: Buffer): string {
   const begin = lines.lastIndexOf(lineEnd, lines.length - 2) + 1;
   return lines.toString("utf8", begin, lines.length - 1);

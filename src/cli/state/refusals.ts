@@ -3,19 +3,19 @@ import type { Terminal } from "../terminal.ts";
 import { keysOf } from "./copy-out.ts";
 import type { Line, Problem } from "./write-lines.ts";
 
-/** Causes that are told one by one. */
+/** The maximum number of distinct causes that are reported individually. */
 const causesMax = 20;
 const linesShown = 5;
 
 interface Cause extends Problem {
-  /** The first one that had it. */
+  /** The number of the first line that failed for this cause. */
   readonly line: number;
   count: number;
 }
 
 export class Refusals {
   failedCount = 0;
-  /** Lines whose keys have been changed later: the first of them, and how many there are. */
+  /** The numbers of the first few lines that were skipped because the cluster has newer changes. */
   readonly laterLines: number[] = [];
   laterCount = 0;
   readonly #causes = new Map<string, Cause>();
@@ -39,7 +39,10 @@ export class Refusals {
     return [...this.#causes.values()].sort((a, b) => a.line - b.line);
   }
 
-  /** @param replacing how to write over later changes all the same */
+  /**
+   * Prints which lines were not written, and why.
+   * @param replacing the flag or command to suggest for overwriting newer changes
+   */
   tell(terminal: Terminal, replacing: string): void {
     let untold = this.failedCount;
     for (const { line, count, message } of this.causes) {

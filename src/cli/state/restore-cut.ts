@@ -32,8 +32,9 @@ export interface Restored {
 const badLineCodes = new Set(["invalid_argument", "incompatible", "internal"]);
 
 /**
- * Bad lines are reported and left out. If the cluster cannot take a good line, no further pass begins:
- * calls from other keys would create that key anew before a resumed restore could write it.
+ * Restores a consistent backup. Bad lines are reported and skipped. If the cluster cannot take a
+ * good line, no further pass begins, because calls from other keys could recreate that key before a
+ * resumed restore writes it.
  * @throws UsageError if the cluster's upgrade is not finished
  */
 export async function restoreCut(restoring: Restoring): Promise<Restored> {
@@ -69,7 +70,10 @@ class Passes {
     await this.#pass("fill", isActive);
   }
 
-  /** The first good line of an active key. That key has the note that the second pass has begun. */
+  /**
+   * Finds the first valid line that is marked active. Its key records whether the restore's second
+   * pass has begun.
+   */
   async #findFirstActive(): Promise<{ line: Line; hasBegun: boolean } | undefined> {
     if (this.#plan.firstActive === undefined) return undefined;
     const { file, manifest } = this.#restoring.backup;

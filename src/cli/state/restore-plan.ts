@@ -1,6 +1,6 @@
 /** What a restore has to know of a whole cut before it writes any of its lines. */
 
-/** Of a line of the backup. */
+/** The fields of a backup line that name the callers of its pending and received sends. */
 interface Notes {
   readonly sends?: unknown;
   readonly receipts?: unknown;
@@ -9,12 +9,12 @@ interface Notes {
 export class RestorePlan {
   /** The number of the first line whose key is active, if there is any. */
   firstActive: number | undefined;
-  /** Lines that hold deployed code. */
+  /** The number of lines that hold deployed code. */
   codeCount = 0;
   /** The callers under whose names sends will be delivered. */
   readonly #sends = new Set<unknown>();
 
-  /** Takes note of each line, in their order. */
+  /** Adds a line of the backup to the plan. Lines must be passed in order. */
   note(number: number, text: string): void {
     if (isCode(text)) this.codeCount += 1;
     if (!isActive(text)) return;
@@ -24,7 +24,10 @@ export class RestorePlan {
     if (Array.isArray(sends)) for (const caller of sends) this.#sends.add(caller);
   }
 
-  /** A line without the receipts of sends that are over, which nobody would ever tell it to forget. */
+  /**
+   * Removes from a line the receipts of finished sends, which no sender would ever clear after the
+   * restore.
+   */
   trimmed(text: string): string {
     if (!text.includes('"receipts":')) return text;
     const line = notesOf(text);
@@ -34,7 +37,10 @@ export class RestorePlan {
   }
 }
 
-/** A damaged line has no notes. It is sent as it is, and the node says what is wrong with it. */
+/**
+ * Parses a backup line, or returns `undefined` if it is damaged. The node reports what is wrong
+ * with such a line.
+ */
 function notesOf(text: string): Notes | undefined {
   try {
     return JSON.parse(text) as Notes;
@@ -43,7 +49,10 @@ function notesOf(text: string): Notes | undefined {
   }
 }
 
-/** Whether a line's key is only reserved in the first pass. Inside a string the quotes would be escaped. */
+/**
+ * Whether a line is marked active, so that a restore reserves its key first and fills it in a
+ * second pass. A text search is safe, because quotes inside strings are escaped.
+ */
 export function isActive(text: string): boolean {
   return text.includes('"active":true');
 }

@@ -38,7 +38,7 @@ export const run: RunVerb = async (invocation, terminal) => {
       ? restoreCut(restoring)
       : restoreKeys(restoring));
     const { laterCount, failedCount, causes } = refusals;
-    // What a failure has left reserved is not there yet.
+    // After a failure, keys that are only reserved must not count as present.
     const same = isFinished ? manifest.keys - written - leftOut - laterCount - failedCount : 0;
     terminal.result(
       { written, same, later: laterCount, failed: failedCount, problems: causes },
@@ -58,7 +58,7 @@ export const run: RunVerb = async (invocation, terminal) => {
   }
 };
 
-/** A backup of format 1 is imported. */
+/** Restores a backup of format 1 by importing its keys. */
 async function restoreKeys({ backup, cluster, terminal, refusals }: Restoring): Promise<Restored> {
   await beginGeneration(cluster);
   const { written } = await copyIn({

@@ -7,27 +7,32 @@ import { Readable } from "node:stream";
 import { createGunzip } from "node:zlib";
 import { UsageError } from "../usage-error.ts";
 
-/** Lines that follow each other. */
+/** A batch of consecutive lines of a file. */
 export interface Lines {
-  /** The number of the first one; a file begins with line 1. */
+  /** The number of the batch's first line, counting from 1. */
   readonly first: number;
-  /** Without their ends; `undefined` for a line that is not UTF-8, or too long. */
+  /**
+   * The lines without their line breaks. A line that is not UTF-8, or is too long, is `undefined`.
+   */
   readonly texts: readonly (string | undefined)[];
   /** How much of the file was read so far. */
   readonly bytesRead: number;
 }
 
 const chunkBytes = 256 * 1024;
-/** A longer line holds no key: the largest in a backup takes less. */
+/** The longest line that is read. Even the largest key in a backup takes less. */
 export const lineBytesMax = 500 * 1024 * 1024;
-/** Replaces the beginning of a line that is too long, so that the line is read as no text. */
+/**
+ * An invalid byte that replaces the start of an overlong line, so that the line fails to decode.
+ */
 const notUtf8 = Buffer.of(0xff);
 const lineEnds = /\r\n|\n|\r/;
 
 /**
- * @param path "-" for standard input
- * @param bytesMax what follows is left out
- * @throws UsageError if it cannot be read
+ * Reads a file in batches of lines.
+ * @param path the file, or "-" for standard input
+ * @param bytesMax how much of the file to read
+ * @throws UsageError if the file cannot be read
  */
 export async function* linesOf(path: string, bytesMax = Infinity): AsyncGenerator<Lines> {
   let bytesRead = 0;
@@ -64,7 +69,10 @@ export async function* linesOf(path: string, bytesMax = Infinity): AsyncGenerato
   }
 }
 
-/** Behind the last one of which it is certain that it ends here: a `\n` may follow a `\r`. */
+/**
+ * The offset after the last line break, or 0. A final carriage return does not count, since a line
+ * feed may follow.
+ */
 function lastLineEnd(bytes: Buffer): number {
   return bytes.lastIndexOf("\n") + 1 || bytes.lastIndexOf("\r", -2) + 1;
 }
@@ -86,7 +94,7 @@ function textOf(bytes: Buffer): string | undefined {
   }
 }
 
-/** What the first bytes of a file tell about the rest. */
+/** The leading bytes that identify a file's compression or encoding. */
 const beginnings: readonly (readonly [
   bytes: readonly number[],
   form: "gzip" | "utf-16le" | "utf-16be",
@@ -94,7 +102,7 @@ const beginnings: readonly (readonly [
   [[0x1f, 0x8b], "gzip"],
   [[0xff, 0xfe], "utf-16le"],
   [[0xfe, 0xff], "utf-16be"],
-  // Without a mark: a `{` or `[` of two bytes.
+  // Without a byte-order mark, UTF-16 shows in a two-byte `{` or `[`.
   [[0x7b, 0x00], "utf-16le"],
   [[0x5b, 0x00], "utf-16le"],
   [[0x00, 0x7b], "utf-16be"],

@@ -1,6 +1,6 @@
 /**
- * Writes lines into a cluster, a few batches at a time, and keeps count of what became of them. What fails for
- * reasons that pass is sent again; nothing is written twice by that.
+ * Writes lines into a cluster, a few batches at a time, and counts the results. Temporary failures
+ * are retried, which never writes a key twice.
  */
 import { LatticeError } from "latticework";
 import { Patience, type Cluster } from "./cluster.ts";
@@ -28,7 +28,10 @@ export interface LineWriterOptions {
   readonly cluster: Cluster;
   /** What comes after `/admin/`, with its parameters. */
   readonly page: string;
-  /** Is told of each line that was not written; without a problem its key has been changed later. */
+  /**
+   * Called for each line that was not written. `problem` is `undefined` if the key has a newer
+   * change.
+   */
   readonly refused: (line: Line, problem: Problem | undefined) => void;
 }
 
@@ -40,7 +43,7 @@ const timeoutMsOf = (body: string): number => 60_000 + Math.ceil(body.length / 1
 
 export class LineWriter {
   written = 0;
-  /** Keys that were like that already. */
+  /** The number of keys that were already up to date. */
   same = 0;
   readonly #options: LineWriterOptions;
   readonly #underWay = new Set<Promise<void>>();
@@ -50,7 +53,10 @@ export class LineWriter {
     this.#options = options;
   }
 
-  /** Resolves when there is room for more. @throws LatticeError once the cluster was out of reach for a minute */
+  /**
+   * Starts to write a batch, after waiting until few enough are in flight.
+   * @throws LatticeError once the cluster has been unreachable for a minute
+   */
   async write(lines: readonly Line[]): Promise<void> {
     const atOnce = lines.some(({ text }) => text.length > longLineLength) ? 1 : batchesAtOnce;
     while (this.#underWay.size >= atOnce) await Promise.race(this.#underWay);

@@ -1,11 +1,11 @@
 /** Rows as CSV (RFC 4180) that a spreadsheet opens without running or converting users' names. */
 import type { Row } from "../../views/rows.ts";
 
-/** Whatever does not begin with a letter may be a formula, a number or a date; so may these. */
+/** Matches text that a spreadsheet might take for a formula, number, boolean or date. */
 const convertible =
   /^(?:[^\p{L}]|(?:true|false)$|(?:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)\p{L}*[\s./-]*\d)/iu;
 
-/** Without the last line's `\n`. */
+/** Formats rows as CSV. The caller adds the final line feed. */
 export function csvOf(columns: readonly string[], rows: readonly Row[]): string {
   const lines = rows.map((row) => columns.map((name) => cellOf(row[name] ?? "")).join(","));
   const text = `${[columns.join(","), ...lines].join("\r\n")}\r`;

@@ -16,7 +16,10 @@ export interface Amounts {
 
 export type Entry = Partial<Readonly<Record<Dimension, string>>> & Amounts;
 
-/** Windows count by their start, in milliseconds since the epoch: from `from`, and before `to`. */
+/**
+ * A billing period in milliseconds since the epoch. It includes the usage windows that start at or
+ * after `from`, and before `to`.
+ */
 export interface Period {
   readonly from: number;
   readonly to: number;
@@ -26,12 +29,15 @@ const counters = ["calls", "failures", "cpuMs", "bytesIn", "bytesOut"] as const;
 const hourMs = 3_600_000;
 
 export class Ledger {
-  /** Events that had been counted before. */
+  /** The number of duplicate events that were skipped. */
   repeatCount = 0;
   readonly #by: readonly Dimension[];
   readonly #period: Period;
   readonly #entries = new Map<string, Entry>();
-  /** By source and window, a bit for each row: a month has millions of events. */
+  /**
+   * The events already counted, as one bit per row of each source and window, because a month has
+   * millions.
+   */
   readonly #seen = new Map<string, bigint>();
 
   constructor(by: readonly Dimension[], period: Period) {
@@ -39,12 +45,12 @@ export class Ledger {
     this.#period = period;
   }
 
-  /** In the order of their names. */
+  /** The totals, sorted by function and principal. */
   get entries(): readonly Entry[] {
     return [...this.#entries].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, entry]) => entry);
   }
 
-  /** @returns false if the line is no usage event */
+  /** Counts the usage event on a line. Returns false if the line is not a usage event. */
   add(line: string): boolean {
     const event = eventOf(line);
     if (event === undefined) return false;

@@ -60,7 +60,9 @@ export const run: RunVerb = async (invocation, terminal) => {
   return exitCodes.failed;
 };
 
-/** @returns how many lines are no usage events */
+/**
+ * Adds the files' events to the ledger, and returns the number of lines that are not usage events.
+ */
 async function read(files: readonly string[], ledger: Ledger, terminal: Terminal): Promise<number> {
   let count = 0;
   for (const file of files) {
@@ -112,7 +114,10 @@ function dimensionsOf(names: readonly string[]): readonly Dimension[] {
   throw new UsageError(`--by takes function, principal or both; got '${names.join(",")}'`);
 }
 
-/** A month or a day begins at midnight UTC. */
+/**
+ * Parses a month, day or ISO time into milliseconds since the epoch. Months and days begin at
+ * midnight UTC.
+ */
 function timeOf(text: string | undefined): number | undefined {
   if (text === undefined) return undefined;
   const time = parseIsoTime(
@@ -122,7 +127,7 @@ function timeOf(text: string | undefined): number | undefined {
   throw new UsageError(`'${text}' is no time: write 2026-12, 2026-12-24 or 2026-12-24T18:00+01:00`);
 }
 
-/** Without the noise of floating-point sums. */
+/** Rounds away the error of floating-point sums. */
 function exact(figure: number): number {
   return Number(figure.toFixed(decimals));
 }

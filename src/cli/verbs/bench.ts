@@ -70,7 +70,7 @@ export const run: RunVerb = async (invocation, terminal) => {
   terminal.next(["top", functionName, ...givenNode(invocation)]);
 };
 
-/** So many loops at once, each calling again when it has its answer, on one key after the other. */
+/** Generates the load: `concurrency` loops cycle through the keys, each with one call in flight. */
 async function apply(
   client: Client<Functions>,
   [functionName = "", operation = "", input]: readonly string[],

@@ -1,4 +1,4 @@
-/** `latticework call cart/alice add tea` */
+/** `latticework call cart/alice add tea`: calls a handler or query, and prints its result. */
 import type { Reply } from "latticework";
 import { connected } from "../connected.ts";
 import { givenNode } from "../given-node.ts";

@@ -2,7 +2,10 @@ import { isRecord } from "../../definition/checks/options.ts";
 import { UsageError } from "../usage-error.ts";
 import { inputOf } from "../values.ts";
 
-/** The conditions of a search, which the nodes check further. @throws UsageError */
+/**
+ * Parses the conditions of a search, which the nodes validate further.
+ * @throws UsageError unless they are a JSON object
+ */
 export function conditionsOf(word = "{}"): never {
   const where = inputOf(word);
   if (isRecord(where)) return where as never;

@@ -5,9 +5,9 @@
 import type { ErrorCode } from "latticework";
 
 export interface Explanation {
-  /** Whether a call that ended so may have taken effect. */
+  /** Whether a call that failed with this code may have taken effect. */
   readonly effect: string;
-  /** Whether the client has tried again before you see it. */
+  /** Whether the client retries before it reports this error. */
   readonly retried: string;
   readonly advice: string;
 }

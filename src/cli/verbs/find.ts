@@ -7,7 +7,7 @@ import { tableOf } from "../table.ts";
 import type { RunVerb } from "../verb.ts";
 import { conditionsOf } from "./conditions.ts";
 
-/** Of one table: its columns are as wide as its widest cells. */
+/** The most rows in one printed table. Rows are buffered to work out the column widths. */
 const rowsMax = 1_000;
 
 export const run: RunVerb = async (invocation, terminal) => {

@@ -1,4 +1,4 @@
-/** `latticework secret new`: what all nodes of a cluster know and nobody else. */
+/** `latticework secret new`: generates the secret that the nodes of a cluster share. */
 import { randomBytes } from "node:crypto";
 import type { RunVerb } from "../verb.ts";
 

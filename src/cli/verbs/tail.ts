@@ -7,7 +7,7 @@ import { timeText } from "../time-text.ts";
 import { jsonOf } from "../values.ts";
 import type { RunVerb } from "../verb.ts";
 
-/** A handle, whose events only the user knows. */
+/** A key's handle, whose event types are unknown to the command line. */
 interface Followable {
   events(options: EventsOptions): AsyncIterable<EntityEvent>;
 }

@@ -24,7 +24,10 @@ export const run: RunVerb = (invocation, terminal) => {
   return Promise.resolve();
 };
 
-/** Undefined without options: the token may then call, query and watch everything. */
+/**
+ * The grants that the options describe. Without options this is `undefined`, which lets the token
+ * call, query and watch everything.
+ */
 function grantsOf({ options }: Invocation): readonly Grant[] | undefined {
   const { may, functions, keys } = options as Readonly<
     Record<string, readonly string[] | undefined>

@@ -4,7 +4,7 @@ import { targetOf } from "../target.ts";
 import type { RunVerb } from "../verb.ts";
 import { inputOf, jsonOf, textOf } from "../values.ts";
 
-/** A handle, whose queries only the user knows. */
+/** A key's handle, whose queries are unknown to the command line. */
 interface Watchable {
   watch(query?: string, input?: unknown): AsyncIterable<unknown>;
 }
