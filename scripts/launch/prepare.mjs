@@ -3,7 +3,7 @@ import fs from "fs";
 import path from "path";
 import { withLock } from "./lock.mjs";
 import { run } from "./run.mjs";
-import { buildStamp, needsBuild, needsInstall } from "./staleness.mjs";
+import { buildStamp, needsBuild, needsDocs, needsInstall } from "./staleness.mjs";
 
 const installArgs = ["ci", "--include=dev", "--ignore-scripts", "--no-audit", "--no-fund"];
 
@@ -21,17 +21,18 @@ export async function prepare(root) {
 }
 
 /**
- * For npm, which has installed: builds before it packs this folder, also on the way from a git address
- * into somebody's project. Where the compiler was left out there is nothing to build with.
+ * Builds `dist` and generates the documentation when npm installs or packs this folder, or installs
+ * it from a git address. Does nothing if the development dependencies were omitted.
  */
 export async function prepareForNpm(root) {
-  if (!needsBuild(root)) return undefined;
+  if (!needsBuild(root) && !needsDocs(root)) return undefined;
   if (fs.existsSync(compilerOf(root))) {
-    return withLock(lockOf(root), sayWaiting, async () =>
-      needsBuild(root) ? build(root) : undefined,
-    );
+    return withLock(lockOf(root), sayWaiting, async () => {
+      const failed = needsBuild(root) ? await build(root) : undefined;
+      return failed === undefined && needsDocs(root) ? generateDocs(root) : failed;
+    });
   }
-  say("dist is not built, since TypeScript is not installed here (npm install --include=dev)");
+  say("nothing is built, since TypeScript is not installed here (npm install --include=dev)");
   return undefined;
 }
 
@@ -52,6 +53,12 @@ async function build(root) {
   fs.writeFileSync(stamp, "");
   fs.utimesSync(stamp, beganAt, beganAt);
   return undefined;
+}
+
+async function generateDocs(root) {
+  say("generating the API reference and llms.txt (npm run docs)");
+  const outcome = await npm(["run", "docs", "--silent"], root);
+  return hasFailed(outcome, "generating the documentation failed: see the messages above");
 }
 
 /** Under `npm start` the same npm is at hand as a script; else the one on the path. */

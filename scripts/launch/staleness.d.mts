@@ -1,2 +1,5 @@
 /** True when `dist/` is missing or older than a source; false: it is what `tsc -p src` would make. */
 export function needsBuild(root: string): boolean;
+
+/** True when `docs/api/` or `llms.txt` is missing or older than a source. */
+export function needsDocs(root: string): boolean;

@@ -33,12 +33,25 @@ function holdsAll(present, wanted) {
  * time changes when a file in them goes away.
  */
 export function needsBuild(root) {
-  const stamp = buildStamp(root);
   if (!fs.existsSync(path.join(root, "dist", "entry", "main.js"))) return true;
+  return isStale(buildStamp(root), root, ["tsconfig.json", "src", "scripts/config/vite.config.js"]);
+}
+
+/** True when the API reference or `llms.txt`, which is written last, is missing or out of date. */
+export function needsDocs(root) {
+  if (!fs.existsSync(path.join(root, "docs", "api", "README.md"))) return true;
+  return isStale(path.join(root, "llms.txt"), root, [
+    "src",
+    "package.json",
+    "docs/README.md",
+    "scripts/config/typedoc.json",
+    "scripts/write-llms-txt.mjs",
+  ]);
+}
+
+function isStale(stamp, root, sourceNames) {
   if (!fs.existsSync(stamp)) return true;
-  const sources = ["tsconfig.json", "src", "scripts/config/vite.config.js"]
-    .map((name) => path.join(root, name))
-    .filter(fs.existsSync);
+  const sources = sourceNames.map((name) => path.join(root, name)).filter(fs.existsSync);
   const newestAt = Math.max.apply(null, sources.map(newestChangeAt));
   return newestAt > fs.statSync(stamp).mtimeMs;
 }

@@ -14,6 +14,7 @@ import { checkFunctionOptions } from "../../src/definition/function-options.ts";
 import { errorCodes, LatticeError } from "../../src/model/error.ts";
 import type { NodeEvent } from "../../src/runtime/diagnostics/node-event.ts";
 import { checkNodeOptions } from "../../src/node/options.ts";
+import { isBroken, linksIn } from "./links.ts";
 import { statedLimits } from "./stated-limits.ts";
 
 const rootPages = ["README.md", "CONTRIBUTING.md", "SECURITY.md", "CHANGELOG.md"];
@@ -184,15 +185,12 @@ test("every npm script that a page names exists", () => {
   );
 });
 
-test("every script, page and file that a page links to or names exists", () => {
+test("every script, page and file that a page names exists", () => {
   const missing = pages.flatMap((page) => {
-    const links = [...read(page).matchAll(/\]\((?!https?:)([^)#]+)(?:#[^)]*)?\)/g)].map(
-      ([, target = ""]) => path.join(path.dirname(page), target),
-    );
     const named = [
       ...read(page).matchAll(/`((?:src|test|scripts|examples|docs|bench)\/[\w./-]+)`/g),
     ].map(([, target = ""]) => target);
-    return [...links, ...named]
+    return named
       .filter((target) => !existsSync(path.join(repositoryRoot, target)))
       .filter((target) => !existsSync(path.join(repositoryRoot, `${target}.ts`)))
       .map((target) => `${page}: ${target}`);
@@ -200,29 +198,23 @@ test("every script, page and file that a page links to or names exists", () => {
   assert.deepEqual(missing, []);
 });
 
-/** What a link can name after its `#`: the headings, as GitHub writes them. */
-function anchorsIn(page: string): string[] {
-  return [...read(page).matchAll(/^#+ (.*)$/gm)].map(([, heading = ""]) =>
-    heading
-      .toLowerCase()
-      .replaceAll(/[^\p{L}\p{N}_ -]/gu, "")
-      .replaceAll(" ", "-"),
-  );
-}
-
-test("every heading that a page links to exists", () => {
-  const links = pages.flatMap((page) =>
-    [...read(page).matchAll(/\]\((?!https?:)([^)#]*)#([^)]+)\)/g)].map(
-      ([, target = "", anchor = ""]) => ({
-        page,
-        target: target === "" ? page : path.join(path.dirname(page), target),
-        anchor,
-      }),
-    ),
-  );
+test("every file and heading that a page links to exists", () => {
+  // The API reference may not be generated yet. `test/package` checks the links to it.
+  const links = pages
+    .flatMap((page) => linksIn(repositoryRoot, page))
+    .filter(({ target }) => !target.startsWith("docs/api/"));
   assert.ok(links.length > 20);
   assert.deepEqual(
-    links.filter(({ target, anchor }) => !anchorsIn(target).includes(anchor)),
+    links.filter((link) => isBroken(repositoryRoot, link)),
+    [],
+  );
+});
+
+test("the index lists every page of the manual", () => {
+  const index = "docs/README.md";
+  const targets = linksIn(repositoryRoot, index).map(({ target }) => target);
+  assert.deepEqual(
+    pagesIn("docs").filter((page) => page !== index && !targets.includes(page)),
     [],
   );
 });

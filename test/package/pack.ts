@@ -6,12 +6,12 @@
 import { cpSync } from "node:fs";
 import path from "node:path";
 import { repositoryRoot, sourceFiles } from "../../scripts/checks/source-files.ts";
-import { needsBuild } from "../../scripts/launch/staleness.mjs";
+import { needsBuild, needsDocs } from "../../scripts/launch/staleness.mjs";
 import { runNode, runNpm } from "../support/run-command.ts";
 
 const compiler = path.join(repositoryRoot, "node_modules/typescript/bin/tsc");
 const vite = path.join(repositoryRoot, "node_modules/vite/bin/vite.js");
-/** What npm takes from the root; `files` in package.json decides about the rest. */
+/** The committed files that npm takes from the root. */
 export const packedRootFiles = ["package.json", "README.md", "CHANGELOG.md", "LICENSE"];
 
 export interface Tarball {
@@ -26,8 +26,9 @@ export interface Tarball {
  * @param anew builds although `dist/` is no older than the sources
  */
 export async function pack(folder: string, anew: boolean): Promise<Tarball> {
-  for (const file of packedRootFiles)
-    cpSync(path.join(repositoryRoot, file), path.join(folder, file));
+  if (needsDocs(repositoryRoot)) await runNpm(["run", "docs"], { cwd: repositoryRoot });
+  for (const name of [...packedRootFiles, "llms.txt", "docs", "examples"])
+    cpSync(path.join(repositoryRoot, name), path.join(folder, name), { recursive: true });
   const outDir = path.join(folder, "dist");
   if (anew || needsBuild(repositoryRoot)) {
     await runNode([compiler, "-p", "src", "--outDir", outDir], { cwd: repositoryRoot });

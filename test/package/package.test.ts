@@ -10,6 +10,7 @@ import { readFileSync } from "node:fs";
 import path from "node:path";
 import { after, before, test } from "node:test";
 import { repositoryRoot } from "../../scripts/checks/source-files.ts";
+import { isBroken, linksIn } from "../docs/links.ts";
 import { runNode } from "../support/run-command.ts";
 import { compile, compileAs } from "./install.ts";
 import { Project } from "./project.ts";
@@ -26,18 +27,34 @@ after(() => {
   project.remove();
 });
 
-test("the tarball holds what was built, its licence and its changes, and nothing else", () => {
+test("the tarball holds what was built, its documentation and its licence, and nothing else", () => {
   const { files } = project.packed;
-  const others = files.filter((file) => !/^dist\/[\w/-]+\.(js|js\.map|d\.ts)$/.test(file));
+  const others = files
+    .filter((file) => !/^(docs|examples)\//.test(file))
+    .filter((file) => !/^dist\/[\w/-]+\.(js|js\.map|d\.ts)$/.test(file));
   assert.deepEqual(others.sort(), [
     "CHANGELOG.md",
     "LICENSE",
     "README.md",
     "dist/console/latticework-console.css",
     "dist/console/licenses.md",
+    "llms.txt",
     "package.json",
   ]);
   assert.ok(files.length > others.length);
+});
+
+test("every link and anchor in the installed documentation resolves", () => {
+  const root = path.join(project.folder, "node_modules/latticework");
+  const pages = project.packed.files.filter((file) => /\.(md|txt)$/.test(file));
+  const links = pages.flatMap((page) => linksIn(root, page));
+  assert.ok(
+    links.some(({ page, target }) => page === "llms.txt" && target === "docs/api/README.md"),
+  );
+  assert.deepEqual(
+    links.filter((link) => isBroken(root, link)),
+    [],
+  );
 });
 
 test("nothing but the entry points can be reached", async () => {

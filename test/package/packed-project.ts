@@ -129,6 +129,10 @@ function removeOld(): void {
 function hashOfSources(): string {
   const files = [
     ...packedRootFiles,
+    ...filesIn("docs").filter((file) => !file.startsWith(path.join("docs", "api"))),
+    ...filesIn("examples"),
+    "scripts/config/typedoc.json",
+    "scripts/write-llms-txt.mjs",
     ...["package-lock.json", "tsconfig.json", "src/tsconfig.json", "scripts/config/vite.config.js"],
     ...["test/package/pack.ts", "test/package/install.ts", "test/package/packed-project.ts"],
     ...sourceFiles(repositoryRoot, [".ts", ".tsx", ".css"]).filter((file) =>
@@ -141,4 +145,10 @@ function hashOfSources(): string {
     hash.update(`${file}\0${text.length}\0`).update(text);
   }
   return hash.digest("hex").slice(0, 32);
+}
+
+function filesIn(folder: string): string[] {
+  return readdirSync(path.join(repositoryRoot, folder), { recursive: true, withFileTypes: true })
+    .filter((entry) => entry.isFile())
+    .map((entry) => path.relative(repositoryRoot, path.join(entry.parentPath, entry.name)));
 }

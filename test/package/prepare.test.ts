@@ -22,7 +22,14 @@ import { runNode, runNpm } from "../support/run-command.ts";
 const root = mkdtempSync(path.join(tmpdir(), "latticework-prepare-"));
 after(() => rmSync(root, { recursive: true, force: true }));
 
-for (const name of ["package.json", "tsconfig.json", "src/tsconfig.json", "scripts"]) {
+for (const name of [
+  "package.json",
+  "tsconfig.json",
+  "src/tsconfig.json",
+  "scripts",
+  "docs/README.md",
+  ".gitignore",
+]) {
   cpSync(path.join(repositoryRoot, name), path.join(root, name), { recursive: true });
 }
 mkdirSync(path.join(root, "src/entry"));
@@ -30,6 +37,16 @@ writeFileSync(path.join(root, "src/entry/main.ts"), "export const answer: number
 writeFileSync(path.join(root, "src/entry/cli.ts"), "export {};\n");
 mkdirSync(path.join(root, "src/console"));
 writeFileSync(path.join(root, "src/console/main.tsx"), "document.title = 'built';\n");
+const typedocFile = path.join(root, "scripts/config/typedoc.json");
+const typedoc = JSON.parse(readFileSync(typedocFile, "utf8")) as object;
+writeFileSync(
+  typedocFile,
+  JSON.stringify({
+    ...typedoc,
+    entryPoints: ["../../src/entry/main.ts"],
+    intentionallyNotExported: [],
+  }),
+);
 
 test("a checkout without the compiler is installed as it is", async () => {
   assert.equal(await runNpm(["run", "prepare", "--silent"], { cwd: root }), "");
@@ -49,6 +66,9 @@ test("npm pack builds what it packs", async () => {
   await runNpm([...args, "--omit=peer", tarball], { cwd: user });
   const text = `console.log((await import("latticework")).answer)`;
   assert.equal(await runNode(["--input-type=module", "--eval", text], { cwd: user }), "42\n");
-  const script = path.join(user, "node_modules/latticework/dist/console/latticework-console.js");
-  assert.match(readFileSync(script, "utf8"), /built/);
+  const read = (file: string) =>
+    readFileSync(path.join(user, "node_modules/latticework", file), "utf8");
+  assert.match(read("dist/console/latticework-console.js"), /built/);
+  assert.match(read("docs/api/README.md"), /answer/);
+  assert.match(read("llms.txt"), /\(docs\/concepts\.md\)/);
 });
