@@ -1,4 +1,8 @@
-/** `latticework/client` outside browsers: calls functions over WebSockets. */
+/**
+ * `latticework/client` outside browsers: calls functions over WebSockets.
+ *
+ * @module
+ */
 import { connectWith, type Client } from "../client/client.ts";
 import type { ConnectOptions } from "../client/connect-options.ts";
 import { asyncDisposable } from "../platform/async-disposable.ts";

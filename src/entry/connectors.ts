@@ -1,4 +1,8 @@
-/** `latticework/connectors`: messages in from brokers, and out to brokers and webhooks. */
+/**
+ * `latticework/connectors`: messages in from brokers, and out to brokers and webhooks.
+ *
+ * @module
+ */
 export { jetStream, type JetStreamOptions } from "../connectors/brokers/jet-stream.ts";
 export type { JetStreamMessage } from "../connectors/brokers/jet-stream-message.ts";
 export type { NameByKey } from "../connectors/brokers/options.ts";

@@ -1,6 +1,8 @@
 /**
  * `latticework`: what both sides of a call share. Defining functions needs nothing of the grid
  * itself, so clients, nodes and tests import the same small file.
+ *
+ * @module
  */
 export { defineFunction } from "../definition/define-function.ts";
 export { defineWebhook } from "../definition/webhook.ts";

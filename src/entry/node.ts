@@ -1,4 +1,8 @@
-/** `latticework/node`: starts nodes. */
+/**
+ * `latticework/node`: starts nodes.
+ *
+ * @module
+ */
 /// <reference lib="esnext.disposable" preserve="true" />
 import { searcherOf } from "../client/searcher.ts";
 import { connectToWatch } from "../client/watching-client.ts";

@@ -2,6 +2,8 @@
  * `latticework/testing`: a whole cluster in one process on virtual time, to test functions; the
  * simulated clock and network that it is made of; and the suites that all clocks and transports
  * pass.
+ *
+ * @module
  */
 export { createTestCluster } from "../testing/test-cluster.ts";
 export type {
