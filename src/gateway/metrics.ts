@@ -1,6 +1,6 @@
 /**
- * `/metrics` for Prometheus. What the node counts anyway is read when somebody asks. `prom-client`,
- * which is loaded with the first request, writes it down and adds what it knows of the process.
+ * Serves `/metrics` for Prometheus. Each request reads the counters that the node keeps anyway.
+ * `prom-client`, which the first request loads, formats them and adds the metrics of the process.
  */
 import type * as Prometheus from "prom-client";
 import type { FunctionStats } from "../node/stats.ts";
@@ -12,7 +12,7 @@ import type { HttpAnswer } from "../transport/http.ts";
 import { nodesWanted } from "../views/nodes-wanted.ts";
 import { demandOf } from "./views/demand.ts";
 
-/** As `prom-client` passes them between processes. */
+/** A metric in the JSON form that `prom-client` passes between processes. */
 interface Metric {
   readonly name: string;
   readonly type: "counter" | "gauge" | "histogram";
@@ -24,11 +24,13 @@ interface Metric {
 interface Sample {
   readonly value: number;
   readonly labels: Readonly<Record<string, string | number>>;
-  /** Of the parts of a histogram. */
+  /** The name of a histogram's series, which ends in `_bucket`, `_sum` or `_count`. */
   readonly metricName?: string;
 }
 
-/** By name, what a metric says and how it is read; those that end in `_total` are counters. */
+/**
+ * The help text and the reader of each metric, by name. Names that end in `_total` are counters.
+ */
 type Metrics<T> = Readonly<Record<string, readonly [help: string, value: (of: T) => number]>>;
 
 const ofNode: Metrics<NodeFigures> = {
@@ -87,7 +89,7 @@ const prefix = "latticework_";
 
 export class MetricsPage {
   #library: Promise<typeof Prometheus> | undefined;
-  /** What `prom-client` knows of the process. */
+  /** The default metrics of `prom-client`, such as the process's CPU time and memory. */
   #process: Prometheus.Registry | undefined;
 
   async answer(node: LatticeNode): Promise<HttpAnswer> {
@@ -108,9 +110,9 @@ export class MetricsPage {
 }
 
 /**
- * `prom-client` would leave out the start time, which makes no sum over processes. And it has gauges whose
- * names end in `_total`, which Prometheus reserves for counters. Dashboards use these names, so they stay
- * and are declared as untyped.
+ * Corrects a default metric of `prom-client`. Its aggregation would omit the start time, which
+ * cannot be summed. Some of its gauges end in `_total`, which Prometheus reserves for counters;
+ * dashboards use those names, so they are kept and declared as untyped.
  */
 function standardized(given: Prometheus.MetricObject): object {
   const isMisnamed = String(given.type) === "gauge" && given.name.endsWith("_total");
@@ -155,7 +157,9 @@ function metric(name: string, help: string, values: readonly Sample[]): Metric {
   return { name: `${prefix}${name}`, type, help, values, aggregator: "sum" };
 }
 
-/** A histogram as Prometheus wants it: each bucket contains the ones below. */
+/**
+ * Builds the histogram of call durations. Prometheus expects each bucket to include the lower ones.
+ */
 function durations(latencies: ReadonlyMap<string, Latency>): Metric {
   const name = `${prefix}call_duration_seconds`;
   const values = [...latencies].flatMap(([functionName, { counts, sumMs }]): Sample[] => {

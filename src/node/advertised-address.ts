@@ -1,4 +1,4 @@
-/** Where a node tells others to dial it. */
+/** Determines the address at which other nodes and clients dial a node. */
 import { networkInterfaces } from "node:os";
 import { LatticeError } from "../model/error.ts";
 import { isLinkLocal } from "../model/link-local.ts";
@@ -6,16 +6,17 @@ import { formatAddress, parseAddress } from "../transport/address.ts";
 import { isLoopbackHost } from "../transport/loopback.ts";
 import type { NetworkSettings } from "./network-options.ts";
 
-/** Listen on all addresses of the machine. */
+/** The wildcard hosts, which listen on all addresses of the machine. */
 const anywhere: ReadonlySet<string> = new Set(["0.0.0.0", "::", "[::]"]);
 
 type Where = Pick<NetworkSettings, "advertise" | "host" | "secrets">;
 
 /**
- * What `advertise` leaves out is as bound. A node that listens on all addresses of a machine with
- * several has to be told which one others reach: the wrong one would work from some machines only.
- * @param bound `ws://host:port`, as programs on this machine reach it
- * @throws LatticeError `invalid_argument` if it has to be told
+ * Returns the `advertise` option, with its missing parts taken from the bound address. A node that
+ * listens on several addresses does not guess among them, because the wrong one would work from
+ * some machines only.
+ * @param bound `ws://host:port`, as programs on this machine reach the node
+ * @throws LatticeError `invalid_argument` if the host is ambiguous and `advertise` is not set
  */
 export function advertisedAddress(settings: Where, bound: string): string {
   const { advertise, host } = settings;

@@ -1,6 +1,6 @@
 /**
- * Makes a single node leave when nobody uses it. The last look and the closing of the port are one turn
- * of the event loop, so a caller is either served by this process or not accepted by it.
+ * Makes a single node leave when it is unused. The last check and the closing of the port happen in
+ * one turn of the event loop, so this process serves every caller that it has accepted.
  */
 import { renameSync, writeFileSync } from "node:fs";
 import { isFinal } from "../membership/member.ts";
@@ -22,9 +22,9 @@ export class IdleWatch {
   readonly #options: IdleOptions;
   readonly #use: Use;
   #usedAt = 0;
-  /** Calls and visits at the last look. */
+  /** The total number of calls and HTTP visits at the last check. */
   #useCount = -1;
-  /** The last reason to stay that was logged. */
+  /** The last logged reason why the idle node stays, kept to avoid repeating the warning. */
   #told = "";
 
   constructor(node: LatticeNode, options: IdleOptions, use: Use) {
@@ -65,7 +65,7 @@ export class IdleWatch {
     );
   }
 
-  /** @returns whether it does */
+  /** Makes the idle node leave, unless something keeps it awake. Returns whether it is leaving. */
   #leave(): boolean {
     const { scheduler, foundation, clusterNow } = this.#node.parts;
     const { logger, clock } = foundation.platform;
@@ -96,7 +96,9 @@ export class IdleWatch {
     return undefined;
   }
 
-  /** @returns what has gone wrong */
+  /**
+   * Writes the wake time to the wake file, if there is one. Returns an error message on failure.
+   */
   #noteWake(wakeAt: number): string | undefined {
     const { wakeFile } = this.#options;
     if (wakeFile === undefined) return undefined;

@@ -1,6 +1,6 @@
 /**
- * One node's life: it starts, becomes ready, serves, and leaves in order or stops at once. Its
- * parts do the work (`node-parts.ts`).
+ * The life cycle of a node: it starts, becomes ready, serves, and leaves gracefully or stops at
+ * once. Its parts do the work (`node-parts.ts`).
  */
 import type { AnyFunction, Functions } from "../definition/function-definition.ts";
 import type { Handle, HandleCallee } from "../definition/calling/handle.ts";
@@ -52,19 +52,26 @@ import { assembleNode } from "./wiring/assemble-node.ts";
 
 const readyPollMs = 20;
 const leavePollMs = 50;
-/** Time for what clients still wait for when everything has been handed over, such as searches. */
+/** How long a leaving node waits for clients' open calls, such as searches, after its handovers. */
 const drainMs = 5_000;
-/** The end of a leave that is kept for the handovers which have waited for handlers. */
+/**
+ * The time reserved at the end of the leave budget for handovers that running handlers have
+ * delayed.
+ */
 const lastHandoverMs = 2_000;
-/** A raised boot id exceeds the remembered one by a random number up to this. */
+/**
+ * A raised boot id exceeds the one that other nodes remember by a random number up to this limit.
+ */
 const bootSpread = 1_024;
-/** Time for the last gossip and the last answers to be sent. */
+/** How long a leaving node waits for its last gossip and answers to be sent. */
 const farewellMs = 200;
 
-/** What a node is built on, before its boot id is settled. */
+/** The resources that the launcher gives a node. The node adds the rest of its foundation. */
 export type NodeGround = Omit<NodeFoundation, "bootTooLow" | "feed">;
 
-/** Calls of a node that are one session. */
+/**
+ * A session for calls made from a node's own process. Its token lets another caller continue it.
+ */
 export interface NodeSession {
   get<F extends AnyFunction>(functionName: string, key: string): Handle<F>;
   token(): string;
@@ -83,7 +90,7 @@ export class LatticeNode {
   constructor(settings: NodeSettings, ground: NodeGround) {
     this.#settings = settings;
     const fatal = (error: LatticeError): void => {
-      // What others say of a node that leaves does not make its end a failure.
+      // A fatal error does not count as a failure once the node is leaving anyway.
       if (!this.#isLeaving && !this.#isStopped) this.#failure ??= error;
       ground.fatal(error);
     };
@@ -103,19 +110,19 @@ export class LatticeNode {
   }
 
   /**
-   * Whether it may take connections: not while its disk does not know its boot id (rule 25) and its
-   * copies are not restored, which is so again after the boot id was raised.
+   * Whether the node may accept connections, which requires that its boot id is on disk (rule 25)
+   * and its copies are restored. Raising the boot id makes this false again for a moment.
    */
   get isStarted(): boolean {
     return this.#parts.isStarted;
   }
 
-  /** What the listener does with every connection that comes once it is started. */
+  /** Takes over an incoming connection. The node must have started. */
   accept(connection: Connection): ConnectionHandlers {
     return this.#parts.links.accept(connection);
   }
 
-  /** Writes its id to its disk, which must be there before it speaks to anybody. */
+  /** Writes the node's identity to its disk. This must finish before the node sends any message. */
   async beginDisk(): Promise<void> {
     await this.#parts.beginDisk();
   }
@@ -125,7 +132,7 @@ export class LatticeNode {
     this.#parts.start();
   }
 
-  /** Its parts under one boot id. */
+  /** Builds the node's parts. They are built again if the boot id has to be raised. */
   #build(ground: NodeGround): NodeParts {
     const parts: NodeParts = assembleNode(this.#settings, {
       ...ground,
@@ -139,9 +146,9 @@ export class LatticeNode {
   }
 
   /**
-   * Others remember a later boot of this node than this one: its clock was set back. While it holds
-   * nothing, it can take a higher boot id. Afterwards it must stop, because its copies belong to a
-   * boot that others consider over.
+   * Handles the news that other nodes remember a later boot id of this node, which means that its
+   * clock was set back. A node that has not yet taken part in a cluster takes a higher id. Any
+   * other must stop, because its copies belong to a boot that the others consider over.
    */
   #bootTooLow(parts: NodeParts, remembered: BootId): void {
     if (parts !== this.#parts || this.#isStopped) return;
@@ -175,7 +182,10 @@ export class LatticeNode {
     }
   }
 
-  /** Clients get in, `minNodes` nodes are alive and have made their copies, and this one stays. */
+  /**
+   * Whether the node admits clients and is not leaving, and `minNodes` nodes are alive and have
+   * made their copies.
+   */
   get isReady(): boolean {
     const parts = this.#parts;
     if (!parts.bootstrap.exists || parts.peers.selfLeaving || this.#isStopped) return false;
@@ -184,7 +194,7 @@ export class LatticeNode {
     return areEnough && knowsCode && parts.isOpen && parts.minCopies.hasShare;
   }
 
-  /** Why it stopped against its will, if it did. */
+  /** The fatal error that stopped the node, if any. */
   get failure(): LatticeError | undefined {
     return this.#failure;
   }
@@ -198,17 +208,17 @@ export class LatticeNode {
     while (!this.isReady && !this.#isStopped) await this.#pause(readyPollMs);
   }
 
-  /** Who may come in. */
+  /** Authenticates the clients of this node. */
   get access(): Access {
     return this.#parts.foundation.access;
   }
 
-  /** The functions that it runs, and what can be called of them. */
+  /** The functions that this node runs, and their operations. */
   get registry(): Registry {
     return this.#parts.registry;
   }
 
-  /** Where searches from this process go. */
+  /** The client through which this process runs its own searches and watches. */
   get reader(): Pick<HandleCallee, "call" | "watch"> {
     return this.#parts.foundation.watches;
   }
@@ -219,8 +229,8 @@ export class LatticeNode {
   }
 
   /**
-   * Calls from this process that are one session.
-   * @param token of a session to continue; "" for none
+   * Opens a session for calls from this process.
+   * @param token the token of a session to continue, or "" for a new one
    * @throws LatticeError `invalid_argument` for anything but a token of this cluster
    */
   session(token: string): NodeSession {
@@ -238,59 +248,67 @@ export class LatticeNode {
     return { ...this.figures(), undefinedFunctions: undefinedFunctionsOf(this.#parts) };
   }
 
-  /** The status as far as it can be asked for every few seconds. */
+  /** Returns the part of the status that is cheap enough to poll every few seconds. */
   figures(): NodeFigures {
     return statusOf(this.#parts, { ready: this.isReady, leaving: this.#parts.peers.selfLeaving });
   }
 
-  /** What its functions are called, and what they can do. */
+  /** Lists the node's functions and their operations. */
   functions(): readonly FunctionSummary[] {
     return this.#parts.registry.summary();
   }
 
-  /** @throws LatticeError as `whereIs` does */
+  /** Finds the partition, primary and owners of a key. @throws LatticeError as `whereIs` does */
   where(functionName: string, key: string): KeyPlace {
     return whereIs(this.#parts, functionName, key);
   }
 
-  /** How long calls took, by function; measured from the first time that somebody asks. */
+  /**
+   * Returns the durations of calls, by function. Measuring starts with the first request for them.
+   */
   latencies(): ReadonlyMap<string, Latency> {
     const { latencies } = this.#parts.turns;
     latencies.isWanted = true;
     return latencies.read();
   }
 
-  /** @throws LatticeError as `statsOf` does */
+  /** Returns the usage of the node's functions. @throws LatticeError as `statsOf` does */
   stats(options: StatsOptions = {}): NodeStats {
     return statsOf(this.#parts, options);
   }
 
-  /** @throws LatticeError as `Membership.forget` does */
+  /** Declares another node permanently gone. @throws LatticeError as `Membership.forget` does */
   forget(node: NodeId): void {
     this.#parts.cluster.forget(node);
   }
 
-  /** @throws LatticeError `invalid_argument` for an invalid filter */
+  /**
+   * Lists the refused sends that this node keeps.
+   * @throws LatticeError `invalid_argument` for an invalid filter
+   */
   failedSends(filter: FailedSendFilter): readonly FailedSend[] {
     return failedSendsOf(this.#parts.partitions, filter);
   }
 
-  /** Sends a finally refused call of any entity anew. */
+  /** Delivers a refused send again. Any node may lead its sender. */
   async redeliver(sender: string, id: string): Promise<void> {
     await this.#parts.caller.change(checkSender(sender), redeliverOperation, id);
   }
 
-  /** Drops one. */
+  /** Discards a refused send. Any node may lead its sender. */
   async discardFailed(sender: string, id: string): Promise<void> {
     await this.#parts.caller.change(checkSender(sender), discardOperation, id);
   }
 
-  /** The keys of a partition that it leads. @throws LatticeError as `readPartition` does */
+  /**
+   * Reads the keys of a partition that this node leads.
+   * @throws LatticeError as `readPartition` does
+   */
   readPartition(partition: PartitionId, options: ReadOptions): AsyncGenerator<readonly AnyEntry[]> {
     return readPartition(this.#transfer, partition, options);
   }
 
-  /** All keys that it leads. @throws LatticeError as `readPartition` does */
+  /** Reads all keys that this node leads. @throws LatticeError as `readPartition` does */
   async *exportState(functions?: readonly string[]): AsyncGenerator<StateEntry, void> {
     const options = { functions, after: "", form: "values" } as const;
     for (let partition = 0; partition < this.#parts.settings.partitionCount; partition += 1) {
@@ -305,7 +323,7 @@ export class LatticeNode {
     return writeState(this.#transfer, entry, options);
   }
 
-  /** Takes and holds the cuts that backups are read from. */
+  /** The backup feature, which takes and holds the snapshots (cuts) that backups are read from. */
   get backups(): Backups {
     const backups = this.#parts.feature(backupFeature);
     assert(backups !== undefined, "this node has backups");
@@ -320,8 +338,8 @@ export class LatticeNode {
   }
 
   /**
-   * Runs these definitions from the next turn on; a turn that runs keeps its code.
-   * @throws LatticeError as `Registry.checkReplacement` does; the present ones then stay
+   * Replaces the function definitions from the next turn on. Running turns keep their code.
+   * @throws LatticeError as `Registry.checkReplacement` does; the current definitions then stay
    */
   async reload(functions: Functions): Promise<void> {
     if (this.deploys !== undefined) {
@@ -335,14 +353,14 @@ export class LatticeNode {
     this.#settings = { ...this.#settings, functions };
   }
 
-  /** `undefined` unless it accepts them. */
+  /** The node's deploy operations, or `undefined` if it does not accept deploys. */
   get deploys(): Deploys | undefined {
     return this.#parts.feature(deployFeature)?.deploys;
   }
 
   /**
-   * The events from now on, until the node stops.
-   * @throws LatticeError `overloaded` when too many read already
+   * Subscribes to the node's diagnostic events until it stops.
+   * @throws LatticeError `overloaded` if there are too many readers
    */
   events(): EventReader {
     const reader = this.#feed.read();
@@ -350,15 +368,15 @@ export class LatticeNode {
     return reader;
   }
 
-  /** Ends everything that reads its events and its state, as the death of the process would. */
+  /** Ends the node's event readers and its own watches, as the death of the process would. */
   endReaders(): void {
     this.#feed.close();
     void this.#parts.foundation.watches.close();
   }
 
   /**
-   * Leaves in order: takes no new partitions, hands over those it leads once their handlers have
-   * finished, and waits until it owns none, unless its disk keeps what it owns. Then it stops. After
+   * Leaves gracefully. The node takes no new partitions, and hands over those it leads once their
+   * handlers have finished. Without a disk, it also waits until it owns none. Then it stops. After
    * `leaveBudgetMs` it stops anyway and logs what it leaves behind.
    */
   async leave(): Promise<void> {
@@ -393,8 +411,9 @@ export class LatticeNode {
   }
 
   /**
-   * Leaves once its copies are on other nodes, however long that takes, and has them forget it.
-   * @returns false if it was stopped or told to leave before
+   * Leaves permanently: waits until this node's copies are on other nodes, however long that takes,
+   * and has those nodes forget it.
+   * @returns false if `stop` or `leave` interrupted the wait
    * @throws LatticeError `failed_precondition` if no other node stays
    */
   async retire(): Promise<boolean> {
@@ -430,8 +449,9 @@ export class LatticeNode {
   }
 
   /**
-   * Waits for the work of features, and for calls that run here, or elsewhere at this node's request. Only
-   * calls count that last from one look to the next: the program around the node may never stop making quick ones.
+   * Waits for the work of features, and for calls that run here or at this node's request. A call
+   * counts only if it lasts from one poll to the next, because the host program may never stop
+   * making quick calls.
    */
   async #drain(until: number): Promise<void> {
     const { clients, turns, attempts, hooks, foundation } = this.#parts;

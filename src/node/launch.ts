@@ -24,20 +24,20 @@ import type { NodeSettings } from "./options.ts";
 import { NodeDisk, type DiskIdentity } from "../runtime/disk/node-disk.ts";
 
 /**
- * A boot id is the wall clock in milliseconds times this, plus a random part: it rises with every
- * start.
+ * A boot id is the wall clock in milliseconds times this factor, plus a random part, so that it
+ * rises with every start.
  */
 const bootsPerMs = 1_024;
 
 export interface NodeWorld {
   readonly platform: NodePlatform;
   readonly transport: Transport;
-  /** Closed by its creator after the node has stopped. */
+  /** Runs `ctx.compute`. Its creator closes it after the node has stopped. */
   readonly compute: Compute;
-  /** @default all */
+  /** The features of the node. @default all */
   readonly features?: readonly Feature[] | undefined;
   readonly featureOptions?: FeatureOptions | undefined;
-  /** Where the node keeps its log, if anywhere. */
+  /** The folder for the node's disk log. Without one, the node keeps everything in memory. */
   readonly folder?: Folder | undefined;
   /** Connects a client to the node at this address, for the watches of its own handles. */
   readonly connectToWatch: (address: string, auth: string) => Promise<WatchingClient>;
@@ -78,7 +78,10 @@ function expectsPeers({ parts: { settings, foundation } }: LatticeNode): boolean
   return settings.join.length + known.length > 0 || settings.minNodes > 1;
 }
 
-/** Like `launchNode`, but returns at once; `failed` resolves if the node cannot go on. */
+/**
+ * Starts a node without waiting until it is ready. `failed` resolves if the node hits a fatal
+ * error.
+ */
 export async function beginNode(
   given: NodeSettings,
   world: NodeWorld,
@@ -130,7 +133,10 @@ export async function beginNode(
   }
 }
 
-/** Runs `auth` under the watchdog of a node, which is made later. */
+/**
+ * Wraps `auth` so that it runs under the node's watchdog. `node` is a function because the node is
+ * created later.
+ */
 function watched(
   auth: Authenticate | undefined,
   node: () => LatticeNode,
@@ -147,7 +153,9 @@ function watched(
   };
 }
 
-/** A disk keeps its node's id, at whatever address it comes back. */
+/**
+ * Builds the node's identity. A node with a data folder keeps its id even if its address changes.
+ */
 function identityOf(
   settings: NodeSettings,
   bound: string,
@@ -169,7 +177,10 @@ function identityOf(
   };
 }
 
-/** Another node's copies would speak for processes that this one never was. */
+/**
+ * Refuses a data folder of another node, cluster or partition count. With another node's copies,
+ * this node would speak for processes that it never ran.
+ */
 function checkOwner(
   { cluster, partitionCount }: NodeSettings,
   { id }: NodeIdentity,
@@ -202,14 +213,15 @@ function checkOwner(
   }
 }
 
-/** @param last the newest one on its disk */
+/** Returns a boot id above `last`, which is the newest one on the node's disk. */
 function newBootId({ clock, random }: NodePlatform, last: BootId): BootId {
   const boot = Math.floor(clock.wallNow()) * bootsPerMs + randomBelow(random, bootsPerMs);
-  // The clock was set back. Not simply the next id: a start on a full disk may have used that unrecorded.
+  // If the clock was set back, skip ahead at random: a start on a full disk may have used the next
+  // id without recording it.
   return boot > last ? boot : last + 1 + randomBelow(random, bootsPerMs ** 2);
 }
 
-/** Whoever dials tries again. */
+/** Drops a connection that arrives before the node has started. The other side will retry. */
 function refuseEarly(connection: Connection): ConnectionHandlers {
   connection.terminate();
   return {

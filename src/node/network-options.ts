@@ -16,43 +16,46 @@ import { hostDefault } from "../transport/binding.ts";
 import type { CertificateSource } from "../transport/node/certificate.ts";
 
 export interface NetworkOptions {
-  /** @default the advertised `host:port` */
+  /** The node's name, which must be unique in the cluster. @default the advertised `host:port` */
   readonly nodeId?: string | undefined;
   readonly listen?:
     | {
-        /** Other than loopback only with `secret` or `insecure`. @default "127.0.0.1" */
+        /**
+         * The address to listen on. Any but loopback requires `secret` or `insecure`.
+         * @default "127.0.0.1"
+         */
         readonly host?: string | undefined;
-        /** 0 picks a free port. @default 7400 */
+        /** The port to listen on; 0 picks a free one. @default 7400 */
         readonly port?: number | undefined;
         /**
-         * Instead of both: the descriptor of a TCP socket that the parent process has bound, as with
-         * socket activation. The same rules apply to its address.
+         * The descriptor of a TCP socket that the parent process has bound, as with socket
+         * activation. It replaces `host` and `port`, and the rules for `host` apply to its address.
          */
         readonly fd?: number | undefined;
       }
     | undefined;
   /**
-   * Where others reach this node, if not as bound, such as behind NAT or in a container: a host, or
-   * `wss://host:port`.
+   * The host or `wss://host:port` at which others reach this node, if that differs from the bound
+   * address, as it does behind NAT or in a container.
    */
   readonly advertise?: string | undefined;
   /**
-   * Where other nodes are, tried for ever: `ws://host:port`, `wss://host:port` if they have a secret
-   * and are on other machines, or `dns+srv://_latticework._tcp.example.org`. A name may stand for
-   * several nodes.
+   * The addresses of other nodes, which are retried indefinitely: `ws://host:port`,
+   * `wss://host:port` if they have a secret and are on other machines, or
+   * `dns+srv://_latticework._tcp.example.org`. A name may stand for several nodes.
    * @default none: creates a cluster
    */
   readonly join?: readonly string[] | undefined;
   /**
-   * What all nodes of the cluster know and nobody else: at least 32 random bytes as text, such as
-   * `openssl rand -base64 32` prints. Nodes prove it to each other, and it never travels. While you
-   * change it, `[new, old]`.
-   * @default none: whoever reaches the port can join
+   * The secret that all nodes of the cluster share: at least 32 random bytes as text, such as
+   * `openssl rand -base64 32` prints. Nodes prove that they know it without sending it. To rotate
+   * it, pass `[new, old]`.
+   * @default none: any process that reaches the port can join
    */
   readonly secret?: string | readonly [string, string] | undefined;
   /**
-   * The certificate that clients see at `wss:` and `https:`: PEM texts, or files, which are used anew
-   * when they change. Nodes need none for each other.
+   * The certificate that clients see at `wss:` and `https:`, as PEM texts or as files, which are
+   * reloaded when they change. Links between nodes need no certificate.
    */
   readonly tls?: CertificateSource | undefined;
   /**
@@ -62,14 +65,14 @@ export interface NetworkOptions {
    */
   readonly allowedOrigins?: readonly string[] | undefined;
   /**
-   * Serve other machines although `secret` or `auth` is missing: for networks that keep strangers out
-   * by themselves. Without `secret` nothing is encrypted between nodes.
+   * Serves other machines even without `secret` or `auth`. Use it only on trusted networks: without
+   * `secret`, traffic between nodes is not encrypted.
    * @default false
    */
   readonly insecure?: boolean | undefined;
 }
 
-/** The same, checked. */
+/** The network options after validation, with their defaults filled in. */
 export interface NetworkSettings {
   readonly nodeId: string | undefined;
   readonly host: string;
@@ -77,19 +80,22 @@ export interface NetworkSettings {
   readonly fd: number | undefined;
   readonly advertise: string | undefined;
   readonly join: readonly string[];
-  /** The present one first; empty without any. */
+  /** The cluster's secrets, the current one first. The list is empty if there is no secret. */
   readonly secrets: readonly string[];
   readonly tls: CertificateSource | undefined;
   readonly allowedOrigins: readonly string[];
   readonly insecure: boolean;
 }
 
-/** 32 bytes in base64url; other ways to write so many bytes are longer. */
+/** The length of 32 bytes in base64url, the shortest of the usual encodings. */
 const secretLengthMin = 43;
 const secretLengthMax = 1_024;
 const secretsMax = 2;
 
-/** How `startNode` checks them, but for those that have parts. */
+/**
+ * The validation rules of the network options. `checkNetworkOptions` checks the options that have
+ * no rule here.
+ */
 export const networkRules = {
   nodeId: undefined,
   listen: undefined,
@@ -105,7 +111,7 @@ export const networkRules = {
       "[new, old]: make one with `openssl rand -base64 32`",
     accepts: (value: unknown): value is string | readonly string[] =>
       Array.isArray(value) ? areSecrets(value) : areSecrets([value]),
-    // Error messages are logged.
+    // The value stays out of the error message, which may be logged.
     got: hidden,
   },
   tls: undefined,
@@ -124,7 +130,7 @@ const hostRule = {
 };
 const portRule = { ...integer(0, 65_535), default: 7_400 };
 
-/** @throws LatticeError `invalid_argument` */
+/** Validates the network options and fills in defaults. @throws LatticeError `invalid_argument` */
 export function checkNetworkOptions(
   { nodeId, listen = {}, advertise, tls }: NetworkOptions,
   { join = [], secret = [], allowedOrigins = [], insecure }: Checked<typeof networkRules>,
@@ -162,12 +168,15 @@ function areSecrets(values: readonly unknown[]): boolean {
   );
 }
 
-/** Not `null`, which any page can give itself by a sandboxed frame. */
+/**
+ * Whether a value may be listed as an origin. `null` may not, because any page can get that origin
+ * from a sandboxed frame.
+ */
 function isOrigin(value: unknown): boolean {
   return typeof value === "string" && /^([a-z][a-z\d+.-]*:\/\/[^/\s]+|file:\/\/)$/i.test(value);
 }
 
-/** Never repeats what it was given, which may be the key itself. */
+/** Validates the `tls` option. Errors never quote its value, which may be the private key. */
 function checkCertificate(tls: unknown): CertificateSource | undefined {
   if (tls === undefined) return undefined;
   if (isRecord(tls)) {
@@ -178,7 +187,7 @@ function checkCertificate(tls: unknown): CertificateSource | undefined {
   throw refusal('tls must have PEM texts or files, such as { key: "key.pem", cert: "cert.pem" }');
 }
 
-/** `ws://host:port`, without a path. */
+/** Accepts `ws://host:port`, `wss://host:port` and `dns+srv://name`, without a path. */
 function checkJoinAddress(address: unknown): void {
   const text = typeof address === "string" ? address : "";
   const parsed = parseAddress(text);

@@ -1,4 +1,4 @@
-/** What the parts of a node are built upon. */
+/** The resources and the identity that exist before the parts of a node are built. */
 import type { LatticeError } from "../model/error.ts";
 import type { BootId } from "../model/ids.ts";
 import type { Compute } from "../platform/compute.ts";
@@ -12,31 +12,33 @@ import type { Defects } from "../runtime/diagnostics/defects.ts";
 import type { EventFeed } from "../runtime/diagnostics/event-feed.ts";
 import type { NodeDisk } from "../runtime/disk/node-disk.ts";
 
-/** What a node stands on. */
 export interface NodeFoundation {
   readonly platform: NodePlatform;
   readonly transport: Transport;
   readonly compute: Compute;
-  /** @default all */
+  /** The features of the node. @default all */
   readonly features?: readonly Feature[] | undefined;
   readonly featureOptions?: FeatureOptions | undefined;
-  /** Already bound. */
+  /** The listener on the node's port, which is already bound. */
   readonly listener: Listener;
   readonly identity: NodeIdentity;
   readonly watches: OwnWatches;
-  /** Where this node writes down what its copies hold; closed by it. */
+  /** The node's disk log, if it has a data folder. The node closes it when it stops. */
   readonly disk: NodeDisk | undefined;
-  /** Who may come in. */
+  /** Authenticates the clients of this node. */
   readonly access: Access;
   /**
-   * Guards work that belongs to no call; the platform's timers and the transport are already
-   * guarded.
+   * Catches and reports exceptions of background work. The platform's timers and the transport are
+   * already wrapped in it.
    */
   readonly defects: Defects;
-  /** Who reads what happens to the node. */
+  /** Passes the node's diagnostic events to their readers. */
   readonly feed: EventFeed;
-  /** Others remember a later boot of this node: this boot id must not be used. */
+  /**
+   * Called when other nodes remember a later boot id of this node, so that the current one must not
+   * be used.
+   */
   bootTooLow(remembered: BootId): void;
-  /** Something happened after which this process cannot go on. */
+  /** Reports an error after which the node must stop. */
   fatal(error: LatticeError): void;
 }

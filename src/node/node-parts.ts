@@ -60,10 +60,13 @@ import type { DiskEvents } from "../runtime/disk/node-disk.ts";
 import { Scheduler } from "../runtime/scheduler/scheduler.ts";
 import { underReplicated } from "./under-replicated.ts";
 
-/** Changes of the members are written down together: the more there are, the rarer. */
+/** How long to batch membership changes before writing them to disk, per member of the cluster. */
 const notedMsPerMember = 10;
 
-/** Passed in, because each of these needs the parts. */
+/**
+ * Creates the event handlers that connect the parts. It is injected because the handlers need
+ * `NodeParts` in turn.
+ */
 export interface Wiring {
   linkEvents(parts: NodeParts): LinkEvents;
   clusterEvents(parts: NodeParts): ClusterEvents;
@@ -107,28 +110,34 @@ export class NodeParts {
   readonly counts = {
     takeovers: 0,
     forksMerged: 0,
-    /** Long-deleted entities that partitions led by this node have forgotten. */
+    /** The number of long-deleted entities whose last traces this node has removed as primary. */
     reaped: 0,
-    /** Changes by forks to entities that had been reaped. */
+    /**
+     * The number of changes made without a majority that were refused because their entity had been
+     * reaped.
+     */
     lateCommits: 0,
   };
-  /** The last term in which each partition was led here: one goes on after a handover that is given up. */
+  /**
+   * The last term in which this node led each partition. A term that resumes after an abandoned
+   * handover must not count as a takeover.
+   */
   readonly ledTerms = new Map<PartitionId, number>();
   readonly scheduler: Scheduler;
   readonly events: Announcer;
   readonly news: PartitionNews;
   readonly replicationWatch: ReplicationWatch;
   readonly clockWatch: ClockWatch;
-  /** The time of the cluster, as this node has it. */
+  /** This node's estimate of the cluster's time. */
   readonly clusterClock: ClusterClock;
-  /** A link to another node has been up. */
+  /** Whether a link to another node has ever been up. */
   wasLinked = false;
   readonly #wiring: Wiring;
   readonly #acksDefault: Acks;
   #recovery: RestartRecovery | undefined;
   #isStarted = false;
   #isStopped = false;
-  /** The addresses of the others will be written down. */
+  /** Whether a write of the other members' addresses to disk is scheduled. */
   #isNoting = false;
 
   constructor(settings: NodeSettings, foundation: NodeFoundation, wiring: Wiring) {
@@ -143,7 +152,8 @@ export class NodeParts {
     this.scheduler = new Scheduler(platform.timers, this.clusterNow);
     this.events = this.#makeEvents();
     this.news = new PartitionNews(this.events);
-    // A clock that was set back meanwhile would find every call too late for what is on the disk.
+    // Start after the disk's watermark: with a wall clock that was set back, every call would be
+    // refused as too late.
     const lagMs = settings.buggify?.watermarkLagMs ?? limits.watermarkLagMs;
     const startsAt = Math.max(platform.clock.wallNow(), (foundation.disk?.watermark ?? 0) + lagMs);
     this.clusterClock = new ClusterClock(platform.clock.now(), startsAt);
@@ -218,7 +228,10 @@ export class NodeParts {
   readonly clusterNow = (): number =>
     hybridTimeToMs(this.clusterClock.reading(this.foundation.platform.clock.now()));
 
-  /** `undefined` on a node without it. */
+  /**
+   * Returns what a feature's factory returned on this node, or `undefined` if the node lacks the
+   * feature.
+   */
   feature<T extends Hooks>(feature: Feature<T>): T | undefined {
     return this.features.get(feature) as T | undefined;
   }
@@ -231,12 +244,18 @@ export class NodeParts {
     return this.#isStopped;
   }
 
-  /** Whether clients are let in: after a crash of all, not before the elections. */
+  /**
+   * Whether clients are admitted. After a crash of the whole cluster, they must wait for the
+   * elections.
+   */
   get isOpen(): boolean {
     return this.#recovery?.isOpen ?? true;
   }
 
-  /** Writes down where the others are, soon: after a crash of all this is where to look for them. */
+  /**
+   * Schedules a write of the other members' addresses to disk, so that the node finds them after a
+   * crash of the whole cluster.
+   */
   noteMembers(): void {
     const { disk, identity } = this.foundation;
     if (disk === undefined || this.#isNoting) return;
@@ -258,7 +277,10 @@ export class NodeParts {
     });
   }
 
-  /** From now on this process writes the disk (rule 25); before it speaks to anybody. */
+  /**
+   * Records this process as the writer of the disk. This must finish before the node sends any
+   * message (rule 25).
+   */
   async beginDisk(): Promise<void> {
     const { disk, identity } = this.foundation;
     if (disk === undefined) return;
@@ -287,7 +309,7 @@ export class NodeParts {
       new RestartRecovery({ clock: platform.clock, routes, bootstrap, peers, disk, settings });
     if (disk?.isRestored === true) {
       this.bootstrap.found();
-      // There is nobody to wait for.
+      // The disk names no other member to wait for.
       if (disk.owner?.members.length === 0) this.cluster.created();
       this.partitions.restore();
     }
@@ -298,7 +320,10 @@ export class NodeParts {
     if (this.events.isHeard) this.replicationWatch.start();
   }
 
-  /** Runs other definitions from the next turn on. @throws LatticeError as `Registry.replace` does */
+  /**
+   * Replaces the function definitions from the next turn on.
+   * @throws LatticeError as `Registry.replace` does
+   */
   replaceFunctions(functions: Functions, releasedAt?: number): void {
     this.registry.replace(functions);
     this.hooks.tellNode({ type: "reloaded", releasedAt });
@@ -575,7 +600,7 @@ export class NodeParts {
     });
   }
 
-  /** It has join addresses, but found nobody there. */
+  /** Logs a warning if the node has join addresses but found no other node there. */
   #warnIfAlone(): void {
     const { settings, foundation } = this;
     const others = this.bootstrap.elsewhere;

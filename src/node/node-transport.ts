@@ -1,4 +1,4 @@
-/** The transport of a real node, as its options want it. */
+/** Creates the WebSocket transport of a real node from its settings. */
 import { ClusterSecret } from "../platform/node/cluster-secret.ts";
 import type { Platform } from "../platform/platform.ts";
 import { Certificate } from "../transport/node/certificate.ts";

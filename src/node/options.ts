@@ -40,18 +40,20 @@ export interface NodeOptions<F extends Functions = Functions>
   /** Name of the cluster: nodes with different names never join each other. @default "default" */
   readonly cluster?: string | undefined;
   /**
-   * Says who a client is: turns its token, cookie or header into a principal with grants, or refuses
-   * it. Ready-made ones: `tokenAuth` and `jwtAuth`. @default every client may do everything
+   * Authenticates a client: turns its token, cookie or header into a principal with grants, or
+   * refuses it. `tokenAuth` and `jwtAuth` cover the common cases.
+   * @default every client may do everything
    */
   readonly auth?: Authenticate | undefined;
   /**
-   * Nodes that must be alive before a cluster is created. The node is ready once so many are alive and
-   * have made their copies. @default 1
+   * The number of nodes that must be alive before a cluster is created. A node is ready once that
+   * many are alive and have made their copies.
+   * @default 1
    */
   readonly minNodes?: number | undefined;
-  /** Replicas of a partition are spread over zones. @default "" */
+  /** The node's failure zone. The replicas of a partition are spread over zones. @default "" */
   readonly zone?: string | undefined;
-  /** Share of the load: a multiple of 0.1, 0.1 … 10. @default 1 */
+  /** The node's relative share of the load: a multiple of 0.1, 0.1 … 10. @default 1 */
   readonly weight?: number | undefined;
   /** Copies of every partition, 1 … 7; must be the same on all nodes. @default 3 */
   readonly replicas?: number | undefined;
@@ -62,12 +64,16 @@ export interface NodeOptions<F extends Functions = Functions>
    * @default that of `dataDir`, else 1024
    */
   readonly partitions?: number | undefined;
-  /** For functions that do not set `acks`. @default a majority of the owners */
+  /**
+   * How many copies must hold a change before its call is answered, for functions that do not set
+   * `acks`.
+   * @default a majority of the owners
+   */
   readonly acks?: Acks | undefined;
   /**
-   * A folder in which this node writes down what it holds. What was answered with `acks: "durable"`
-   * outlasts the crash of all nodes at once; with all else, as much as was written by then. Each node
-   * needs one of its own, and keeps its id with it.
+   * The folder in which this node persists its data. Changes answered with `acks: "durable"`
+   * survive a crash of all nodes at once; other changes survive if they had been written by then.
+   * Each node needs its own folder, which also stores its id.
    * @default none: the cluster lives in memory
    */
   readonly dataDir?: string | undefined;
@@ -79,7 +85,7 @@ export interface NodeOptions<F extends Functions = Functions>
    */
   readonly exposeErrors?: boolean | undefined;
   /**
-   * Most threads of `ctx.compute`, 1 … 256. They start when they are needed.
+   * The maximum number of threads for `ctx.compute`, 1 … 256. They start on demand.
    * @default one fewer than the processors that the container's quota allows, at least 1
    */
   readonly computeThreads?: number | undefined;
@@ -91,15 +97,22 @@ export interface NodeOptions<F extends Functions = Functions>
   readonly traceShare?: number | undefined;
   /**
    * What the node does about a handler that blocks its event loop: `warn` has the other nodes
-   * quarantine the call; `exit` also kills this process after the call's deadline, if they can go on
-   * without it; `always-exit` even if they cannot. @default "warn"
+   * quarantine the call; `exit` also kills this process after the call's deadline, if the cluster
+   * can continue without it; `always-exit` kills it in any case.
+   * @default "warn"
    */
   readonly watchdog?: WatchdogMode | undefined;
-  /** Is told of such a handler. It runs while the event loop is blocked: only synchronous work is done. */
+  /**
+   * Called when a handler blocks the event loop. The loop is still blocked, so only synchronous
+   * work takes effect.
+   */
   readonly onStall?: ((stall: Stall) => void) | undefined;
   /** A level for the built-in logger (JSON lines on standard error), or your own. @default "info" */
   readonly logger?: Logger | LogLevel | "silent" | undefined;
-  /** Aborting it makes the node leave, even while it starts: `startNode` then fails with `cancelled`. */
+  /**
+   * Aborting this signal makes the node leave. If the node is still starting, `startNode` fails
+   * with `cancelled`.
+   */
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -120,15 +133,18 @@ export interface NodeSettings extends NetworkSettings, ServerlessSettings {
   readonly watchdog: WatchdogMode;
   readonly onStall: NodeOptions["onStall"];
   readonly signal: AbortSignal | undefined;
-  /** A power of two, fixed for the cluster's life. */
+  /** The number of partitions: a power of two, fixed for the cluster's life. */
   readonly partitionCount: number;
-  /** Nobody has asked for that number, so a data folder keeps its own. */
+  /**
+   * Whether the `partitions` option was omitted, so that the count stored in the data folder
+   * applies.
+   */
   readonly takesStoredCount: boolean;
   /** How long a node with join addresses looks for others before it creates a cluster. */
   readonly joinWaitMs: number;
-  /** How long `leave` may take before the node goes anyway. */
+  /** How long `leave` may take before the node stops anyway. */
   readonly leaveBudgetMs: number;
-  /** Only of simulations. */
+  /** Overrides of internal limits, with which simulations provoke rare cases. */
   readonly buggify: Buggify | undefined;
 }
 
@@ -202,7 +218,10 @@ const rules = {
   signal: callRules.signal,
 };
 
-/** @throws LatticeError `invalid_argument` naming the option and what it takes. */
+/**
+ * Validates the options of `startNode` and fills in defaults.
+ * @throws LatticeError `invalid_argument` that names the option and what it takes
+ */
 export function checkNodeOptions(options: NodeOptions): NodeSettings {
   const checked = checkOptions("startNode", options, rules, "{ functions }");
   const { auth, minNodes, zone, weight, replicas, acks, dataDir } = checked;
@@ -238,7 +257,10 @@ export function checkNodeOptions(options: NodeOptions): NodeSettings {
   };
 }
 
-/** @throws LatticeError `invalid_argument` that names what is not a definition, or its name */
+/**
+ * Validates a record of functions.
+ * @throws LatticeError `invalid_argument` for an invalid name, or a value that is not a definition
+ */
 export function checkFunctions(where: string, functions: unknown): void {
   if (!isRecord(functions)) {
     throw invalid(where, "functions must be an object of definitions by name, such as { cart }");

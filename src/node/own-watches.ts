@@ -1,20 +1,20 @@
 /**
- * `watch()` of a node's own handles, and its searches. The key may be led by another node, and its primary may
- * change: clients can already follow that. So a node watches through a client in its own process,
- * which connects with the first watch.
+ * Runs the watches and searches of a node's own handles. A key may be led by another node, and its
+ * primary may change. Clients already handle that, so the node uses a client in its own process,
+ * which connects on first use.
  */
 import type { HandleCallee, HandleWatch } from "../definition/calling/handle.ts";
 import { noop } from "../model/empty.ts";
 import { LatticeError } from "../model/error.ts";
 
 /**
- * The part of a client that is needed here; it is injected, because this layer must not import
- * `client`.
+ * The part of a client that a node needs for its own watches. It is injected, because this layer
+ * must not import `client`.
  */
 export interface WatchingClient {
   readonly call: HandleCallee["call"];
   readonly watch: HandleCallee["watch"];
-  /** Ends its watches at once; resolves when its connections are gone. */
+  /** Ends the client's watches at once, and resolves when its connections are closed. */
   close(): Promise<void>;
 }
 
@@ -29,7 +29,7 @@ export class OwnWatches {
     this.#connect = connect;
   }
 
-  /** For searches. */
+  /** Sends a search through the node's own client. */
   readonly call: HandleCallee["call"] = async (request) => {
     const use = {};
     this.#uses.add(use);
@@ -40,14 +40,14 @@ export class OwnWatches {
     }
   };
 
-  /** Every iteration is a watch of its own; it ends with the node. */
+  /** Watches a key. Each iteration starts a separate watch, which ends when the node stops. */
   readonly watch = (request: HandleWatch): AsyncIterable<unknown> => ({
     [Symbol.asyncIterator]: () => this.#start(request),
   });
 
   #start(request: HandleWatch): AsyncIterator<unknown> {
     const begun = this.#connected().then((client) => client.watch(request)[Symbol.asyncIterator]());
-    // The error is thrown to whoever asks for the next value.
+    // The caller of `next()` gets the error.
     begun.catch(noop);
     this.#uses.add(begun);
     const end = (): void => void this.#uses.delete(begun);
@@ -79,7 +79,7 @@ export class OwnWatches {
     return this.#client;
   }
 
-  /** Disconnects, unless something is under way; the next use connects again. */
+  /** Disconnects the client unless a search or watch is open. The next use connects again. */
   rest(): void {
     if (this.#uses.size > 0) return;
     void this.#client?.then((client) => client.close(), noop);

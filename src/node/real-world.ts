@@ -17,7 +17,7 @@ import { nodeTransport } from "./node-transport.ts";
 import type { NodeSettings } from "./options.ts";
 import type { WatchingClient } from "./own-watches.ts";
 
-/** What the layers above this one add. */
+/** The dependencies that the entry point injects into a real node, mostly from higher layers. */
 export interface Surroundings {
   readonly platform: NodePlatform;
   readonly gateway: NonNullable<Parameters<typeof nodeTransport>[2]> & {
@@ -28,11 +28,14 @@ export interface Surroundings {
     auth: string,
     through: { readonly platform: NodePlatform; readonly transport: WebSocketTransport },
   ) => Promise<WatchingClient>;
-  /** For deployed code. */
+  /** Loads the modules of Latticework that deployed code may import. */
   readonly ownModules: () => Promise<OwnModules>;
 }
 
-/** Resolves when it is ready. @throws LatticeError as `launchNode` does */
+/**
+ * Starts a node in this process, and resolves when it is ready.
+ * @throws LatticeError as `launchNode` does
+ */
 export async function launchRealNode(
   given: NodeSettings,
   surroundings: Surroundings,
@@ -59,7 +62,7 @@ export async function launchRealNode(
     });
     void node.stopped.then(() => compute.close());
     gateway.open(node);
-    // Whoever has woken the node has waited until now.
+    // The connection that woke the node has been waiting, and can now be served.
     inherited?.open();
     if (idle && use) new IdleWatch(node, idle, use).start();
     return { node, transport };

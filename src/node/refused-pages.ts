@@ -5,7 +5,7 @@ import { RefusalLog } from "../runtime/links/refusal-log.ts";
 
 const shownLengthMax = 256;
 
-/** Returns a function that takes the headers of a refused request, and what its sender was told. */
+/** Returns a function that logs a web page's refused request, given its headers and the reason. */
 export function refusedPagesLog({
   clock,
   logger,

@@ -1,14 +1,19 @@
 /**
- * Leaving for good. An owner with a disk keeps its seat while there is no node to take it (rule 26), so
- * the others must also forget a node that retires.
+ * Helps a node to leave permanently. A node with a disk remains an owner while no other can replace
+ * it (rule 26), so the others must also forget a node that retires.
  */
 import { nodeOf, type NodeId } from "../model/ids.ts";
 import type { NodeParts } from "./node-parts.ts";
 
-/** Well before a node that has lost its majority with the other would serve degraded. */
+/**
+ * How often to check whether a retiring node has left. It must be forgotten well before a node that
+ * needed it for a majority starts to serve degraded.
+ */
 const lookMs = 20;
 
-/** It leads nothing, and every node that should hold its copies does. */
+/**
+ * Whether this node leads no partition, and its copies are on all the nodes that should hold them.
+ */
 export function isDispensable({ partitions, routes, peers, settings }: NodeParts): boolean {
   for (const [partition, { isNeeded, role, owners }] of partitions.held()) {
     if (!isNeeded) continue;
@@ -21,7 +26,10 @@ export function isDispensable({ partitions, routes, peers, settings }: NodeParts
   return true;
 }
 
-/** A node that crashes instead may be back with its disk, and is not forgotten. */
+/**
+ * Forgets a retiring node once it has left. If it crashes instead, it may return with its disk, and
+ * is not forgotten.
+ */
 export function forgetOnceLeft(parts: NodeParts, node: NodeId): void {
   const { cluster, scheduler } = parts;
   const boot = cluster.members.get(node)?.boot;

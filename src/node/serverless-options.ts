@@ -11,24 +11,33 @@ import type { UsageOptions } from "../features/usage/usage-event.ts";
 
 export interface ServerlessOptions {
   /**
-   * Run the code that `latticework deploy` brings, in place of `functions`. With `auth` a deploy takes
-   * the grant `deploy`; without, it must come from this machine.
+   * Runs the code that `latticework deploy` uploads, in place of `functions`. With `auth`, a deploy
+   * needs the grant `deploy`; without, it must come from this machine.
    * @default false
    */
   readonly acceptDeploys?: boolean | undefined;
-  /** Report what each principal uses of each function, for billing. @default it is not counted */
+  /**
+   * Reports what each principal uses of each function, for billing.
+   * @default usage is not counted
+   */
   readonly usage?: UsageOptions | undefined;
-  /** Leave when nobody uses the node. Only for a single node with a `dataDir`. @default it stays */
+  /**
+   * Makes the node leave when it is unused. It requires a single node with a `dataDir`.
+   * @default the node stays
+   */
   readonly idle?: IdleOptions | undefined;
 }
 
 export interface IdleOptions {
-  /** So long without clients, calls, sends and running tasks. */
+  /**
+   * The node leaves after this many milliseconds without clients, calls, sends or running tasks.
+   */
   readonly afterMs: number;
   /**
-   * Before it leaves, the node writes to this file when its next timer is due, in seconds since the
-   * epoch, or nothing if it has none. Something must start it again by then.
-   * @default none: timers and waiting tasks keep it awake
+   * The file to which an idle node, before it leaves, writes the due time of its next timer, in
+   * seconds since the epoch. The file is empty if there is no timer. Your supervisor must start the
+   * node again by that time.
+   * @default none: timers and waiting tasks keep the node awake
    */
   readonly wakeFile?: string | undefined;
 }
@@ -39,7 +48,7 @@ export interface ServerlessSettings {
   readonly idle: IdleOptions | undefined;
 }
 
-/** What they depend on. */
+/** The other settings of a node that the serverless options are checked against. */
 interface OtherSettings {
   readonly functions: object;
   readonly auth: unknown;
@@ -71,7 +80,7 @@ const idleRules = {
   wakeFile: { wanted: "the path of a file", accepts: isPath },
 };
 
-/** @throws LatticeError `invalid_argument` */
+/** Validates `acceptDeploys`, `usage` and `idle`. @throws LatticeError `invalid_argument` */
 export function checkServerlessOptions(
   { usage, idle }: ServerlessOptions,
   { acceptDeploys }: Checked<typeof serverlessRules>,

@@ -1,10 +1,13 @@
-/** Reads the use of a node's functions off its parts. */
+/** Gathers the statistics of a node's functions from its meter and its features. */
 import type { EntityName, PartitionId } from "../model/ids.ts";
 import type { FunctionUsage } from "../runtime/metering/function-stats.ts";
 import type { NodeParts } from "./node-parts.ts";
 import { checkStatsOptions, type NodeStats, type StatsOptions } from "./stats.ts";
 
-/** @throws LatticeError `invalid_argument`; `not_found` for a function that the node does not have */
+/**
+ * Computes `node.stats()`.
+ * @throws LatticeError `invalid_argument`; `not_found` for a function that the node does not have
+ */
 export function statsOf(parts: NodeParts, options: StatsOptions): NodeStats {
   const { turns, registry } = parts;
   const { metering } = turns.meter;
@@ -17,7 +20,10 @@ export function statsOf(parts: NodeParts, options: StatsOptions): NodeStats {
   return { since: metering.since, functions };
 }
 
-/** The counters alone, with so many keys of each function. */
+/**
+ * Returns the counters of each function and of its `topCount` busiest keys, without the fields of
+ * features.
+ */
 export function usageOf(
   { turns, partitions }: NodeParts,
   names: readonly string[],

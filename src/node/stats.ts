@@ -11,20 +11,25 @@ import { topKeysMax } from "../runtime/metering/metering.ts";
 export interface NodeStats {
   /** When the counters started, in milliseconds since the epoch: the start of the node. */
   readonly since: number;
-  /** In the order of the node's `functions` option. */
+  /** The statistics of each function, in the order of the node's `functions` option. */
   readonly functions: readonly FunctionStats[];
 }
 
 /** The usage of one function, and what it keeps on this node. */
 export interface FunctionStats extends FunctionUsage {
-  /** If it has an index: of the keys that this node leads now. */
+  /**
+   * The statistics of the function's index, if it has one, for the keys that this node leads now.
+   */
   readonly index?: IndexStats;
-  /** If it has events or follows some: the same. */
+  /**
+   * The statistics of the events that the function emits or follows, if any, for the keys that this
+   * node leads now.
+   */
   readonly events?: EventStats;
 }
 
 export interface StatsOptions {
-  /** Only this function. @default all */
+  /** The name of the only function to report. @default all */
   readonly function?: string | undefined;
   /** How many keys to list per function, those with the most CPU time: 0 … 1,000. @default 0 */
   readonly keys?: number | undefined;
@@ -43,7 +48,10 @@ const rules = {
   },
 };
 
-/** @throws LatticeError `invalid_argument` that names the option and what it takes */
+/**
+ * Validates the options of `node.stats()`.
+ * @throws LatticeError `invalid_argument` that names the option and what it takes
+ */
 export function checkStatsOptions(options: StatsOptions): {
   readonly functionName: string | undefined;
   readonly topCount: number;

@@ -1,4 +1,4 @@
-/** Reads a node's status off its parts. */
+/** Gathers a node's status from its parts and its features. */
 import type { NodeId, PartitionId } from "../model/ids.ts";
 import { version } from "../model/version.ts";
 import { lostLinesOf } from "../platform/steady-logger.ts";

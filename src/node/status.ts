@@ -10,21 +10,27 @@ export interface NodeStatus {
   readonly boot: number;
   readonly address: string;
   readonly cluster: string;
-  /** Of Latticework on this node. Nodes of version 0.1.0 report neither this nor `format`. */
+  /**
+   * The version of Latticework on this node. Nodes of version 0.1.0 report neither this nor
+   * `format`.
+   */
   readonly version?: string;
-  /** The cluster's format. New clusters have the newest; others get it by `latticework upgrade finish`. */
+  /**
+   * The version of the cluster's data format. New clusters have the newest; others get it by
+   * `latticework upgrade finish`.
+   */
   readonly format?: number;
   /** The newest cluster format that this node knows. Nodes before version 0.3.0 do not report it. */
   readonly newestFormat?: number;
-  /** The cluster exists, and at least `minNodes` nodes are alive. */
+  /** Whether the node serves: the cluster exists, and at least `minNodes` nodes are alive. */
   readonly ready: boolean;
   readonly leaving: boolean;
   readonly members: readonly MemberState[];
-  /** Of the cluster: they have the numbers from 0. */
+  /** The number of partitions in the cluster. They are numbered from 0. */
   readonly partitionCount: number;
   /** Partitions that this node leads, with their terms. */
   readonly primaries: readonly { readonly partition: PartitionId; readonly term: number }[];
-  /** Partitions of which this node holds a copy. */
+  /** The number of partitions of which this node holds a copy. */
   readonly copies: number;
   /**
    * Partitions led by this node that have too few owners, one that lags or is unreachable, or a
@@ -33,20 +39,24 @@ export interface NodeStatus {
   readonly underReplicated: readonly PartitionId[];
   /** Partitions served without a majority. */
   readonly degraded: readonly PartitionId[];
-  /** Commits of the partitions that this node leads which too few copies are known to hold yet. */
+  /**
+   * The number of commits, in partitions led by this node, that too few copies have confirmed so
+   * far.
+   */
   readonly unconfirmedCommits: number;
   /**
-   * Nodes that must come back, or be forgotten, before so many partitions can be served again: after
-   * a crash of most owners, their disks may know more than the others.
+   * Nodes that must return or be forgotten, each with the number of partitions that cannot be
+   * served until then. After a crash of most owners, their disks may hold changes that the others
+   * lack.
    */
   readonly awaited: readonly { readonly node: NodeId; readonly partitions: number }[];
-  /** Where this node writes down what it holds; absent if nowhere. */
+  /** The state of the node's data folder, if it has one. */
   readonly disk?: DiskStatus;
-  /** Absent unless it accepts deploys. */
+  /** The deployed code that the node runs. It is absent unless the node accepts deploys. */
   readonly code?: CodeStatus;
-  /** Absent unless it reports usage. */
+  /** The state of the delivery of usage events. It is absent unless the node reports usage. */
   readonly usage?: UsageStatus;
-  /** Degraded commits that wait to be merged. */
+  /** The number of commits that were made without a majority and wait to be merged. */
   readonly forkedCommits: number;
   /** Calls in the outboxes of the entities that this node leads. */
   readonly outboxDepth: number;
@@ -58,13 +68,13 @@ export interface NodeStatus {
   readonly overrunningCalls: number;
   /** The share of its memory that the node uses, garbage included: 0 … 1. */
   readonly memory: number;
-  /** It is short of memory, and takes no new keys. */
+  /** Whether the node is short of memory and refuses new keys. */
   readonly full: boolean;
-  /** Entities held, as owner or primary. */
+  /** The number of entities that this node holds, as owner or primary. */
   readonly entities: number;
   /**
-   * Functions that this node does not define, though it leads state of theirs: they were removed, or only
-   * newer nodes have them. The state stays.
+   * Functions that this node does not define, although it leads keys of them: they were removed, or
+   * only newer nodes have them. Their state is kept.
    */
   readonly undefinedFunctions: readonly UndefinedFunction[];
   readonly clients: number;
@@ -76,52 +86,57 @@ export interface NodeStatus {
 export interface DiskStatus {
   readonly folder: string;
   readonly bytes: number;
-  /** Why nothing can be written at present. */
+  /** Why the data folder cannot be written at present. */
   readonly problem?: string;
 }
 
 export interface CodeStatus {
-  /** The number of the release that it runs; 0: the code that it was started with. */
+  /** The number of the release that the node runs, or 0 for the code that it was started with. */
   readonly release: number;
-  /** Why it does not run the newest one. */
+  /** Why the node does not run the newest release. */
   readonly problem?: string;
 }
 
 export interface UsageStatus {
-  /** Events that wait for their receiver. */
+  /** The number of usage events that wait for delivery. */
   readonly waiting: number;
-  /** Those that were given up. */
+  /** The number of usage events that were dropped without being delivered. */
   readonly lost: number;
-  /** Why the last delivery failed. */
+  /** Why the last delivery of usage events failed. */
   readonly problem?: string;
 }
 
-/** What costs next to nothing to say, however much a node holds. */
+/** The part of a node's status that is cheap to compute, however much data the node holds. */
 export type NodeFigures = Omit<NodeStatus, "undefinedFunctions">;
 
 export interface UndefinedFunction {
   readonly name: string;
-  /** Entities of it that this node leads. */
+  /** The number of the function's entities that this node leads. */
   readonly entities: number;
 }
 
 export interface MemberState {
   readonly id: NodeId;
-  /** Tells its process from any other with the same id. Nodes of version 0.1.0 do not report it. */
+  /**
+   * The boot id, which distinguishes the member's process from others with the same node id. Nodes
+   * of version 0.1.0 do not report it.
+   */
   readonly boot?: number;
   readonly address: string;
   readonly status: MemberStatus;
   readonly leaving: boolean;
-  /** It has crashed and restarted too often lately, and takes no partitions for a while. */
+  /**
+   * Whether the member takes no partitions for a while, because it has crashed too often lately.
+   */
   readonly resting: boolean;
   readonly linked: boolean;
 }
 
-/** Since the start of this process. */
+/** Counts of what has happened on a node since its process started. */
 export interface NodeCounters {
-  /** Calls run here. */
+  /** The number of calls that ran on this node. */
   readonly served: number;
-  /** How many of them their caller had sent before. */
+  /** The number of served calls that were retries. */
   readonly retried: number;
   /** Calls forwarded to other nodes. */
   readonly forwarded: number;
@@ -129,20 +144,25 @@ export interface NodeCounters {
   readonly takeovers: number;
   /** Answers from the dedupe table: a call that came twice took effect once. */
   readonly dedupeHits: number;
-  /** Calls that outboxes delivered, and how often one had to be sent again. */
+  /**
+   * The number of sends that outboxes have delivered. `outboxRedelivered` counts repeated attempts.
+   */
   readonly outboxDelivered: number;
   readonly outboxRedelivered: number;
-  /** Timers that took effect, and those whose handler refused for good. */
+  /** The number of timers that took effect. `timersFailed` counts those that failed permanently. */
   readonly timersFired: number;
   readonly timersFailed: number;
   /** Entities of functions with `cache` that this node deleted because memory was short. */
   readonly evicted: number;
-  /** Calls from inside turns that gave way to an older chain of calls. */
+  /**
+   * The number of calls from handlers that were aborted in favor of an older chain of calls, to
+   * avoid a deadlock.
+   */
   readonly aborted: number;
   /** Calls answered without a majority. */
   readonly degradedReplies: number;
   readonly forksMerged: number;
-  /** Internal work of this node that failed: each is a bug in latticework, see the log. */
+  /** The number of internal failures. Each is a bug in Latticework, and the log has the details. */
   readonly defects: number;
   /** Lines that could not be logged: the disk is full, or your own logger throws. */
   readonly logLinesLost: number;

@@ -1,17 +1,23 @@
-/** State of functions that a node does not define: nobody there can use it, and it stays. */
+/**
+ * Finds state of functions that a node does not define. Such state is kept, but cannot be used on
+ * that node.
+ */
 import { codeFunction } from "../features/deploy/code-store.ts";
 import { relayFunction } from "../features/events/messages.ts";
 import { splitEntityName } from "../model/ids.ts";
 import type { NodeParts } from "./node-parts.ts";
 import type { UndefinedFunction } from "./status.ts";
 
-/** By name. Looks at every name that the node leads: some 50 ms for a million. */
+/**
+ * Lists the undefined functions, sorted by name. It scans every key that the node leads, in about
+ * 50 ms per million.
+ */
 export function undefinedFunctionsOf({
   registry,
   partitions,
 }: NodeParts): readonly UndefinedFunction[] {
   const counts = new Map<string, number>();
-  // Of the last entity whose function is defined: most others are of the same one.
+  // The name prefix of the last defined function. Most entities share it, and are skipped quickly.
   let defined = "/";
   for (const [, replica] of partitions.held()) {
     if (replica.role !== "primary") continue;

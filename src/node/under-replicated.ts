@@ -21,11 +21,12 @@ export function* underReplicated(parts: {
   }
   for (const [partition, replica] of partitions.held()) {
     if (replica.role !== "primary") continue;
-    // A node that has just joined is in no table yet; without counting it, whoever waits for full
-    // replication would go on too early.
+    // A node that has just joined is in no table yet. It must count, or a wait for full replication
+    // would end too early.
     const possible = Math.max(staying, routes.ownersOf(partition).length);
     const wanted = Math.min(settings.replicas, possible);
-    // While a replaced set has a say, the new owners may be unable to take over without it.
+    // While a previous set of owners still votes, the new owners may be unable to take over without
+    // it.
     const isChanging = replica.owners?.previous.length !== 0;
     if (isChanging || !replica.isReplicated(wanted)) yield partition;
   }

@@ -1,4 +1,4 @@
-/** Who has a key, as far as this node knows. */
+/** Finds the nodes that hold a key, as far as this node knows. */
 import type { NodeId, PartitionId } from "../model/ids.ts";
 import { checkKey } from "../model/names.ts";
 import { partitionOf } from "../ring/partition.ts";
@@ -7,15 +7,15 @@ export interface KeyPlace {
   readonly function: string;
   readonly key: string;
   readonly partition: PartitionId;
-  /** Runs its calls; "" while the partition has none. */
+  /** The node that runs the key's calls, or "" while its partition has no primary. */
   readonly primary: NodeId;
-  /** All that should hold a copy. */
+  /** The nodes that should hold a copy of the key. */
   readonly owners: readonly NodeId[];
 }
 
 /**
- * The parts of a node that know it. Not `NodeParts`: the types of `latticework/node` lead here, and
- * would lead on to those of `yjs`, which need a browser's.
+ * The parts of a node that locate a key. Using `NodeParts` instead would make the public types of
+ * `latticework/node` depend on those of `yjs`, which need the DOM's.
  */
 interface Knowing {
   readonly registry: { find(functionName: string): unknown };
@@ -26,7 +26,10 @@ interface Knowing {
   readonly settings: { readonly partitionCount: number };
 }
 
-/** @throws LatticeError `not_found` for an unknown function, `invalid_argument` for an invalid key */
+/**
+ * Finds the partition, primary and owners of a key.
+ * @throws LatticeError `not_found` for an unknown function, `invalid_argument` for an invalid key
+ */
 export function whereIs(
   { registry, routes, settings }: Knowing,
   functionName: string,

@@ -1,4 +1,7 @@
-/** What a feature is, and what the runtime offers it. `hooks.ts` has what it offers the runtime. */
+/**
+ * Defines a feature and the services that the runtime offers to features. Their hooks are in
+ * `hooks.ts`.
+ */
 import type { HandleCallee } from "../definition/calling/handle.ts";
 import type { Functions } from "../definition/function-definition.ts";
 import type { LatticeError } from "../model/error.ts";
@@ -39,7 +42,7 @@ export interface Runtime extends TurnServices {
   readonly previousBoot: BootId | undefined;
   /** The cluster's time in milliseconds, like `ctx.now`: later primaries agree on it. */
   readonly clusterNow: () => number;
-  /** For everything that happens later. It ends with the node. */
+  /** Schedules delayed work. Its jobs are canceled when the node stops. */
   readonly scheduler: Scheduler;
 
   readonly addresses: Addresses;
@@ -57,28 +60,39 @@ export interface Runtime extends TurnServices {
   readonly caller: Pick<NodeCaller, "id" | "change">;
   /** Watches a key, wherever it is led. */
   readonly follow: HandleCallee["watch"];
-  /** Asks a node. */
+  /** Sends requests to a particular node. */
   readonly requests: Pick<NodeRequests, "peers" | "ask">;
-  /** A client that shows this to a linked node is admitted as a node (`ofNodes`). */
+  /**
+   * The token with which a client is admitted by linked nodes as a node (the principal `ofNodes`).
+   */
   readonly ownToken: string;
   readonly operations: Pick<Operations, "isForClients" | "authorize">;
   readonly routes: Pick<Routes, "primaryOf" | "partitionCount">;
   readonly cluster: Pick<ClusterDriver, "members">;
-  /** What may be stored and sent while nodes of the last release may still be members. */
+  /**
+   * The cluster's format, which limits what may be stored and sent while older nodes may be
+   * members.
+   */
   readonly format: Pick<ClusterFormat, "current" | "require" | "speaks">;
   readonly clients: Pick<ClientSessions, "isConnected" | "push" | "hasRoom">;
 
-  /** Runs other definitions from the next turn on. `releasedAt` is the cluster time of their deploy. */
+  /**
+   * Replaces the function definitions from the next turn on. `releasedAt` is the cluster time of
+   * their deploy.
+   */
   readonly replaceFunctions: (functions: Functions, releasedAt: number) => void;
-  /** Stops the node, which cannot go on. */
+  /** Stops the node because of an unrecoverable error. */
   readonly fatal: (error: LatticeError) => void;
 
-  /** Tells operators what has happened. */
+  /** Publishes diagnostic events for operators. */
   readonly events: Pick<Announcer, "tell">;
-  /** Guards work that belongs to no call. */
+  /** Catches and reports exceptions of background work. */
   readonly defects: Defects;
   readonly buggify: Buggify;
 
-  /** Another feature, which must come before this one in the list. */
+  /**
+   * Returns another feature of this node, which must come before the caller in the list of
+   * features.
+   */
   use<T extends Hooks>(feature: Feature<T>): T;
 }

@@ -10,7 +10,7 @@ import type { NodeParts } from "../node/node-parts.ts";
 import type { Replica } from "../replication/replica.ts";
 import type { Entity } from "../state/entity.ts";
 
-/** The first reason why these nodes, which must be all running ones, are not idle. */
+/** Returns the first reason why a cluster is not idle. `nodes` must be all of its running nodes. */
 export function whyBusy(nodes: readonly LatticeNode[]): string | undefined {
   const parts = nodes.map((node) => node.parts);
   const first = parts[0];
@@ -24,7 +24,10 @@ export function whyBusy(nodes: readonly LatticeNode[]): string | undefined {
   );
 }
 
-/** Pending timers and tasks. They do not keep a cluster from being idle, but will cause more changes. */
+/**
+ * Describes work that is scheduled for later, such as timers and tasks. It does not keep a cluster
+ * from being idle, but will cause more changes.
+ */
 export function timersWaiting(nodes: readonly LatticeNode[]): string | undefined {
   for (const { parts, identity } of nodes) {
     const work = parts.hooks.workBefore("quiesce");
@@ -46,7 +49,10 @@ function nodeAlone(parts: readonly NodeParts[]): string | undefined {
   return alone && `${alone.self} has not found the cluster`;
 }
 
-/** Whether some node does not hold exactly the running processes alive. */
+/**
+ * Describes the first node whose view of the live members differs from the processes that really
+ * run.
+ */
 export function viewsDiffer(parts: readonly NodeParts[]): string | undefined {
   const running = new Map(parts.map(({ foundation: { identity } }) => [identity.id, identity]));
   for (const { cluster, foundation } of parts) {

@@ -1,4 +1,4 @@
-/** How busy a node has been lately. Its counters are read only when somebody asks. */
+/** Measures how busy a node has been lately. Its counters are read only on request. */
 import { sum } from "../../views/sum.ts";
 import type { NodeDemand } from "../../views/nodes-wanted.ts";
 import type { NodeParts } from "../node-parts.ts";
@@ -6,17 +6,17 @@ import type { NodeParts } from "../node-parts.ts";
 interface Reading {
   readonly at: number;
   readonly busyMs: number;
-  /** By partition. */
+  /** The number of calls so far, indexed by partition. */
   readonly calls: readonly number[];
 }
 
-/** The figures are of this time at least, or of the time since somebody asked last. */
+/** The time span that a demand report covers. It is longer if reports are requested less often. */
 const spanMs = 5_000;
 const readEveryMs = 1_000;
 
 export class DemandGauge {
   readonly #parts: NodeParts;
-  /** The oldest first. */
+  /** The recent readings of the node's counters, oldest first. */
   readonly #readings: Reading[];
 
   constructor(parts: NodeParts) {
@@ -31,7 +31,7 @@ export class DemandGauge {
     const now = readings.at(-1)!;
     while (readings.length > 2 && now.at - readings[1]!.at >= spanMs) readings.shift();
     const before = readings[0]!;
-    // Counters of keys fall when the least used are summed up.
+    // A count can fall when the least used keys are merged into one row.
     const calls = now.calls.map((count, at) => Math.max(0, count - before.calls[at]!));
     return {
       node: identity.id,

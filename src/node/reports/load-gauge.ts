@@ -1,6 +1,6 @@
 /**
- * How busy a node is now: the difference between two readings of its counters. They are read only
- * while somebody asks, and at most once a second, however many do.
+ * Measures a node's current load as the difference between two readings of its counters. They are
+ * read only on request, and at most once a second.
  */
 import type { Usage } from "../../runtime/metering/function-stats.ts";
 import type { Latency } from "../../runtime/metering/latencies.ts";
@@ -11,12 +11,12 @@ import type { FunctionStats } from "../stats.ts";
 
 export interface LoadReport {
   readonly functions: readonly FunctionReport[];
-  /** Calls a second, by partition. */
+  /** Calls per second, indexed by partition. */
   readonly partitions: readonly number[];
 }
 
 export interface FunctionReport extends Load {
-  /** Calls a second, by duration (`latencyBoundsMs`). */
+  /** Calls per second in each duration bucket of `latencyBoundsMs`. */
   readonly durations: readonly number[];
   readonly keys: readonly Load[];
 }
@@ -29,9 +29,9 @@ interface Reading {
 }
 
 const spanMsMin = 1_000;
-/** An older reading says nothing about now. */
+/** The maximum age of a reading from which the current load is computed. */
 const spanMsMax = 5_000;
-/** Of each function, those with the most CPU time since the start. */
+/** How many keys of each function are read, those with the most CPU time since the start first. */
 const keysRead = 50;
 
 export class LoadGauge {
@@ -41,13 +41,18 @@ export class LoadGauge {
   #report: Promise<LoadReport> | undefined;
   #isWaiting = false;
 
-  /** @param withKeys also the busiest keys and the sizes of states, which cost a look at each */
+  /**
+   * @param withKeys whether to report the busiest keys and the sizes of states, which takes a pass
+   *   over the keys
+   */
   constructor(parts: NodeParts, { withKeys }: { readonly withKeys: boolean }) {
     this.#withKeys = withKeys;
     this.#parts = parts;
   }
 
-  /** Takes a second if nobody has asked lately. */
+  /**
+   * Reports the current load. This takes a second if there is no recent reading to compare with.
+   */
   report(): Promise<LoadReport> {
     const ageMs = this.#parts.foundation.platform.clock.now() - (this.#last?.at ?? -Infinity);
     if (this.#report === undefined || (ageMs >= spanMsMin && !this.#isWaiting)) {
@@ -82,7 +87,7 @@ export class LoadGauge {
 }
 
 function between(before: Reading, now: Reading): LoadReport {
-  // Counters of keys fall when the least used are summed up.
+  // A count can fall when the least used keys are merged into one row.
   const rate = (count: number, earlier = 0): number =>
     (1_000 * Math.max(0, count - earlier)) / (now.at - before.at);
   const rates = (counts: readonly number[] = [], earlier: readonly number[] = []) =>

@@ -9,11 +9,14 @@ import type { PendingTaskView, PendingWork } from "../../views/views.ts";
 import type { NodeParts } from "../node-parts.ts";
 import { inputText, refusedSendOf, sendOf, showsState } from "./sends.ts";
 
-/** Of timers, and of sends; the rest is only counted. */
+/** The maximum number of timers, and of sends, that a report lists. The rest are only counted. */
 const listedMax = 100;
 const messageLengthMax = 500;
 
-/** @throws LatticeError `unavailable` if this node does not lead the key */
+/**
+ * Lists a key's tasks, timers and sends.
+ * @throws LatticeError `unavailable` if this node does not lead the key
+ */
 export function pendingWorkOf(parts: NodeParts, name: EntityName): PendingWork {
   const { partitions, registry, foundation } = parts;
   const replica = partitions.replica(partitions.partitionOf(name));
@@ -44,7 +47,10 @@ export function pendingWorkOf(parts: NodeParts, name: EntityName): PendingWork {
   };
 }
 
-/** What a step throws may quote the address of a database: it is redacted as in the log. */
+/**
+ * Redacts and shortens a task's last error, which may quote secrets such as the address of a
+ * database.
+ */
 function reportedTask(task: TaskView): PendingTaskView {
   if (task.lastError === undefined) return task;
   const text = readableText(task.lastError.message);

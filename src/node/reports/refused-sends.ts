@@ -9,26 +9,26 @@ import type { NodeParts } from "../node-parts.ts";
 import { refusedSendOf, showsState } from "./sends.ts";
 import { Visibility } from "./visibility.ts";
 
-/** The place of a refused send among those of the whole cluster. */
+/** The sort key of a refused send, which orders it among those of the whole cluster. */
 export interface SendPlace extends TimedSend {
   readonly sender: EntityName;
 }
 
 export interface RefusedQuery {
-  /** Whose grants decide which senders are listed. */
+  /** The principal whose grants decide which senders are listed. */
   readonly principal: Principal;
-  /** A function, `function/key`, or "" for all. */
+  /** The senders to list: a function, `function/key`, or "" for all. */
   readonly sender: string;
   readonly after?: SendPlace | undefined;
   readonly limit: number;
 }
 
 export interface RefusedReport {
-  /** Of all pages. */
+  /** The number of matching refused sends, over all pages. */
   readonly count: number;
-  /** Those among them whose senders the principal may not see. */
+  /** The number of matching sends whose senders the principal may not see. */
   readonly hiddenCount: number;
-  /** The partitions that it covers. */
+  /** The number of partitions that this report covers. */
   readonly partitionCount: number;
   readonly page: readonly { readonly place: SendPlace; readonly send: RefusedSendView }[];
 }
@@ -42,7 +42,10 @@ export function comparePlaces(a: SendPlace, b: SendPlace): number {
   return compareSends(a, b) || Number(a.sender > b.sender) - Number(a.sender < b.sender);
 }
 
-/** Takes one pass over the senders that keep any, and memory for two pages. */
+/**
+ * Returns one page of refused sends. It takes one pass over their senders, and memory for two
+ * pages.
+ */
 export function refusedSendsOf(
   parts: NodeParts,
   { principal, sender: wanted, after, limit }: RefusedQuery,
@@ -81,18 +84,21 @@ function filterOf(wanted: string): (sender: EntityName) => boolean {
   return (sender) => sender.startsWith(beginning);
 }
 
-/** Keeps the oldest `limit` of what it is offered. */
+/** Keeps the oldest `limit` of the sends that are offered to it. */
 class Oldest {
   readonly #limit: number;
   #found: Found[] = [];
-  /** Nothing later than this can get in. */
+  /** Sends that sort after this place cannot be among the oldest, and are rejected. */
   #bound: SendPlace | undefined;
 
   constructor(limit: number) {
     this.#limit = limit;
   }
 
-  /** @returns false if it is too late, and so is everything after it */
+  /**
+   * Adds a send as a candidate. Returns false if it is too new for the page, as all later sends
+   * then are.
+   */
   offer(found: Found): boolean {
     if (this.#bound !== undefined && comparePlaces(found.place, this.#bound) > 0) return false;
     if (this.#found.push(found) >= 2 * this.#limit) {

@@ -1,4 +1,7 @@
-/** Sent calls as one node reports them to another. Nothing is hidden yet but inputs. */
+/**
+ * Converts sends to the form in which nodes report them. Only inputs are withheld here;
+ * `Visibility` hides the rest.
+ */
 import { decodeValue } from "../../codec/value-bytes.ts";
 import { valueToJson } from "../../codec/value-json.ts";
 import { onPrefix } from "../../features/events/messages.ts";
@@ -11,7 +14,10 @@ import type { FailedSend } from "../../state/envelope/failed-sends.ts";
 import type { OutboxEntry } from "../../state/envelope/outbox.ts";
 import type { RefusedSendView, SendView } from "../../views/views.ts";
 
-/** Larger inputs are not even decoded: they may have megabytes, and the console polls. */
+/**
+ * The size of the largest input that is decoded for display. Inputs may have megabytes, and the
+ * console polls.
+ */
 const inputBytesMax = 4_096;
 const inputLengthMax = 200;
 

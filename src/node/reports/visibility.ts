@@ -1,7 +1,7 @@
 /**
- * What an operator may see of users' keys and data. `observe` alone shows counts and codes; the rest
- * follows the grants that reveal the same elsewhere. `operate` can export every key, so no name or
- * message is kept from it.
+ * Decides what an operator may see of users' keys and data. The grant `observe` alone shows counts
+ * and codes. Anything more needs the grant that reveals the same data elsewhere. `operate` can
+ * export every key, so it sees all names and messages.
  */
 import type { Registry } from "../../runtime/registry/registry.ts";
 import { splitEntityName, type EntityName } from "../../model/ids.ts";
@@ -20,22 +20,28 @@ export class Visibility {
     this.#registry = registry;
   }
 
-  /** That the key exists. */
+  /** Whether the operator may learn that the key exists. */
   seesName(entity: EntityName): boolean {
     return this.mayOperate || this.#may("list", entity);
   }
 
-  /** Its state, and the inputs of its timers and sends, which are made from it. */
+  /**
+   * Whether the operator may see the key's state, and the inputs of its timers and sends, which
+   * derive from the state.
+   */
   seesState(entity: EntityName): boolean {
     return this.#may("watch", entity) && showsState(this.#registry, entity);
   }
 
-  /** What its handlers told their callers, which may quote both key and state. */
+  /**
+   * Whether the operator may see the error messages of the key's handlers, which may quote both key
+   * and state.
+   */
   seesMessages(entity: EntityName): boolean {
     return this.mayOperate || (this.seesName(entity) && this.seesState(entity));
   }
 
-  /** A send without what must stay hidden. */
+  /** Returns a send without the details that the operator may not see. */
   send(sender: EntityName, send: SendView): SendView {
     const { id, target, operation, input, at } = send;
     return {
@@ -47,14 +53,17 @@ export class Visibility {
     };
   }
 
-  /** The same for one that was refused. */
+  /** Returns a refused send without the details that the operator may not see. */
   refusedSend(send: RefusedSendView): RefusedSendView {
     const { sender, target, code } = send;
     const message = this.seesMessages(target) ? send.message : undefined;
     return { sender, ...this.send(sender, send), code, message };
   }
 
-  /** A task without what must stay hidden: a step is retried after an exception, so its error is one. */
+  /**
+   * Removes the message of a task's last error unless the principal has `operate`, because it is
+   * the text of an exception.
+   */
   task(task: PendingTaskView): PendingTaskView {
     const { lastError } = task;
     if (lastError === undefined || this.mayOperate) return task;

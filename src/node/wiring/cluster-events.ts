@@ -1,4 +1,4 @@
-/** Which parts hear of what membership finds out. */
+/** Passes the events of membership to the parts of a node. */
 import { isFinal } from "../../membership/member.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { NodeId } from "../../model/ids.ts";
@@ -54,7 +54,7 @@ export function clusterEvents(parts: NodeParts): ClusterEvents {
   };
 }
 
-/** What membership has forgotten of a dead node is forgotten here too, unless a copy names it. */
+/** Drops the peers that membership has forgotten, unless a copy of a partition still names them. */
 function forgetPeers({ cluster: { members }, peers, partitions }: NodeParts): void {
   // The members include this node, and the peers do not.
   if (peers.count < members.size) return;
@@ -63,8 +63,8 @@ function forgetPeers({ cluster: { members }, peers, partitions }: NodeParts): vo
 }
 
 /**
- * What a node runs counts until it has left for good, and not only while it lives: calls may wait for it
- * that were sent before it crashed.
+ * Forgets the functions of nodes that have left permanently. Those of a crashed node still count,
+ * because calls sent before the crash may be waiting for it.
  */
 function forgetFunctions(parts: NodeParts): void {
   const { members } = parts.cluster;

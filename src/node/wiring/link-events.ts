@@ -1,4 +1,4 @@
-/** Which parts hear of what happens to the links. */
+/** Passes the events of links to the parts of a node. */
 import { LatticeError } from "../../model/error.ts";
 import { processId } from "../../model/ids.ts";
 import type { LinkEvents } from "../../runtime/links/link-events.ts";
@@ -8,7 +8,7 @@ import { tooOldAdvice } from "../../wire/agreement.ts";
 import type { NodeParts } from "../node-parts.ts";
 import { receive } from "./node-messages.ts";
 
-/** Refusals by a node that this one cannot form a cluster with. */
+/** The refusal codes which mean that two nodes cannot form a cluster. */
 const mismatches = new Set(["cluster_mismatch", "settings_mismatch", "protocol_mismatch"]);
 
 export function linkEvents(parts: NodeParts): LinkEvents {
@@ -17,7 +17,8 @@ export function linkEvents(parts: NodeParts): LinkEvents {
       parts.wasLinked = true;
       parts.format.linkUp(peer.id);
       parts.fence.linkUp(peer.id);
-      // From now on these parts are not built anew (`LatticeNode`, boot ids).
+      // A linked node never rebuilds its parts with a higher boot id, so it will not restore its
+      // copies again.
       parts.foundation.disk?.releaseRestored();
       const isNew = parts.peers.linkUp(processId(peer.id, peer.boot));
       parts.cluster.linkUp(peer);
@@ -75,7 +76,7 @@ export function linkEvents(parts: NodeParts): LinkEvents {
   };
 }
 
-/** Nodes that do not fit together. */
+/** Returns the handlers for refused handshakes between nodes. */
 function refusalEvents(
   parts: NodeParts,
 ): Pick<LinkEvents, "refused" | "unproven" | "strangerRefused"> {
@@ -83,7 +84,7 @@ function refusalEvents(
   const refusals = new RefusalLog(clock, logger);
   return {
     refused: (address, code, reason) => {
-      // A node that is too old to link does not know the way out.
+      // A node that is too old to link cannot give the advice itself.
       const message = code === "protocol_mismatch" ? `${reason} (${tooOldAdvice})` : reason;
       if (code === "duplicate_node") {
         parts.foundation.fatal(new LatticeError("failed_precondition", message));

@@ -1,4 +1,4 @@
-/** Which part gets a message from another node. */
+/** Dispatches each message from another node to the part that handles it. */
 import { processId, type NodeId } from "../../model/ids.ts";
 import type { Message, NodeIdentity } from "../../wire/messages.ts";
 import { ConnectionCalls } from "../../runtime/clients/connection-calls.ts";
@@ -10,7 +10,8 @@ export function receive(parts: NodeParts, peer: NodeIdentity, message: Message):
       parts.cluster.receive(peer.id, message.message);
       return;
     case "replication":
-      // Whoever speaks of partitions has some, or a disk that has.
+      // A replication message proves that the cluster exists: its sender has partitions, in memory
+      // or on disk.
       parts.bootstrap.found();
       if (message.to === parts.self) parts.partitions.receive(message.from, message.message);
       return;

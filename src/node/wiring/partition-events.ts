@@ -1,4 +1,4 @@
-/** Which parts hear of what happens to the partitions and their disk. */
+/** Passes the events of the partitions and the disk to the parts of a node. */
 import { nodeOf, type PartitionId } from "../../model/ids.ts";
 import type { RoleChange } from "../../replication/effect.ts";
 import type { PartitionEvents } from "../../runtime/partitions/partition-events.ts";
