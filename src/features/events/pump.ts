@@ -27,18 +27,30 @@ import {
 import { gapOf } from "./read.ts";
 import { routesOf, windowOf, type Route } from "./routes.ts";
 
-/** Events wait so long for a follower that this code does not know: a deploy may be under way. */
+/**
+ * How long events are kept for a following function that this node does not define, because a
+ * deploy may be in progress.
+ */
 const unknownFollowerMs = 24 * 3_600_000;
 
 export interface EventServices extends TurnServices {
   readonly eventWindow: number;
-  /** Other features add rules: each gives a stamp from which events stay, whatever `eventsKept` is. */
+  /**
+   * Retention rules of other features. Each returns a hybrid time from which events are kept,
+   * regardless of `eventsKept`.
+   */
   readonly keepRules: ((turn: Turn) => number)[];
-  /** How many events each function has missed of the sources here, since the node started. */
+  /**
+   * How many events from this node's sources each following function has missed since the node
+   * started.
+   */
   readonly missedBy: Map<string, number>;
 }
 
-/** Ends the work of a turn that has emitted events or used the feed. */
+/**
+ * Appends a turn's events to the feed, forwards what fits into the outbox, and drops old events. It
+ * runs just before the commit.
+ */
 export function pump(turn: Turn, services: EventServices): void {
   const draft = turn.draft!;
   const { feed, emitted } = draft;
@@ -61,7 +73,10 @@ export function pump(turn: Turn, services: EventServices): void {
   if (feed.first > first) countMissed(feed, first, services.missedBy);
 }
 
-/** @param from the first of the events that were just dropped */
+/**
+ * Counts, for each follower, the dropped events that it had not received.
+ * @param from the number of the first event that was just dropped
+ */
 function countMissed(feed: Feed, from: number, missedBy: Map<string, number>): void {
   for (const [follower, { next }] of feed.cursors) {
     const count = feed.first - Math.max(from, next);
@@ -69,7 +84,7 @@ function countMissed(feed: Feed, from: number, missedBy: Map<string, number>): v
   }
 }
 
-/** Whether a commit of its own would bring the feed of this entity further. */
+/** Whether an entity's feed has pending work that an extra commit could do now. */
 export function needsPump(
   entity: Entity,
   address: EntityAddress,
@@ -89,10 +104,10 @@ export function needsPump(
 }
 
 /**
- * Tells the sources of a restored key that it follows them: feeds are in no backup. What the outbox
- * cannot hold waits in the feed.
- * @param followed the token for each source
- * @throws LatticeError `unavailable` if a fork would have to write such a feed
+ * Subscribes a restored key to its event sources again, because backups of format 1 hold no feeds.
+ * Subscriptions that do not fit into the outbox wait in the feed.
+ * @param followed the subscription token for each source
+ * @throws LatticeError `unavailable` if they would have to wait in a fork
  */
 export function followAgain(
   turn: Turn,
@@ -124,7 +139,10 @@ function tellSources(turn: Turn, services: EventServices): void {
   }
 }
 
-/** As large as that of one of two followers, so that events and handlers have room beside it. */
+/**
+ * Returns the share of the outbox for renewing subscriptions: at most a quarter, which leaves room
+ * for events and sends.
+ */
 function windowToSources({ outbox }: Pick<Entity, "outbox">, services: EventServices): Window {
   return new Window(outbox.entries, followOperation, 2, services);
 }
@@ -147,7 +165,7 @@ class Window {
     for (const call of outbox) if (windowOf(call) === follower) this.add(call);
   }
 
-  /** For so many calls. */
+  /** How many more calls fit into this share of the outbox. */
   get room(): number {
     return this.#bytes < this.#bytesMax ? Math.max(0, this.#countMax - this.#count) : 0;
   }
@@ -162,7 +180,7 @@ class Window {
   }
 }
 
-/** What one commit passes on to one follower. */
+/** Moves events from the feed into the outbox for one following function, within one commit. */
 class Delivery {
   readonly #turn: Turn;
   readonly #services: EventServices;
@@ -206,7 +224,7 @@ class Delivery {
     }
   }
 
-  /** False when nothing more can be done. */
+  /** Forwards the follower's next event. Returns false if there is none, or it has to wait. */
   #passNext(): boolean {
     const { feed } = this.#draft;
     const { follower } = this.#route;
@@ -227,12 +245,15 @@ class Delivery {
     return true;
   }
 
-  /** The events from this one on are gone. A gap takes the place of the newest event. */
+  /**
+   * Moves a follower past events that were dropped before it got them. A follower that handles gaps
+   * gets one gap event instead of its whole backlog.
+   */
   #skip(from: number): boolean {
     const { feed } = this.#draft;
     const { follower, hearsGaps } = this.#route;
     const { values, platform } = this.#services;
-    // The state has to be that behind the last event, without the changes of a handler.
+    // A gap carries the state as of the last event, so it must not include a handler's changes.
     if (hearsGaps && (!this.#turn.operation.isInternal || feed.hasUnplaced)) return false;
     const missed = (hearsGaps ? feed.next : feed.first) - from;
     const fields = { source: this.#turn.name, follower, missed };

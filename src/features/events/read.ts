@@ -1,7 +1,7 @@
 /**
- * The events of an entity for a reader. A cursor is the number and the stamp of an event: numbers come
- * again when an entity begins anew, or a cluster has lost its last commits, and then the reader is told of
- * a gap.
+ * Reads an entity's events in pages. A cursor holds an event's number and timestamp, because
+ * numbers repeat when an entity is recreated or a cluster loses its last commits. In that case the
+ * reader gets a gap event.
  */
 import { gapEvent, type EntityEvent, type EventPage } from "../../definition/events.ts";
 import { LatticeError } from "../../model/error.ts";
@@ -17,13 +17,14 @@ import type { Turn } from "../../runtime/turns/turn.ts";
 import type { ValueCodec } from "../../runtime/turns/turn-services.ts";
 import { eventNamesOf } from "./declared.ts";
 
-/** A page ends with the event that brings it above this. */
+/** A page of events ends as soon as it reaches this size. */
 const pageBytes = 256 * 1024;
 const gapStateBytesMax = 512 * 1024;
 const cursorPattern = /^([0-9a-z]{1,11})\.([0-9a-z]{1,11})$/;
 
 /**
- * @param after a cursor; "now" for the newest event alone, `undefined` for all that are kept
+ * Returns one page of an entity's events.
+ * @param after a cursor; "now" for only the newest event; `undefined` to start at the oldest
  * @throws LatticeError `invalid_argument`; `unavailable` for a moment after a merge
  */
 export function readEvents(turn: Turn, after: unknown, values: ValueCodec): EventPage {
@@ -50,7 +51,10 @@ export function readEvents(turn: Turn, after: unknown, values: ValueCodec): Even
   return { from: after as string, to: cursor, events: [gap], hasMore: false };
 }
 
-/** The data of a `Gap`, in a turn that has not changed the state. */
+/**
+ * Builds a gap event's data: the number of missed events, and the state unless it is too large. The
+ * turn must not have changed the state.
+ */
 export function gapOf(
   { draft, operation }: Turn,
   missed: number | null,
@@ -63,7 +67,10 @@ export function gapOf(
   return values.encode(state).length > gapStateBytesMax ? { missed } : { missed, state };
 }
 
-/** Where `migrate` fails, which calls are told, events go on: with what is stored. */
+/**
+ * Returns an entity's migrated state, or its stored state if `migrate` fails, so that events keep
+ * flowing.
+ */
 function stateOf(entity: Entity, registered: RegisteredFunction): Value {
   const stored = (): Value => plainOf(entity, registered.shape) as Value;
   try {
@@ -87,7 +94,10 @@ function pageOf(feed: Feed, first: number, values: ValueCodec): EventPage {
   return { from: cursorOf(feed, first - 1), to: cursorOf(feed, next - 1), events, hasMore };
 }
 
-/** Older events are dropped with the next commit, and not shown until then. */
+/**
+ * Returns the number of the first event at or after `stamp`. Older events are hidden until the next
+ * commit drops them.
+ */
 function firstSince(feed: Feed, stamp: number): number {
   let { first } = feed;
   while (first < feed.next && feed.stampOf(first)! < stamp) first += 1;

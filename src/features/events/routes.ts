@@ -1,4 +1,4 @@
-/** Which calls the events of an entity become, for each function that follows it. */
+/** Turns an entity's events into calls to each function that follows it. */
 import { gapEvent, type Subscription } from "../../definition/events.ts";
 import { checkKey } from "../../model/names.ts";
 import type { Feed, StoredEvent } from "../../state/envelope/feed.ts";
@@ -13,12 +13,15 @@ import { relayFunction, tables, type Heard, type Relayed } from "./messages.ts";
 export type RouteServices = Pick<TurnServices, "registry" | "values" | "platform">;
 
 export interface Route {
-  /** The name of the function. */
+  /** The name of the function that receives the events. */
   readonly follower: string;
   readonly hearsGaps: boolean;
-  /** The code that chooses the recipients must not run, so the events wait. */
+  /** Whether the code that chooses the recipients is quarantined, so the events must wait. */
   readonly isQuarantined: boolean;
-  /** By a name of the recipient which stays the same: an event may take several commits. */
+  /**
+   * Returns the calls that deliver an event, by recipient. The names are stable, because delivering
+   * one event may take several commits.
+   */
   calls(feed: Feed, event: StoredEvent, number: number): ReadonlyMap<string, () => SendRequest>;
 }
 
@@ -29,8 +32,8 @@ export function routesOf(address: EntityAddress, services: RouteServices): reado
 }
 
 /**
- * In whose window a call in an outbox counts: the function that it takes events to, `followOperation`
- * for those to sources, `undefined` for other calls.
+ * Returns whose share of the outbox a call counts toward: the receiving function for an event,
+ * `followOperation` for a subscription, and `undefined` for other calls.
  */
 export function windowOf({ functionName, key, operation }: SendRequest): string | undefined {
   if (functionName === relayFunction) return messages.followerOfRelay(key);
@@ -82,7 +85,10 @@ function sourceRoute(
   };
 }
 
-/** A mistake of a follower is not the source's: that goes on. */
+/**
+ * Returns the keys that a subscription routes an event to. If the follower's code throws, the error
+ * is logged and the source is unaffected.
+ */
 function keysOf(
   { event, handler, recipients }: Subscription,
   data: Uint8Array,

@@ -1,14 +1,12 @@
 /**
- * Clears expired entities away. Nobody sees anything of them, so there is no hurry: whoever leads
- * them first notes that they have lapsed (for functions with an `onExpire` its turn has done that),
- * and deletes them a day later. If a wrong clock was the cause, that leaves a day to set it right,
- * and with the right time their state is there again.
+ * Deletes expired entities. They are already invisible, so there is no hurry: the primary first
+ * marks them as lapsed (the turn of `onExpire` does that, if there is one), and deletes them a day
+ * later. If a wrong clock caused the expiry, correcting it within that day brings the state back.
  *
- *     expired ─▶ lapsed ── a day ──▶ deleted ── an hour ──▶ forgotten, like all that is deleted
+ *     expired ─▶ lapsed ── a day ──▶ deleted ── an hour ──▶ forgotten, like any deleted entity
  *
- * Finding them costs a pass over the entities of a partition. It is made only where something is
- * due, and the work is spread: so many entities of a partition at a time, and more when these are
- * committed.
+ * Finding them takes a scan of a partition. Only partitions with something due are scanned, in
+ * batches, each of which waits for the previous one to commit.
  */
 import { expireOperation } from "../../definition/expiry.ts";
 import type { Runtime } from "../../runtime/feature.ts";
@@ -22,24 +20,24 @@ import type { Entity } from "../../state/entity.ts";
 
 /** How long expired entities are kept. */
 const lapsedKeptMs = 24 * 60 * 60 * 1_000;
-/** How often a partition is looked at, at most. */
+/** The minimum time between two scans of a partition for expired entities. */
 const sweepMs = 60_000;
-/** Entities of a partition that are changed together. */
+/** How many expired entities of a partition are processed in one batch. */
 const atOnce = 256;
-/** One partition at a time. */
+/** The sweep visits one partition at a time, with a pause in between. */
 const pace: Pace = { sliceSize: 1, pauseMs: 2 };
 
 /** A pass over the entities of a partition. */
 interface Pass {
   readonly entities: Iterator<Entity>;
-  /** Changes of some of them that are not committed yet. */
+  /** The number of changes in the current batch that are not committed yet. */
   openCount: number;
 }
 
 export class ExpirySweep {
   readonly #runtime: Runtime;
   readonly #keptMs: number;
-  /** Due when there is something to do in the partition. */
+  /** The job that starts each partition's next sweep. */
   readonly #jobs = new Map<PartitionId, Job>();
   readonly #passes = new Map<PartitionId, Pass>();
   readonly #scan: PacedScan<PartitionId>;
@@ -53,14 +51,14 @@ export class ExpirySweep {
     });
   }
 
-  /** This node leads an entity that may expire. */
+  /** Schedules a sweep for an entity that this node leads and that has an expiry time. */
   note(partition: PartitionId, entity: Entity): void {
-    // No step comes before its expiry.
+    // A sweep that comes before this expiry will find the entity anyway.
     if (entity.expireAt! >= (this.#jobs.get(partition)?.dueAt ?? Infinity)) return;
     this.#lookAt(partition, this.#nextStepAt(partition, entity));
   }
 
-  /** Memory is short: looks at once where something may have expired. */
+  /** Immediately sweeps the partitions that are short of memory and may hold expired entities. */
   makeRoom(): void {
     for (const [partition, { dueAt }] of this.#jobs) {
       if (dueAt === Infinity || this.#passes.has(partition)) continue;
@@ -68,13 +66,16 @@ export class ExpirySweep {
     }
   }
 
-  /** This node no longer leads the partition. */
+  /** Stops sweeping a partition that this node no longer leads. */
   partitionEnded(partition: PartitionId): void {
     this.#cancelLook(partition);
     this.#passes.delete(partition);
   }
 
-  /** Something is to be done in a partition then. Rounded up, so that one pass finds many. */
+  /**
+   * Schedules a sweep of a partition. The time is rounded up, so that one sweep handles many
+   * entities.
+   */
   #lookAt(partition: PartitionId, at: number): void {
     const { scheduler, clusterNow } = this.#runtime;
     const periodMs = Math.min(sweepMs, this.#keptMs);
@@ -97,7 +98,7 @@ export class ExpirySweep {
     else this.#scan.add(partition);
   }
 
-  /** Begins a pass, or goes on with it. */
+  /** Starts or continues the sweep of a partition. */
   #visit(partition: PartitionId): void {
     const { partitions, clusterNow } = this.#runtime;
     const replica = partitions.replica(partition);
@@ -106,7 +107,7 @@ export class ExpirySweep {
     if (pass === undefined) {
       pass = { entities: replica.awakeEntities()[Symbol.iterator](), openCount: 0 };
       this.#passes.set(partition, pass);
-      // Whatever comes later is noted anew.
+      // The pass schedules the next one for entities that are not due yet.
       this.#cancelLook(partition);
     }
     const now = clusterNow();
@@ -128,7 +129,7 @@ export class ExpirySweep {
     return due;
   }
 
-  /** When the entity is to be changed next; `Infinity`: not by this. */
+  /** When the sweep must next mark the entity as lapsed or delete it, or `Infinity` for never. */
   #nextStepAt(partition: PartitionId, entity: Entity): number {
     const { expireAt = Infinity, lapsedAt } = entity;
     if (expireAt === Infinity) return Infinity;
@@ -147,7 +148,7 @@ export class ExpirySweep {
     const { turns, addresses } = this.#runtime;
     const { lapsedAt } = entity;
     const end = entity.expiryTimer("");
-    // A call may have begun it anew by then.
+    // A call may recreate the entity before this turn runs.
     const change = (draft: Draft): void => {
       if (end !== undefined) draft.take(end, now);
       else if (draft.lapsedAt === lapsedAt) draft.delete();

@@ -1,8 +1,7 @@
 /**
- * How turns and timers meet an entity that has a time to expire. From then on nobody sees anything
- * of it. If its function has an `onExpire`, that runs as the turn of a timer which is read off the
- * expiry: its commit notes that the entity has lapsed, so it takes effect once. Whoever calls the
- * entity before that lets it run first.
+ * Applies expiry to turns and timers. An expired entity appears empty. `onExpire` runs as a timer
+ * derived from the expiry time; its commit marks the entity as lapsed, so it takes effect once. A
+ * call that arrives before that commit makes `onExpire` run first.
  */
 import { checkLifetime, expireOperation } from "../../definition/expiry.ts";
 import type { LatticeError } from "../../model/error.ts";
@@ -58,7 +57,7 @@ export function timersOf(
   return last === undefined ? own : [...own, last];
 }
 
-/** Lets `onExpire` run before a call that would begin an expired entity anew. */
+/** Makes `onExpire` run before a call that would recreate an expired entity. */
 function onExpireBefore(turn: Turn, entity: Entity): Admission | undefined {
   const { operation, request, hadPrelude } = turn;
   if (operation.isQuery || request.trigger !== undefined || hadPrelude) return undefined;

@@ -9,12 +9,15 @@ import type { FailedSend, FailedSends } from "../../state/envelope/failed-sends.
 /** An entity with refused sends. */
 export interface RefusedSender {
   readonly name: EntityName;
-  /** Oldest first; never empty. */
+  /** The entity's refused sends, oldest first. Never empty. */
   readonly sends: readonly FailedSend[];
 }
 
 interface Entry extends RefusedSender {
-  /** What `sends` was computed from, which takes too long to repeat with every commit. */
+  /**
+   * The stored failures that `sends` was computed from, kept to avoid recomputing it on every
+   * commit.
+   */
   readonly failures: FailedSends;
 }
 
@@ -22,7 +25,7 @@ export class FailedSendIndex {
   readonly #partitions = new Map<PartitionId, Map<EntityName, Entry>>();
   #count = 0;
 
-  /** Of sends, not of senders. */
+  /** The total number of refused sends. */
   get count(): number {
     return this.#count;
   }
@@ -31,7 +34,7 @@ export class FailedSendIndex {
     for (const entries of this.#partitions.values()) yield* entries.values();
   }
 
-  /** The committed state of an entity that this node leads moved on. */
+  /** Updates the index after a commit to an entity that this node leads. */
   entityChanged(partition: PartitionId, { name, outbox: { failures } }: Entity): void {
     // Fast path: most clusters have none.
     if (this.#count === 0 && failures.kept.length === 0) return;
@@ -47,7 +50,7 @@ export class FailedSendIndex {
     }
   }
 
-  /** This node no longer leads the partition. */
+  /** Forgets the refused sends of a partition that this node no longer leads. */
   partitionEnded(partition: PartitionId): void {
     const entries = this.#partitions.get(partition);
     for (const { sends } of entries?.values() ?? []) this.#count -= sends.length;

@@ -1,7 +1,6 @@
 /**
- * What an operator can do with a finally refused call. These are internal operations of the sending
- * entity: like every call they can be made on any node, run on the primary in the order of the
- * entity's turns, and take effect once.
+ * The operations that redeliver and discard refused sends. Like any call, they can be made on any
+ * node, run as turns of the sending entity on its primary, and take effect once.
  */
 import { quote } from "../../definition/checks/known-names.ts";
 import { LatticeError } from "../../model/error.ts";
@@ -13,18 +12,18 @@ import type { SendId } from "../../state/envelope/send.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import { turnError } from "../../runtime/turns/turn-failures.ts";
 
-/** Removes it from the failed calls and sends it again, in one commit. */
+/** The operation that moves a refused send back into the outbox, in one commit. */
 export const redeliverOperation = "(redeliver)";
-/** Removes it from the failed calls. */
+/** The operation that deletes a refused send. */
 export const discardOperation = "(discard)";
 
-/** Changes the failed send that its input names. */
+/** Creates an operation that applies `change` to the refused send whose id is its input. */
 export function failedSendOperation(
   { registry, values }: TurnServices,
   change: (draft: Draft, id: SendId) => void,
 ): TurnOperation {
   return draftOperation(registry, (draft, turn) => {
-    // Its refusals depend on the state it sees, as with a handler.
+    // As with a handler, a refusal depends on the state that the turn has read.
     turn.hasRun = true;
     try {
       change(draft, failedSend(draft, turn, values.decode(turn.request.input)));

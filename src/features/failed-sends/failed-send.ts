@@ -1,21 +1,20 @@
 /**
- * A finally refused call as an operator sees it: plain data. Part of the public types, so it
- * mentions no internal type.
+ * Refused sends as operators see them. These types are public, so they mention no internal type.
  */
 import type { ErrorCode } from "../../model/error.ts";
 import type { Value } from "../../model/value.ts";
 
-/** A call that was sent with `ctx.send` and refused for good. */
+/** A call that was sent with `ctx.send` and permanently refused. */
 export interface FailedSend {
-  /** Who sent it: `function/key`. */
+  /** The key that sent the call, as `function/key`. */
   readonly sender: string;
-  /** Identifies it among those of its sender; opaque. */
+  /** An opaque id of the send, unique for its sender. */
   readonly id: string;
-  /** Where it was to go: `function/key`. */
+  /** The key that the call was sent to, as `function/key`. */
   readonly target: string;
   readonly operation: string;
   readonly input: Value | undefined;
-  /** Why it was refused. */
+  /** The error code with which the call was refused. */
   readonly code: ErrorCode;
   readonly message: string;
   /** When the refusal was recorded, in milliseconds since the epoch by the cluster's clock. */
@@ -24,10 +23,10 @@ export interface FailedSend {
 
 /** Which failed sends are listed. */
 export interface FailedSendFilter {
-  /** Of senders of this function. */
+  /** Lists only the sends made by this function. */
   readonly function?: string | undefined;
-  /** Of senders with this key. */
+  /** Lists only the sends made by this key. */
   readonly key?: string | undefined;
-  /** At most so many. @default 1,000 */
+  /** The maximum number of sends to list. @default 1,000 */
   readonly limit?: number | undefined;
 }

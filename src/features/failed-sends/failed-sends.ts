@@ -1,4 +1,4 @@
-/** Lists the finally refused calls of the entities that a node leads. */
+/** Lists the permanently refused sends of the entities that a node leads. */
 import { decodeValue } from "../../codec/value-bytes.ts";
 import { quote } from "../../definition/checks/known-names.ts";
 import { checkOptions, hidden, integer } from "../../definition/checks/options.ts";
@@ -19,8 +19,8 @@ const text = {
 const rules = { function: text, key: text, limit: { ...integer(1), default: 1_000 } };
 
 /**
- * Those of the entities that this process leads, sender by sender, oldest first. Looks at every
- * entity.
+ * Lists the refused sends of the entities that this node leads, grouped by sender, oldest first. It
+ * scans every entity.
  * @throws LatticeError `invalid_argument` for an invalid filter
  */
 export function failedSendsOf(
@@ -72,7 +72,7 @@ function listed(sender: EntityName, send: KeptSend): FailedSend {
   };
 }
 
-/** @throws LatticeError `invalid_argument` */
+/** Checks that a sender is given as `function/key`. @throws LatticeError `invalid_argument` */
 export function checkSender(sender: unknown): EntityName {
   if (typeof sender === "string" && sender.includes("/")) return sender;
   throw new LatticeError(

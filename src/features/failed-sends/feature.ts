@@ -1,4 +1,4 @@
-/** Sends that were refused for good: counting, listing, redelivering and discarding them. */
+/** Counts, lists, redelivers and discards permanently refused sends. */
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Hooks } from "../../runtime/hooks.ts";
 import { FailedSendIndex } from "./failed-send-index.ts";

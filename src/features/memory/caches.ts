@@ -1,10 +1,10 @@
 /**
- * The entities of functions with `cache`, which go when memory is short, the least recently used ones
- * first. Whoever leads them deletes them, so they go from all copies.
+ * Evicts the least recently used entities of functions with `cache` when memory is short. The
+ * primary deletes them, so they disappear from all copies.
  *
- * How many fit is learned: when an owner of a partition needs too much memory, the partition may have
- * fewer than it has, and once all owners have room again slowly more. Each new one then takes the
- * place of the oldest, so that a full cache does not wait for the next shortage.
+ * A partition's capacity adapts: it shrinks when an owner uses too much memory, and grows slowly
+ * once all owners have room. At capacity, each new entity replaces the oldest, so a full cache does
+ * not wait for the next shortage.
  */
 import type { Runtime } from "../../runtime/feature.ts";
 import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
@@ -21,18 +21,21 @@ import type { Draft } from "../../state/draft.ts";
 
 /** How much of its memory a node should use once caches have made room. */
 const targetShare = 0.6;
-/** How fast caches may grow again, with each garbage collection. */
+/**
+ * The factor by which a cache's capacity grows after each garbage collection that finds enough free
+ * memory.
+ */
 const growth = 1.05;
-/** Fewer names are not worth looking through. */
+/** A cache with fewer names than this is not scanned for deleted entities. */
 const tidyMin = 64;
 
 /** The cached entities of a partition that this node leads. */
 interface Cache {
-  /** Those that were called here, the least recently used first. */
+  /** The names of the cached entities, least recently used first. */
   readonly names: Set<EntityName>;
-  /** So many may stay. */
+  /** The cache's current capacity, in entities. */
   most: number;
-  /** With so many names, those that are gone are looked for. */
+  /** The number of names at which the cache is next scanned for deleted entities. */
   tidyAt: number;
 }
 
@@ -45,12 +48,15 @@ export class Caches {
     this.#runtime = runtime;
   }
 
-  /** Entities that had to go. */
+  /** The number of entities evicted since the node started. */
   get evictedCount(): number {
     return this.#evictedCount;
   }
 
-  /** A call of a cached entity that this node leads has run. */
+  /**
+   * Marks a cached entity as the most recently used, and evicts others if the cache is over
+   * capacity.
+   */
   used({ partition, name }: EntityAddress): void {
     const entity = this.#runtime.partitions.replica(partition)?.tip(name, false);
     if (entity === undefined || entity.stateBytes === 0) return;
@@ -87,7 +93,10 @@ export class Caches {
     }
   }
 
-  /** With what was last called before this node led the partition: that goes first. */
+  /**
+   * Rebuilds a partition's cache to include entities last called before this node led it. They are
+   * evicted first.
+   */
   #whole(partition: PartitionId): Cache {
     const { registry, partitions } = this.#runtime;
     const known = this.#caches.get(partition)?.names ?? new Set();
@@ -101,7 +110,7 @@ export class Caches {
     return cache;
   }
 
-  /** Forgets those that have expired or were deleted. */
+  /** Removes from a cache the names of entities that no longer have state. */
   #tidy(partition: PartitionId, cache: Cache): void {
     const replica = this.#runtime.partitions.replica(partition);
     for (const name of cache.names) {
@@ -130,4 +139,3 @@ function evict(draft: Draft): void {
   draft.delete();
 }
 
-/** What fails is led by another node now. */

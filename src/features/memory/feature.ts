@@ -6,7 +6,10 @@ import type { Turn } from "../../runtime/turns/turn.ts";
 import type { Entity } from "../../state/entity.ts";
 import { Caches } from "./caches.ts";
 
-/** Memory does not become free in a moment. */
+/**
+ * The retry delay for a call refused for lack of memory. It is long, because memory is freed
+ * slowly.
+ */
 const retryAfterMs = 10_000;
 
 export const memoryFeature = (runtime: Runtime) => {

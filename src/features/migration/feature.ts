@@ -37,7 +37,10 @@ export function migrationFeature({
   };
 }
 
-/** What was sent and timers are kept for a version that can migrate; other callers are told at once. */
+/**
+ * Builds the error for a failed `migrate`. It is retryable for sends and timers, which wait for
+ * fixed code, and final for other callers.
+ */
 function migrationFailed(
   turn: Turn,
   from: number,

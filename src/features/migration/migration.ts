@@ -1,10 +1,10 @@
 /**
- * Runs `migrate` of a definition on state that older code has written last: in front of every turn that
- * finds such state, and for watchers. Which code wrote last is kept in `state/envelope/code-version.ts`.
+ * Runs a function's `migrate` on state that older code wrote last: before every turn that finds
+ * such state, and for watchers. `state/envelope/code-version.ts` records which code wrote last.
  *
- * Nodes of both versions serve during a deploy, so it runs again whenever the older ones have written. One
- * that would add the same again is refused in its first run, where its author sees it, and not found in
- * wrong sums after a deploy: so it runs twice each time.
+ * Old and new nodes both serve during a deploy, so `migrate` may run repeatedly and must be
+ * idempotent. It is therefore run twice each time, and refused if the second run adds anything. Its
+ * author sees that immediately, instead of finding wrong sums after a deploy.
  */
 import type { MapKind, Shape } from "../../definition/kinds.ts";
 import { notAtOnce } from "../../definition/migration.ts";
@@ -23,13 +23,15 @@ import type { CodeSite } from "../../runtime/registry/user-code.ts";
 
 type Migrated = Pick<RegisteredFunction, "shape" | "code" | "definition" | "userCode">;
 
-/** Relative difference of two sums that are the same but for rounding. */
+/**
+ * Two sums count as equal if their relative difference is at most this, which allows for rounding.
+ */
 const roundingMax = 1e-9;
 
 /**
- * Brings the state in a draft up to its code.
- * @param entity that the draft was made of
- * @throws whatever `migrate` throws; DataError for a change that would lose something
+ * Migrates the state in a draft to its function's current version.
+ * @param entity the entity that the draft was made from
+ * @throws whatever `migrate` throws; DataError for a change that would lose or duplicate data
  */
 export function migrate(
   draft: Draft,
@@ -64,9 +66,9 @@ export function migrationSite({ name }: Entity): CodeSite {
 }
 
 /**
- * The whole state as plain values, as queries of this code are shown it before a handler writes it;
- * `undefined`: as it is stored.
- * @throws as `migrate`
+ * Returns an entity's migrated state as plain values, without storing it, or `undefined` if it
+ * needs no migration.
+ * @throws as `migrate` does
  */
 export function plainBroughtUp(
   entity: Entity,
@@ -80,7 +82,10 @@ export function plainBroughtUp(
   return draft.plain() as Readonly<Record<string, Value>>;
 }
 
-/** What is stored under another kind would be out of reach, also for `migrate`. */
+/**
+ * Refuses a field whose kind differs from the stored one, because its data would be unreachable,
+ * even for `migrate`.
+ */
 function checkKinds({ contents }: Entity, shape: Shape): void {
   const held = contents.entries(false).map(([field]) => field);
   for (const [name, kind] of Object.entries(shape)) {
@@ -97,7 +102,10 @@ function checkKinds({ contents }: Entity, shape: Shape): void {
   }
 }
 
-/** TypeScript refuses `delete state.total`; in JavaScript it would do nothing. */
+/**
+ * Makes `delete state.field` throw. TypeScript rejects it, but in JavaScript it would silently do
+ * nothing.
+ */
 function withoutDelete(state: object): object {
   return new Proxy(state, {
     get: (target, name): unknown => Reflect.get(target, name, target),
@@ -108,7 +116,10 @@ function withoutDelete(state: object): object {
   });
 }
 
-/** Whether a counter, a part of the document, or a counter in a map, is not what it was. */
+/**
+ * Whether a field that accumulates changes (a counter, text, list or document, also inside a map)
+ * differs between two values.
+ */
 function isAddedTo(kind: AnyKind, before: Value | undefined, after: Value | undefined): boolean {
   switch (kind.kind) {
     case "counter": {

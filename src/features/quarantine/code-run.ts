@@ -16,12 +16,18 @@ export function nameOf(run: CodeRun): CallName {
   return { ...splitEntityName(entity), operation };
 }
 
-/** Code without a key is never quarantined, because one bad request would shut everybody out. */
+/**
+ * Whether a run belongs to a key. Code without a key is never quarantined, because one bad request
+ * would lock out all callers.
+ */
 export function hasKey(run: CodeRun): boolean {
   return run instanceof Turn ? !isWebhook(run) : run.entity !== undefined;
 }
 
-/** The code of an aborted turn may go on, and nothing tells when it ends. */
+/**
+ * Whether a run's code may still be executing. An aborted turn counts, because there is no way to
+ * tell when its code ends.
+ */
 export function mayBeRunning(run: CodeRun): boolean {
   if (run instanceof Turn) return run.phase !== "settled" || run.wasAborted;
   return run.lifetime?.isOver === false;

@@ -38,7 +38,7 @@ export const quarantineFeature = (runtime: Runtime, { watchdog }: FeatureOptions
           quarantine.heard(input);
           return true;
         },
-        // The watchdog of a blocked node comes as a client.
+        // The watchdog of a blocked node connects as a client.
         authorize: (_, principal) => {
           if (principal !== ofNodes) throw reserved(`the operation ${quarantineOperation}`);
         },

@@ -1,4 +1,7 @@
-/** Tells a function's code from the code that blocked a node, on any machine. */
+/**
+ * Fingerprints a function's code, so that any node can tell whether it runs the code that blocked
+ * another.
+ */
 import { hash53 } from "../../codec/hash53.ts";
 import { unwrapped } from "../../definition/handler.ts";
 import type { RegisteredFunction, Registry } from "../../runtime/registry/registry.ts";

@@ -1,6 +1,6 @@
 /**
- * Sent calls and timers whose handler misses its deadline again and again. They are retried without
- * end and no caller is there to notice, so operators are told.
+ * Tracks sends and timers whose handler keeps missing its deadline. They are retried forever and
+ * have no caller to notice, so they are reported to operators.
  */
 import type { Clock } from "../../platform/platform.ts";
 import type { TurnOutcome } from "../../runtime/turns/ports.ts";
@@ -8,10 +8,13 @@ import { isUnattended } from "../../runtime/turns/turn-request.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import type { CallName } from "./quarantine-table.ts";
 
-/** Misses in a row that are no accident. */
+/** A call is reported after this many consecutive missed deadlines. */
 const missesMin = 3;
 const overrunsMax = 256;
-/** Longer than any pause between two attempts: after it, the work is cancelled or has moved. */
+/**
+ * A call that has not been retried for this long was cancelled or has moved. It exceeds the longest
+ * retry delay.
+ */
 const silenceMs = 30_000;
 
 export interface Overrun extends CallName {
@@ -22,14 +25,14 @@ export interface Overrun extends CallName {
 
 export class Overruns {
   readonly #clock: Clock;
-  /** By the label of their turns; the one that missed last is the last. */
+  /** The calls that missed their deadline, by turn label, with the most recent last. */
   readonly #known = new Map<string, { readonly overrun: Overrun; readonly staleAt: number }>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  /** Of the keys that this node leads. */
+  /** The sends and timers on this node that keep missing their deadline. */
   get all(): readonly Overrun[] {
     const now = this.#clock.now();
     return [...this.#known.values()]

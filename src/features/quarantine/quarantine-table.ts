@@ -6,35 +6,41 @@
 import { isRecord } from "../../definition/checks/options.ts";
 import type { NodeId } from "../../model/ids.ts";
 
-/** Beyond these, the oldest are forgotten. */
+/** The maximum number of stall records. Beyond it, the oldest are forgotten. */
 export const stallsMax = 256;
 const endedMax = 1_024;
-/** A record of this age is no ordinary computation: its node has been replaced. */
+/** A stall of this age is not an ordinary computation: other nodes have taken over by then. */
 const seriousMs = 3_000;
-/** The pause after a call's second strike. Each further strike makes it four times as long. */
+/**
+ * How long a call is paused after its second strike (a run that blocked its node until a takeover).
+ * Each further strike quadruples the pause.
+ */
 const firstPauseMs = 60_000;
 const pauseMsMax = 3_600_000;
-/** A strike counts for so long after its pause. */
+/** How long after its pause a strike still counts against a call. */
 const strikeKeptMs = 600_000;
 
 /** One run of user code that blocked or ended its node. */
 export interface StallRecord {
   readonly id: string;
   readonly node: NodeId;
-  /** Of the process that was blocked. */
+  /** The boot id of the process that was blocked. */
   readonly boot: number;
   readonly functionName: string;
   readonly key: string;
   readonly operation: string;
   /** The fingerprint of the function's code. Other code is not held back. */
   readonly code: string;
-  /** Innermost first. */
+  /** The stack frames of the blocking code, innermost first. */
   readonly stack: readonly string[];
-  /** When it began, by the cluster's clock. */
+  /** When the stall began, in milliseconds of cluster time. */
   readonly at: number;
-  /** Until then it may be a long computation. */
+  /** The cluster time of the run's deadline. Until then, the run may be just a long computation. */
   readonly overdueAt: number;
-  /** The run may be honest: it has not reached its deadline, filled the memory or ended the process. */
+  /**
+   * Whether the run may still be harmless: it has not reached its deadline, filled the memory or
+   * ended the process.
+   */
   readonly isTentative?: boolean;
   /** The run ended the process, by `process.exit`, an uncaught exception or a leak. */
   readonly hasExited?: boolean;
@@ -42,28 +48,31 @@ export interface StallRecord {
   readonly isForecast?: boolean;
   /** The run is not lost when its key moves to another node. This is true of tasks. */
   readonly survivesTakeover?: boolean;
-  /** Makes the record a strike: a lost run that is over, and holds its call back only until then. */
+  /**
+   * If set, the record is a strike: its run was lost to a takeover and is over, and its call is
+   * held back only until this cluster time.
+   */
   readonly pausedUntil?: number;
 }
 
-/** A table, or what is new in one: as it is sent and stored. */
+/** A quarantine table, or changes to one, in the form that is sent and stored. */
 export interface QuarantineNews {
   readonly stalls: readonly StallRecord[];
-  /** Ids of records. */
+  /** The ids of the stall records that have ended. */
   readonly ended: readonly string[];
 }
 
-/** What a merge has changed. */
+/** The changes that a merge has made to the quarantine table. */
 export interface QuarantineChange extends QuarantineNews {
-  /** Those of `ended` that were in the table. */
+  /** The records that the merge removed from the table because they ended. */
   readonly removed: readonly StallRecord[];
 }
 
-/** A call, as far as the quarantine tells calls apart. */
+/** The fields by which the quarantine identifies a call. */
 export type CallName = Pick<StallRecord, "functionName" | "key" | "operation">;
 
 export class QuarantineTable {
-  /** Oldest first, with the strikes behind all others. */
+  /** The open stall records, oldest first, followed by the strikes. */
   #stalls: readonly StallRecord[] = [];
   readonly #ended = new Set<string>();
 
@@ -102,8 +111,8 @@ export class QuarantineTable {
 }
 
 /**
- * The record that holds a call back, if any.
- * @param stalls those that apply to the present code, oldest first
+ * Returns the record that holds a call back, if any.
+ * @param stalls the records that apply to the current code, oldest first
  */
 export function causeOf(
   stalls: readonly StallRecord[],
@@ -116,7 +125,10 @@ export function causeOf(
   );
 }
 
-/** Whether the operation is held back for all keys: if two have blocked nodes, the fault is not in a key. */
+/**
+ * Whether an operation is held back for all keys. If two keys have blocked nodes, the fault is not
+ * specific to one.
+ */
 export function isWide(stalls: readonly StallRecord[], call: CallName, now: number): boolean {
   const [oldest, ...later] = ofOperation(stalls, call).filter((stall) => !isStrike(stall));
   if (oldest === undefined || now - oldest.at < seriousMs) return false;
@@ -127,7 +139,7 @@ export function isStrike({ pausedUntil }: StallRecord): boolean {
   return pausedUntil !== undefined;
 }
 
-/** All nodes give the strike for one run the same id. */
+/** Returns the id of the strike that a run would leave. All nodes derive the same id. */
 export function strikeIdOf({ id }: StallRecord): string {
   return `${id}/strike`;
 }
@@ -146,7 +158,10 @@ export function strikeBefore(
   );
 }
 
-/** The strike for a lost run. The first strike of a call brings no pause. */
+/**
+ * Creates the strike (penalty record) for a run that was lost with its node. A call's first strike
+ * causes no pause.
+ */
 export function strikeFor(
   stalls: readonly StallRecord[],
   run: StallRecord,
@@ -167,13 +182,16 @@ function ofOperation(stalls: readonly StallRecord[], call: CallName): readonly S
   );
 }
 
-/** Strikes get a list of their own, which version 0.2 ignores: it would hold their calls for ever. */
+/**
+ * Encodes quarantine records as JSON. Strikes get a separate list, which version 0.2 ignores,
+ * because it would hold their calls back forever.
+ */
 export function encodeNews({ stalls, ended }: QuarantineNews): string {
   const strikes = stalls.filter(isStrike);
   return JSON.stringify({ stalls: stalls.filter((stall) => !isStrike(stall)), ended, strikes });
 }
 
-/** `undefined` for anything but what `encodeNews` of any version makes. */
+/** Parses the output of any version's `encodeNews`. Returns `undefined` for anything else. */
 export function parseNews(json: unknown): QuarantineNews | undefined {
   try {
     const { stalls, ended, strikes = [] } = JSON.parse(json as string) as Record<string, unknown>;

@@ -8,7 +8,7 @@ import type { QuarantineFile } from "./quarantine.ts";
 import type { WatchdogMode } from "./stall.ts";
 import type { WatchdogWorld } from "./watchdog-hooks.ts";
 
-/** Starts nothing yet. */
+/** Creates the watchdog's stall monitor, allocation meter and file, without starting anything. */
 export function realWatchdog(
   { dataDir, watchdog }: { readonly dataDir: string | undefined; readonly watchdog: WatchdogMode },
   logger: Logger,

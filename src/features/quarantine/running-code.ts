@@ -18,7 +18,10 @@ export class RunningCode {
   readonly #context = new AsyncLocalStorage<CodeRun>();
   readonly #asynchronous = new WeakSet<RegisteredOperation["run"]>();
   #synchronous: CodeRun | undefined = undefined;
-  /** Turns that showed only by their result that their operation is asynchronous. */
+  /**
+   * Turns that run without async context tracking, because only their result revealed that their
+   * handler is asynchronous.
+   */
   #untracked: Turn[] = [];
 
   constructor(runtime: Runtime) {

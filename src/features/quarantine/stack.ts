@@ -20,7 +20,7 @@ function isOwnFrame(frame: string): boolean {
   return /(?:^|[( ])node:/.test(frame) || (ownFolder !== undefined && frame.includes(ownFolder));
 }
 
-/** Without the frames of Node.js and Latticework, unless there are no others. */
+/** Returns a stack without the frames of Node.js and Latticework, unless there are no others. */
 export function usersFrames(stack: readonly string[]): readonly string[] {
   const users = stack.filter((frame) => !isOwnFrame(frame));
   // Libraries and built-in functions are of interest if the user called them, as `RegExp.test`.

@@ -5,7 +5,7 @@ import { nodeClock } from "../../platform/node/node-clock.ts";
 import { WebSocketTransport } from "../../transport/node/websocket-transport.ts";
 import { sendWarning, type Warning } from "./warning.ts";
 
-/** @returns the number of nodes that have taken the warning */
+/** Sends a warning from the watchdog's thread, and returns the number of nodes that accepted it. */
 export function runTask(warning: Warning): Promise<number> {
   const { secrets, cluster } = warning;
   const secret = secrets.length === 0 ? undefined : new ClusterSecret(secrets, cluster);

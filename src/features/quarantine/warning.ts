@@ -13,7 +13,7 @@ import { closeCodes } from "../../wire/close-codes.ts";
 import { clientFrameLimits } from "../../wire/codecs/client-codecs.ts";
 import { credentialsFeature, type CallMessage } from "../../wire/messages.ts";
 
-/** The request to a node whose input is `QuarantineNews`, as JSON. */
+/** The request that sends quarantine records to a node. Its input is `QuarantineNews` as JSON. */
 export const quarantineOperation = "(quarantine)";
 const answerTimeoutMs = 2_000;
 
@@ -30,7 +30,7 @@ interface World {
   readonly timers: Timers;
 }
 
-/** Resolves to the number of nodes that have taken the warning. */
+/** Sends a warning to all its addresses, and returns the number of nodes that accepted it. */
 export async function sendWarning(warning: Warning, world: World): Promise<number> {
   const heard = await Promise.all(warning.addresses.map((to) => warn(to, warning, world)));
   return heard.filter(Boolean).length;

@@ -1,9 +1,10 @@
 /**
- * Decides what a node does while its event loop is blocked. All of it runs on top of the blocking code
- * (`StallWatcher`), so it only reads the node, and writes nothing but its log and the quarantine's file.
+ * Decides what a node does while its event loop is blocked. This code interrupts the blocking code
+ * (`StallWatcher`), so it only reads the node, and writes nothing but the log and the quarantine's
+ * file.
  *
- *     the same run in several samples ─▶ warn, again and again ─▶ past its deadline ─▶ exit
- *                                           └─▶ it has gone on: the warning is withdrawn
+ *     the same run in several samples ─▶ warn repeatedly ─▶ past its deadline ─▶ exit
+ *                                           └─▶ it stops blocking: the warning is withdrawn
  *     a run ends the process ─▶ warn once
  */
 import { isFinal } from "../../membership/member.ts";
@@ -25,19 +26,28 @@ import type { Stall, WatchdogMode } from "./stall.ts";
 import { isOwnCode, usersFrames } from "./stack.ts";
 import type { Warning } from "./warning.ts";
 
-/** The others may take over after one missed probe (`probeIntervalMs`), and must have heard by then. */
+/**
+ * How long a stall lasts before the other nodes are warned. They may take over after one missed
+ * probe (`probeIntervalMs`), and must know by then.
+ */
 const warnAfterMs = 500;
-/** Fewer would blame a quick turn that ran after a long collection, or among many others. */
+/**
+ * A run must appear in this many stack samples to be blamed. Fewer would blame a quick turn that
+ * follows a long garbage collection, or runs among many others.
+ */
 const samplesMin = 4;
-/** A run that is missing from so many samples in a row has gone on. */
+/** A run that is absent from this many consecutive stack samples no longer blocks the node. */
 const missesMax = 10;
 const warnEveryMs = 1_000;
-/** However short the deadline, no process is killed sooner. */
+/**
+ * The minimum length of a stall before the process is killed, however short the function's
+ * deadline.
+ */
 const exitAfterMsMin = 5_000;
-/** Blocking code that belongs to no run is logged after so long. */
+/** Blocking code outside any call is logged after this time. */
 const foreignAfterMs = 5_000;
 
-/** Options of the node. */
+/** The node options that the watchdog uses. */
 export interface WatchdogSettings extends Pick<Warning, "cluster" | "secrets"> {
   readonly dataDir?: string | undefined;
   readonly watchdog: WatchdogMode;
@@ -59,9 +69,9 @@ interface Suspect {
   missCount: number;
   /** The latest stack that showed user code. */
   stack: readonly string[] | undefined;
-  /** Once it is blamed. */
+  /** The run's stall record, once the run has been blamed. */
   record: StallRecord | undefined;
-  /** The last round of warnings that named it was heard by a majority. */
+  /** Whether a majority of nodes received the last warning about this run. */
   isHeard: boolean;
   isOverdue: boolean;
 }
@@ -71,7 +81,7 @@ export class Watchdog implements StallWatcher {
   readonly #logger: Logger;
   readonly #suspects = new Map<CodeRun, Suspect>();
   #recordCount = 0;
-  /** Records of the present stall whose runs have gone on. */
+  /** The ids of the current stall's records whose runs have stopped blocking. */
   #ended: string[] = [];
   #warnAtMs = 0;
   #isForeignLogged = false;
@@ -95,7 +105,10 @@ export class Watchdog implements StallWatcher {
     if (sample.stalledMs >= this.#warnAtMs) this.#warn(sample);
   }
 
-  /** Its program may exit before the event loop turns again, and must not leave the record behind. */
+  /**
+   * Clears a finished turn's stall record immediately, because the program may exit before the
+   * event loop runs again.
+   */
   turnEnded(turn: Turn): void {
     const suspect = this.#suspects.size === 0 ? undefined : this.#suspects.get(turn);
     if (suspect !== undefined) this.#clear(turn, suspect);
@@ -188,7 +201,10 @@ export class Watchdog implements StallWatcher {
     };
   }
 
-  /** By the function's deadline and not the caller's, who could otherwise have a node killed. */
+  /**
+   * How long a run may block the node. It depends on the function's deadline, because a caller
+   * could otherwise get a node killed with a short one.
+   */
   #patienceMsOf(run: CodeRun): number {
     const deadlineMs = this.#options.runtime.registry.deadlineMsOf(nameOf(run).functionName);
     return Math.max(exitAfterMsMin, deadlineMs ?? 0);
@@ -245,7 +261,10 @@ export class Watchdog implements StallWatcher {
     this.#logger.warn("code outside of any call blocks this node", { stack });
   }
 
-  /** Again and again: nodes restart, and only those that still answer can take over. */
+  /**
+   * Warns the other nodes of the stall. Warnings are repeated, because nodes restart, and only
+   * those that still answer can take over.
+   */
   #warn(sample: StallSample): void {
     const news = this.#news();
     if (news.stalls.length + news.ended.length === 0) return;
@@ -261,7 +280,7 @@ export class Watchdog implements StallWatcher {
     });
   }
 
-  /** To all other members, also those that seem dead. */
+  /** Builds a warning for all other members, including those that seem dead. */
   #warningOf(news: QuarantineNews): Warning {
     const { settings, runtime } = this.#options;
     const addresses = [...runtime.cluster.members.values()]

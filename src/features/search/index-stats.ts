@@ -1,10 +1,10 @@
 /** The index of one function on one node: plain data, part of the public types. */
 export interface IndexStats {
   readonly keys: number;
-  /** Estimated, with the totals that are kept up to date. */
+  /** The index's estimated memory, including its cached totals. */
   readonly bytes: number;
-  /** Keys that are left out, because computing their values fails. */
+  /** The number of keys that are missing from the index because computing their values failed. */
   readonly failures: number;
-  /** Partitions whose index is still being built. */
+  /** The number of partitions whose index is still being built. */
   readonly building: number;
 }

@@ -8,14 +8,18 @@ import type { Entity } from "../../state/entity.ts";
 import { migrate } from "../migration/migration.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 
-/** Sums of any number of these stay finite. */
+/** The largest magnitude of an indexed number, chosen so that sums cannot overflow. */
 const numberMax = 1e290;
 
 export function indexNamesOf({ definition: { index = {} } }: RegisteredFunction): string[] {
   return Object.keys(index);
 }
 
-/** @throws what one of its functions or `migrate` throws; DataError for what no index can hold */
+/**
+ * Computes an entity's indexed values.
+ * @throws whatever an index function or `migrate` throws; DataError for a value that cannot be
+ *   indexed
+ */
 export function indexedValues(
   entity: Entity,
   registered: RegisteredFunction,

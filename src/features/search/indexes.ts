@@ -1,7 +1,7 @@
 /**
- * What this node keeps in order of the partitions that it leads: the index of each function that
- * declares one, and for a while the keys of those that were listed. Indexes are built and brought up to
- * date in slices, between which calls run.
+ * Maintains, for the partitions that this node leads, the index of each function that declares one,
+ * and the sorted keys of recently listed functions. Indexes are built and updated in slices,
+ * between which calls run.
  */
 import type { Runtime } from "../../runtime/feature.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
@@ -21,18 +21,26 @@ import type { Query } from "./query/query.ts";
 import type { Entity } from "../../state/entity.ts";
 import { PartitionIndex, type IndexEvents } from "./partition-index.ts";
 
-/** In keys. Changes are gathered before the first slice, unless a search comes. */
+/**
+ * How many keys are indexed per slice. The first pause batches changes; a search does not wait for
+ * it.
+ */
 const pace: Pace = { sliceSize: 512, pauseMs: 0, firstPauseMs: 50 };
-/** Each change of a listed function costs a lookup; after this a list is made anew if it is wanted. */
+/**
+ * How long a function's sorted key list is kept. Maintaining it costs a lookup per commit, so it is
+ * dropped and rebuilt on demand.
+ */
 const listKeptMs = 60_000;
-/** An index that fails for one key mostly does for many. */
+/**
+ * The minimum time between logged failures of one index, which usually fails for many keys at once.
+ */
 const failureLogMs = 10_000;
 
-/** Of one function, by partition. */
+/** One function's indexes on this node, by partition. */
 interface Indexed {
   readonly registered: RegisteredFunction;
   readonly partitions: Map<PartitionId, PartitionIndex>;
-  /** From the first watched search on. */
+  /** The index's recent changes. They are recorded only once a search has been watched. */
   log: ChangeLog | undefined;
   failureLoggedAt: number;
 }
@@ -50,7 +58,7 @@ export class Indexes {
     this.rebuild();
   }
 
-  /** The definitions have changed, or the time by which keys expire. */
+  /** Rebuilds all indexes, after the definitions have changed or the cluster's clock was set. */
   rebuild(): void {
     const { registry, routes } = this.#runtime;
     this.#indexed.clear();
@@ -68,7 +76,10 @@ export class Indexes {
     for (let partition = 0; partition < routes.partitionCount; partition++) this.reset(partition);
   }
 
-  /** This node has begun or stopped to lead the partition, or its copy was replaced. */
+  /**
+   * Discards a partition's indexes, and rebuilds them if this node leads it. Call it when
+   * leadership changes or the copy is replaced.
+   */
   reset(partition: PartitionId): void {
     const { partitions } = this.#runtime;
     for (const lists of this.#lists.values()) lists.delete(partition);
@@ -85,7 +96,7 @@ export class Indexes {
     }
   }
 
-  /** The committed state of an entity that this node leads moved on. */
+  /** Marks an entity for reindexing after a commit. */
   changed(partition: PartitionId, name: EntityName): void {
     if (this.#indexed.size === 0 && this.#lists.size === 0) return;
     const functionName = name.slice(0, name.indexOf("/"));
@@ -97,9 +108,9 @@ export class Indexes {
   }
 
   /**
-   * One partition's part of an answer, with all that was acknowledged so far; `undefined` if it is not
-   * led here.
-   * @param now of the cluster's clock
+   * Runs a query on one partition, including all acknowledged changes. Returns `undefined` if this
+   * node does not lead it.
+   * @param now the cluster's time
    */
   read(
     registered: RegisteredFunction,
@@ -130,7 +141,9 @@ export class Indexes {
     return false;
   }
 
-  /** Up to now; `undefined` for a function without an index. */
+  /**
+   * Updates a function's indexes and returns their change log, or `undefined` if it has no index.
+   */
   changesOf(functionName: string): ChangeLog | undefined {
     const indexed = this.#indexed.get(functionName);
     if (indexed === undefined) return undefined;
@@ -161,7 +174,10 @@ export class Indexes {
     }
   }
 
-  /** A search may have begun before the definitions were replaced. */
+  /**
+   * Returns a partition's index if it is complete and belongs to this definition. A search may have
+   * begun before a reload.
+   */
   #builtIndex(registered: RegisteredFunction, partition: PartitionId): PartitionIndex | undefined {
     const indexed = this.#indexed.get(registered.name);
     const index =
@@ -196,13 +212,13 @@ export class Indexes {
 
   readonly #update = (index: PartitionIndex, most: number): number => {
     const count = index.update(this.#runtime.clusterNow(), most);
-    // Behind the others: a busy partition must not keep them from being built.
+    // The index goes to the back of the queue, so that a busy partition cannot starve the others.
     if (!index.isCurrent) this.#due.add(index);
     return count;
   };
 }
 
 function visibleUntil(replica: Replica<Entity>, name: EntityName): number {
-  // What is packed does not expire.
+  // A packed entity never has an expiry time.
   return replica.stateBytes(name) === 0 ? 0 : (replica.awakeEntity(name)?.expireAt ?? Infinity);
 }

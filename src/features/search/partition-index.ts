@@ -9,7 +9,7 @@ import type { Entity } from "../../state/entity.ts";
 
 export interface IndexEvents {
   changed(rows: readonly Row[]): void;
-  /** The key is left out. */
+  /** Reports a key that is left out of the index because computing its values failed. */
   failed(name: EntityName, error: unknown): void;
 }
 
@@ -18,9 +18,12 @@ export class PartitionIndex {
   readonly #function: RegisteredFunction;
   readonly #replica: Pick<Replica<Entity>, "entityNames" | "glance">;
   readonly #events: IndexEvents;
-  /** `function/` */
+  /** The prefix of the function's entity names: `function/`. */
   readonly #start: string;
-  /** The names of all functions that are still to be looked at for the first time. */
+  /**
+   * The partition's entity names that the initial build has yet to visit, or `undefined` once it is
+   * complete.
+   */
   #unseen: Iterator<EntityName> | undefined;
   readonly #stale = new Set<EntityName>();
   readonly #failed = new Set<EntityName>();
@@ -44,7 +47,7 @@ export class PartitionIndex {
     return this.isBuilt && this.#stale.size === 0;
   }
 
-  /** Keys that are left out. */
+  /** The number of keys that are missing from the index because computing their values failed. */
   get failedCount(): number {
     return this.#failed.size;
   }
@@ -53,14 +56,14 @@ export class PartitionIndex {
     this.#stale.add(name);
   }
 
-  /** Has the next update try the keys again that are left out. */
+  /** Makes the next update retry the keys that could not be indexed. */
   retryFailed(): void {
     for (const name of this.#failed) this.#stale.add(name);
   }
 
   /**
-   * @param now of the cluster's clock
-   * @returns how many keys it has looked at, `most` at most
+   * Indexes up to `most` new or changed keys, and returns how many it visited.
+   * @param now the cluster's time
    */
   update(now: number, most = Infinity): number {
     if (now >= this.#nextExpiryAt) this.#noteExpired(now);

@@ -24,10 +24,13 @@ import {
   viewsOf,
 } from "./stored-task.ts";
 
-/** For operators. Its input is the id of a task, and its result whether there was one. */
+/**
+ * The operation with which operators cancel a task. It takes the task's id, and returns whether the
+ * task existed.
+ */
 export const cancelTaskOperation = "(cancel-task)";
 
-/** What each turn has added to the journal so far. */
+/** The bytes that each turn has added to its entity's task records so far. */
 const addedBytes = new WeakMap<Turn, number>();
 
 export function taskMembers(runtime: Runtime): Record<string, ContextMember> {
@@ -49,7 +52,10 @@ export function taskMembers(runtime: Runtime): Record<string, ContextMember> {
   };
 }
 
-/** It also takes a task whose end waits for an `onEnd` that the code lacks. */
+/**
+ * Creates the operation that cancels a task. Unlike `ctx.cancelTask`, it also cancels a finished
+ * task that waits for a missing `onEnd` handler.
+ */
 export function cancellation({ registry, clusterNow }: Runtime): TurnOperation {
   return draftOperation(registry, ({ entity, taskRecords }, { request }) => {
     const id = decoded(request.input);
@@ -131,7 +137,9 @@ function cancel(tasks: readonly StoredTask[]): boolean {
   return tasks.length > 0;
 }
 
-/** There are two if both sides of a split have started one. */
+/**
+ * Returns the unfinished tasks with this id. There are two if both sides of a split started one.
+ */
 function underWay({ taskRecords }: Draft, id: string): StoredTask[] {
   checkName(id, "the id of a task");
   return StoredTask.all(taskRecords).filter((task) => task.start.id === id && !task.isEnding);

@@ -1,11 +1,11 @@
 /**
- * One task in the journal of its entity. Its entries are a stored format: only add to them.
+ * One task in the task records of its entity. The entries are a stored format: only add to them.
  *
  *     start, cancel, note:<name>    requests, which handlers add, also on forks
- *     claim, wake, end, output      where the task stands: only primaries write these
- *     step:<name>                   the record of a step, sleep, wait or call: the same
+ *     claim, wake, end, output      the task's status, written only by primaries
+ *     step:<name>                   a step, sleep, wait or call, written only by primaries
  *
- * Requests and records have different names, so no merge overwrites a record.
+ * Requests have names of their own, so merging a fork never overwrites a primary's entry.
  */
 import type { TaskError, TaskView } from "../../definition/task-view.ts";
 import { noBytes } from "../../model/empty.ts";
@@ -23,27 +23,27 @@ export interface Start {
   readonly id: string;
   readonly name: string;
   readonly input: Uint8Array;
-  /** "" for none, like the principal. */
+  /** The handler to call when the task ends, or "" for none. */
   readonly onEnd: string;
   readonly principal: string;
   readonly at: number;
 }
 
-/** The right of one run to record. */
+/** One run's exclusive right to record a task's progress. */
 export interface Claim {
-  /** Random: a counter would repeat itself after a restore. */
+  /** The claim's id. It is random, because a counter would repeat after a restore. */
   readonly id: string;
   readonly node: NodeId;
   readonly boot: BootId;
-  /** The number of its last report. */
+  /** The number of the last report recorded under this claim. */
   readonly reportCount: number;
-  /** Claims in a row before this one that were lost without recording anything. */
+  /** How many consecutive earlier claims were lost without recording anything. */
   readonly lostCount: number;
 }
 
-/** When a task that no node runs is needed again. */
+/** The conditions on which a suspended task resumes. */
 export interface Wake {
-  /** `null`: only when it is notified. */
+  /** The cluster time at which the task resumes, or `null` if only a notification resumes it. */
   readonly at: number | null;
   readonly awaited: readonly string[];
 }
@@ -67,7 +67,10 @@ interface Entries {
   claim: Claim;
   wake: Wake;
   end: Outcome;
-  /** The stamp of its first event. */
+  /**
+   * The timestamp of the task's first event. Events from then on are retained while the task
+   * exists.
+   */
   output: HybridTime;
   [note: `note:${string}`]: Uint8Array;
   [step: `step:${string}`]: StepRecord;
@@ -84,7 +87,10 @@ export class StoredTask {
     this.start = start;
   }
 
-  /** `undefined` also for what a fork has asked of a task that had ended on the other side. */
+  /**
+   * Finds a task by its token. Entries without a `start` do not count: a fork can leave those for a
+   * task that has already ended.
+   */
   static find(taskRecords: TaskRecords, token: string): StoredTask | undefined {
     const start = taskRecords.get(token, "start") as Start | undefined;
     return start && new StoredTask(taskRecords, token, start);
@@ -106,7 +112,7 @@ export class StoredTask {
     this.#taskRecords.set(this.token, entry, value as Value | undefined);
   }
 
-  /** All records or notifications, by name. */
+  /** Returns all the task's step records or notifications, by name. */
   list<K extends "step" | "note">(kind: K): Map<string, Entries[`${K}:${string}`]> {
     const found = new Map<string, Entries[`${K}:${string}`]>();
     for (const entry of this.#taskRecords.entries(this.token)) {
@@ -116,7 +122,7 @@ export class StoredTask {
     return found;
   }
 
-  /** Only its `onEnd` is left. */
+  /** Whether the task has finished or was cancelled, so that only its `onEnd` remains to run. */
   get isEnding(): boolean {
     return this.get("end") !== undefined || this.get("cancel") !== undefined;
   }
@@ -129,7 +135,7 @@ export class StoredTask {
     return names.some((name) => this.get(`note:${name}`) !== undefined);
   }
 
-  /** When it needs a run, if it has none. */
+  /** The cluster time at which the task should next run, if it is not running. 0 means now. */
   get dueAt(): number {
     const wake = this.get("wake");
     return wake === undefined || this.hasNote(wake.awaited) ? 0 : (wake.at ?? Infinity);
@@ -149,7 +155,10 @@ export function isOutcome(record: StepRecord | undefined): record is Outcome {
   return record?.state === "done" || record?.state === "failed";
 }
 
-/** Tasks end with the state. @param now the cluster's time */
+/**
+ * Returns an entity's task records, which are empty if it is missing or has expired.
+ * @param now the cluster's time
+ */
 export function taskRecordsOf(entity: Entity | undefined, now: number): TaskRecords {
   const isThere = entity !== undefined && !entity.hasExpired(now);
   return isThere ? TaskRecords.of(entity.contents) : new TaskRecords(() => undefined);
@@ -189,7 +198,7 @@ function viewOf(task: StoredTask): TaskView {
   };
 }
 
-/** Whether the journal of an entity can take so many more bytes. */
+/** Whether an entity's task records have room for this many more bytes. */
 export function hasRoom({ contents }: Entity, bytes: number): boolean {
   const left = limits.taskRecordsBytesMax - bytes;
   return contents.bytes <= left || taskRecordsBytes(contents) <= left;
@@ -197,7 +206,10 @@ export function hasRoom({ contents }: Entity, bytes: number): boolean {
 
 export const taskRecordsAreFull = `the tasks of one key may record ${limits.taskRecordsBytesMax} bytes`;
 
-/** An input or a result as it is stored. @throws LatticeError `invalid_argument`, `too_large` */
+/**
+ * Validates and encodes a task's input or result for storage.
+ * @throws LatticeError `invalid_argument`, `too_large`
+ */
 export function encoded(given: unknown, what: string): Uint8Array {
   const value = checkOptionalValue(given, what);
   // A copy: the encoded bytes are a view into a larger buffer.
@@ -211,10 +223,13 @@ export function decoded(bytes: Uint8Array): Value | undefined {
   return bytes.length === 0 ? undefined : decodeValue(bytes);
 }
 
-/** Control characters break logs; lone surrogates have no UTF-8, so two names would become one. */
+/**
+ * Matches valid names. Control characters would break logs, and lone surrogates have no UTF-8 form,
+ * so two names could become one.
+ */
 const printable = /^[^\p{Cc}\p{Cs}]+$/u;
 
-/** The id of a task, or the name of a step. @throws DataError `invalid_argument` */
+/** Validates the id of a task or the name of a step. @throws DataError `invalid_argument` */
 export function checkName(name: unknown, what: string): asserts name is string {
   const most = limits.nameLengthMax;
   if (typeof name === "string" && name.length <= most && printable.test(name)) return;

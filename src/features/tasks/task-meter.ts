@@ -12,7 +12,7 @@ export class TaskMeter {
     this.#payer = { address: runtime.addresses.ofName(entity), principal };
   }
 
-  /** Each attempt of a step counts as a call. */
+  /** Bills one call or failure. Each attempt of a step counts as a call. */
   count(counter: "calls" | "failures"): void {
     this.#runtime.turns.meter.bill({ ...this.#payer, [counter]: 1 });
   }

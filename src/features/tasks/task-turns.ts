@@ -1,4 +1,7 @@
-/** The turns by which a primary changes the journal: for runs, and to end tasks. None runs on a fork. */
+/**
+ * The turns in which a primary changes task records, to record progress or end a task. They never
+ * run on a fork.
+ */
 import type { Caller } from "../../definition/contexts.ts";
 import type { TaskError } from "../../definition/task-view.ts";
 import type { TaskEnd } from "../../definition/tasks.ts";
@@ -30,13 +33,16 @@ import {
 
 export const taskRecordsOperation = "(journal)";
 
-/** Starts a turn for a task, and says what that turn does to the journal. */
+/**
+ * The trigger of a turn that runs for a task. Its callbacks change the task records in that turn's
+ * commit.
+ */
 export class TaskTrigger implements Trigger {
   readonly caller: Caller;
   readonly identity: Trigger["identity"];
-  /** Before the handler. What it throws fails the turn. */
+  /** Runs before the turn's handler. If it throws, the turn fails. */
   before: ((draft: Draft) => void) | undefined;
-  /** After it, in the same commit. */
+  /** Runs after the turn's handler, as part of the same commit. */
   after: ((draft: Draft, result: Uint8Array) => void) | undefined;
 
   constructor(entity: EntityName, identity: readonly string[]) {
@@ -68,7 +74,10 @@ export class TaskTurns {
     this.#runtime = runtime;
   }
 
-  /** Resolves with what `change` returned, once that is safe. An expired entity has no task. */
+  /**
+   * Changes a task's records in a turn, and resolves with the result of `change` once it is
+   * committed. An expired entity has no tasks.
+   */
   async change<T>(
     entity: EntityName,
     token: string,
@@ -100,7 +109,10 @@ export class TaskTurns {
     });
   }
 
-  /** `task.call`: the handler's change and the record are one commit, and the first record stays. */
+  /**
+   * Runs the handler of a `task.call`. Its changes and its recorded outcome share one commit, and
+   * the first outcome recorded wins.
+   */
   async call(call: HandlerCall): Promise<Outcome | null> {
     const { entity, token, claim, name, handler, input, principal } = call;
     const entry = `step:${name}` as const;
@@ -166,7 +178,10 @@ export class TaskTurns {
     });
   }
 
-  /** A step's effect must not outlast its cause: a majority holds that, on disk where there are disks. */
+  /**
+   * Returns the `acks` for task records: at least a majority, and on disk if there are disks. The
+   * record of a step must not be lost once the step has had effects.
+   */
   #acksOf({ partition, functionName }: EntityAddress): Acks {
     const { partitions, registry, settings } = this.#runtime;
     const diskState = partitions.replica(partition)?.diskState;
@@ -223,7 +238,9 @@ function endOf(task: StoredTask): TaskEnd {
   return { id, name, status: "done", ...(result === undefined ? {} : { result }) };
 }
 
-/** As it is recorded. Data that is no value, or too large, is left out. */
+/**
+ * Converts an error to its recorded form. Data that is too large or cannot be encoded is left out.
+ */
 export function errorOf({ code, message, data }: LatticeError): TaskError {
   try {
     const copy = decoded(encoded(data, "data"));

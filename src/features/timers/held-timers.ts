@@ -1,12 +1,11 @@
 /**
- * Keys whose timers wait, because an import has written them. Many are overdue by then, and what they do
- * would reach keys that the import has not come to yet, and begin these anew. So they wait until no more
- * keys have come for a while.
+ * Holds back the timers of imported keys until no more keys have arrived for a while. Many are
+ * overdue, and their calls would otherwise create keys that the import has yet to write.
  */
 import type { EntityName } from "../../model/ids.ts";
 import type { Platform } from "../../platform/platform.ts";
 
-/** An import that says nothing for so long is over, or was interrupted. */
+/** An import that writes nothing for this long is assumed to be finished or interrupted. */
 const importSilenceMs = 10_000;
 
 export class HeldTimers {
@@ -15,7 +14,7 @@ export class HeldTimers {
   #names = new Set<EntityName>();
   #lastAt = 0;
 
-  /** @param release called for each of them when it need wait no longer */
+  /** @param release is called for each held key when its timers may fire */
   constructor(platform: Pick<Platform, "clock" | "timers">, release: (name: EntityName) => void) {
     this.#platform = platform;
     this.#release = release;

@@ -1,8 +1,13 @@
 import type { EntityName, PartitionId } from "../../model/ids.ts";
 
-/** Entities of which something waits here while this node leads their partitions. */
+/**
+ * A set of entity names grouped by partition, so that a partition's names can be dropped when this
+ * node stops leading it.
+ */
 export class LedEntities {
-  /** Sets stay when they become empty: the next entity of a partition mostly comes soon. */
+  /**
+   * The names in each partition. Empty sets are kept, because they are usually needed again soon.
+   */
   readonly #byPartition: (Set<EntityName> | undefined)[] = [];
   #count = 0;
 
@@ -25,7 +30,7 @@ export class LedEntities {
     if (this.#byPartition[partition]?.delete(name) === true) this.#count -= 1;
   }
 
-  /** Removes those of a partition that is led here no longer. */
+  /** Removes and returns all names of a partition. */
   take(partition: PartitionId): Iterable<EntityName> {
     const names = this.#byPartition[partition] ?? new Set();
     this.#byPartition[partition] = undefined;

@@ -53,7 +53,7 @@ export function timerMembers(services: TurnServices): Record<string, ContextMemb
 }
 
 interface ScheduleRequest {
-  /** Unchecked, like what follows. */
+  /** The handler's name as the user passed it, not yet validated. */
   readonly handler: unknown;
   readonly when: ScheduleOptions;
   readonly input: unknown;
@@ -74,8 +74,9 @@ function schedule(turn: Turn, services: TurnServices, request: ScheduleRequest):
 }
 
 /**
- * Sets a timer that is due at once, but has the lease of the calling client.
- * @throws LatticeError as `schedule` does, and `failed_precondition`
+ * Sets a timer that is due immediately, but is held back while the calling client is connected.
+ * @throws LatticeError as `schedule` does; `failed_precondition` if the caller is not a connected
+ *   client
  */
 function whileConnected(
   turn: Turn,

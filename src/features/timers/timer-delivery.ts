@@ -1,14 +1,14 @@
 /**
- * Fires the timers of the entities that this node leads, one at a time for each entity, until they are
- * known to have taken effect.
+ * Fires the timers of the entities that this node leads, one at a time for each entity, until they
+ * are known to have taken effect.
  *
- *     update ─▶ waits until it is due ─▶ fires ─▶ over, and out of the committed timers
- *                  ▲    back-off           ├─▶ not now, or not known: again
- *                  └───────────────────────┴─▶ refused for good: given up, in a commit of its own
+ *     update ─▶ waits until it is due ─▶ fires ─▶ done, and removed from the committed timers
+ *                  ▲    back-off           ├─▶ retryable error or unknown outcome: fired again
+ *                  └───────────────────────┴─▶ final error: dropped, in a commit of its own
  *
- * A timer is removed from the entity's state by the commit of the turn that it started
- * (`timer-turn.ts`). So firing it again does no harm, and a new primary starts from what the
- * entities hold.
+ * The turn that a timer starts removes it from the entity's state in the same commit
+ * (`timer-turn.ts`). So firing it again is harmless, and a new primary starts from the stored
+ * timers.
  */
 import type { LatticeError } from "../../model/error.ts";
 import type { EntityName } from "../../model/ids.ts";
@@ -19,11 +19,13 @@ import { isSameTimer, type EntityTimer } from "../../state/envelope/timers.ts";
 import { notQueued } from "../../runtime/scheduler/due-queue.ts";
 import { isFinal, retryDelayMs } from "../../runtime/outbox/redelivery.ts";
 
-/** Something to do with a timer now. */
+/** A due timer that is to be fired or dropped. */
 export interface TimerTask {
   readonly entity: EntityName;
   readonly timer: EntityTimer;
-  /** The handler refused for good: the timer must be dropped, not fired. */
+  /**
+   * Whether the handler failed with a final error, so the timer must be dropped rather than fired.
+   */
   readonly isRefused: boolean;
 }
 
@@ -31,19 +33,19 @@ export interface TimerDeliveryOptions {
   readonly scheduler: Scheduler;
   readonly clusterNow: () => number;
   readonly random: Random;
-  /** Calls `done` once, without an error if it is committed. */
+  /** Fires or drops a timer, then calls `done` once: without an error if the turn was committed. */
   perform(task: TimerTask, done: (error: LatticeError | undefined) => void): void;
-  /** Called once for a timer whose handler has refused for good. */
+  /** Called once for a timer whose handler failed with a final error. */
   refused(task: TimerTask, error: LatticeError): void;
 }
 
-/** Tasks in progress at once. */
+/** How many timers a node may be firing concurrently. */
 export const firingsMax = 256;
 
 export class TimerDelivery {
   readonly #options: TimerDeliveryOptions;
   readonly #entities = new Map<EntityName, EntityTimers>();
-  /** Due timers, one of each entity at most. */
+  /** The queue of due timers, with at most one per entity. */
   readonly #firing: WorkQueue<Pending>;
   #count = 0;
   #updateCount = 0;
@@ -55,22 +57,22 @@ export class TimerDelivery {
     this.#firing = new WorkQueue(options.scheduler, firingsMax, (pending) => this.#fire(pending));
   }
 
-  /** Timers in the committed state of the known entities. */
+  /** The number of committed timers that are scheduled on this node. */
   get count(): number {
     return this.#count;
   }
 
-  /** Timers that are known to have taken effect. */
+  /** The number of timers that are known to have taken effect. */
   get firedCount(): number {
     return this.#firedCount;
   }
 
-  /** Timers whose handler refused for good. */
+  /** The number of timers whose handler failed with a final error. */
   get failedCount(): number {
     return this.#failedCount;
   }
 
-  /** Timers that are due and not known to have fired. Costs a pass. */
+  /** Counts the timers that are due and not known to have fired. This scans all timers. */
   dueCount(now: number): number {
     let count = 0;
     for (const { pending } of this.#entities.values()) {
@@ -108,7 +110,10 @@ export class TimerDelivery {
     return all;
   }
 
-  /** @param before the one with the same id, which is reused if it is only waiting */
+  /**
+   * Schedules a new or changed timer.
+   * @param before the earlier entry with the same id, which is reused if it is only waiting
+   */
   #set(all: EntityTimers, timer: EntityTimer, before: Pending | undefined): Pending {
     const isWaiting = before !== undefined && before.dueAt < Infinity && !before.isRefused;
     if (before !== undefined && !isWaiting) this.#forget(before);
@@ -128,7 +133,10 @@ export class TimerDelivery {
     this.#count -= 1;
   }
 
-  /** An entity's handlers run one after the other anyway, and a slow one then does not delay others. */
+  /**
+   * Queues a due timer. Each entity fires one at a time, because its handlers run serially anyway,
+   * and a slow entity then cannot delay the others.
+   */
   readonly #due = (pending: Pending): void => {
     const { all } = pending;
     if (all.isBusy) {
@@ -181,7 +189,7 @@ export class TimerDelivery {
 
 interface EntityTimers {
   readonly name: EntityName;
-  /** By id. */
+  /** The entity's timers, by id. */
   readonly pending: Map<string, Pending>;
   /** Due timers that wait for another one of this entity, in order. */
   readonly held: Pending[];
@@ -189,7 +197,7 @@ interface EntityTimers {
   readonly due: (pending: Pending) => void;
 }
 
-/** One timer. It is its own job, to save memory where there are millions. */
+/** A scheduled timer. It doubles as its scheduler job, to save memory when there are millions. */
 class Pending implements TimerTask, Job {
   readonly all: EntityTimers;
   timer: EntityTimer;
@@ -198,11 +206,13 @@ class Pending implements TimerTask, Job {
   queueIndex: number = notQueued;
   isRefused = false;
   attempts = 0;
-  /** It took effect or was dropped, but is still among the committed timers. */
+  /**
+   * Whether the timer has fired or been dropped, but is still listed among the committed timers.
+   */
   isOver = false;
-  /** It has been removed, or this node no longer leads the entity. */
+  /** Whether the timer was removed, or this node no longer leads its entity. */
   isGone = false;
-  /** The last `update` that included it. */
+  /** The number of the last `update` call that listed this timer, used to find removed timers. */
   toldIn = 0;
 
   constructor(all: EntityTimers, timer: EntityTimer) {

@@ -17,18 +17,21 @@ import { LedEntities } from "./led-entities.ts";
 import { callOfTimer } from "./timer-turn.ts";
 
 /**
- * A timer whose handler does not exist here waits so long: newer code has set it, and nodes may run older
- * code until a deploy is over, or was taken back for a while.
+ * How long a due timer waits for a handler that this node lacks. Newer code may have set it, during
+ * a deploy or before a rollback.
  */
 const missingHandlerMs = 24 * 3_600_000;
 
-/** Changes which timers an entity has to run. @param timers those that it stores */
+/**
+ * A rule by which a feature changes which timers an entity runs.
+ * @param timers the timers that the entity stores
+ */
 export type TimerRule = (entity: Entity, timers: readonly EntityTimer[]) => readonly EntityTimer[];
 
 export class TimerDriver {
   readonly delivery: TimerDelivery;
   readonly #runtime: Runtime;
-  /** Entities with timers that `delivery` knows. */
+  /** The entities whose timers have been passed to `delivery`. */
   readonly #told = new LedEntities();
   readonly #rules: TimerRule[] = [];
   readonly #held: HeldTimers;
@@ -53,7 +56,7 @@ export class TimerDriver {
     this.#leases = new Leases(runtime, this.#released);
   }
 
-  /** Some timers wait for an import to end, or for a client to leave. */
+  /** Whether any timers are waiting for an import to end, or for a client to leave. */
   get holdsTimers(): boolean {
     return !this.#held.isEmpty || !this.#leases.isEmpty;
   }
@@ -62,12 +65,12 @@ export class TimerDriver {
     this.#rules.push(rule);
   }
 
-  /** An import is about to write this entity: see `HeldTimers`. */
+  /** Holds back an entity's timers until the import that is about to write it has finished. */
   hold(name: EntityName): void {
     this.#held.add(name);
   }
 
-  /** The committed state of an entity that this node leads moved on. */
+  /** Reschedules an entity's timers after a commit. */
   entityChanged(partition: PartitionId, entity: Entity): void {
     let present = entity.timers;
     for (const rule of this.#rules) present = rule(entity, present);
@@ -81,7 +84,9 @@ export class TimerDriver {
     else this.#told.delete(partition, name);
   }
 
-  /** This node no longer leads the partition: its new primary goes on. */
+  /**
+   * Cancels the timers of a partition that this node no longer leads. Its new primary fires them.
+   */
   partitionEnded(partition: PartitionId): void {
     for (const name of this.#told.take(partition)) {
       this.delivery.update(name, noTimers);

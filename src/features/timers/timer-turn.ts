@@ -19,15 +19,18 @@ class TimerTrigger implements Trigger {
     return { type: "timer", id: this.timer.id, at: this.timer.at };
   }
 
-  /** Each period of a timer is written by a commit of its own. */
+  /**
+   * Identifies one firing of the timer. Each period is written by its own commit, so it has its own
+   * identity.
+   */
   get identity(): Trigger["identity"] {
     return ["timer", this.timer.id, this.timer.writer, this.timer.sequence];
   }
 }
 
 /**
- * A root call on behalf of whoever set the timer. It has a trace of its own: the turn that set the
- * timer may be long over, and periodic timers never end.
+ * Builds the call that a timer makes, on behalf of the principal who set it. It starts a new trace,
+ * because the original turn may be long over, and periodic timers never end.
  */
 export function callOfTimer(timer: EntityTimer): OwnCall {
   const { operation, input, principal } = timer;

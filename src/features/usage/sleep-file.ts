@@ -1,19 +1,25 @@
-/** `sleep.json` in the data folder: what a node stored when it stopped, for its next process to bill. */
+/**
+ * The file `sleep.json` in the data folder records how much state a node held when it stopped, so
+ * that its next process can bill that storage.
+ */
 import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import type { BootId } from "../../model/ids.ts";
 
 export interface Sleep {
-  /** The process that stopped. */
+  /** The boot id of the process that stopped. */
   readonly boot: BootId;
-  /** When it stopped, in milliseconds since the epoch. */
+  /** When the node stopped, in milliseconds since the epoch. */
   readonly since: number;
   readonly stored: readonly (readonly [functionName: string, bytes: number])[];
 }
 
 const name = "sleep.json";
 
-/** @throws if the file is there but unreadable or damaged */
+/**
+ * Reads the storage record that the node wrote when it last stopped, if any.
+ * @throws if the file is unreadable or damaged
+ */
 export function readSleep(dataDir: string): Sleep | undefined {
   const file = path.join(dataDir, name);
   if (!existsSync(file)) return undefined;

@@ -3,17 +3,17 @@ import { splitEntityName, type PartitionId } from "../../model/ids.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import { PacedScan } from "../../runtime/scheduler/paced-scan.ts";
 
-/** Keys in a slice. */
+/** The scan pauses for calls after about this many keys. */
 const pace = { sliceSize: 4_096, pauseMs: 1 };
 
-/** One pass over all keys, with pauses for calls. */
+/** Sums each function's stored bytes in one pass over all keys, pausing for calls. */
 export class StoredBytesScan {
   readonly #runtime: Runtime;
   readonly #done: (bytes: ReadonlyMap<string, number>) => void;
   readonly #bytes = new Map<string, number>();
   readonly #left: Set<PartitionId>;
 
-  /** @param done is called once, and not before this returns */
+  /** @param done is called once with the bytes by function, never before the constructor returns */
   constructor(runtime: Runtime, done: (bytes: ReadonlyMap<string, number>) => void) {
     this.#runtime = runtime;
     this.#done = done;
@@ -22,7 +22,7 @@ export class StoredBytesScan {
     for (const partition of this.#left) scan.add(partition);
   }
 
-  /** Does the rest at once. */
+  /** Completes the scan synchronously. */
   finish(): void {
     for (const partition of this.#left) this.#visit(partition);
   }

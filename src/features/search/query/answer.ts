@@ -1,4 +1,7 @@
-/** Puts an answer together from parts: a primary from those of partitions, a node from those of primaries. */
+/**
+ * Merges partial search results: a primary those of its partitions, and the asked node those of all
+ * primaries.
+ */
 import { LatticeError } from "../../../model/error.ts";
 import { limits } from "../../../model/limits.ts";
 import { rowBytes } from "./index-table.ts";
@@ -7,13 +10,13 @@ import { PageMerger, type Page } from "./page.ts";
 import type { FindQuery, KeysQuery, Query, Row } from "./query.ts";
 import { Sums, type Subtotal } from "./sums.ts";
 
-/** By the type of its query. */
+/** A partial search result: keys, matches or subtotals, depending on the query's type. */
 export type Part = Page<string> | Page<Row> | Iterable<Subtotal>;
 
 export interface Answer {
-  /** @throws LatticeError `too_large` */
+  /** Merges in a partial result. @throws LatticeError `too_large` if a total has too many groups */
   add(part: Part): void;
-  /** Plain data. */
+  /** Returns the merged result as plain data. */
   result(): Part;
 }
 

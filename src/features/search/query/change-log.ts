@@ -1,4 +1,7 @@
-/** The rows of one function that have lately gone or come on one node: whom do they concern? */
+/**
+ * Logs the rows recently added to or removed from one function's index on one node, to find the
+ * watched searches that they affect.
+ */
 import type { IndexValue } from "../../../definition/search.ts";
 import { matches, valueIn, type Filter, type Row } from "./query.ts";
 
@@ -6,10 +9,10 @@ const rowsMax = 16_384;
 
 export class ChangeLog {
   #rows: Row[] = [];
-  /** The position of the first one. */
+  /** The log position of the oldest retained row. */
   #start: number;
 
-  /** @param start far from the positions of any other log */
+  /** @param start the first position, which must be far from those of any other log */
   constructor(start: number) {
     this.#start = start;
   }
@@ -24,17 +27,18 @@ export class ChangeLog {
     this.#start += this.#rows.splice(0, rowsMax / 2).length;
   }
 
-  /** Anything may have changed. */
+  /** Invalidates all earlier positions, so that every watched search counts as changed. */
   reset(): void {
     this.#start = this.position + 1;
     this.#rows = [];
   }
 
-  /** For each filter, whether what it lets through may have changed since a position. */
+  /** Returns, for each filter, whether its matches may have changed since a position. */
   touches(since: number, filters: readonly Filter[]): boolean[] {
     if (since < this.#start || since > this.position) return filters.map(() => true);
     const rows = this.#rows.slice(since - this.#start);
-    // Thousands may watch a value of their own each, and few of them are concerned.
+    // Thousands of searches may each watch a different value, so a set rules most of them out
+    // cheaply.
     const present = new Map<string, ReadonlySet<IndexValue>>();
     const occurs = (name: string, value: IndexValue): boolean => {
       const values = present.get(name) ?? new Set(rows.map((row) => valueIn(row.values, name)));

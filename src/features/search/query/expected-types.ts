@@ -7,11 +7,11 @@ import { invalid } from "../../../definition/checks/options.ts";
 
 export type ValueType = "boolean" | "number" | "string";
 
-/** What a search takes an indexed value to be. */
+/** The type that a search assumes an indexed value to have. */
 export interface ExpectedType {
   readonly name: string;
   readonly type: ValueType;
-  /** What it is easily confused with. */
+  /** The types that are easily confused with the expected one. */
   readonly others: readonly ValueType[];
 }
 
@@ -19,20 +19,26 @@ export function expectedOfSum(name: string): ExpectedType {
   return { name, type: "number", others: ["string", "boolean"] };
 }
 
-/** @param end any end of the range */
+/** Returns the type that a range condition expects. @param end either bound of the range */
 export function expectedOfRange(name: string, end: unknown): readonly ExpectedType[] {
   if (typeof end === "number") return [{ name, type: "number", others: ["string"] }];
   return typeof end === "string" ? [{ name, type: "string", others: ["number"] }] : [];
 }
 
-/** Only of strings that spell another type, as those from a URL do: `"none"` may stand beside numbers. */
+/**
+ * Returns the type that an equality condition expects. A string counts only if it spells a number
+ * or boolean, as in a URL, because a word like `"none"` may be indexed beside numbers.
+ */
 export function expectedOfValue(name: string, value: unknown): readonly ExpectedType[] {
   if (value === "true" || value === "false") return [{ name, type: "string", others: ["boolean"] }];
   const isWord = typeof value === "string" && (value.trim() === "" || Number.isNaN(Number(value)));
   return isWord ? [] : expectedOfRange(name, value);
 }
 
-/** The expected type if it is held, else one of the others that is, else `null`. */
+/**
+ * Returns the expected type if the index holds it, else a confusable type that the index holds,
+ * else `null`.
+ */
 export function heldType(
   { name, type, others }: ExpectedType,
   holds: (name: string, type: ValueType) => boolean,
@@ -41,7 +47,8 @@ export function heldType(
 }
 
 /**
- * @param reports of all nodes: the `heldType` of each expectation
+ * Refuses a search if the index holds only another type than the expected one.
+ * @param reports each node's `heldType` for each expectation
  * @throws LatticeError `invalid_argument`
  */
 export function checkTypes(

@@ -1,7 +1,7 @@
 /**
- * The index of one function in one partition: its rows sorted by key, and once more by each value.
- * Plain arrays: a partition has some thousand keys, and places in them tell which condition leaves the
- * fewest rows.
+ * The index of one function in one partition: its rows sorted by key, and again by each value.
+ * Plain arrays suffice for a partition's few thousand keys, and positions in them show which
+ * condition is the most selective.
  */
 import type { IndexValue } from "../../../definition/search.ts";
 import type { ValueType } from "./expected-types.ts";
@@ -19,33 +19,38 @@ import {
 } from "./query.ts";
 import { Sums } from "./sums.ts";
 
-/** The totals that were asked for last are kept up to date, if they have more than a few rows. */
+/**
+ * How many recently requested totals are kept up to date incrementally. Totals over few rows are
+ * not kept.
+ */
 const keptTotalsMax = 8;
 const keptRowsMin = 16;
-/** Walking so many rows in the wanted order costs as much as sorting one. */
+/** The cost of sorting one row, relative to scanning one. */
 const sortCost = 4;
-/** Estimated bytes in memory. */
+/** The estimated memory overhead of a row, a value and a group, in bytes. */
 const sizes = { row: 144, value: 32, group: 120 };
 
 const sampleOf = { boolean: false, number: 0, string: "" };
 
 interface Column {
   readonly rows: Row[];
-  /** What they are ordered by, once more: so a lookup fetches no row from memory. */
+  /** A copy of each row's sort value, so that a binary search need not load the rows. */
   readonly values: IndexValue[];
 }
 
-/** Rows next to each other in a column. */
+/** A contiguous range of rows in a sorted column. */
 interface Span {
   readonly rows: readonly Row[];
   readonly from: number;
   readonly to: number;
-  /** The value that they are ordered by; `undefined`: their keys. */
+  /**
+   * The name of the value that the rows are sorted by, or `undefined` if they are sorted by key.
+   */
   readonly order: string | undefined;
 }
 
 export class IndexTable {
-  /** By the name of a value; `undefined`: by key. */
+  /** The rows sorted by each indexed value. The column under `undefined` is sorted by key. */
   readonly #columns = new Map<string | undefined, Column>();
   readonly #totals = new Map<string, { readonly query: TotalQuery; readonly sums: Sums }>();
   #rowBytes = 0;
@@ -60,7 +65,7 @@ export class IndexTable {
     return this.#rowsBy(undefined).length;
   }
 
-  /** Estimated. */
+  /** The table's estimated memory, including its cached totals. */
   get bytes(): number {
     let bytes = this.#rowBytes;
     for (const { sums } of this.#totals.values()) bytes += sums.size * sizes.group;
@@ -68,8 +73,8 @@ export class IndexTable {
   }
 
   /**
-   * @param values `undefined`: the key is left out
-   * @returns the rows that have gone and come
+   * Sets a key's indexed values, or removes the key if `values` is `undefined`.
+   * @returns the rows that were removed and added
    */
   set(key: string, values: Row["values"] | undefined): readonly Row[] {
     const { rows, values: keys } = this.#columns.get(undefined)!;
@@ -106,7 +111,9 @@ export class IndexTable {
     return { items, hasMore: false };
   }
 
-  /** Changes with the table. */
+  /**
+   * Returns a query's counts and sums. The result may be cached, and then changes with the table.
+   */
   total(query: TotalQuery): Sums {
     const kept = this.#totals.get(query.id);
     const sums = kept?.sums ?? new Sums();
@@ -122,18 +129,18 @@ export class IndexTable {
     return sums;
   }
 
-  /** Rows in the wanted order, among which are all matches. */
+  /** Chooses the cheapest range of rows that is in the wanted order and contains all matches. */
   #plan(spans: readonly Span[], order: Span["order"], most: number): Span {
     const fewest = narrowest(spans);
     if (fewest.order === order || lengthOf(fewest) <= 1) return fewest;
     const whole = { rows: this.#rowsBy(order), from: 0, to: this.size, order };
     const ordered = narrowest([whole, ...spans.filter((span) => span.order === order)]);
-    // How far the next matches lie apart, against sorting all of them.
+    // This compares scanning in order until the page is full with sorting all candidates.
     const walkCount = lengthOf(ordered) * Math.min(1, most / lengthOf(fewest));
     return walkCount <= sortCost * lengthOf(fewest) ? ordered : sorted(fewest, order);
   }
 
-  /** Puts a row in, or takes it out. */
+  /** Inserts a row into all columns and cached totals (`sign` 1), or removes it (-1). */
   #count(row: Row, sign: 1 | -1): void {
     for (const [name, { rows, values }] of this.#columns) {
       const value = name === undefined ? row.key : valueIn(row.values, name);
@@ -154,7 +161,7 @@ export class IndexTable {
     this.#rowBytes += sign * rowBytes(row);
   }
 
-  /** Each holds all rows that pass the filter. */
+  /** Returns a range of rows for each part of a filter. Each range contains all matches. */
   #spans({ prefix, conditions }: Filter): readonly Span[] {
     const spans = conditions.map(({ name, equals, place }) => {
       const order = equals === undefined ? name : undefined;
@@ -170,7 +177,7 @@ export class IndexTable {
   }
 }
 
-/** Estimated, in memory; it takes less on the wire. */
+/** Estimates a row's size in memory, which exceeds its size on the wire. */
 export function rowBytes({ key, values }: Row): number {
   let bytes = sizes.row + key.length;
   for (const value of Object.values(values)) {
@@ -188,7 +195,7 @@ function count(sums: Sums, query: TotalQuery, row: Row, sign: number): void {
 
 function spanOf({ rows, values }: Column, order: Span["order"], place: Condition["place"]): Span {
   const from = bisect(values, (value) => place(value) >= 0);
-  // Most are short, and what lies near is in the processor's cache.
+  // Most spans are short, so the end is sought nearby first, where values are in the CPU cache.
   let reach = 1;
   while (from + reach <= values.length && place(values[from + reach - 1]!) === 0) reach *= 4;
   const to = bisect(

@@ -1,20 +1,23 @@
-/** The keys of one function in one partition, in order. It shares the names, so a key takes 8 bytes. */
+/**
+ * The sorted keys of one function in one partition. The name strings are shared with the replica,
+ * so a key takes 8 bytes.
+ */
 import type { EntityName } from "../../../model/ids.ts";
 import { bisect, compareTexts, compareToPrefix, sortTexts } from "./order.ts";
 import type { Page } from "./page.ts";
 import type { KeysQuery } from "./query.ts";
 
-/** Until when an entity has state that anybody sees, by the cluster's clock; 0: it has none. */
+/** Returns the cluster time at which an entity's state expires, or 0 if it has no state. */
 export type VisibleUntil = (name: EntityName) => number;
 
 export class KeyList {
-  /** `function/` */
+  /** The prefix of the function's entity names: `function/`. */
   readonly #start: string;
   readonly #visibleUntil: VisibleUntil;
   readonly #names: EntityName[];
   readonly #expiring = new Map<EntityName, number>();
 
-  /** @param names of all functions */
+  /** @param names the partition's entity names; those of other functions are ignored */
   constructor(functionName: string, names: Iterable<EntityName>, visibleUntil: VisibleUntil) {
     this.#start = `${functionName}/`;
     this.#visibleUntil = visibleUntil;
@@ -22,7 +25,7 @@ export class KeyList {
     this.#names = sortTexts(own.filter((name) => this.#look(name)));
   }
 
-  /** @param name of this function */
+  /** Adds or removes a changed entity, which must belong to this list's function. */
   changed(name: EntityName): void {
     this.#expiring.delete(name);
     const at = bisect(this.#names, (other) => compareTexts(other, name) >= 0);
@@ -50,7 +53,7 @@ export class KeyList {
     return { items, hasMore: false };
   }
 
-  /** Whether it belongs into the list. */
+  /** Whether an entity has state and so belongs in the list. Also records its expiry time. */
   #look(name: EntityName): boolean {
     const until = this.#visibleUntil(name);
     if (until > 0 && until < Infinity) this.#expiring.set(name, until);

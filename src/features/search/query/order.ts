@@ -1,9 +1,12 @@
-/** The order of keys and of indexed values, and lookups in lists that have it. */
+/** The sort order of keys and indexed values, and binary search. */
 import type { IndexValue } from "../../../definition/search.ts";
 
 export type Compare<T> = (a: T, b: T) => number;
 
-/** By UTF-8 bytes, which is by code points: `<` would put emoji before U+E000 … U+FFFF. */
+/**
+ * Compares strings by code point, which is UTF-8 byte order. `<` would put emoji before U+E000 …
+ * U+FFFF.
+ */
 export function compareTexts(a: string, b: string): number {
   const length = Math.min(a.length, b.length);
   for (let at = 0; at < length; at++) {
@@ -14,12 +17,15 @@ export function compareTexts(a: string, b: string): number {
 
 const surrogate = /[\ud800-\udfff]/;
 
-/** In place. The built-in order is faster, and the same unless there are surrogates. */
+/**
+ * Sorts strings in place by code point. The faster built-in order is used unless there are
+ * surrogates.
+ */
 export function sortTexts(texts: string[]): string[] {
   return texts.sort(texts.some((text) => surrogate.test(text)) ? compareTexts : undefined);
 }
 
-/** `null`, then booleans, numbers and texts. */
+/** Compares indexed values. `null` sorts first, then booleans, numbers and strings. */
 export function compareValues(a: IndexValue, b: IndexValue): number {
   if (typeof a === "number" && typeof b === "number") return a - b;
   if (typeof a === "string" && typeof b === "string") return compareTexts(a, b);
@@ -32,12 +38,15 @@ export function compareTypes(a: IndexValue, b: IndexValue): number {
   return typeof a === typeof b ? 0 : types.indexOf(typeof a) - types.indexOf(typeof b);
 }
 
-/** Whether a text is before those with this beginning (< 0), one of them (0) or behind them. */
+/**
+ * Returns 0 if a text starts with the prefix, a negative number if it sorts before it, and
+ * otherwise a positive one.
+ */
 export function compareToPrefix(text: string, prefix: string): number {
   return text.startsWith(prefix) ? 0 : compareTexts(text, prefix);
 }
 
-/** The first place in a list from which on `holds` is true; `to` if there is none. */
+/** Finds by binary search the first index at which `holds` is true, or `to` if there is none. */
 export function bisect<T>(
   list: readonly T[],
   holds: (item: T, place: number) => boolean,

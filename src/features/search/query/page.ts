@@ -1,20 +1,23 @@
-/** Parts of an ordered answer, and how those of several partitions or nodes become one. */
+/** Merges the sorted pages of several partitions or nodes into one. */
 import type { Compare } from "./order.ts";
 
 export interface Page<T> {
-  /** In order. */
+  /** The page's items, in the query's order. */
   readonly items: readonly T[];
-  /** There may be others behind the last one, but none before it. Never true without items. */
+  /**
+   * Whether more items may follow. The page is complete up to its last item, and an empty page
+   * never has more.
+   */
   readonly hasMore: boolean;
 }
 
-/** A page ends with the item that brings it above this. */
+/** A page of results ends as soon as it reaches this size. */
 const pageBytes = 1024 * 1024;
 
 export interface PageRules<T> {
   readonly limit: number;
   readonly compare: Compare<T>;
-  /** By `compare`, in place. */
+  /** Sorts items in place, in the order of `compare`. */
   readonly sort: (items: T[]) => T[];
   readonly bytesOf: (item: T) => number;
 }
@@ -22,7 +25,7 @@ export interface PageRules<T> {
 export class PageMerger<T> {
   readonly #rules: PageRules<T>;
   #items: T[] = [];
-  /** Behind this one something may be lacking. */
+  /** The item up to which the merged pages are known to be complete. */
   #bound: T | undefined;
 
   constructor(rules: PageRules<T>) {
@@ -35,7 +38,7 @@ export class PageMerger<T> {
       this.#items.push(item);
     }
     if (hasMore) this.#bound = items.at(-1);
-    // With a near bound, most of what comes later is turned away at its first item.
+    // Tightening the bound lets most later pages be rejected at their first item.
     if (this.#items.length <= 2 * this.#rules.limit) return;
     this.#items = [...this.result().items];
     this.#bound = this.#items.at(-1);
@@ -55,7 +58,7 @@ export class PageMerger<T> {
     this.#bound === undefined || this.#rules.compare(item, this.#bound) <= 0;
 }
 
-/** How many items to take from each of so many partitions: then a page mostly reaches its limit. */
+/** How many items to take from each partition so that the merged page usually reaches its limit. */
 export function shareOf(limit: number, partitionCount: number): number {
   const mean = limit / partitionCount;
   return Math.min(limit, Math.ceil(mean + 3 * Math.sqrt(mean) + 2));

@@ -28,15 +28,18 @@ export type Row = Match<Readonly<Record<string, IndexValue>>>;
 
 export interface Condition {
   readonly name: string;
-  /** The one value that meets it, unless it is a range. */
+  /** The value that the condition requires, or `undefined` for a range. */
   readonly equals: IndexValue | undefined;
-  /** Whether a value is before those that meet it (< 0), one of them (0) or behind them. */
+  /**
+   * Returns 0 if a value meets the condition, a negative number if it sorts before all matches, and
+   * otherwise a positive one.
+   */
   readonly place: (value: IndexValue) => number;
   readonly expected: readonly ExpectedType[];
 }
 
 export interface Filter {
-  /** Of keys. */
+  /** Only keys that start with this prefix match. */
   readonly prefix: string;
   readonly conditions: readonly Condition[];
 }
@@ -58,7 +61,7 @@ export interface FindQuery extends Filter {
 
 export interface TotalQuery extends Filter {
   readonly type: "total";
-  /** The same for the same question. */
+  /** The query's cache key, which is equal for equal queries. */
   readonly id: string;
   readonly by: string | undefined;
   readonly sum: string | undefined;
@@ -79,8 +82,9 @@ const findRules = { ...shared, order: text, descending: flag, after: undefined, 
 const totalRules = { ...shared, where: undefined, by: text, sum: text, partial: flag };
 
 /**
- * @param input a `SearchInput`, if the caller is honest
- * @param names of the values in the index
+ * Validates and parses a search.
+ * @param input an untrusted `SearchInput`
+ * @param names the names of the function's indexed values
  * @throws LatticeError `invalid_argument`
  */
 export function parseQuery(input: unknown, functionName: string, names: readonly string[]): Query {
@@ -100,7 +104,7 @@ export function parseQuery(input: unknown, functionName: string, names: readonly
   throw invalid(type, `${what}; it has ${names.join(", ")}`);
 }
 
-/** The types that a search takes indexed values to have. */
+/** Returns the types that a search expects its indexed values to have. */
 export function expectedTypesOf(query: Query): readonly ExpectedType[] {
   const sum = query.type === "total" && query.sum !== undefined ? [expectedOfSum(query.sum)] : [];
   return [...query.conditions.flatMap(({ expected }) => expected), ...sum];
@@ -115,7 +119,7 @@ export function valueIn(values: Row["values"], name: string): IndexValue {
   return values[name] ?? null;
 }
 
-/** By one value and then by key, or by key alone. */
+/** Returns a comparator that sorts rows by the named value, if any, and then by key. */
 export function rowOrder(name: string | undefined): Compare<Row> {
   if (name === undefined) return (a, b) => compareTexts(a.key, b.key);
   return (a, b) =>
@@ -172,7 +176,7 @@ const end = {
 };
 const rangeRules = { gt: end, gte: end, lt: end, lte: end, prefix: text };
 
-/** A range holds values of the type of its ends only. */
+/** Parses a range condition. A range matches only values of the same type as its bounds. */
 function rangeOf(where: string, range: object): Condition["place"] {
   const { gt, gte, lt, lte, prefix } = checkOptions(where, range, rangeRules, "{ gte }");
   const [one, ...others] = [gt, gte, lt, lte, prefix].filter((given) => given !== undefined);

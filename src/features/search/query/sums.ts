@@ -5,7 +5,7 @@
 import type { Group, IndexValue } from "../../../definition/search.ts";
 import { compareValues } from "./order.ts";
 
-/** One group, as it is kept and as it crosses the network. */
+/** One group's count and sum, as stored and as sent. `rest` is the sum's rounding error. */
 export type Subtotal = [value: IndexValue, count: number, sum: number, rest: number];
 
 export class Sums {
@@ -15,7 +15,7 @@ export class Sums {
     return this.#groups.size;
   }
 
-  /** Negative ones take out what was put in. */
+  /** Adds to a group's count and sum. Negative numbers undo an earlier addition. */
   add(value: IndexValue, count: number, amount: number, rest = 0): void {
     const group = this.#groups.get(value);
     if (group === undefined) this.#groups.set(value, [value, count, amount, rest]);
@@ -34,14 +34,14 @@ export class Sums {
     return this.#groups.values();
   }
 
-  /** In the order of their values. */
+  /** Returns the groups, sorted by value. */
   groups(): Group<IndexValue>[] {
     return [...this.subtotals()]
       .map(([value, count, sum, rest]) => ({ value, count, sum: sum + rest }))
       .sort((a, b) => compareValues(a.value, b.value));
   }
 
-  /** Of all groups together. */
+  /** Returns the count and sum over all groups. */
   overall(): { readonly count: number; readonly sum: number } {
     const all = new Sums();
     for (const [, count, sum, rest] of this.subtotals()) all.add(null, count, sum, rest);
