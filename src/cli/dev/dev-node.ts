@@ -1,5 +1,6 @@
 /** One node of `dev`: a process that runs the functions of a file, and reloads them on request. */
 import path from "node:path";
+import type { Functions } from "latticework";
 import { startNode } from "latticework/node";
 import type { LogLevel } from "../../platform/platform.ts";
 import { exitCodes, type ExitCode } from "../exit-codes.ts";
@@ -12,7 +13,6 @@ import { devLogger } from "./dev-logger.ts";
 import { EnvFile } from "./env-file.ts";
 import { exampleCall } from "./example-call.ts";
 import type { FromNode, Reloaded, ToNode } from "./messages.ts";
-import { stateChanges } from "./state-changes.ts";
 
 /**
  * How often to check for a missing import, which may appear in a folder that is not watched yet.
@@ -137,5 +137,23 @@ function tell(message: FromNode): Promise<void> {
     process.send?.(message, undefined, undefined, () => {
       resolve();
     });
+  });
+}
+
+/** One sentence for each function that has lost a field; none if all state is still in use. */
+function stateChanges(before: Functions, after: Functions): readonly string[] {
+  return Object.entries(before).flatMap(([name, { state }]) => {
+    const next = Object.hasOwn(after, name) ? after[name] : undefined;
+    const fields = Object.keys(state);
+    const nextFields = Object.keys(next?.state ?? {});
+    const gone = fields.filter((field) => !nextFields.includes(field));
+    if (gone.length === 0) return [];
+    if (next === undefined) return `${name} is gone: its keys are hidden until you define it again`;
+    const named = (some: readonly string[]): string =>
+      some.map((field) => `${name}.state.${field}`).join(", ");
+    const added = nextFields.filter((field) => !fields.includes(field));
+    const hidden = `the data in ${named(gone)} is hidden until you define it again`;
+    if (added.length === 0) return hidden;
+    return `${hidden}; ${named(added)} ${added.length === 1 ? "starts" : "start"} empty`;
   });
 }

@@ -1,13 +1,13 @@
 /** `latticework init hello`: a project with a function and a client, ready to run. */
 import { spawn } from "node:child_process";
-import { existsSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import path from "node:path";
+import { fileURLToPath } from "node:url";
 import { quoted } from "../../views/wording.ts";
 import { exitCodes } from "../exit-codes.ts";
 import { ownPackage } from "../own-package.ts";
 import { UsageError } from "../usage-error.ts";
 import type { RunVerb } from "../verb.ts";
-import { ownSource } from "./own-source.ts";
 import { clientFile, functionsFile, ignoreFile, packageFile, typescriptFile } from "./template.ts";
 
 /** Settings that speed up the install: use cached packages, and skip the audit. */
@@ -91,4 +91,34 @@ function install(folder: string): Promise<boolean> {
       resolve(code === 0);
     });
   });
+}
+
+const root = fileURLToPath(new URL("../../..", import.meta.url));
+const fromRegistry = /\/-\/[^/]+\.tgz$/;
+
+interface InstalledPackages {
+  readonly packages: Readonly<Record<string, { readonly resolved?: string }>>;
+}
+
+/**
+ * The dependency specifier that installs this package into `folder` from the same source as the
+ * running copy.
+ * @param version the running copy's version
+ */
+function ownSource(folder: string, version: string): string {
+  const modules = path.dirname(path.resolve(root));
+  const lockfile = path.join(modules, ".package-lock.json");
+  // This is a linked clone, or an installation with no record of its origin, such as a global one.
+  if (path.basename(modules) !== "node_modules" || !existsSync(lockfile)) {
+    return fileFrom(folder, root);
+  }
+  const { packages } = JSON.parse(readFileSync(lockfile, "utf8")) as InstalledPackages;
+  const resolved = packages["node_modules/latticework"]?.resolved;
+  if (resolved === undefined || fromRegistry.test(resolved)) return `^${version}`;
+  if (!resolved.startsWith("file:")) return resolved;
+  return fileFrom(folder, path.resolve(modules, "..", resolved.slice("file:".length)));
+}
+
+function fileFrom(folder: string, target: string): string {
+  return `file:${path.relative(folder, target).split(path.sep).join("/")}`;
 }

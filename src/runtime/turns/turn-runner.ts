@@ -12,6 +12,7 @@ import { isThenable } from "../../model/any-realm.ts";
 import { DataError } from "../../model/data-error.ts";
 import { LatticeError } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
+import type { SeenPosition } from "../../model/log-position.ts";
 import { hybridTimeToMs, type HybridTime } from "../../model/time.ts";
 import { checkOptionalValue } from "../../model/value-check.ts";
 import type { Value } from "../../model/value.ts";
@@ -24,7 +25,6 @@ import type { HookLists, Prelude } from "../hooks.ts";
 import type { OpenEntity } from "./entity-address.ts";
 import type { Confirmation, TurnOutcome } from "./ports.ts";
 import { comesUntil, failsUntil } from "./retention.ts";
-import { mustBeFresh, noteStanding, seenBy } from "./session-turn.ts";
 import type { Change, Transactions } from "./transaction.ts";
 import { admissionOf, draftOf, openFor, refusalTo } from "./turn-opening.ts";
 import type { Turn, TurnPhase } from "./turn.ts";
@@ -485,4 +485,50 @@ function dedupeName({ request }: Turn): string {
 /** Checks a turn's phase without type narrowing, since any call may have changed the phase. */
 function isInPhase(turn: Turn, phase: TurnPhase): boolean {
   return turn.phase === phase;
+}
+
+const nothingSeen: readonly SeenPosition[] = Object.freeze([]);
+
+/**
+ * Whether an answer without a commit needs proof that this node still led when the call arrived.
+ * Linearizable reads do, and so do nested calls in a session, which do not know what the session
+ * has seen.
+ */
+function mustBeFresh({ request, operation }: Turn): boolean {
+  const { readFrom, inSession, chain } = request.metadata;
+  if (readFrom === "linearizable" && operation.isQuery) return true;
+  return inSession && chain.length > 0;
+}
+
+/**
+ * Called before a query whose answer is compared with those of other owners: notes the position of
+ * the copy.
+ */
+function noteStanding(turn: Turn, { store }: TurnServices): void {
+  const { request, operation } = turn;
+  if (operation.isQuery && request.metadata.readFrom === 1)
+    turn.standing = store.standingOf(request.address);
+}
+
+/**
+ * The log positions that a turn's answer reflects, for the caller's session. If the answer will be
+ * compared with other owners', the list starts with the positions of its copy and its owner set.
+ */
+function seenBy(turn: Turn, services: TurnServices): readonly SeenPosition[] {
+  const { standing } = turn;
+  if (standing === undefined) return seenInSession(turn, services);
+  const { partition } = turn.request.address;
+  return [
+    { partition, mark: standing.shown },
+    { partition, mark: standing.ownersSetAt },
+    ...seenInSession(turn, services),
+  ];
+}
+
+function seenInSession(turn: Turn, { store }: TurnServices): readonly SeenPosition[] {
+  const { address, metadata } = turn.request;
+  if (!metadata.inSession) return nothingSeen;
+  const mark = store.logPositionOf(address);
+  if (mark === undefined) return turn.seenByAsks;
+  return [{ partition: address.partition, mark }, ...turn.seenByAsks];
 }
