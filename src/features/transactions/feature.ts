@@ -1,4 +1,7 @@
-/** Transactions within a tag: `ctx.transact`. `Turns.join` does the work, and rule 32 keeps it whole. */
+/**
+ * `ctx.transact`: transactions among keys with the same tag. `runtime/turns/transaction.ts` makes them
+ * one commit, which replication keeps atomic (rule 32).
+ */
 import type { AnyFunction } from "../../definition/function-definition.ts";
 import { LatticeError, observeErrors } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
@@ -48,7 +51,7 @@ function join(turn: Turn, address: EntityAddress, runtime: Runtime): Turn {
       throw turnError(turn, "invalid_argument", `ctx.transact: ${problem}`);
     runtime.format.require(9, "a transaction");
     const isFirst = turn.joined === undefined;
-    const other = runtime.turns.join(turn, address);
+    const other = runtime.turns.transactions.join(turn, address);
     // The rest of the turn is synchronous. Any write that is refused in it would leave a part undone.
     if (isFirst) turn.onRevoke(observeErrors((error) => turn.rollBack(error)));
     return other;

@@ -193,10 +193,6 @@ export class Turns implements TurnWatcher, TurnEnds {
     else this.#arrive(turn);
   }
 
-  join(turn: Turn, address: EntityAddress): Turn {
-    return this.transactions.join(turn, address);
-  }
-
   /**
    * Stops turns from beginning or committing; they wait and keep their order. Do not call this
    * inside a turn.
