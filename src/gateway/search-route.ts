@@ -66,13 +66,15 @@ export async function answerSearch(
   demand(request, "list", functionName, typeof prefix === "string" ? prefix : "");
   const { timeoutMs } = mergeCallOptions(noCallOptions, callOptionsOf(request.http.headers) ?? {});
   const search = <T>(options: Parameters): Promise<T> =>
-    node.parts.requests.ask<T>(node.identity.id, {
-      operation: searchOperation,
-      functionName,
-      input: { type, where, options },
-      timeoutMs: timeoutMs ?? limits.deadlineMsDefault,
-      isWanted: () => true,
-    });
+    node.parts.requests.ask<unknown, T>(
+      node.identity.id,
+      searchOperation,
+      { type, where, options },
+      {
+        functionName,
+        timeoutMs: timeoutMs ?? limits.deadlineMsDefault,
+      },
+    );
   if (type === "total") return jsonAnswer(await search(given));
   if (type === "find") return jsonAnswer(await find(search, given));
   const { items, hasMore } = await search<Page<string>>({ limit: limitDefault, ...given });

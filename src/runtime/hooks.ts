@@ -204,8 +204,7 @@ export class HookLists {
   add(hooks: Hooks): void {
     const { context = {}, operations = {} } = hooks;
     for (const [name, member] of Object.entries(context)) this.context.define(name, member);
-    for (const [name, operation] of Object.entries(operations))
-      this.operations.add(name, operation);
+    this.operations.addAll(operations);
     Object.assign(this.reports, hooks.reports);
     assert(!this.aroundHandler || !hooks.aroundHandler, "only one feature can wrap handlers");
     this.aroundHandler ??= hooks.aroundHandler;

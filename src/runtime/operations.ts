@@ -53,15 +53,29 @@ interface NodeOperation {
 
 export type NamedCall = Pick<CallMessage, "functionName" | "key" | "operation" | "input">;
 
-export interface NodeRequest {
+/**
+ * The name of a request between nodes. It is a plain string whose type also carries the request's input
+ * and answer, so that the compiler checks `NodeRequests.ask` against `answering`.
+ */
+export type RequestName<Input, Answer> = string & { readonly signature?: (input: Input) => Answer };
+
+export interface NodeRequest<Input = unknown> {
   readonly operation: string;
   /** The function that the request concerns, or "" for none. */
   readonly functionName: string;
   /** The request's input, which must be encodable as a `Value`. */
-  readonly input: unknown;
+  readonly input: Input;
   readonly timeoutMs: number;
   /** Whether the sender is still waiting for the answer. */
   readonly isWanted: () => boolean;
+}
+
+/** The entry of `Hooks.operations` that answers a request. Only nodes may send it, so its input is not checked. */
+export function answering<Input, Answer>(
+  name: RequestName<Input, Answer>,
+  respond: (request: NodeRequest<Input>) => NoInfer<Answer | Promise<Answer>>,
+): Record<string, InternalOperation> {
+  return { [name]: { runsOn: "node", respond: respond as NodeOperation["respond"] } };
 }
 
 /**
@@ -92,6 +106,10 @@ export class Operations {
   add(name: string, operation: InternalOperation): void {
     assert(/^\([\w-]+\)$/.test(name) && !this.#byName.has(name), `${name} is not a free name`);
     this.#byName.set(name, operation);
+  }
+
+  addAll(operations: Readonly<Record<string, InternalOperation>>): void {
+    for (const [name, operation] of Object.entries(operations)) this.add(name, operation);
   }
 
   get(name: string): InternalOperation | undefined {

@@ -1,12 +1,13 @@
 /** Exports, imports, backups and restores. */
 import type { Feature, Runtime } from "../../runtime/feature.ts";
 import type { Admission, Hooks } from "../../runtime/hooks.ts";
+import { answering } from "../../runtime/operations.ts";
 import { turnError } from "../../runtime/turns/turn-failures.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import { timersFeature } from "../timers/feature.ts";
 import { adoptionOperation, adoptOperation } from "./adopt-operation.ts";
 import { isReserved } from "./cut-entry.ts";
-import { cutOperation, HeldCuts, type CutRequest } from "./held-cuts.ts";
+import { cutOperation, HeldCuts } from "./held-cuts.ts";
 import { restorationOperation, restoreOperation } from "./restore-key.ts";
 import { endCut, keepCut, takeCut, type Cut } from "./take-cut.ts";
 
@@ -29,7 +30,7 @@ export const backupFeature: Feature<Backups> = (runtime) => {
     operations: {
       [adoptOperation]: adoptionOperation(runtime, (name) => timers.hold(name)),
       [restoreOperation]: restorationOperation(runtime),
-      [cutOperation]: { runsOn: "node", respond: ({ input }) => cuts.answer(input as CutRequest) },
+      ...answering(cutOperation, ({ input }) => cuts.answer(input)),
     },
     admit: (turn, entity) => (isReserved(entity) ? admitToReserved(turn, runtime) : undefined),
   };

@@ -7,8 +7,9 @@ import type { NodeId, PartitionId } from "../../model/ids.ts";
 import type { Replica } from "../../replication/replica.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Entity } from "../../state/entity.ts";
+import type { RequestName } from "../../runtime/operations.ts";
 
-export const cutOperation = "(cut)";
+export const cutOperation: RequestName<CutRequest, LedPartitions> = "(cut)";
 
 export type CutRequest =
   | { readonly step: "survey" }

@@ -38,7 +38,9 @@ export async function takeCut(runtime: Runtime): Promise<Cut> {
   const { nodes, roundTripMs } = await survey(runtime);
   const pauseMs = Math.min(pauseMsMax, pauseMsMin + pauseRoundTrips * roundTripMs);
   const askAll = (request: CutRequest, timeoutMs: number): Promise<LedPartitions[]> =>
-    Promise.all(nodes.map((node) => ask(runtime, node, request, timeoutMs)));
+    Promise.all(
+      nodes.map((node) => runtime.requests.ask(node, cutOperation, request, { timeoutMs })),
+    );
   try {
     holdersOf(runtime, await askAll({ step: "freeze", id, pauseMs }, pauseMs));
     const at = runtime.clusterNow();
@@ -71,7 +73,12 @@ async function survey(
   let roundTripMs = 0;
   const answers = await Promise.allSettled(
     allNodes(runtime).map(async (node) => {
-      const led = await ask(runtime, node, { step: "survey" }, surveyMs);
+      const led = await runtime.requests.ask(
+        node,
+        cutOperation,
+        { step: "survey" },
+        { timeoutMs: surveyMs },
+      );
       roundTripMs = clock.now() - askedAt;
       return led;
     }),
@@ -100,19 +107,11 @@ function holdersOf({ routes }: Runtime, all: readonly LedPartitions[]): readonly
 /** A node that does not hear it lets the cut go by itself. */
 function tellAll(runtime: Runtime, request: CutRequest): void {
   for (const node of allNodes(runtime))
-    ask(runtime, node, request, surveyMs).catch(() => undefined);
+    runtime.requests
+      .ask(node, cutOperation, request, { timeoutMs: surveyMs })
+      .catch(() => undefined);
 }
 
 function allNodes({ self, requests }: Runtime): readonly NodeId[] {
   return [self, ...requests.peers];
-}
-
-function ask(
-  { requests }: Runtime,
-  node: NodeId,
-  input: CutRequest,
-  timeoutMs: number,
-): Promise<LedPartitions> {
-  const request = { operation: cutOperation, functionName: "", input, timeoutMs };
-  return requests.ask(node, { ...request, isWanted: () => true });
 }

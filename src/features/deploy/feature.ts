@@ -3,6 +3,7 @@ import { noop } from "../../model/empty.ts";
 import { readableText } from "../../platform/readable-fields.ts";
 import type { FeatureOptions, Runtime } from "../../runtime/feature.ts";
 import type { Admission, Hooks } from "../../runtime/hooks.ts";
+import { answering } from "../../runtime/operations.ts";
 import { turnError } from "../../runtime/turns/turn-failures.ts";
 import { isUnattended } from "../../runtime/turns/turn-request.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
@@ -28,10 +29,7 @@ export const deployFeature = (runtime: Runtime, { deploy: world }: FeatureOption
     deploys: world && running && new Deploys(runtime, store, world, running),
     operations: {
       ...store.operations,
-      [deployOperation]: {
-        runsOn: "node",
-        respond: ({ input }) => answer(running?.answers, input as string),
-      },
+      ...answering(deployOperation, ({ input }) => answer(running?.answers, input)),
     },
     admit: (turn) => {
       if (!isOfCode(turn))

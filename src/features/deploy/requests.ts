@@ -4,9 +4,10 @@
  */
 import type { NodeId } from "../../model/ids.ts";
 import type { Runtime } from "../../runtime/feature.ts";
+import type { RequestName } from "../../runtime/operations.ts";
 import type { Bundle, History } from "./releases.ts";
 
-export const deployOperation = "(deploy)";
+export const deployOperation: RequestName<string, string | Uint8Array> = "(deploy)";
 
 /** By name: what is given, and the answer of a node that accepts deploys. Others answer `null`. */
 export interface Requests {
@@ -30,10 +31,7 @@ export async function ask<N extends keyof Requests>(
   name: N,
   input: Requests[N][0],
 ): Promise<Requests[N][1] | null> {
-  const answer = await requests.ask<string | Uint8Array>(node, {
-    operation: deployOperation,
-    functionName: "",
-    input: JSON.stringify([name, input]),
+  const answer = await requests.ask(node, deployOperation, JSON.stringify([name, input]), {
     timeoutMs: timeoutsMs[name],
     isWanted: () => cluster.members.get(node)?.status !== "dead",
   });
@@ -47,7 +45,10 @@ export type Answers = {
 };
 
 /** The other end of `ask`. */
-export async function answer(answers: Answers | undefined, json: string): Promise<unknown> {
+export async function answer(
+  answers: Answers | undefined,
+  json: string,
+): Promise<string | Uint8Array> {
   const [name, input] = JSON.parse(json) as [keyof Requests, never];
   const result = (await answers?.[name](input)) ?? null;
   return result instanceof Uint8Array ? result : JSON.stringify(result);

@@ -283,14 +283,13 @@ export class Quarantine {
   /** A node that misses it hears it from another, or with its next link. */
   async #tell(nodes: readonly NodeId[], news: QuarantineNews): Promise<void> {
     if (news.stalls.length + news.ended.length === 0) return;
-    const request = {
-      operation: quarantineOperation,
-      functionName: "",
-      input: encodeNews(news),
-      timeoutMs: tellTimeoutMs,
-      isWanted: () => true,
-    };
-    await Promise.allSettled(nodes.map((node) => this.#runtime.requests.ask(node, request)));
+    const { requests } = this.#runtime;
+    const input = encodeNews(news);
+    await Promise.allSettled(
+      nodes.map((node) =>
+        requests.ask(node, quarantineOperation, input, { timeoutMs: tellTimeoutMs }),
+      ),
+    );
   }
 
   #announce(type: "quarantine.began" | "quarantine.ended", stall: StallRecord): void {

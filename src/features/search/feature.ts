@@ -4,6 +4,7 @@ import { denial, isGranted } from "../../model/principal.ts";
 import { searchOperation } from "../../model/readings.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Hooks } from "../../runtime/hooks.ts";
+import { answering } from "../../runtime/operations.ts";
 import { watchFeature } from "../watch/feature.ts";
 import { Indexes } from "./indexes.ts";
 import { changesOperation, LiveSearches } from "./live-searches.ts";
@@ -27,8 +28,8 @@ export const searchFeature = (runtime: Runtime) => {
           throw denial(principal, "list", functionName, `${prefix}*`);
         },
       },
-      [scanOperation]: { runsOn: "node", respond: (request) => searches.scan(request) },
-      [changesOperation]: { runsOn: "node", respond: (request) => live.changes(request) },
+      ...answering(scanOperation, (request) => searches.scan(request)),
+      ...answering(changesOperation, (request) => live.changes(request)),
     },
     onCommit: (partition, { name }, cause) => {
       if (cause === "commit") indexes.changed(partition, name);

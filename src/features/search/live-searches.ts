@@ -5,7 +5,7 @@
 import { decodeValue } from "../../codec/value-bytes.ts";
 import type { SearchInput } from "../../definition/search.ts";
 import type { Runtime } from "../../runtime/feature.ts";
-import type { NodeRequest } from "../../runtime/operations.ts";
+import type { NodeRequest, RequestName } from "../../runtime/operations.ts";
 import type { Selection } from "../watch/subscriptions/selection.ts";
 import type { QueryOutcome } from "../watch/subscriptions/watchers.ts";
 import { LatticeError } from "../../model/error.ts";
@@ -18,7 +18,7 @@ import type { Row } from "./query/query.ts";
 import type { Indexes } from "./indexes.ts";
 import { queryOf } from "./query-of.ts";
 
-export const changesOperation = "(changes)";
+export const changesOperation: RequestName<ChangesInput, Changes> = "(changes)";
 const pollMs = 200;
 const pollTimeoutMs = 1_000;
 
@@ -59,10 +59,8 @@ export class LiveSearches {
     const search = decodeValue(selection.target.input) as unknown as SearchInput;
     this.#watchedOf(functionName).searches.set(selection, search);
     const ask = (input: SearchInput): Promise<unknown> =>
-      this.#runtime.requests.ask(this.#runtime.self, {
-        operation: searchOperation,
+      this.#runtime.requests.ask(this.#runtime.self, searchOperation, input, {
         functionName,
-        input,
         timeoutMs: limits.deadlineMsDefault,
         isWanted: () => selection.watchers.size > 0,
       });
@@ -107,14 +105,10 @@ export class LiveSearches {
     const [selections, searches] = [[...watched.searches.keys()], [...watched.searches.values()]];
     const before = watched.positions;
     const positions = new Map<NodeId, number>();
-    const request = { operation: changesOperation, functionName, timeoutMs: pollTimeoutMs };
+    const options = { functionName, timeoutMs: pollTimeoutMs };
     const ask = async (node: NodeId): Promise<Changes["touched"]> => {
       const input: ChangesInput = { since: before.get(node) ?? -1, searches };
-      const changes = await requests.ask<Changes>(node, {
-        ...request,
-        input,
-        isWanted: () => true,
-      });
+      const changes = await requests.ask(node, changesOperation, input, options);
       positions.set(node, changes.position);
       return changes.touched;
     };
@@ -125,9 +119,9 @@ export class LiveSearches {
   }
 
   /** Answers another node which of its searches the changes here concern. */
-  changes({ functionName, input }: NodeRequest): Changes {
+  changes({ functionName, input }: NodeRequest<ChangesInput>): Changes {
     const { registry } = this.#runtime;
-    const { since, searches } = input as ChangesInput;
+    const { since, searches } = input;
     const queries = searches.map((search) => queryOf(registry.find(functionName), search));
     const log = this.#indexes.changesOf(functionName);
     return { position: log?.position ?? -1, touched: log?.touches(since, queries) ?? [] };

@@ -6,14 +6,14 @@ import type { IndexValue, Total } from "../../definition/search.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { NodeId, PartitionId } from "../../model/ids.ts";
 import type { Runtime } from "../../runtime/feature.ts";
-import type { NodeRequest } from "../../runtime/operations.ts";
+import type { NodeRequest, RequestName } from "../../runtime/operations.ts";
 import { answerTo, TotalMerger, type Answer, type Part } from "./query/answer.ts";
 import { checkTypes, heldType, type ValueType } from "./query/expected-types.ts";
 import { expectedTypesOf, type Query } from "./query/query.ts";
 import type { Indexes } from "./indexes.ts";
 import { queryOf } from "./query-of.ts";
 
-export const scanOperation = "(scan)";
+export const scanOperation: RequestName<Scan, Scanned> = "(scan)";
 /** Calls have their turn after so long. */
 const sliceMs = 8;
 const againMs = 100;
@@ -119,9 +119,10 @@ export class Searches {
     const input: Scan = { search: request.input, partitions };
     const isWanted = (): boolean =>
       request.isWanted() && partitions.some((partition) => routes.primaryOf(partition) === node);
-    const scan = { ...request, operation: scanOperation, input, timeoutMs, isWanted };
+    const options = { functionName: request.functionName, timeoutMs, isWanted };
     try {
-      const { part, left, isBuilding, version, types } = await requests.ask<Scanned>(node, scan);
+      const scanned = await requests.ask(node, scanOperation, input, options);
+      const { part, left, isBuilding, version, types } = scanned;
       answer.add(part);
       gathering.types.push(types);
       if (left.length < partitions.length) versions.add(version);
@@ -136,10 +137,10 @@ export class Searches {
   }
 
   /** This node's part of a search. */
-  async scan({ functionName, input, isWanted }: NodeRequest): Promise<Scanned> {
+  async scan({ functionName, input, isWanted }: NodeRequest<Scan>): Promise<Scanned> {
     const { registry, platform, clusterNow } = this.#runtime;
     const { clock, timers } = platform;
-    const { search, partitions } = input as Scan;
+    const { search, partitions } = input;
     const registered = registry.find(functionName);
     const query = queryOf(registered, search);
     const answer = answerTo(query);

@@ -2,11 +2,11 @@
 import { hybridTicksPerMs } from "../../model/time.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Goal, Hooks } from "../../runtime/hooks.ts";
-import type { InternalOperation } from "../../runtime/operations.ts";
+import { answering } from "../../runtime/operations.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import { eventsFeature } from "../events/feature.ts";
 import { cancellation, cancelTaskOperation, taskMembers } from "./context.ts";
-import type { Requests } from "./messages.ts";
+import { callOperation, heartbeatOperation, nudgeOperation, reportOperation } from "./messages.ts";
 import { Runs } from "./runs.ts";
 import { StoredTask } from "./stored-task.ts";
 import { TaskDriver } from "./task-driver.ts";
@@ -25,11 +25,11 @@ export const tasksFeature = (runtime: Runtime) => {
     operations: {
       [cancelTaskOperation]: cancellation(runtime),
       [taskRecordsOperation]: taskRecordsTurn(runtime),
-      ...answer("(task-report)", (report) => turns.report(report)),
-      ...answer("(task-call)", (call) => turns.call(call)),
-      ...answer("(task-heartbeat)", (heartbeats) => driver.heard(heartbeats)),
-      ...answer("(task-nudge)", (claim) => {
-        runs.nudge(claim);
+      ...answering(reportOperation, ({ input }) => turns.report(input)),
+      ...answering(callOperation, ({ input }) => turns.call(input)),
+      ...answering(heartbeatOperation, ({ input }) => driver.heard(input)),
+      ...answering(nudgeOperation, ({ input }) => {
+        runs.nudge(input);
         return null;
       }),
     },
@@ -60,14 +60,6 @@ function pendingTasks(goal: Goal, driver: TaskDriver, runs: Runs): string | unde
     case "quiesce":
       return driver.count > 0 ? `has ${driver.count} keys with tasks` : undefined;
   }
-}
-
-function answer<N extends keyof Requests>(
-  name: N,
-  respond: (input: Requests[N][0]) => Requests[N][1] | Promise<Requests[N][1]>,
-): Record<string, InternalOperation> {
-  // Only nodes send these.
-  return { [name]: { runsOn: "node", respond: ({ input }) => respond(input as Requests[N][0]) } };
 }
 
 function outputKeptSince({ draft, operation }: Turn): number {

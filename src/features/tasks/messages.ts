@@ -1,6 +1,7 @@
 /** What the node that runs a task and the primary of its key ask each other. All can be repeated. */
 import type { EntityName, NodeId } from "../../model/ids.ts";
 import type { Runtime } from "../../runtime/feature.ts";
+import type { RequestName } from "../../runtime/operations.ts";
 import type { Outcome, StepRecord, Wake } from "./stored-task.ts";
 
 /** One run of one task. */
@@ -37,32 +38,18 @@ export interface HandlerCall extends RunName {
 
 export type Heartbeat = RunName & Pick<Report, "awaited">;
 
-/** Input and answer of each request. `null`: the run has lost its claim. */
-export interface Requests {
-  "(task-report)": [Report, Notes | null];
-  "(task-call)": [HandlerCall, Outcome | null];
-  /** Answers for each run whether it should report, to learn something. */
-  "(task-heartbeat)": [readonly Heartbeat[], readonly boolean[]];
-  /** To the node of a run: its claim, which has ended. */
-  "(task-nudge)": [string, null];
-}
+/** Records a run's progress. The answer is `null` if the run has lost its claim. */
+export const reportOperation: RequestName<Report, Notes | null> = "(task-report)";
+/** Runs a handler for `task.call`. The answer is `null` if the run has lost its claim. */
+export const callOperation: RequestName<HandlerCall, Outcome | null> = "(task-call)";
+/** Keeps claims alive. The answer says for each run whether it should send a report to receive news. */
+export const heartbeatOperation: RequestName<readonly Heartbeat[], readonly boolean[]> =
+  "(task-heartbeat)";
+/** Notifies the node of a run that the claim with this id has ended. */
+export const nudgeOperation: RequestName<string, null> = "(task-nudge)";
 
 export const heartbeatMs = 1_000;
 export const requestTimeoutMs = 10_000;
-
-/** Asks once. */
-export function ask<N extends keyof Requests>(
-  { requests }: Runtime,
-  node: NodeId,
-  [operation, input]: readonly [N, Requests[N][0]],
-  timeoutMs = requestTimeoutMs,
-): Promise<Requests[N][1]> {
-  return requests.ask(node, { operation, functionName: "", input, timeoutMs, isWanted });
-}
-
-function isWanted(): boolean {
-  return true;
-}
 
 /** As far as this node knows; "" for none. */
 export function primaryOf({ self, partitions, routes }: Runtime, entity: EntityName): NodeId {

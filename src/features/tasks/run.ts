@@ -11,7 +11,14 @@ import type { Runtime } from "../../runtime/feature.ts";
 import { retryDelayMs } from "../../runtime/outbox/redelivery.ts";
 import { newJob, type Job } from "../../runtime/scheduler/scheduler.ts";
 import { valueBytes } from "../../state/crdt/stored-value.ts";
-import { ask, primaryOf, type Change, type Requests, type RunName } from "./messages.ts";
+import type { RequestName } from "../../runtime/operations.ts";
+import {
+  primaryOf,
+  reportOperation,
+  requestTimeoutMs,
+  type Change,
+  type RunName,
+} from "./messages.ts";
 import type { Outcome } from "./stored-task.ts";
 
 /** Events wait so long for more: a commit for each token would be costly. */
@@ -103,8 +110,7 @@ export class Run {
   /** Resolves when `notes` has this notification, if it has been committed. */
   async fetchNote(name: string): Promise<void> {
     const report = { ...this.name, number: 0, changes: [], awaited: [name] };
-    for (const [, data] of await this.request(["(task-report)", report]))
-      this.notes.set(name, data);
+    for (const [, data] of await this.request(reportOperation, report)) this.notes.set(name, data);
   }
 
   /** The run is not suspended during `work`. */
@@ -141,15 +147,17 @@ export class Run {
   }
 
   /** Asks the primary until it answers. If the claim is lost, the run is dropped. */
-  request<N extends "(task-report)" | "(task-call)">(
-    request: readonly [N, Requests[N][0]],
-    timeoutMs?: number,
-  ): Promise<NonNullable<Requests[N][1]>> {
+  request<Input, Answer>(
+    operation: RequestName<Input, Answer | null>,
+    input: NoInfer<Input>,
+    timeoutMs = requestTimeoutMs,
+  ): Promise<Answer> {
     const runtime = this.#runtime;
     return new Promise((resolve) => {
       const attempt = (count: number): void => {
         if (this.#phase === "dropped") return;
-        ask(runtime, primaryOf(runtime, this.name.entity), request, timeoutMs).then(
+        const primary = primaryOf(runtime, this.name.entity);
+        runtime.requests.ask(primary, operation, input, { timeoutMs }).then(
           (answer) => {
             if (answer === null) this.drop();
             else if (this.#phase !== "dropped") resolve(answer);
@@ -216,7 +224,7 @@ export class Run {
       this.#isUrged = this.#queue.length > 0;
       const changes = batch.filter((item) => typeof item !== "function");
       const report = { ...this.name, number: ++this.#reportCount, changes, awaited: this.awaited };
-      for (const [name, data] of await this.request(["(task-report)", report])) {
+      for (const [name, data] of await this.request(reportOperation, report)) {
         this.notes.set(name, data);
       }
       if (!this.isOver) this.#resume(batch);

@@ -4,7 +4,13 @@ import { splitEntityName, type NodeId } from "../../model/ids.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { CodeSite } from "../../runtime/registry/user-code.ts";
 import { codeOf } from "./context.ts";
-import { ask, heartbeatMs, primaryOf, type RunName } from "./messages.ts";
+import {
+  heartbeatMs,
+  heartbeatOperation,
+  primaryOf,
+  requestTimeoutMs,
+  type RunName,
+} from "./messages.ts";
 import { Run } from "./run.ts";
 import { execute } from "./steps.ts";
 import type { StoredTask } from "./stored-task.ts";
@@ -95,7 +101,9 @@ export class Runs {
 
   async #beat(primary: NodeId, runs: readonly Run[]): Promise<void> {
     const beats = runs.map(({ name, awaited }) => ({ ...name, awaited }));
-    const news = await ask(this.#runtime, primary, ["(task-heartbeat)", beats]).catch(() => []);
+    const news = await this.#runtime.requests
+      .ask(primary, heartbeatOperation, beats, { timeoutMs: requestTimeoutMs })
+      .catch(() => []);
     for (const [index, hasNews] of news.entries()) if (hasNews) void runs[index]!.flush();
   }
 }

@@ -16,7 +16,7 @@ import type { Runtime } from "../../runtime/feature.ts";
 import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
 import { logThrown, messageOf } from "../../runtime/turns/turn-failures.ts";
 import { encodeEvent } from "../events/context.ts";
-import { requestTimeoutMs } from "./messages.ts";
+import { callOperation, requestTimeoutMs } from "./messages.ts";
 import type { Run } from "./run.ts";
 import {
   checkName,
@@ -294,7 +294,7 @@ class Execution {
     return run.active(async () => {
       await run.flush();
       const timeoutMs = Math.min(limits.deadlineMsMax, settings.deadlineMs + requestTimeoutMs);
-      return run.request(["(task-call)", call], timeoutMs);
+      return run.request(callOperation, call, timeoutMs);
     });
   }
 

@@ -15,7 +15,7 @@ import type { Entity } from "../../state/entity.ts";
 import type { TaskRecords } from "../../state/envelope/task-records.ts";
 import { LedEntities } from "../timers/led-entities.ts";
 import { codeOf } from "./context.ts";
-import { ask, heartbeatMs, type Heartbeat } from "./messages.ts";
+import { heartbeatMs, nudgeOperation, requestTimeoutMs, type Heartbeat } from "./messages.ts";
 import { taskSite, type Runs } from "./runs.ts";
 import { taskRecordsOf, StoredTask, type Claim } from "./stored-task.ts";
 import type { TaskTurns } from "./task-turns.ts";
@@ -290,7 +290,10 @@ export class TaskDriver {
     }
     for (const [id, { claim }] of before ?? []) {
       // If this is lost, the next heartbeat tells the run.
-      if (!claims.has(id)) ask(this.#runtime, claim.node, ["(task-nudge)", id]).catch(() => null);
+      if (!claims.has(id))
+        this.#runtime.requests
+          .ask(claim.node, nudgeOperation, id, { timeoutMs: requestTimeoutMs })
+          .catch(() => null);
     }
     if (claims.size === 0) this.#watched.delete(led);
     else this.#watched.set(led, claims);

@@ -1,6 +1,7 @@
 /** Timers: `ctx.schedule`, `ctx.whileConnected`, and the turns that they start. */
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Goal, Hooks } from "../../runtime/hooks.ts";
+import { answering } from "../../runtime/operations.ts";
 import { presentClients, presentOperation } from "./leases.ts";
 import { timerMembers } from "./schedule.ts";
 import { TimerDriver } from "./timer-driver.ts";
@@ -12,7 +13,7 @@ export const timersFeature = (runtime: Runtime) => {
   return {
     driver,
     context: timerMembers(runtime),
-    operations: { [presentOperation]: { runsOn: "node", respond: presentClients(runtime) } },
+    operations: answering(presentOperation, presentClients(runtime)),
     beforeHandler: (turn) => takeTimer(turn, runtime),
     onCommit: (partition, entity, cause) => {
       if (cause !== "fork") driver.entityChanged(partition, entity);

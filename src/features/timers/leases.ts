@@ -7,11 +7,11 @@
  */
 import type { EntityName } from "../../model/ids.ts";
 import type { Runtime } from "../../runtime/feature.ts";
-import type { NodeRequest } from "../../runtime/operations.ts";
+import type { NodeRequest, RequestName } from "../../runtime/operations.ts";
 import { isSameTimer, type EntityTimer } from "../../state/envelope/timers.ts";
 
 const leaseRoundMs = 1_000;
-export const presentOperation = "(present)";
+export const presentOperation: RequestName<readonly Holder[], readonly boolean[]> = "(present)";
 
 /** The id of a client, and that of its principal. */
 type Holder = readonly [client: string, principal: string];
@@ -105,21 +105,17 @@ export class Leases {
 
   #askPeers(input: readonly Holder[]): Promise<(readonly boolean[])[]> {
     const { requests } = this.#runtime;
-    const request = {
-      operation: presentOperation,
-      functionName: "",
-      input,
-      timeoutMs: leaseRoundMs,
-    };
     const ask = (node: string): Promise<readonly boolean[]> =>
-      requests.ask<readonly boolean[]>(node, { ...request, isWanted: () => true }).catch(() => []);
+      requests.ask(node, presentOperation, input, { timeoutMs: leaseRoundMs }).catch(() => []);
     return Promise.all(requests.peers.map(ask));
   }
 }
 
 /** Answers another node which of these clients are connected to this one. */
-export function presentClients(runtime: Runtime): (request: NodeRequest) => readonly boolean[] {
-  return ({ input }) => (input as readonly Holder[]).map((holder) => isHere(runtime, holder));
+export function presentClients(
+  runtime: Runtime,
+): (request: NodeRequest<readonly Holder[]>) => readonly boolean[] {
+  return ({ input }) => input.map((holder) => isHere(runtime, holder));
 }
 
 function isHere({ caller, clients }: Runtime, [client, principal]: Holder): boolean {

@@ -9,7 +9,7 @@ import type { NodeId, PartitionId } from "../../model/ids.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
 import type { ReadOptions } from "../../features/backup/read-partition.ts";
 import type { Timer } from "../../platform/platform.ts";
-import type { NodeRequest } from "../../runtime/operations.ts";
+import { answering, type NodeRequest, type RequestName } from "../../runtime/operations.ts";
 import { partitionLines } from "./partition-lines.ts";
 
 interface PageRequest {
@@ -24,7 +24,8 @@ interface Page {
   readonly isLast: boolean;
 }
 
-const operation = "(export)";
+/** Asks for the next page of an export. The input is a `PageRequest` as JSON. */
+const operation: RequestName<string, Page> = "(export)";
 const pageBytes = 256 * 1024;
 /**
  * The timeout for one page of an export. It is longer than a primary waits for its partition to
@@ -58,7 +59,7 @@ export async function* forwardedLines(
   for (let request: PageRequest = { id, begin: { ...options, partition } }; ; request = { id }) {
     const input = JSON.stringify(request);
     const { bytes, isLast } = await parts.requests
-      .ask<Page>(leader, { operation, functionName: "", input, timeoutMs, isWanted })
+      .ask(leader, operation, input, { timeoutMs, isWanted })
       .catch((error: unknown) => {
         throw explained(error as LatticeError, leader);
       });
@@ -99,8 +100,8 @@ export function answerExports(node: LatticeNode): void {
     if (open.size >= openMax) throw new LatticeError("overloaded", "too many exports are open");
     return pagesOf(partitionLines(node, begin.partition, begin));
   };
-  const respond = async ({ input }: NodeRequest): Promise<Page> => {
-    const request = JSON.parse(input as string) as PageRequest;
+  const respond = async ({ input }: NodeRequest<string>): Promise<Page> => {
+    const request = JSON.parse(input) as PageRequest;
     const pages = pagesFor(request);
     const { value: page } = await pages.next();
     if (!page.isLast) {
@@ -109,7 +110,7 @@ export function answerExports(node: LatticeNode): void {
     }
     return page;
   };
-  hooks.operations.add(operation, { runsOn: "node", respond });
+  hooks.operations.addAll(answering(operation, respond));
 }
 
 async function* pagesOf(texts: AsyncIterable<string>): AsyncGenerator<Page, Page> {

@@ -12,7 +12,6 @@ import { limits } from "../../model/limits.ts";
 import { readTraceparent } from "../../model/traceparent.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
 import type { TurnOutcome } from "../../runtime/turns/ports.ts";
-import { ownTurn } from "../../runtime/turns/turn-request.ts";
 import type { HttpAnswer, HttpHeaders } from "../../transport/http.ts";
 import { checkMethod, type RoutedRequest } from "../router.ts";
 import { senderHeader, webhookOperation, webhookTurn, type Delivery } from "./webhook-turn.ts";
@@ -79,17 +78,13 @@ function submit({ parts }: LatticeNode, name: string, delivery: Delivery): Promi
   const traceparent = delivery.headers.find(([header]) => header === "traceparent")?.[1];
   const trace = readTraceparent(traceparent ?? "") ?? "";
   return new Promise((settle) => {
-    parts.turns.submit(
-      ownTurn({
-        address: parts.addresses.of(name, key),
-        operation: webhookOperation,
-        input: encodeValue({ ...delivery }),
-        metadata: { ...plainMetadata, principal: `webhook:${name}`, trace },
-        arrivedAt: parts.foundation.platform.clock.now(),
-        deadlineAt: Infinity,
-        settle,
-      }),
-    );
+    parts.turns.submitOwn({
+      address: parts.addresses.of(name, key),
+      operation: webhookOperation,
+      input: encodeValue({ ...delivery }),
+      metadata: { ...plainMetadata, principal: `webhook:${name}`, trace },
+      settle,
+    });
   });
 }
 

@@ -7,7 +7,7 @@ import type { FailingHandler } from "../../runtime/metering/handler-failures.ts"
 import { LatticeError } from "../../model/error.ts";
 import type { NodeId } from "../../model/ids.ts";
 import { hybridTimeToMs } from "../../model/time.ts";
-import type { NodeRequest } from "../../runtime/operations.ts";
+import { answering, type NodeRequest, type RequestName } from "../../runtime/operations.ts";
 import type { FeatureReports } from "../../runtime/hooks.ts";
 import { writtenOf } from "../../state/plain.ts";
 import { isLoopbackHost } from "../../transport/loopback.ts";
@@ -26,6 +26,9 @@ interface Life {
   leave(): Promise<void>;
 }
 
+type Question = readonly [Topic, ...string[]];
+/** Asks for a topic, with its arguments. The answer is JSON. */
+type ReportRequest = RequestName<Question, string>;
 type Reporters = ReturnType<typeof reportersOf> & FeatureReports;
 export type Topic = keyof Reporters;
 export type Report<T extends Topic> = Awaited<ReturnType<Reporters[T]>>;
@@ -34,8 +37,8 @@ export type Report<T extends Topic> = Awaited<ReturnType<Reporters[T]>>;
  * The first release takes an unknown topic of `(report)` for a defect of its own, and stays unhealthy
  * until it restarts. An unknown operation it simply refuses, so all later topics use another.
  */
-const firstOperation = "(report)";
-const laterOperation = "(inquire)";
+const firstOperation: ReportRequest = "(report)";
+const laterOperation: ReportRequest = "(inquire)";
 const firstTopics: ReadonlySet<Topic> = new Set<Topic>([
   ...(["health", "setup", "load", "keyLoad", "history", "leads", "copy"] as const),
   ...(["ping", "roundTrips", "drain"] as const),
@@ -49,15 +52,15 @@ const lackingLookMs = 100;
 
 export function answerReports(parts: NodeParts, life: Life): void {
   const reporters = { ...parts.hooks.reports, ...reportersOf(parts, life) };
-  const respond = async ({ input }: NodeRequest): Promise<string> => {
-    const [topic, ...words] = input as [Topic, ...string[]];
+  const respond = async ({ input }: NodeRequest<Question>): Promise<string> => {
+    const [topic, ...words] = input;
     // A later version may ask for more.
     if (!Object.hasOwn(reporters, topic)) throw new LatticeError("not_found", "no such report");
     // Values have a limit of depth, which a state inside a report could exceed.
     return JSON.stringify(await reporters[topic]!(words));
   };
   for (const name of [firstOperation, laterOperation]) {
-    parts.hooks.operations.add(name, { runsOn: "node", respond });
+    parts.hooks.operations.addAll(answering(name, respond));
   }
 }
 
@@ -73,10 +76,7 @@ export async function reportOf<T extends Topic>(
   if (!isWanted()) return undefined;
   const operation = firstTopics.has(topic) ? firstOperation : laterOperation;
   try {
-    const json = await parts.requests.ask<string>(node, {
-      operation,
-      functionName: "",
-      input: [topic, ...words],
+    const json = await parts.requests.ask(node, operation, [topic, ...words], {
       isWanted,
       timeoutMs: topic === "ping" || topic === "demand" ? shortTimeoutMs : timeoutMs,
     });

@@ -13,7 +13,7 @@ import { errorCodeOf } from "../../routing/retry-policy.ts";
 import type { CallMessage } from "../../wire/messages.ts";
 import type { Defects } from "../diagnostics/defects.ts";
 import type { Links } from "../links/links.ts";
-import type { NodeRequest, Operations } from "../operations.ts";
+import type { NodeRequest, Operations, RequestName } from "../operations.ts";
 import type { Attempts } from "./attempts.ts";
 import { failureOf, type CallUnderWay, type Origin } from "./served-call.ts";
 
@@ -26,6 +26,9 @@ export interface NodeRequestsOptions {
   readonly attempts: Attempts;
   readonly operations: Operations;
 }
+
+type AskOptions = Pick<NodeRequest, "timeoutMs"> &
+  Partial<Pick<NodeRequest, "functionName" | "isWanted">>;
 
 /** How often a pending request is checked for a timeout or cancellation. */
 const lookMs = 250;
@@ -43,12 +46,18 @@ export class NodeRequests {
   }
 
   /** Asks a node once, which may be this one. Rejects with a `LatticeError` only. */
-  ask<T>(node: NodeId, request: NodeRequest): Promise<T> {
+  ask<Input, Answer>(
+    node: NodeId,
+    operation: RequestName<Input, Answer>,
+    input: NoInfer<Input>,
+    { timeoutMs, functionName = "", isWanted = () => true }: AskOptions,
+  ): Promise<Answer> {
+    const request = { operation, functionName, input, timeoutMs, isWanted };
     const isOwn = node === this.#options.self;
     const answer = isOwn
       ? this.#respond(() => request)
       : this.#send(node, request).then(decodeValue);
-    return answer as Promise<T>;
+    return answer as Promise<Answer>;
   }
 
   /** Answers a request that has arrived. */
@@ -129,7 +138,6 @@ function callOf({ operation, functionName, input, timeoutMs }: NodeRequest): Cal
     functionName,
     key: "",
     operation,
-
     metadata: plainMetadata,
     timeoutMs: Math.max(1, Math.ceil(timeoutMs)),
     received: 0,

@@ -11,12 +11,13 @@ import type { FormatStage, FormatStages } from "../../wire/messages.ts";
 import type { NodeRequests } from "../calls/node-requests.ts";
 import type { NodeDisk } from "../disk/node-disk.ts";
 import type { Links } from "../links/links.ts";
-import type { NodeRequest, Operations } from "../operations.ts";
+import { answering, type NodeRequest, type Operations, type RequestName } from "../operations.ts";
 import type { ClusterDriver } from "./cluster-driver.ts";
 import type { ClusterFormat } from "./cluster-format.ts";
 import { newestFormat } from "./format-stage.ts";
 
-const operation = "(format)";
+const operation: RequestName<AskedStages, NodeId[]> = "(format)";
+type AskedStages = FormatStage | Partial<FormatStages>;
 /** How long a node has to write an upgrade stage to its disk and answer. */
 const timeoutMs = 10_000;
 
@@ -68,17 +69,16 @@ export async function finishUpgrade(node: Upgrading): Promise<FinishedUpgrade> {
  */
 export function answerUpgrades(node: Upgrading, operations: Operations): void {
   const { format, foundation } = node;
-  const respond = async ({ input, isWanted }: NodeRequest): Promise<NodeId[]> => {
+  const respond = async ({ input, isWanted }: NodeRequest<AskedStages>): Promise<NodeId[]> => {
     const { disk, identity } = foundation;
     // Version 0.2.0 knows only the step to format 9, and sends its stage alone.
-    const asked = input as FormatStage | Partial<FormatStages>;
-    const stages = typeof asked === "string" ? { stage: asked } : asked;
+    const stages = typeof input === "string" ? { stage: input } : input;
     const isStored = format.advance(stages) && (await disk?.ownerSynced(isWanted));
     if (isStored !== false) return membersOf(node);
     const why = disk?.failure?.message ?? "it takes too long";
     throw new LatticeError("unavailable", `${identity.id} cannot write to its disk (${why})`);
   };
-  operations.add(operation, { runsOn: "node", respond });
+  operations.addAll(answering(operation, respond));
 }
 
 /**
@@ -149,8 +149,7 @@ async function ask(
   }
   const until = platform.clock.now() + timeoutMs;
   const isWanted = (): boolean => platform.clock.now() < until;
-  const request = { operation, functionName: "", input: stages, timeoutMs, isWanted };
-  return node.requests.ask<NodeId[]>(member, request);
+  return node.requests.ask(member, operation, stages, { timeoutMs, isWanted });
 }
 
 /** The members that have neither left nor been forgotten, including this node. */
