@@ -51,7 +51,7 @@ export class Statements {
   /** Applies a statement that arrived by gossip, or attached to a ping or ack. */
   hear(statement: MemberUpdate, sender: NodeId, now: number): void {
     if (!this.#check(statement, sender)) return;
-    this.#settle(attested(statement), now);
+    this.#merge(attested(statement), now);
   }
 
   /**
@@ -69,12 +69,12 @@ export class Statements {
     const better =
       known !== undefined && comparePrecedence(known, statement) > 0 ? known : undefined;
     if (statement.status !== "dead" || row.id === table.self.id) {
-      this.#settle(statement, now);
+      this.#merge(statement, now);
       return better;
     }
     const accusation: MemberUpdate = { ...statement, status: "suspect" };
     const isNews = known?.status === "alive" && comparePrecedence(accusation, known) > 0;
-    this.#settle(accusation, now);
+    this.#merge(accusation, now);
     if (isNews) sink.send(row.id, { type: "gossip", updates: [accusation] });
     return better;
   }
@@ -85,7 +85,7 @@ export class Statements {
     const member = table.live(node);
     if (member === undefined || node === table.self.id) return;
     const from = table.self.id;
-    this.#settle({ ...statementOf(member, from), status, from }, now);
+    this.#merge({ ...statementOf(member, from), status, from }, now);
   }
 
   /**
@@ -94,7 +94,7 @@ export class Statements {
   declareGone(member: MemberUpdate, now: number): void {
     const from = this.#parts.table.self.id;
     const incarnation = { refutations: refutationsMax, status: "gone" } as const;
-    this.#settle({ ...member, ...incarnation, from }, now);
+    this.#merge({ ...member, ...incarnation, from }, now);
   }
 
   /**
@@ -107,7 +107,7 @@ export class Statements {
     const { id } = peer;
     const met = firstStatement(peer, table.self.id);
     if (!this.#check(met, id)) return;
-    if (table.members.get(id)?.boot !== peer.boot) this.#settle(met, now);
+    if (table.members.get(id)?.boot !== peer.boot) this.#merge(met, now);
     const known = table.members.get(id);
     if (known?.boot !== peer.boot) return;
     const isDoubted = known.status === "suspect" || known.status === "dead";
@@ -132,7 +132,7 @@ export class Statements {
     return false;
   }
 
-  #settle(statement: MemberUpdate, now: number): void {
+  #merge(statement: MemberUpdate, now: number): void {
     const { table, suspicions, gossip, sink } = this.#parts;
     if (statement.id === table.self.id) {
       this.#hearAboutSelf(statement, now);

@@ -148,14 +148,14 @@ export function onCommitted(
 }
 
 /** Handles `sets-dropped`: the replaced owner sets no longer count in quorums (rule 27). */
-export function onSettled(
+export function onSetsDropped(
   s: PartitionState,
   { term, position }: Message<"sets-dropped">,
   now: number,
 ): void {
   const { copy } = s;
   if (s.leadership !== undefined || copy === undefined || !sameTerm(copy.synced, term)) return;
-  copy.settle(position);
+  copy.dropSets(position);
   s.infers = twoAreEnough(copy.owners, s.self, term.process);
   if (s.infers) learnCommitted(s, copy.position + 1, now);
 }

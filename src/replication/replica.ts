@@ -353,7 +353,7 @@ export class Replica<E extends ReplicatedEntity<E>> {
       assert(commit.parts === undefined, "a fork takes no transaction");
       s.fork.add(s.copy, commit);
       s.outlet.emit({ type: "committed", entities: [commit.entity] });
-      this.#releaseDegraded(waiter);
+      this.#confirmDegraded(waiter);
       return s.outlet.take();
     }
     assert(
@@ -372,7 +372,7 @@ export class Replica<E extends ReplicatedEntity<E>> {
   confirm(waiter: Waiter, now: number): Effects {
     const s = this.#state;
     if (s.degraded !== undefined) {
-      this.#releaseDegraded(waiter);
+      this.#confirmDegraded(waiter);
       return s.outlet.take();
     }
     assert(s.leadership !== undefined, `partition ${s.options.partition}: read without leadership`);
@@ -591,7 +591,7 @@ export class Replica<E extends ReplicatedEntity<E>> {
       case "synced":
         return leading.onSynced(s, from, message, now);
       case "sets-dropped":
-        return following.onSettled(s, message, now);
+        return following.onSetsDropped(s, message, now);
       case "committed":
         return following.onCommitted(s, message, now);
       case "snapshot":
@@ -627,7 +627,7 @@ export class Replica<E extends ReplicatedEntity<E>> {
     }
   }
 
-  #releaseDegraded(waiter: Waiter | undefined): void {
+  #confirmDegraded(waiter: Waiter | undefined): void {
     if (waiter === undefined) return;
     this.#state.outlet.emit({
       type: "confirmation",

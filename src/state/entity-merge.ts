@@ -6,7 +6,7 @@ import { Contents } from "./crdt/contents.ts";
 import { DedupeTable } from "./envelope/dedupe.ts";
 import { DocumentSection } from "./documents/document-section.ts";
 import type { EntityParts } from "./entity-parts.ts";
-import { performCommit, settleDeferred } from "./operation-effects.ts";
+import { performCommit, applyDeferred } from "./operation-effects.ts";
 import { Outbox } from "./envelope/outbox.ts";
 import { Postponed } from "./postponed.ts";
 
@@ -21,18 +21,18 @@ export function mergeParts(mine: EntityParts, theirs: EntityParts): void {
     mine.postponed ??= new Postponed();
     mine.postponed.merge(theirs.postponed, theirs.incarnation >= mine.incarnation);
   }
-  if (mine.postponed !== undefined) settle(mine, mine.postponed);
+  if (mine.postponed !== undefined) applyPostponed(mine, mine.postponed);
 }
 
 /** Applies all postponed operations that can now be applied. */
-export function settle(parts: EntityParts, postponed: Postponed): void {
-  settleDeferred(parts, postponed);
+export function applyPostponed(parts: EntityParts, postponed: Postponed): void {
+  applyDeferred(parts, postponed);
   postponed.dropCovered(parts.context);
   for (;;) {
     const next = postponed.takeNext(parts.context);
     if (next === undefined) break;
     performCommit(parts, next);
-    settleDeferred(parts, postponed);
+    applyDeferred(parts, postponed);
   }
   if (postponed.isEmpty) parts.postponed = undefined;
 }

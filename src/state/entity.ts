@@ -24,7 +24,7 @@ import { asCell } from "./crdt/dict-node.ts";
 import { entityDigest } from "./encoding/digest.ts";
 import { DocumentSection } from "./documents/document-section.ts";
 import { readImage, writeImage } from "./encoding/entity-image.ts";
-import { mergeParts, settle } from "./entity-merge.ts";
+import { mergeParts, applyPostponed } from "./entity-merge.ts";
 import type { EntityParts, StoredParts } from "./entity-parts.ts";
 import { expireAtIn, expiryTimerIn, lapsedAtIn } from "./envelope/expiry.ts";
 import { FailedSends } from "./envelope/failed-sends.ts";
@@ -156,7 +156,7 @@ export class Entity implements EntityParts {
     const follows = commit.sequence === known + 1 || (known === 0 && decoded.begins);
     if (!follows) return hold(this, decoded);
     performCommit(this, decoded);
-    if (this.postponed !== undefined) settle(this, this.postponed);
+    if (this.postponed !== undefined) applyPostponed(this, this.postponed);
     return true;
   }
 

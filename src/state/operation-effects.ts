@@ -49,7 +49,7 @@ export function performCommit(parts: EntityParts, commit: StateCommit): void {
 }
 
 /** Applies deferred operations that can now be applied. */
-export function settleDeferred(parts: EntityParts, postponed: Postponed): void {
+export function applyDeferred(parts: EntityParts, postponed: Postponed): void {
   if (postponed.deferred.length === 0) return;
   for (const deferred of postponed.takeDeferred()) {
     const { operation } = deferred;

@@ -39,7 +39,7 @@ interface Kept {
  * A pending update: once `group` is on disk, the partition needs only the records from group `from`
  * on.
  */
-interface Settling {
+interface Unsynced {
   readonly group: number;
   readonly kept: Kept;
   readonly from: number;
@@ -63,7 +63,7 @@ export class Cleaning {
   /** The cleaning state of each partition, ordered by the age of its last image, oldest first. */
   readonly #kept = new Map<number, Kept>();
   #segments: Segment[] = [];
-  #settling: Settling[] = [];
+  #unsynced: Unsynced[] = [];
   /** How many partitions need records that this log does not have. */
   #missing = 0;
   #isRestarting = false;
@@ -103,7 +103,7 @@ export class Cleaning {
       kept.partBytes = undefined;
     }
     this.#segments = [];
-    this.#settling = [];
+    this.#unsynced = [];
     this.#missing = this.#kept.size;
     this.#isRestarting = true;
     this.#earned = 0;
@@ -157,7 +157,7 @@ export class Cleaning {
       return;
     }
     const kept = known ?? this.#keep(partition);
-    if (known === undefined) this.#settling.push({ group, kept, from: group });
+    if (known === undefined) this.#unsynced.push({ group, kept, from: group });
     switch (kind) {
       case "plain":
         this.#noteChange(bytes, group);
@@ -179,11 +179,11 @@ export class Cleaning {
    * oldest first.
    */
   synced(group: number): Segment[] {
-    while ((this.#settling[0]?.group ?? Infinity) <= group) this.#apply(this.#settling.shift()!);
+    while ((this.#unsynced[0]?.group ?? Infinity) <= group) this.#apply(this.#unsynced.shift()!);
     if (this.#isRestarting) return [];
     const pinned = this.#segments.findIndex(({ pins }) => pins > 0);
     const unneeded = this.#segments.splice(0, Math.min(pinned, this.#segments.length - 1));
-    const isUnderWay = this.#settling.length > 0 || this.#latest?.partBytes !== undefined;
+    const isUnderWay = this.#unsynced.length > 0 || this.#latest?.partBytes !== undefined;
     if (!isUnderWay && this.#countBytes() > this.#bytesMax) {
       this.#earned = Math.max(this.#earned, advanceShare * this.#segmentBytes);
     }
@@ -254,10 +254,10 @@ export class Cleaning {
     this.#imageBytes -= saved;
     kept.bytes = imageBytes;
     kept.partBytes = undefined;
-    this.#settling.push({ group, kept, from: kept.begun });
+    this.#unsynced.push({ group, kept, from: kept.begun });
   }
 
-  #apply({ kept, from }: Settling): void {
+  #apply({ kept, from }: Unsynced): void {
     if (kept.from === undefined) this.#missing -= 1;
     else kept.from.pins -= 1;
     kept.from = this.#segmentOf(from);

@@ -52,7 +52,7 @@ test("an answer counts once, from whom was asked, and only with a reading", () =
 
 test("probes read the clocks of the others", () => {
   const clock = new ClusterClock(0, wallMs);
-  clock.settle();
+  clock.markSynchronized();
   const core = singleCore(["a"], { clock });
   const { to, sequence, at } = nextPing(core);
   assert.equal(to, "a");

@@ -14,7 +14,7 @@ const hourMs = 3_600_000;
 /** A clock that started at 0 and is so far off. */
 function clockOff(byMs: number, isSynchronized = true): ClusterClock {
   const clock = new ClusterClock(0, wallMs + byMs);
-  if (isSynchronized) clock.settle();
+  if (isSynchronized) clock.markSynchronized();
   return clock;
 }
 

@@ -43,7 +43,7 @@ function Lanes({ moments }: { readonly moments: readonly Moment[] }) {
   const from = moments[0]?.at ?? 0;
   const spanMs = Math.max(2_000, (moments.at(-1)?.at ?? 0) - from);
   const nodes = [...new Set(moments.map(({ node }) => node))].sort();
-  const logPositionOf = (moment: Moment) => {
+  const markerOf = (moment: Moment) => {
     const { tone, text } = meaningOf(moment);
     const left = `${(100 * (moment.at - from)) / spanMs}%`;
     return <i class={tone} style={{ left }} title={`${timeText(moment.at)} ${text}`} />;
@@ -54,7 +54,7 @@ function Lanes({ moments }: { readonly moments: readonly Moment[] }) {
         <>
           <a href={linkTo("timeline", { node })}>{node}</a>
           <div class="lane" role="img" aria-label={`Events on ${node} over time`}>
-            {moments.filter((moment) => moment.node === node).map(logPositionOf)}
+            {moments.filter((moment) => moment.node === node).map(markerOf)}
           </div>
         </>
       ))}

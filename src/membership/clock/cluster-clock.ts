@@ -76,7 +76,7 @@ export class ClusterClock {
   /**
    * Marks the clock as synchronized, because this process created the cluster and defines its time.
    */
-  settle(): void {
+  markSynchronized(): void {
     this.#isSynchronized = true;
   }
 

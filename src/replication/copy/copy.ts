@@ -405,7 +405,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
    * Drops the owner sets that were replaced up to this position, so quorums no longer need them
    * (rule 27).
    */
-  settle(upTo: number): void {
+  dropSets(upTo: number): void {
     const owners = withoutSetsUpTo(this.#owners, upTo);
     if (owners === this.#owners) return;
     this.#owners = owners;

@@ -48,7 +48,7 @@ export class Replay<E extends ReplicatedEntity<E>> implements Restored<E> {
         this.copy?.inherit(entry.term, entry.owners);
         return;
       case "sets-dropped":
-        this.copy?.settle(entry.position);
+        this.copy?.dropSets(entry.position);
         return;
       case "dropped":
         this.#note(entry.promised);

@@ -473,20 +473,20 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
   advance(now: number): boolean {
     const count = this.#committedCount();
     const before = this.#copy.committed;
-    this.#settle(count);
+    this.#dropSets(count);
     if (count > before) {
       this.committedAt = now;
       const touched: EntityName[] = [];
       const owners = this.#copy.owners;
       const told = this.#followersKnow;
       this.#copy.advance(count, touched);
-      this.tips.settle();
+      this.tips.allCommitted();
       if (owners !== this.#copy.owners) this.alignLinks();
       if (touched.length > 0) this.#outlet.emit({ type: "committed", entities: touched });
       if (!told) this.tellAt = Math.min(this.tellAt, now + timing.tellCommittedMs);
       this.stuckSince = this.isCommitted ? Infinity : now;
     }
-    if (this.waiters.size > 0) this.waiters.release(this, this.#outlet);
+    if (this.waiters.size > 0) this.waiters.confirm(this, this.#outlet);
     this.#takeBarrier(now);
     return count > before;
   }
@@ -552,7 +552,7 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
    * Drops the replaced owner sets whose replacement is committed and on enough of their disks (rule
    * 27).
    */
-  #settle(committed: number): void {
+  #dropSets(committed: number): void {
     const { previous } = this.#copy.owners;
     if (!previous.some((set) => set.hasDisks)) return;
     const isOpen = ({ processes, position, hasDisks: has }: PreviousOwners): boolean =>
@@ -560,7 +560,7 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
     const open = previous.findIndex(isOpen);
     const last = (open < 0 ? previous : previous.slice(0, open)).at(-1)?.position;
     if (last === undefined || previous[open]?.position === last) return;
-    this.#copy.settle(last);
+    this.#copy.dropSets(last);
     this.alignLinks();
     this.#setsDroppedUpTo = last;
     for (const { process } of this.#links) this.tellSetsDropped(process);

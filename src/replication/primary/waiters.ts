@@ -83,7 +83,7 @@ export class Waiters {
   /** Sends the answer at once where enough owners hold its position already, else lets it wait. */
   waitFor(position: number, waiter: Waiter, progress: Progress, outlet: Outlet): void {
     const isFirst = this.#front.length === 0 && position < countFor(waiter, progress);
-    if (!isFirst || !releaseOne(waiter, position, progress, outlet)) this.add(position, waiter);
+    if (!isFirst || !confirmOne(waiter, position, progress, outlet)) this.add(position, waiter);
   }
 
   add(position: number, { acks, token, deadlineAt }: Waiter): void {
@@ -107,13 +107,13 @@ export class Waiters {
   }
 
   /** Confirms the waiting answers whose position enough owners now hold. */
-  release(progress: Progress, outlet: Outlet): void {
+  confirm(progress: Progress, outlet: Outlet): void {
     const front = this.#front;
     while (this.#head < front.length) {
       const entry = front[this.#head]!;
       if (entry.position >= progress.committed) break;
       this.#head++;
-      if (releaseOne(entry, entry.position, progress, outlet)) continue;
+      if (confirmOne(entry, entry.position, progress, outlet)) continue;
       this.#greedy.push(entry);
       this.#hasOthers = true;
     }
@@ -131,7 +131,7 @@ export class Waiters {
   #releaseOthers(progress: Progress, outlet: Outlet): void {
     if (this.#greedy.length > 0) {
       this.#greedy = this.#greedy.filter(
-        (entry) => !releaseOne(entry, entry.position, progress, outlet),
+        (entry) => !confirmOne(entry, entry.position, progress, outlet),
       );
     }
     if (this.#durable.length > 0) this.#releaseDurable(progress, outlet);
@@ -144,7 +144,7 @@ export class Waiters {
     for (const entry of this.#durable) {
       if (entry.position >= count) break;
       done++;
-      releaseOne(entry, entry.position, progress, outlet);
+      confirmOne(entry, entry.position, progress, outlet);
     }
     if (done > 0) this.#durable.splice(0, done);
   }
@@ -190,7 +190,7 @@ function countFor({ acks }: Waiter, { committed, durable }: Progress): number {
   return acks === "durable" ? Math.min(committed, durable) : committed;
 }
 
-function releaseOne(entry: Waiter, position: number, progress: Progress, outlet: Outlet): boolean {
+function confirmOne(entry: Waiter, position: number, progress: Progress, outlet: Outlet): boolean {
   const copies = progress.copiesAt(position);
   const owners = progress.livingCount;
   if (copies < copiesWanted(entry.acks, owners)) return false;

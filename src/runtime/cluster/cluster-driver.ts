@@ -110,7 +110,7 @@ export class ClusterDriver {
    * Fixes the cluster's time and computes the first placement, when this node creates the cluster.
    */
   created(): void {
-    this.#options.clock.settle();
+    this.#options.clock.markSynchronized();
     this.#place();
   }
 

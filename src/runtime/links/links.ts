@@ -72,7 +72,7 @@ export class Links {
   readonly #timers: Timers;
   readonly #dialler: Dialler;
   #judgedUntil = 0;
-  readonly #inFlight: Acceptor;
+  readonly #acceptor: Acceptor;
   #closed = false;
 
   constructor(options: LinksOptions) {
@@ -86,7 +86,7 @@ export class Links {
         this.#dialled(attempt.address, attempt.kind, outcome);
       },
     });
-    this.#inFlight = new Acceptor({
+    this.#acceptor = new Acceptor({
       ...options,
       handlersFor: (peer, kind, channel) => this.#handlersFor(peer, kind, channel),
       admitted: (peer, kind, channel) => {
@@ -120,7 +120,7 @@ export class Links {
 
   /** The number of incoming connections that have not finished the handshake. */
   get greetingCount(): number {
-    return this.#inFlight.greetingCount;
+    return this.#acceptor.greetingCount;
   }
 
   /**
@@ -193,13 +193,13 @@ export class Links {
 
   /** Takes an incoming connection from the transport. */
   accept(connection: Connection): ConnectionHandlers {
-    return this.#inFlight.accept(connection);
+    return this.#acceptor.accept(connection);
   }
 
   /** Sends `goodbye` to all peers and closes their links. */
   close(): void {
     this.#closed = true;
-    this.#inFlight.close();
+    this.#acceptor.close();
     this.#dialler.close();
     for (const wait of this.#politeWaits.values()) wait.cancel();
     for (const link of this.#links.values()) {
@@ -404,7 +404,7 @@ export class Links {
 
   #evidence(node: NodeId, boot: number, evidence: LinkEvidence): void {
     this.#options.events.evidence(node, boot, evidence);
-    this.#inFlight.judgeAgain(node);
+    this.#acceptor.judgeAgain(node);
   }
 
   /**

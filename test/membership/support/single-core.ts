@@ -31,7 +31,7 @@ export function singleCore(
 /** It asks nobody for the time. */
 function settledClock(): ClusterClock {
   const clock = new ClusterClock(0, Date.UTC(2026, 0));
-  clock.settle();
+  clock.markSynchronized();
   return clock;
 }
 

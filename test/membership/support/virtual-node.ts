@@ -55,7 +55,7 @@ export class VirtualNode {
     this.cluster = cluster;
     this.identity = identity;
     this.clock = new ClusterClock(cluster.now, startWallMs + cluster.now);
-    if (joinAddresses.length === 0) this.clock.settle();
+    if (joinAddresses.length === 0) this.clock.markSynchronized();
     this.core = new Membership({
       self: identity,
       replicas: cluster.replicas,
