@@ -1,6 +1,6 @@
 /**
- * This node's part of each cut (`take-cut.ts`): frozen copies of the partitions that it led at that
- * instant. A cut that becomes a burden is dropped, which fails its backup and nothing else.
+ * Holds this node's part of each cut (`take-cut.ts`): frozen copies of the partitions that it led
+ * at that instant. A cut that takes too much memory is dropped, which fails only its backup.
  */
 import { LatticeError } from "../../model/error.ts";
 import type { NodeId, PartitionId } from "../../model/ids.ts";
@@ -13,30 +13,35 @@ export const cutOperation: RequestName<CutRequest, LedPartitions> = "(cut)";
 
 export type CutRequest =
   | { readonly step: "survey" }
-  /** Turns go on after `pauseMs` at the latest. */
+  /** Pauses turns, for at most `pauseMs`, and freezes the partitions that the node leads. */
   | { readonly step: "freeze"; readonly id: string; readonly pauseMs: number }
   | { readonly step: "confirm" | "keep" | "end"; readonly id: string };
 
-/** The answer to each: the partitions that a node leads, has frozen, or has confirmed. */
+/**
+ * A node's answer to a `CutRequest`: the partitions that it leads, has frozen, or has confirmed.
+ */
 export interface LedPartitions {
   readonly node: NodeId;
   readonly partitions: readonly PartitionId[];
-  /** It holds changes that no primary has yet. */
+  /** Whether the node holds changes that were made without a majority and are not merged yet. */
   readonly hasFork: boolean;
 }
 
-/** One partition of a cut. */
+/** One partition as it was at the instant of a backup. */
 export interface FrozenPartition {
   readonly copy: ReturnType<Replica<Entity>["freeze"]>;
-  /** Records of calls that ended before it counted no more. */
+  /** Deduplication records that expired before this cluster time no longer count. */
   readonly watermark: number;
 }
 
-/** A cut that nobody has asked to keep for so long has lost its reader. */
+/** A backup's snapshot is dropped if its reader has not renewed it for this long. */
 const idleMsMax = 60_000;
 const lookMs = 1_000;
 const cutsMax = 8;
-/** Of the heap's size: what all cuts may set aside, and the same while memory is tight. */
+/**
+ * The share of the heap that all backup snapshots together may take. The lower limit applies while
+ * memory is tight.
+ */
 const heapShareMax = 0.25;
 const tightHeapShareMax = 0.02;
 
@@ -48,16 +53,16 @@ interface Part extends FrozenPartition {
 
 interface HeldCut {
   readonly parts: Map<PartitionId, Part>;
-  /** Lets turns go on; `undefined` once they do. */
+  /** Resumes the paused turns. It is `undefined` once they have resumed. */
   resume: (() => void) | undefined;
   keptAt: number;
-  /** Why its parts were dropped. */
+  /** The error that readers get if the snapshot was dropped for lack of memory. */
   problem: LatticeError | undefined;
 }
 
 export class HeldCuts {
   readonly #runtime: Runtime;
-  /** The oldest first. */
+  /** The backup snapshots that this node holds, by id, oldest first. */
   readonly #cuts = new Map<string, HeldCut>();
   #bytes = 0;
   #isLooking = false;
@@ -66,12 +71,15 @@ export class HeldCuts {
     this.#runtime = runtime;
   }
 
-  /** Estimated bytes that are set aside for all cuts. */
+  /** The estimated memory that all backup snapshots take. */
   get bytes(): number {
     return this.#bytes;
   }
 
-  /** @throws LatticeError `unavailable` or `overloaded` if this attempt at a cut has failed */
+  /**
+   * Performs one step of taking, renewing or ending a backup snapshot.
+   * @throws LatticeError `unavailable` or `overloaded` if this attempt has failed
+   */
   async answer(request: CutRequest): Promise<LedPartitions> {
     switch (request.step) {
       case "survey":
@@ -79,7 +87,7 @@ export class HeldCuts {
       case "freeze":
         return this.#answerWith(this.#freeze(request.id, request.pauseMs));
       case "confirm":
-        // A fork that has begun since the instant is no part of it.
+        // A fork that began after the instant of the cut does not affect the cut.
         return { ...this.#answerWith(await this.#confirm(request.id)), hasFork: false };
       case "keep": {
         const cut = this.#cuts.get(request.id);
@@ -92,7 +100,11 @@ export class HeldCuts {
     }
   }
 
-  /** @throws LatticeError `not_found` if it is not held here, `too_large` if it was given up */
+  /**
+   * Returns one partition of the backup snapshot with this id.
+   * @throws LatticeError `not_found` if it is not held here, `too_large` if it was dropped for lack
+   *   of memory
+   */
   partOf(id: string, partition: PartitionId): FrozenPartition {
     const cut = this.#cuts.get(id);
     const part = cut?.parts.get(partition);
@@ -101,7 +113,7 @@ export class HeldCuts {
     throw cut?.problem ?? new LatticeError("not_found", lost);
   }
 
-  /** It has been read to its end. */
+  /** Frees one partition of a backup snapshot after it has been read to the end. */
   release(id: string, partition: PartitionId): void {
     const cut = this.#cuts.get(id);
     if (cut !== undefined) this.#release(cut, partition);
@@ -146,7 +158,10 @@ export class HeldCuts {
     return Object.assign(part, { copy });
   }
 
-  /** @returns the partitions that were as they are frozen, and led here, at the instant of the cut */
+  /**
+   * Resumes turns, and returns the frozen partitions that were still unchanged and led by this node
+   * at the instant of the snapshot.
+   */
   async #confirm(id: string): Promise<readonly PartitionId[]> {
     const cut = this.#cuts.get(id);
     if (cut?.resume === undefined) {
@@ -160,7 +175,10 @@ export class HeldCuts {
     return unchanged.filter((_, at) => confirmed[at]).map(([partition]) => partition);
   }
 
-  /** As for a linearizable read: all that is frozen is committed, and no later term had begun. */
+  /**
+   * Checks with a majority, as a linearizable read does, that the frozen state is committed and
+   * that no later term has begun.
+   */
   #confirmTerm(partition: PartitionId, { replica, leadership }: Part): Promise<boolean> {
     if (replica.leadership !== leadership) return Promise.resolve(false);
     return new Promise((resolve) => {
@@ -191,7 +209,7 @@ export class HeldCuts {
     return this.#bytes > shareMax * platform.heapBytesMax;
   }
 
-  /** Rather the backup than the calls, which a full node would refuse. */
+  /** Drops a backup snapshot to free memory. Failing the backup is better than refusing calls. */
   #giveUp(cut: HeldCut): void {
     const { self, platform } = this.#runtime;
     const message =

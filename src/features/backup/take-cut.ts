@@ -1,8 +1,9 @@
 /**
- * Takes a cut: has every node freeze the partitions that it leads, all at one instant. `README.md` says
- * why that instant exists. `held-cuts.ts` is the other side.
+ * Takes a cut, which is a consistent snapshot of the cluster: every node freezes the partitions
+ * that it leads, all at one instant. `README.md` explains why that instant exists, and
+ * `held-cuts.ts` answers the requests.
  *
- *     survey ─▶ freeze: turns pause ─▶ (all have answered: the instant) ─▶ confirm: turns go on
+ *     survey ─▶ freeze: turns pause ─▶ (all have answered: the instant) ─▶ confirm: turns resume
  */
 import { isFinal } from "../../membership/member.ts";
 import { LatticeError } from "../../model/error.ts";
@@ -12,26 +13,33 @@ import { cutOperation, type CutRequest, type LedPartitions } from "./held-cuts.t
 
 export interface Cut {
   readonly id: string;
-  /** In milliseconds of the cluster's time. */
+  /** The instant of the snapshot, in milliseconds of cluster time. */
   readonly at: number;
-  /** By partition, the node that holds its part. */
+  /** The node that holds each partition's frozen copy, indexed by partition. */
   readonly holders: readonly NodeId[];
-  /** Members that took no part. */
+  /** The members that did not take part in the snapshot. */
   readonly absent: readonly NodeId[];
 }
 
-/** A node that takes longer to answer the survey is left out, so that it cannot hold up the others. */
+/**
+ * A node that takes longer than this to list its partitions is left out of a backup, so that it
+ * cannot hold up the others.
+ */
 const surveyMs = 2_000;
-/** Longer than a primary waits for a majority. */
+/** The timeout for confirming a snapshot. It is longer than a primary waits for a majority. */
 const confirmMs = 15_000;
-/** Turns pause for one round trip. If that fails, for so many times the slowest one of the survey. */
+/**
+ * A snapshot normally pauses turns for one round trip. Its timeout allows for this many times the
+ * slowest round trip measured.
+ */
 const pauseRoundTrips = 4;
 const pauseMsMin = 100;
 const pauseMsMax = 1_000;
 
 /**
- * One attempt. The nodes hold the cut until `endCut`, or until nobody has called `keepCut` for a minute.
- * @throws LatticeError `unavailable` or `overloaded`: another attempt may succeed
+ * Makes one attempt at a consistent snapshot. The nodes hold it until `endCut`, or until `keepCut`
+ * has not been called for a minute.
+ * @throws LatticeError `unavailable` or `overloaded`; another attempt may succeed
  */
 export async function takeCut(runtime: Runtime): Promise<Cut> {
   const id = runtime.platform.ids.unique();
@@ -54,17 +62,19 @@ export async function takeCut(runtime: Runtime): Promise<Cut> {
   }
 }
 
-/** Its reader is still there. */
+/** Tells all nodes to keep a snapshot, because it is still being read. */
 export function keepCut(runtime: Runtime, id: string): void {
   tellAll(runtime, { step: "keep", id });
 }
 
-/** Frees what the nodes hold of it. */
+/** Tells all nodes to free a snapshot. */
 export function endCut(runtime: Runtime, id: string): void {
   tellAll(runtime, { step: "end", id });
 }
 
-/** Finds out whether an attempt can succeed, before any turn has to wait for it. */
+/**
+ * Checks that every partition has a reachable primary, before any turn is paused for a snapshot.
+ */
 async function survey(
   runtime: Runtime,
 ): Promise<{ readonly nodes: readonly NodeId[]; readonly roundTripMs: number }> {
@@ -88,7 +98,10 @@ async function survey(
   return { nodes: all.map(({ node }) => node), roundTripMs };
 }
 
-/** @throws LatticeError `unavailable` unless these nodes lead everything */
+/**
+ * Returns the node that leads each partition.
+ * @throws LatticeError `unavailable` if a partition has none, or a node has an unmerged fork
+ */
 function holdersOf({ routes }: Runtime, all: readonly LedPartitions[]): readonly NodeId[] {
   const holders = new Array<NodeId>(routes.partitionCount).fill("");
   for (const { node, partitions, hasFork } of all) {
@@ -104,7 +117,10 @@ function holdersOf({ routes }: Runtime, all: readonly LedPartitions[]): readonly
   throw new LatticeError("unavailable", `${message}: run latticework doctor`);
 }
 
-/** A node that does not hear it lets the cut go by itself. */
+/**
+ * Sends a request to all nodes and ignores failures. A node that misses it drops the snapshot after
+ * a timeout.
+ */
 function tellAll(runtime: Runtime, request: CutRequest): void {
   for (const node of allNodes(runtime))
     runtime.requests

@@ -9,7 +9,8 @@ export const broadcastFeature = (runtime: Runtime) => {
   const listeners = new Listeners(runtime);
   return {
     context: { broadcast: broadcastMember(runtime.values, listeners) },
-    // Listening travels as a watch, so this feature comes before `watch`, which takes all others.
+    // Listeners use watch messages, so this feature must come before `watch`, which takes all the
+    // rest.
     onMessage: (client, message) => {
       if (message.type === "unwatch") listeners.remove(client.link, message.id);
       if (message.type !== "watch" || message.field !== broadcastsOperation) return false;

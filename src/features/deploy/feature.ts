@@ -42,7 +42,8 @@ export const deployFeature = (runtime: Runtime, { deploy: world }: FeatureOption
     },
     onCommit: (_, { name }, cause) => {
       if (name !== historyName || cause === "fork") return;
-      // Whoever has moved it may be dead by now. What fails here is made up for later.
+      // The deploying node may have died, so the primary notifies the nodes too. Failures are made
+      // up for later.
       for (const node of [self, ...requests.peers]) ask(runtime, node, "look", null).catch(noop);
       store.sweep().catch(noop);
     },

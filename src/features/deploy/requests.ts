@@ -1,6 +1,7 @@
 /**
- * What nodes ask each other about code. No request carries code or says which to run: a restored key can
- * send any request, and restoring does not take the grant `deploy`. Only answers are believed.
+ * The requests between nodes about deployed code. No request carries code or says which to run,
+ * because a restored key can send any request, and restoring does not need the `deploy` grant. Only
+ * answers are trusted.
  */
 import type { NodeId } from "../../model/ids.ts";
 import type { Runtime } from "../../runtime/feature.ts";
@@ -9,22 +10,30 @@ import type { Bundle, History } from "./releases.ts";
 
 export const deployOperation: RequestName<string, string | Uint8Array> = "(deploy)";
 
-/** By name: what is given, and the answer of a node that accepts deploys. Others answer `null`. */
+/**
+ * The input and the answer of each deploy request. Nodes that do not accept deploys answer `null`.
+ */
 export interface Requests {
-  /** Load this bundle, or check the code that you were started with. Says why not, or "". */
+  /**
+   * Asks a node to load a bundle, or with `null` to check its start code. The answer is the
+   * problem, or "".
+   */
   readonly verify: readonly [Bundle | null, string];
-  /** Read the history, and run what it says. */
+  /** Asks a node to read the release history and switch to the newest release. */
   readonly look: readonly [null, { readonly release: number; readonly problem: string }];
-  /** `null` while it does not know what to run. */
+  /** Asks for the release history that a node runs. The answer is `null` until it runs any code. */
   readonly history: readonly [null, History | null];
-  /** Of the bundle that it runs. */
+  /** Asks for one piece of the bundle that a node runs. */
   readonly piece: readonly [readonly [bundleId: string, index: number], Uint8Array | null];
 }
 
-/** Longer than a load may take. */
+/** The timeout of each request. Requests that load a bundle get longer than a load may take. */
 const timeoutsMs = { verify: 40_000, look: 40_000, history: 2_000, piece: 10_000 };
 
-/** @throws LatticeError `unavailable` if it does not answer */
+/**
+ * Sends a deploy request to a node.
+ * @throws LatticeError `unavailable` if the node does not answer
+ */
 export async function ask<N extends keyof Requests>(
   { requests, cluster }: Runtime,
   node: NodeId,

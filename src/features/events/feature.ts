@@ -8,7 +8,7 @@ import { FeedDriver } from "./feed-driver.ts";
 import { eventOperations, unwrapEvent } from "./operations.ts";
 import { pump, type EventServices } from "./pump.ts";
 
-/** Calls that the events of an entity may have in its outbox, for one function that follows it. */
+/** How many event deliveries an entity may have in its outbox for each following function. */
 const eventWindowDefault = 128;
 
 interface EventHooks extends Hooks, Pick<EventServices, "missedBy"> {

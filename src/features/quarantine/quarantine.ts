@@ -1,6 +1,6 @@
 /**
- * Holds back the calls that have blocked a node, and keeps that knowledge the same on all nodes: each
- * passes on what is new to it, and tells everything to a node that it links to.
+ * Holds back the calls that have blocked a node, and keeps their records the same on all nodes.
+ * Each node forwards the records that are new to it, and sends its whole table over every new link.
  */
 import { connectorKindOf } from "../../definition/connector.ts";
 import { isLive } from "../../membership/member.ts";
@@ -34,12 +34,17 @@ const retryMs = 250;
 const tellTimeoutMs = 2_000;
 /** Time for a restarted node to get its copies back, before another node risks the same call. */
 const rejoinMs = 5_000;
-/** Both of these handlers of a source run its `route`. */
+/**
+ * The handlers of a source connector that run its `route`, and are therefore quarantined together.
+ */
 const routingHandlers = ["start", "read"];
 
-/** Synchronous, because it is also written while the event loop is blocked. Both may throw. */
+/**
+ * The file that stores the quarantine. Access is synchronous, because it is also written while the
+ * event loop is blocked. Both methods may throw.
+ */
 export interface QuarantineFile {
-  /** `undefined` if there is none. */
+  /** Returns the file's text, or `undefined` if it does not exist. */
   read(): string | undefined;
   write(text: string): void;
 }
@@ -47,9 +52,12 @@ export interface QuarantineFile {
 export class Quarantine {
   readonly #runtime: Runtime;
   readonly #table = new QuarantineTable();
-  /** The records that are about the code of this node. */
+  /** The stall records that currently hold calls back on this node. */
   #active: readonly StallRecord[] = [];
-  /** The forecasts about the code of this node, whether dormant or active. */
+  /**
+   * The records of suspected memory leaks in the code that this node runs, whether or not they hold
+   * calls back yet.
+   */
   #forecasts: readonly StallRecord[] = [];
   /** The ids of records whose node was replaced while it was blocked, so that the run is lost. */
   readonly #lost = new Set<string>();
@@ -60,14 +68,14 @@ export class Quarantine {
     this.#runtime = runtime;
   }
 
-  /** Those that this node holds back, oldest first. */
+  /** The calls that this node holds back, oldest first. */
   get calls(): readonly (StallRecord & { readonly isWide: boolean })[] {
     this.#checkForecasts();
     const now = this.#runtime.clusterNow();
     return this.#active.map((stall) => ({ ...stall, isWide: isWide(this.#active, stall, now) }));
   }
 
-  /** Why a turn must not run, if so. */
+  /** Returns the error for a turn whose call is quarantined, or `undefined` if it may run. */
   refusal(turn: Turn): LatticeError | undefined {
     this.#checkForecasts();
     if (this.#active.length === 0) return undefined;
@@ -85,7 +93,9 @@ export class Quarantine {
     return undefined;
   }
 
-  /** Why other user code must not run, if so. */
+  /**
+   * Returns the error for quarantined user code other than a turn, or `undefined` if it may run.
+   */
   siteRefusal(site: CodeSite, deadlineAt = Infinity): LatticeError | undefined {
     this.#checkForecasts();
     if (this.#active.length === 0) return undefined;
@@ -97,7 +107,10 @@ export class Quarantine {
     return new LatticeError("unavailable", message, { retryAfterMs });
   }
 
-  /** Another node, or its watchdog, tells what it knows. @throws LatticeError `invalid_argument` */
+  /**
+   * Merges the quarantine records sent by another node or its watchdog.
+   * @throws LatticeError `invalid_argument` if they are malformed
+   */
   heard(json: unknown): void {
     const news = parseNews(json);
     if (news === undefined) throw new LatticeError("invalid_argument", "this is no quarantine");
@@ -112,7 +125,7 @@ export class Quarantine {
     }
   }
 
-  /** This node has begun to lead a partition. */
+  /** Marks the stalled runs of a partition as lost, because this node has taken it over. */
   tookOver(partition: PartitionId): void {
     for (const { id, functionName, key } of this.#active) {
       const name = entityName(functionName, key);
@@ -135,15 +148,16 @@ export class Quarantine {
     return this.#take({ stalls: [stall], ended: [] });
   }
 
-  /** Resolves when the linked nodes know. */
+  /** Ends stall records, and resolves once the linked nodes have answered or timed out. */
   end(ids: readonly string[]): Promise<void> {
     return this.#take({ stalls: [], ended: ids });
   }
 
   /**
+   * Releases the calls of a function or key from quarantine.
    * @param target `function` or `function/key`
    * @returns how many calls may run again
-   * @throws LatticeError `not_found` if it has none in quarantine
+   * @throws LatticeError `not_found` if none is quarantined
    */
   async release(target: string): Promise<number> {
     const released = this.#table.stalls.filter(
@@ -160,17 +174,20 @@ export class Quarantine {
   }
 
   /**
-   * The fix may be in code that the fingerprint does not cover, so what would still be held back is
-   * released. The other records stay for the nodes that have yet to reload.
-   * @param releasedAt when the code was deployed. Later records stay, so that a node which starts and
-   *   fetches the current release ends no quarantine.
+   * Releases the calls that are still held back after a reload, because the fix may be in code that
+   * the fingerprint does not cover. Other records stay for the nodes that have yet to reload.
+   * @param releasedAt when the code was deployed. Later records stay, so that a node which starts
+   *   and fetches the current release ends no quarantine.
    */
   reloaded(releasedAt = Infinity): void {
     this.#update();
     void this.#forgive(this.#active.filter(({ at }) => at < releasedAt));
   }
 
-  /** Writes the file, with what the watchdog knows beyond the table. */
+  /**
+   * Writes the quarantine table to its file, together with any `news` that only the watchdog has so
+   * far.
+   */
   store(news: QuarantineNews = { stalls: [], ended: [] }): void {
     const { logger } = this.#runtime.platform;
     if (this.#file === undefined) return;
@@ -184,7 +201,7 @@ export class Quarantine {
     }
   }
 
-  /** Takes what the file holds, and writes every change to it. */
+  /** Loads the quarantine from a file, and saves every later change to it. */
   keepIn(file: QuarantineFile): void {
     const { logger } = this.#runtime.platform;
     this.#file = file;
@@ -200,7 +217,7 @@ export class Quarantine {
     }
   }
 
-  /** Ends records so that no node makes a strike of them. */
+  /** Ends stall records in such a way that no node counts them as strikes against their calls. */
   #forgive(stalls: readonly StallRecord[]): Promise<void> {
     return this.end(stalls.flatMap((stall) => [stall.id, strikeIdOf(stall)]));
   }
@@ -233,7 +250,10 @@ export class Quarantine {
     await told;
   }
 
-  /** Applies the forecasts of nodes that have gone, and suspends those of nodes that are back. */
+  /**
+   * Holds back calls suspected of a memory leak if their node is gone, and lets them run if it is
+   * back.
+   */
   #checkForecasts(): void {
     for (const stall of this.#forecasts) {
       if (this.#isDormant(stall) === this.#active.includes(stall)) this.#update();
@@ -247,7 +267,7 @@ export class Quarantine {
     return member?.boot === boot && isLive(member) && requests.peers.includes(node);
   }
 
-  /** Applies the table, and announces what that changes. */
+  /** Recomputes which calls are held back, and announces the changes. */
   #update(): void {
     const before = this.#active;
     this.#select();
@@ -260,7 +280,10 @@ export class Quarantine {
     if (ended.length > 0) for (const resume of this.#runtime.registry.userCode.onRelease) resume();
   }
 
-  /** A process that gets here is not blocked, whatever it still hears about itself. */
+  /**
+   * Selects the records that apply to this node. Stalls of this very process are ignored, because
+   * it is evidently not blocked.
+   */
   #select(): void {
     const { registry, scheduler, self, boot } = this.#runtime;
     const relevant = this.#table.stalls.filter(
@@ -280,7 +303,10 @@ export class Quarantine {
     return this.#runtime.clusterNow() < pausedUntil;
   }
 
-  /** A node that misses it hears it from another, or with its next link. */
+  /**
+   * Sends quarantine records to nodes, and ignores failures. A node that misses them gets them from
+   * another node, or when it next links.
+   */
   async #tell(nodes: readonly NodeId[], news: QuarantineNews): Promise<void> {
     if (news.stalls.length + news.ended.length === 0) return;
     const { requests } = this.#runtime;
@@ -300,8 +326,9 @@ export class Quarantine {
   }
 
   /**
-   * Sends and timers wait. So does a caller while the blocking run may still end. Otherwise the pause
-   * exceeds the caller's time, so that it fails now, with this error and not with a timeout.
+   * Returns the retry delay for a quarantined call. It is short for sends and timers, and while the
+   * blocking run may still end. Otherwise it uses up the caller's deadline, so that the call fails
+   * now with this error rather than with a timeout.
    */
   #retryAfterMs(deadlineAt: number, cause: StallRecord): number {
     if (deadlineAt === Infinity) return retryMs;

@@ -1,6 +1,6 @@
 /**
- * Watched searches. They are watched queries to the feature `watch`; this runs them, and asks all nodes a
- * few times a second which of them their changes concern.
+ * Runs watched searches, which the feature `watch` treats as watched queries. A few times per
+ * second, it asks all nodes which searches their changes affect.
  */
 import { decodeValue } from "../../codec/value-bytes.ts";
 import type { SearchInput } from "../../definition/search.ts";
@@ -22,10 +22,10 @@ export const changesOperation: RequestName<ChangesInput, Changes> = "(changes)";
 const pollMs = 200;
 const pollTimeoutMs = 1_000;
 
-/** Of one function. */
+/** The watched searches of one function. */
 interface Watched {
   readonly searches: Map<Selection, SearchInput>;
-  /** In the change log of each node that answered last time. */
+  /** The position reached in the change log of each node that answered the last poll. */
   positions: ReadonlyMap<NodeId, number>;
 }
 
@@ -36,7 +36,7 @@ interface ChangesInput {
 
 export interface Changes {
   readonly position: number;
-  /** For each of the searches. */
+  /** Whether each search in the request may have a new result. */
   readonly touched: readonly boolean[];
 }
 
@@ -46,14 +46,14 @@ export class LiveSearches {
   readonly #changed: (name: EntityName) => void;
   readonly #watched = new Map<string, Watched>();
 
-  /** @param changed told that what is watched under a name has to run again */
+  /** @param changed is called when the searches watched under a name must run again */
   constructor(runtime: Runtime, indexes: Indexes, changed: (name: EntityName) => void) {
     this.#runtime = runtime;
     this.#indexes = indexes;
     this.#changed = changed;
   }
 
-  /** @param selection of a search that has been checked */
+  /** Runs an already validated watched search, and starts polling for changes that affect it. */
   async run(selection: Selection): Promise<QueryOutcome> {
     const { functionName } = splitEntityName(selection.target.entity);
     const search = decodeValue(selection.target.input) as unknown as SearchInput;
@@ -92,14 +92,14 @@ export class LiveSearches {
     for (const selection of searches.keys()) {
       const isOver = selection.watchers.size === 0;
       if (isOver) searches.delete(selection);
-      // One that is over lingers, and must not be shown to the next watcher as it is.
+      // A result without watchers is kept for a while, and must be recomputed for the next watcher.
       if (isOver || !untouched.has(selection)) this.#changed(selection.target.entity);
     }
     if (searches.size === 0) this.#watched.delete(functionName);
     else this.#pollLater(functionName, watched);
   }
 
-  /** Those of which every node says that nothing has changed for them. */
+  /** Returns the watched searches for which every node reports no relevant change. */
   async #untouched(functionName: string, watched: Watched): Promise<ReadonlySet<Selection>> {
     const { requests, self } = this.#runtime;
     const [selections, searches] = [[...watched.searches.keys()], [...watched.searches.values()]];
@@ -134,7 +134,7 @@ async function allMatches(
 ): Promise<readonly Row[]> {
   const most = limits.watchedMatchesMax;
   const limit = Math.min(search.options.limit ?? Infinity, most + 1);
-  // By key: one may move from one page into the next.
+  // Matches are deduplicated by key, because a key may move from one page into the next.
   const found = new Map<string, Row>();
   for (let { options } = search; found.size < limit;) {
     const input = { ...search, options: { ...options, limit: limit - found.size } };

@@ -14,12 +14,18 @@ import type { Indexes } from "./indexes.ts";
 import { queryOf } from "./query-of.ts";
 
 export const scanOperation: RequestName<Scan, Scanned> = "(scan)";
-/** Calls have their turn after so long. */
+/** A scan yields to calls after running for this long. */
 const sliceMs = 8;
 const againMs = 100;
-/** For partitions that nobody answers for; then the caller may try another node. */
+/**
+ * How long a search retries unanswered partitions before it fails, so that the caller can try
+ * another node.
+ */
 const patienceMs = 2_000;
-/** Of the caller's time: it is to hear why there is no answer, and not just that its time is up. */
+/**
+ * The share of the caller's timeout that a search may spend waiting, so that the caller gets the
+ * reason for a failure rather than a timeout.
+ */
 const timeShare = 0.5;
 const retryAfterMs = 500;
 const partitionsNamedMax = 8;
@@ -31,7 +37,7 @@ interface Scan {
 
 export interface Scanned {
   readonly part: Part;
-  /** Those that it is without. */
+  /** The requested partitions that this result does not cover. */
   readonly left: readonly PartitionId[];
   readonly isBuilding: boolean;
   readonly version: number;
@@ -45,7 +51,7 @@ interface Gathering {
   readonly versions: Set<number>;
   readonly types: Scanned["types"][];
   missing: readonly PartitionId[];
-  /** Why, as far as known. */
+  /** The last known reason why partitions are missing from the result. */
   problem: string;
 }
 
@@ -106,7 +112,10 @@ export class Searches {
     gathering.missing = (await Promise.all(asked)).flat().sort(rising);
   }
 
-  /** @returns the partitions that are still missing */
+  /**
+   * Asks a node to scan partitions, merges its result, and returns the partitions that are still
+   * missing.
+   */
   async #ask(
     gathering: Gathering,
     node: NodeId,
@@ -129,7 +138,8 @@ export class Searches {
       if (isBuilding) gathering.problem = `${node} is building the index`;
       return left;
     } catch (error) {
-      // Also a node that lacks the function, or a value of its index: a deploy is under way.
+      // Other errors are retried: during a deploy, a node may lack the function or an indexed
+      // value.
       if (!(error instanceof LatticeError) || error.code === "too_large") throw error;
       gathering.problem = error.message;
       return partitions;
@@ -147,7 +157,7 @@ export class Searches {
     const left: PartitionId[] = [];
     let isBuilding = false;
     const now = clusterNow();
-    // At once: what this node has just asked of others leaves first, so that all work at the same time.
+    // The scan yields first, so that requests to other nodes go out and all nodes work in parallel.
     let sliceEndsAt = -Infinity;
     for (const partition of partitions) {
       if (clock.now() >= sliceEndsAt) {
@@ -171,7 +181,9 @@ export class Searches {
   }
 }
 
-/** Only where every partition has told which types it holds. */
+/**
+ * Checks a query against the types in the index, provided that every partition has reported them.
+ */
 function checkFit(query: Query, { types, missing }: Gathering): void {
   if (missing.length > 0 || !types.every((told) => told !== undefined)) return;
   checkTypes(query.type, expectedTypesOf(query), types);

@@ -12,7 +12,10 @@ import { StoredTask } from "./stored-task.ts";
 import { TaskDriver } from "./task-driver.ts";
 import { taskRecordsOperation, taskRecordsTurn, TaskTurns, triggerOf } from "./task-turns.ts";
 
-/** Time for readers to get the last of a task's output. */
+/**
+ * The minimum time for which a function with tasks keeps its events, so that readers get the end of
+ * a task's output.
+ */
 const outputKeptMs = 60_000;
 
 export const tasksFeature = (runtime: Runtime) => {

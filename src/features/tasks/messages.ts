@@ -1,10 +1,13 @@
-/** What the node that runs a task and the primary of its key ask each other. All can be repeated. */
+/**
+ * The requests between the node that runs a task and the primary of its key. All are safe to
+ * repeat.
+ */
 import type { EntityName, NodeId } from "../../model/ids.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { RequestName } from "../../runtime/operations.ts";
 import type { Outcome, StepRecord, Wake } from "./stored-task.ts";
 
-/** One run of one task. */
+/** Identifies one run of one task. */
 export interface RunName {
   readonly entity: EntityName;
   readonly token: string;
@@ -13,17 +16,19 @@ export interface RunName {
 
 /** What a run has done since its last report. It has one report in flight at most. */
 export interface Report extends RunName {
-  /** From 1: a report that arrives twice takes effect once. */
+  /**
+   * The report's sequence number, from 1, so that a report that arrives twice takes effect once.
+   */
   readonly number: number;
   readonly changes: readonly Change[];
-  /** The notifications that it waits for. */
+  /** The names of the notifications that the run is waiting for. */
   readonly awaited: readonly string[];
 }
 
 export type Change =
   | { readonly type: "step"; readonly name: string; readonly record: StepRecord }
   | { readonly type: "event"; readonly name: string; readonly data: Uint8Array }
-  /** These two give up the claim. */
+  /** Suspends the task. Like `end`, this gives up the run's claim. */
   | { readonly type: "suspend"; readonly wake: Wake }
   | { readonly type: "end"; readonly outcome: Outcome };
 
@@ -51,7 +56,7 @@ export const nudgeOperation: RequestName<string, null> = "(task-nudge)";
 export const heartbeatMs = 1_000;
 export const requestTimeoutMs = 10_000;
 
-/** As far as this node knows; "" for none. */
+/** Returns an entity's primary as far as this node knows, or "" if there is none. */
 export function primaryOf({ self, partitions, routes }: Runtime, entity: EntityName): NodeId {
   const partition = partitions.partitionOf(entity);
   return partitions.isPrimary(partition) ? self : routes.primaryOf(partition);

@@ -21,17 +21,20 @@ import {
 } from "./messages.ts";
 import type { Outcome } from "./stored-task.ts";
 
-/** Events wait so long for more: a commit for each token would be costly. */
+/** How long a task's events are batched. A commit for each streamed token would be costly. */
 const eventDelayMs = 50;
-/** For a shorter wait, a claim and a replay cost more than staying. */
+/**
+ * A task is suspended only for a wait of at least this long. For a shorter one, claiming and
+ * replaying it would cost more.
+ */
 const suspendMsMin = 1_000;
-/** A report ends with the change that brings it above this. */
+/** A run's report takes no more changes once it exceeds this size. */
 const reportBytes = 1024 * 1024;
 const changeOverheadBytes = 128;
 
 interface Wait {
   readonly until: number;
-  /** The notification that ends it earlier. */
+  /** The name of the notification that ends the wait early, if any. */
   readonly note: string | undefined;
   readonly job: Job;
 }
@@ -39,23 +42,25 @@ interface Wait {
 export class Run {
   readonly name: RunName;
   readonly notes: Map<string, Uint8Array>;
-  /** Of the attempts under way. */
+  /** The abort controllers of the step attempts in progress. */
   readonly attempts = new Set<AbortController>();
   readonly #runtime: Runtime;
   readonly #dropped: () => void;
   readonly #waits = new Set<Wait>();
-  /** What is to be reported, and who waits until all before it has been. */
+  /**
+   * The unreported changes, mixed with callbacks that run once everything before them is committed.
+   */
   readonly #queue: (Change | (() => void))[] = [];
   #queuedBytes = 0;
   #reportCount = 0;
-  /** Steps and calls in progress. */
+  /** The number of steps and calls in progress. */
   #activeCount = 0;
   #eventTimer: Timer | undefined;
   #isSending = false;
-  /** It was asked to send while it did. */
+  /** Whether another report must follow the one being sent. */
   #isUrged = false;
   #isLeaving = false;
-  /** `closing`: its last report is queued. */
+  /** The run's phase. `closing` means that its last report is queued. */
   #phase: "running" | "closing" | "dropped" = "running";
 
   constructor(runtime: Runtime, name: RunName, notes: Run["notes"], dropped: () => void) {
@@ -69,7 +74,7 @@ export class Run {
     return this.#phase !== "running";
   }
 
-  /** Its node is leaving, so the next step belongs to another run. */
+  /** Whether the node is leaving, so that this run must not begin another step. */
   get isLeaving(): boolean {
     return this.#isLeaving;
   }
@@ -98,7 +103,7 @@ export class Run {
     else this.#eventTimer ??= this.#runtime.scheduler.after(eventDelayMs, () => this.#sendSoon());
   }
 
-  /** Resolves when all changes so far are safe, and `notes` is up to date. */
+  /** Resolves when all changes so far are committed, and `notes` is up to date. */
   flush(): Promise<void> {
     return new Promise((resolve) => {
       if (this.isOver) return;
@@ -113,7 +118,7 @@ export class Run {
     for (const [, data] of await this.request(reportOperation, report)) this.notes.set(name, data);
   }
 
-  /** The run is not suspended during `work`. */
+  /** Runs `work`, and keeps the task from being suspended meanwhile. */
   async active<T>(work: () => Promise<T>): Promise<T> {
     this.#activeCount += 1;
     try {
@@ -124,7 +129,10 @@ export class Run {
     }
   }
 
-  /** Resolves at a time of the cluster's clock, or with a notification, unless it is suspended first. */
+  /**
+   * Resolves at the cluster time `until`, or when the notification `note` arrives. It never
+   * resolves if the run is suspended first.
+   */
   wait(until: number, note?: string): Promise<void> {
     const { scheduler, clusterNow } = this.#runtime;
     return new Promise((resolve) => {
@@ -181,7 +189,7 @@ export class Run {
     this.#sendSoon();
   }
 
-  /** Ends it without a word: it has lost its claim, or its node has stopped. */
+  /** Ends the run without reporting, because it has lost its claim or its node has stopped. */
   drop(): void {
     this.#phase = "dropped";
     this.#abandon();
@@ -204,7 +212,10 @@ export class Run {
     }
   }
 
-  /** After the task's code has gone as far as it can, and without keeping calls from being served. */
+  /**
+   * Schedules a report for after the next I/O poll, so that the task's code gets as far as it can
+   * and calls are served first.
+   */
   #sendSoon(): void {
     this.#isUrged = this.#isSending;
     if (this.#isSending) return;

@@ -15,14 +15,14 @@ import { Run } from "./run.ts";
 import { execute } from "./steps.ts";
 import type { StoredTask } from "./stored-task.ts";
 
-/** The name under which a task is watched: its steps, and the code between them. */
+/** The name under which the watchdog tracks a task's steps and the code between them. */
 export function taskSite(entity: string, task: string): CodeSite {
   return { entity, operation: `[task ${task}]` };
 }
 
 export class Runs {
   readonly #runtime: Runtime;
-  /** By claim. */
+  /** The task runs on this node, by claim id. */
   readonly #runs = new Map<string, Run>();
   #isLeaving = false;
   #isBeating = false;
@@ -39,7 +39,7 @@ export class Runs {
     return this.#isLeaving;
   }
 
-  /** Whether one of them has something to record, or is about to have. */
+  /** Whether any run is sending a report, or is about to. */
   get isBusy(): boolean {
     return [...this.#runs.values()].some((run) => run.isReporting);
   }
@@ -49,8 +49,8 @@ export class Runs {
   }
 
   /**
-   * Reads a task in the turn that claims it.
-   * @returns what starts the run, once the claim is committed
+   * Reads a task's records in the turn that claims it.
+   * @returns a function that starts the run; call it once the claim is committed
    */
   prepare(name: RunName, task: StoredTask): () => void {
     const registered = this.#runtime.registry.find(splitEntityName(name.entity).functionName);

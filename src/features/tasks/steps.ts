@@ -31,7 +31,10 @@ import {
 import { TaskMeter } from "./task-meter.ts";
 import { errorOf } from "./task-turns.ts";
 
-/** What a run starts from. It keeps this code, whatever is deployed meanwhile. */
+/**
+ * The code and records from which a task's run starts. The run keeps this code even if a deploy
+ * replaces it.
+ */
 export interface Replay {
   readonly registered: RegisteredFunction;
   readonly code: Tasks[string];
@@ -60,7 +63,7 @@ class Execution {
   readonly #replay: Replay;
   readonly #meter: TaskMeter;
   readonly #names = new Set<string>();
-  /** What `task.fail` has thrown. */
+  /** The errors thrown by `task.fail`, which are neither retried nor logged as bugs. */
   readonly #refusals = new WeakSet<object>();
   /** The step whose body is on the stack. */
   #inside: string | undefined;
@@ -122,8 +125,8 @@ class Execution {
   };
 
   /**
-   * Settles as the record under a name says, which `perform` makes if there is none. If that throws, the
-   * task has a bug that no retry mends, and ends.
+   * Replays a step's recorded outcome, or calls `perform` if there is none. If `perform` throws,
+   * the task has a bug that no retry would fix, and fails.
    */
   #once(name: string, perform: (record?: OpenStep) => Promise<Outcome>): Promise<unknown> {
     const outcomeOf = async (): Promise<Outcome> => {
@@ -247,7 +250,10 @@ class Execution {
     return { state: "retrying", attempt, error, until };
   }
 
-  /** A crash has cut the last attempt short, or newer code allows fewer. */
+  /**
+   * Returns the failure of a step that has no attempts left, because a crash interrupted the last
+   * one or newer code allows fewer.
+   */
   #exhausted(name: string, { state, error }: OpenStep): Outcome {
     if (state === "retrying" && error !== undefined) return { state: "failed", error };
     const message = `${this.#label(name)}: its node was lost during the last attempt, which may have taken effect`;
@@ -275,7 +281,7 @@ class Execution {
     if (record?.state !== "waiting")
       this.#record(name, { state: "waiting", ...(until < Infinity && { until }) });
     await run.wait(until, name);
-    // One that came in time may not have reached this node yet.
+    // A notification that was committed in time may not have reached this node yet.
     if (!run.notes.has(name)) await run.active(() => run.fetchNote(name));
     const result = run.notes.get(name) ?? encoded(undefined, name);
     return this.#record(name, { state: "done", result });
@@ -303,7 +309,7 @@ class Execution {
     return record;
   }
 
-  /** @throws LatticeError for a result that cannot be recorded */
+  /** Encodes a result as a successful outcome. @throws LatticeError if it cannot be recorded */
   #done(result: unknown, step: string | undefined): Outcome {
     try {
       return { state: "done", result: encoded(result, "result") };
@@ -319,7 +325,10 @@ class Execution {
     this.#run.end({ state: "failed", error });
   }
 
-  /** A `LatticeError` stays as it is; anything else is told with where it was thrown. */
+  /**
+   * Converts an exception to a task error. Anything but a `LatticeError` is labeled with the task
+   * and step.
+   */
   #errorOf(thrown: unknown, step: string | undefined): TaskError {
     return thrown instanceof LatticeError ? errorOf(thrown) : this.#named(thrown, step);
   }
@@ -336,7 +345,7 @@ class Execution {
   }
 }
 
-/** A copy, because the record may be the state's own. */
+/** Copies an error's data, so that user code cannot modify the stored record. */
 function detailsOf({ data }: TaskError): { readonly data: unknown } {
   return { data: decoded(encoded(data, "data")) };
 }
@@ -345,7 +354,10 @@ function misuse(problem: string): LatticeError {
   return new LatticeError("invalid_argument", problem);
 }
 
-/** The run is suspended, and the next one goes on from here. */
+/**
+ * Returns a promise that never settles, to stop a task's code at a point where a later run will
+ * continue.
+ */
 function never(): Promise<never> {
   return new Promise(() => undefined);
 }

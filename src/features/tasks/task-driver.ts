@@ -1,7 +1,8 @@
 /**
- * Looks after the tasks of the entities that this node leads: claims those that are due, replaces runs
- * that have fallen silent, and ends tasks. It acts on committed journals alone, so a new primary goes on
- * from there. Silence is counted in rounds and not in time, so a pause of this node loses no run.
+ * Drives the tasks of the entities that this node leads: claims those that are due, replaces silent
+ * runs, and ends tasks. It acts only on committed task records, so a new primary can continue from
+ * them. Silence is counted in heartbeat rounds rather than time, so a pause of this node loses no
+ * run.
  */
 import { isLive } from "../../membership/member.ts";
 import type { LatticeError } from "../../model/error.ts";
@@ -21,21 +22,27 @@ import { taskRecordsOf, StoredTask, type Claim } from "./stored-task.ts";
 import type { TaskTurns } from "./task-turns.ts";
 
 const silentRoundsMax = 5;
-/** A task that takes its node down before it records anything must not do so for ever. */
+/**
+ * A task fails after this many consecutive runs were lost without recording anything, because it
+ * may be crashing its nodes.
+ */
 const lostClaimsMax = 10;
-/** After a quarantine, a run that blocked its node has so long to report before it is replaced. */
+/**
+ * After its quarantine ends, a run that blocked its node has this long to report before it is
+ * replaced.
+ */
 const comebackMs = 3_000;
-/** Claims and ends in progress at once. */
+/** How many tasks a node may be claiming or ending concurrently. */
 const actionsMax = 256;
 
-/** An entity with tasks. It is its own job, to save memory where many sleep. */
+/** An entity with tasks. It doubles as its scheduler job, to save memory when many tasks sleep. */
 class EntityWithTasks implements Job {
   readonly name: EntityName;
   readonly #reconcile: (led: EntityWithTasks) => void;
   dueAt = Infinity;
   wakeAt = Infinity;
   queueIndex: number = notQueued;
-  /** Actions in a row that have failed. */
+  /** The number of consecutive failed attempts to claim or end a task, which sets the backoff. */
   failureCount = 0;
   hasWarned = false;
 
@@ -62,9 +69,9 @@ export class TaskDriver {
   readonly #runs: Runs;
   readonly #led = new Map<EntityName, EntityWithTasks>();
   readonly #byPartition = new LedEntities();
-  /** The claims of each entity that has some, by id. */
+  /** The claims whose heartbeats are monitored, by entity and claim id. */
   readonly #watched = new Map<EntityWithTasks, ReadonlyMap<string, Watched>>();
-  /** The entity and the token of each task that an action is under way for. */
+  /** The tasks that are being claimed or ended, each as its entity's name and its token. */
   readonly #busy = new Set<string>();
   readonly #actions: WorkQueue<() => Promise<void>>;
   #isCounting = false;
@@ -78,12 +85,12 @@ export class TaskDriver {
     });
   }
 
-  /** Entities with tasks. */
+  /** The number of entities with tasks that this node leads. */
   get count(): number {
     return this.#led.size;
   }
 
-  /** Whether a task is about to be claimed or ended. Costs a pass. */
+  /** Whether a task is about to be claimed or ended. This scans all entities with tasks. */
   get isBusy(): boolean {
     const now = this.#runtime.clusterNow();
     const isUnheard = (claims: ReadonlyMap<string, Watched>): boolean =>
@@ -95,7 +102,7 @@ export class TaskDriver {
     );
   }
 
-  /** The committed state of an entity that this node leads moved on. */
+  /** Schedules a check of an entity's tasks after a commit. */
   entityChanged(partition: PartitionId, entity: Entity): void {
     const { name, hasTasks } = entity;
     if (!hasTasks && this.#led.size === 0) return;
@@ -106,12 +113,18 @@ export class TaskDriver {
     this.#lookSoon(this.#led.get(name));
   }
 
-  /** Runs go on where they are, and report to the new primary. */
+  /**
+   * Stops driving the tasks of a partition that this node no longer leads. Their runs continue, and
+   * report to the new primary.
+   */
   partitionEnded(partition: PartitionId): void {
     for (const name of this.#byPartition.take(partition)) this.#forget(this.#led.get(name)!);
   }
 
-  /** Notes that runs are alive, and says for each whether a report would tell it something. */
+  /**
+   * Records that runs are alive, and returns for each whether it has a notification or has lost its
+   * claim.
+   */
   heard(heartbeats: readonly Heartbeat[]): boolean[] {
     return heartbeats.map((heartbeat) => {
       const led = this.#led.get(heartbeat.entity);
@@ -163,7 +176,9 @@ export class TaskDriver {
     this.#actions.run();
   }
 
-  /** @returns when to look at the task again, unless something happens before */
+  /**
+   * Claims or ends a task if that is due, and returns the cluster time at which to check it again.
+   */
   #advance(led: EntityWithTasks, task: StoredTask): number {
     const { clusterNow } = this.#runtime;
     const claim = task.get("claim");
@@ -206,7 +221,10 @@ export class TaskDriver {
     this.#runtime.platform.logger.warn(message, { entity: led.name, ...fields });
   }
 
-  /** One action for a task at a time; afterwards the journal says what is left to do. */
+  /**
+   * Queues an action for a task, which has at most one at a time. Afterwards the task's records are
+   * checked again.
+   */
   #act(led: EntityWithTasks, token: string, action: () => Promise<void>): void {
     const { scheduler, platform } = this.#runtime;
     const busy = `${led.name} ${token}`;
@@ -230,7 +248,10 @@ export class TaskDriver {
     });
   }
 
-  /** @param lost the claim that it replaces */
+  /**
+   * Commits a claim on a task, and starts its run on this node.
+   * @param lost the id of the claim that is replaced, if any
+   */
   async #claim(
     { name: entity }: EntityWithTasks,
     token: string,
@@ -280,7 +301,7 @@ export class TaskDriver {
     });
   }
 
-  /** Keeps track of an entity's claims, and tells the runs of those that have ended. */
+  /** Updates the monitored claims of an entity, and notifies the runs whose claims have ended. */
   #watch(led: EntityWithTasks, tasks: readonly StoredTask[]): void {
     const before = this.#watched.get(led);
     const claims = new Map<string, Watched>();

@@ -1,9 +1,9 @@
 /**
- * Holds back the timers of `ctx.whileConnected` while their clients are there. Every second it looks
- * for each client among this node's connections, and asks the other nodes for the rest. Nothing is
- * committed for a client that stays; a new primary begins the time of grace anew.
+ * Holds back the timers of `ctx.whileConnected` while their clients are connected. Every second it
+ * looks for each client among this node's connections, and asks the other nodes about the rest.
+ * Nothing is committed for a client that stays, so a new primary restarts the grace period.
  *
- * It counts rounds and not time, so a pause of this node makes no client leave.
+ * It counts rounds rather than time, so a pause of this node does not make clients seem absent.
  */
 import type { EntityName } from "../../model/ids.ts";
 import type { Runtime } from "../../runtime/feature.ts";
@@ -18,14 +18,14 @@ type Holder = readonly [client: string, principal: string];
 
 interface Lease {
   readonly timer: EntityTimer;
-  /** Rounds in a row in which nobody had its client. */
+  /** The number of consecutive checks in which the client was connected to no node. */
   missedCount: number;
 }
 
 interface Leaseholds {
-  /** By the id of the timer. */
+  /** The entity's leases, by timer id. */
   readonly leases: ReadonlyMap<string, Lease>;
-  /** What `free` was given last, and what it answered if that still holds. */
+  /** The timers last passed to `Leases.free`, whose result is cached in `free`. */
   readonly timers: readonly EntityTimer[];
   free: readonly EntityTimer[] | undefined;
 }
@@ -36,7 +36,7 @@ export class Leases {
   readonly #entities = new Map<EntityName, Leaseholds>();
   #isRunning = false;
 
-  /** @param lapsed told when a lease of an entity has run out */
+  /** @param lapsed is called when a lease of an entity has run out */
   constructor(runtime: Runtime, lapsed: (name: EntityName) => void) {
     this.#runtime = runtime;
     this.#lapsed = lapsed;
@@ -64,7 +64,7 @@ export class Leases {
     return free;
   }
 
-  /** This node no longer leads the entity. */
+  /** Forgets the leases of an entity that this node no longer leads. */
   drop(name: EntityName): void {
     this.#entities.delete(name);
   }

@@ -33,7 +33,10 @@ export const transactionsFeature: Feature = (runtime) => {
   };
 };
 
-/** A handler that catches the error may already have changed its own key, so the turn must not commit. */
+/**
+ * Runs `open`, and rolls the turn back if it throws. A handler that catches the error could
+ * otherwise commit half a transaction.
+ */
 function orRollBack(turn: Turn, open: () => Turn): Turn {
   try {
     return open();

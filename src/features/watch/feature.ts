@@ -20,7 +20,7 @@ export const watchFeature = (runtime: Runtime) => {
     onCommit: (_, { name }, cause) => {
       if (cause !== "takeover") server.changed(name);
     },
-    // Watchers come back at once, wherever it is served now and by whichever code.
+    // Watchers resubscribe immediately, and so reach the current primary and code.
     onPartition: (partition) => server.partitionEnded(partition),
     status: () => ({ watches: server.count }),
   } satisfies Hooks & { server: WatchServer };

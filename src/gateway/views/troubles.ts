@@ -1,4 +1,4 @@
-/** What is wrong in a cluster, in words, each with the way out. */
+/** Describes a cluster's problems in words, each with a remedy. */
 import type { Report } from "../../node/reports/reports.ts";
 import type { NodeStatus } from "../../node/status.ts";
 import type { Remark } from "../../views/views.ts";
@@ -9,7 +9,9 @@ import type { Survey } from "./survey.ts";
 /** The fields of a node's status whose problems have their own wording and advice in this file. */
 const explainedFields = new Set(["disk", "code", "usage"]);
 
-/** Lost nodes first, because they are often the reason for the rest. */
+/**
+ * Lists the cluster's problems. Unreachable nodes come first, because they often cause the rest.
+ */
 export function troublesOf(
   members: readonly MemberUpdate[],
   health: Survey<"health">,
