@@ -19,6 +19,7 @@ import { textIntervalMs } from "./subscriptions/limits.ts";
 import type { Selection } from "./subscriptions/selection.ts";
 import { Watchers, type LiveEffect, type QueryOutcome } from "./subscriptions/watchers.ts";
 import type { LinkId } from "./subscriptions/watcher.ts";
+import { plainMetadata, type CallMetadata } from "../../model/call-metadata.ts";
 import { LatticeError } from "../../model/error.ts";
 import { entityName, type EntityName, type PartitionId } from "../../model/ids.ts";
 import { checkKey } from "../../model/names.ts";
@@ -36,7 +37,6 @@ import type {
 import { ofNodes } from "../../runtime/clients/access.ts";
 import { ForwardedWatches } from "./forwarded-watches.ts";
 import { WatchedExpiry } from "./watched-expiry.ts";
-import { watcherMetadata } from "./watcher-metadata.ts";
 
 /**
  * How many watch messages are sent before yielding. When a node dies, thousands of watches move to
@@ -396,4 +396,24 @@ function queryOutcome(outcome: TurnOutcome): QueryOutcome {
     case "late":
       return { type: "later" };
   }
+}
+
+/**
+ * Call metadata that records whether a watched query reads its principal, directly or by asking
+ * other keys. If it does not, all watchers share one result.
+ */
+interface WatcherMetadata extends CallMetadata {
+  /** Whether the query has read its caller's principal. */
+  isPersonal: boolean;
+}
+
+function watcherMetadata(principal: string): WatcherMetadata {
+  return {
+    ...plainMetadata,
+    isPersonal: false,
+    get principal() {
+      this.isPersonal = true;
+      return principal;
+    },
+  };
 }

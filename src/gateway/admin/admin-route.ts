@@ -1,11 +1,10 @@
 /**
- * `/admin/…`: what operators ask a node and tell it, which is what a program asks its own `node`.
- * The command line and the console are among its users.
+ * A node's HTTP API for operators, which the command line and the console use.
  *
  *   GET  /admin/status                its `NodeStatus`
  *   GET  /admin/functions             names and operations
  *   GET  /admin/stats?keys=10         its `NodeStats`
- *   GET  /admin/where/cart/alice      who has a key
+ *   GET  /admin/where/cart/alice      the owners of a key
  *   GET  /admin/events                events from now on, as server-sent events
  *   GET  /admin/overview, ring, …     views of the whole cluster (`views/views.ts`)
  *   GET  /admin/refused?after=&limit= one page of the refused sends; also `/cart`, `/cart/alice`
@@ -14,7 +13,7 @@
  *   POST /admin/release/cart/alice    ends the quarantine of a key; also `/cart`
  *   POST /admin/cancel/chat/alice?task=ID    cancels a task
  *   POST /admin/drain                 begins to hand over, then stops
- *   POST /admin/drain/NODE            tells another node to
+ *   POST /admin/drain/NODE            tells another node to drain
  *   POST /admin/forget/NODE           the process known as this node will not return
  *   POST /admin/upgrade/finish        raises the format of the cluster
  *   GET  /admin/export/17             the keys of a partition (`transfer-route.ts`)
@@ -22,7 +21,9 @@
  *   POST /admin/deploy, rollback      changes the code (`deploy-route.ts`)
  *   POST /admin/cut, restore          consistent backups (`backup-route.ts`)
  */
+import { quote } from "../../definition/checks/known-names.ts";
 import { quarantineFeature } from "../../features/quarantine/feature.ts";
+import { cancelTaskOperation } from "../../features/tasks/context.ts";
 import { LatticeError } from "../../model/error.ts";
 import { isGranted, type Permission } from "../../model/principal.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
@@ -46,7 +47,6 @@ import { timelineOf } from "../views/timeline.ts";
 import { topOf } from "../views/top.ts";
 import { usageOf } from "../views/usage.ts";
 import { answerCut, restoreLines } from "./backup-route.ts";
-import { cancelTask } from "./cancel-task.ts";
 import { deploy, rollBack } from "./deploy-route.ts";
 import { eventLines } from "./event-lines.ts";
 import { exportPartition, importLines } from "./transfer-route.ts";
@@ -171,4 +171,19 @@ function statsFor(node: LatticeNode, { query, principal }: AdmittedRequest): Nod
 function json(data: unknown, status = 200): HttpAnswer {
   const headers = { "content-type": "application/json", "cache-control": "no-store" };
   return { status, headers, body: JSON.stringify(data) };
+}
+
+/**
+ * Cancels the task named by `?task=`, and returns its id.
+ * @param name `function/key`
+ * @throws LatticeError `invalid_argument`; `not_found` if the key has no such task
+ */
+async function cancelTask({ parts }: LatticeNode, name: string, query: string): Promise<string> {
+  const id = new URLSearchParams(query).get("task") ?? "";
+  if (id === "" || !name.includes("/")) {
+    const usage = "post to /admin/cancel/FUNCTION/KEY?task=ID, with an id from /admin/inspect";
+    throw new LatticeError("invalid_argument", usage);
+  }
+  if ((await parts.caller.change(name, cancelTaskOperation, id)) === true) return id;
+  throw new LatticeError("not_found", `${name} has no task ${quote(id)}: it may have ended`);
 }

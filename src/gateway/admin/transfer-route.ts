@@ -3,14 +3,14 @@
  *
  *   GET  /admin/export/17             the keys of partition 17, from the node that leads it
  *          ?function=cart             only of this function; may be given again
- *          &after=cart/alice          only those behind this one, in the order of their names
+ *          &after=cart/alice          only keys whose names sort after this one
  *          &form=images               as backups have them
  *          &cut=ID                    as they were at this cut (`backup-route.ts`), from its holder
  *          &forward                   at any node: it asks the one that leads the partition
  *          &forward=NODE              or this one
  *   POST /admin/import                writes the keys in the body, at any node
  *          ?replace-before=TIME       also over later changes, if they were made before this time
- *          &dry-run                   only says what would become of them
+ *          &dry-run                   reports the outcome without writing
  *          &no-timers                 leaves out timers and expiry
  *          &delete                    deletes these keys instead, if no node defines their function
  */

@@ -3,15 +3,14 @@ import type { Principal } from "../../model/principal.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
 import { quarantineRemarks } from "../../views/quarantine-text.ts";
 import { sum } from "../../views/sum.ts";
-import type { Overview } from "../../views/views.ts";
+import type { Overview, UndefinedFunctionView } from "../../views/views.ts";
 import { counted } from "../../views/wording.ts";
 import { connectorsOf } from "./connectors.ts";
 import { nodeViewOf } from "./nodes.ts";
 import { percentilesOf } from "./percentiles.ts";
 import { quarantineOf } from "./quarantine.ts";
-import { membersOf, survey } from "./survey.ts";
+import { membersOf, survey, type Survey } from "./survey.ts";
 import { troublesOf } from "./troubles.ts";
-import { undefinedFunctionsOf } from "./undefined-functions.ts";
 import { upgradeFindingOf } from "./upgrade.ts";
 
 export async function overviewOf(node: LatticeNode, principal: Principal): Promise<Overview> {
@@ -58,4 +57,18 @@ function summaryOf(nodeCount: number, answerCount: number, troubleCount: number)
   }
   if (nodeCount === 1) return "One node is alive, and holds the only copy of every key.";
   return `${nodeCount} nodes are alive, and every key has its copies.`;
+}
+
+/**
+ * Lists the functions that have state but no definition, summed over all nodes and sorted by name.
+ */
+function undefinedFunctionsOf(health: Survey<"health">): readonly UndefinedFunctionView[] {
+  const found = new Map<string, UndefinedFunctionView>();
+  for (const [id, { status }] of health) {
+    for (const { name, entities } of status.undefinedFunctions) {
+      const { entities: before = 0, nodes: others = [] } = found.get(name) ?? {};
+      found.set(name, { name, entities: before + entities, nodes: [...others, id] });
+    }
+  }
+  return [...found.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
 }
