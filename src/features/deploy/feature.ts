@@ -34,7 +34,7 @@ export const deployFeature = (runtime: Runtime, { deploy: world }: FeatureOption
     admit: (turn) => {
       if (!isOfCode(turn))
         return running && running.phase !== "running" ? withoutCode(turn, running) : undefined;
-      // A restored key can send anything.
+      // A crafted backup could put any call into an outbox, so sends must not change code.
       const isSent = isUnattended(turn.request) && !registry.has(codeFunction);
       if (!isSent) return undefined;
       const error = turnError(turn, "permission_denied", "only a deploy can change code");

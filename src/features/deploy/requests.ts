@@ -53,7 +53,7 @@ export type Answers = {
   ) => Requests[N][1] | Promise<Requests[N][1]>;
 };
 
-/** The other end of `ask`. */
+/** Answers a deploy request from another node. */
 export async function answer(
   answers: Answers | undefined,
   json: string,

@@ -9,10 +9,10 @@ import { RunningCode } from "./running-code.ts";
 import { Watchdog, type WatchdogSettings } from "./watchdog.ts";
 
 export interface WatchdogWorld {
-  /** Absent: the node is not watched. */
+  /** Detects a blocked event loop. Absent if the watchdog is off. */
   readonly monitor?: StallMonitor | undefined;
   readonly meter: AllocationMeter;
-  /** Absent without a data folder. */
+  /** The file that stores the quarantine. Absent without a data folder. */
   readonly file?: QuarantineFile | undefined;
 }
 
