@@ -118,7 +118,7 @@ export class LiveSearches {
     return new Set(selections.filter((_, at) => answers.every((touched) => touched[at] === false)));
   }
 
-  /** Answers another node which of its searches the changes here concern. */
+  /** Tells another node which of its watched searches are affected by this node's changes. */
   changes({ functionName, input }: NodeRequest<ChangesInput>): Changes {
     const { registry } = this.#runtime;
     const { since, searches } = input;

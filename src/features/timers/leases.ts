@@ -111,7 +111,7 @@ export class Leases {
   }
 }
 
-/** Answers another node which of these clients are connected to this one. */
+/** Creates the handler that tells another node which of the listed clients are connected here. */
 export function presentClients(
   runtime: Runtime,
 ): (request: NodeRequest<readonly Holder[]>) => readonly boolean[] {
