@@ -121,7 +121,7 @@ export class Tips<E extends ReplicatedEntity<E>> {
   /**
    * Drops the separate newest states that are no longer needed, after log entries were committed.
    */
-  allCommitted(): void {
+  dropUnneeded(): void {
     if (this.#aheadCount === 0) return;
     for (const [name, slot] of this.#buried) {
       if (slot.pending > 0) continue;

@@ -480,7 +480,7 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
       const owners = this.#copy.owners;
       const told = this.#followersKnow;
       this.#copy.advance(count, touched);
-      this.tips.allCommitted();
+      this.tips.dropUnneeded();
       if (owners !== this.#copy.owners) this.alignLinks();
       if (touched.length > 0) this.#outlet.emit({ type: "committed", entities: touched });
       if (!told) this.tellAt = Math.min(this.tellAt, now + timing.tellCommittedMs);
