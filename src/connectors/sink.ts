@@ -1,6 +1,7 @@
 /**
- * `defineSink`: a function whose keys are queues. A task publishes the front of the queue, and its end
- * removes that and starts the next. So a slow endpoint holds neither the key nor those who send to it.
+ * `defineSink` makes a function whose keys are queues. A task publishes the front of the queue;
+ * when it ends, those messages are removed and the next task starts. So a slow endpoint blocks
+ * neither the key nor its senders.
  */
 import { valueToJson } from "../codec/value-json.ts";
 import { checkOptions, hidden, integer, isRecord } from "../definition/checks/options.ts";
@@ -36,7 +37,7 @@ export interface SinkParts<D> {
 }
 
 export interface SinkStatus {
-  /** Messages that wait in this key. */
+  /** The number of messages in this key's queue. */
   readonly lag: number;
   /** Rejected and skipped messages, which wait for `resend` or `discard`. Absent if there are none. */
   readonly setAside?: number;
@@ -48,11 +49,11 @@ export interface SinkStatus {
 export interface Unpublishable {
   readonly id: string;
   readonly error: string;
-  /** Absent if it is too large for an event. */
+  /** The rejected message's data. Absent if it is too large for an event. */
   readonly data?: Value;
 }
 
-/** Each of its keys publishes its messages in order. */
+/** The function that `defineSink` returns. Each of its keys publishes its messages in order. */
 export type SinkDefinition<D> = FunctionDefinition<
   Shape,
   {
@@ -69,7 +70,10 @@ export type SinkDefinition<D> = FunctionDefinition<
 
 type Queued = readonly [id: string, at: number, bytes: number, data: Value];
 type Job = readonly [delayMs: number, messages: readonly Queued[]];
-/** The first `count` messages are done with. A rejection is that of the last of them. */
+/**
+ * The result of publishing a batch. The first `count` messages can leave the queue; `rejection`
+ * applies to the last of them.
+ */
 type Outcome = Readonly<{
   count: number;
   rejection?: string;
@@ -79,12 +83,12 @@ type Outcome = Readonly<{
 }>;
 
 const state = {
-  /** By their numbers, from `first` on. */
+  /** The waiting messages by sequence number, numbered consecutively from `first`. */
   queue: crdt.map<Queued>(),
   first: crdt.counter(),
   bytes: crdt.counter(),
   problem: crdt.register(""),
-  /** In a row. */
+  /** The number of consecutive failed attempts to publish. */
   failures: crdt.register(0),
 
   // The remaining fields need format 10: version 0.2.0 deletes a key as soon as its queue is empty.
@@ -102,7 +106,9 @@ type Context = HandlerContext<typeof state> & {
   readonly cancelTask: (id: string) => boolean;
 };
 
-/** Below the limits of a state and of a task's input. */
+/**
+ * The capacity of a key's queue. It stays below the size limits of a state and of a task's input.
+ */
 const queueBytesMax = 900 * 1024;
 const entryBytes = 96;
 /** A `Job` wraps a message's data in three arrays, and must itself be a value. */
@@ -111,12 +117,15 @@ const dataBounds = { depthMax: maxValueDepth - 3, nodesMax: limits.valueNodesMax
 const reportedIdLengthMax = 16 * 1024;
 const batchSizeMax = 256;
 const patienceMs = 30_000;
-/** A batch ends early after this, so that a crash repeats little. */
+/** Publishing a batch stops after this time, so that few messages are repeated after a crash. */
 const batchMs = 2_000;
 const heartbeatMs = 30_000;
 const afterFailure = { baseMs: 250, maxMs: 30_000 };
 const retryAfterMsMax = 24 * 3_600_000;
-/** What a missing or mistyped field turns into. Many messages would share such an id. */
+/**
+ * The ids that result when a user's `id` function reads a missing or mistyped field. Many messages
+ * would share such an id.
+ */
 const accidentalIds = ["", "undefined", "null", "NaN", "[object Object]", "[object Promise]"].map(
   encodeURI,
 );
@@ -140,6 +149,21 @@ const rules = {
 /**
  * Defines a function that publishes what it is sent: at least once, and in order for each key.
  * @throws LatticeError `invalid_argument` that names what cannot be used and why.
+ * @example
+ * ```ts
+ * import { defineFunction, event, on } from "latticework";
+ * import { defineSink, redisStream } from "latticework/connectors";
+ *
+ * const order = defineFunction({
+ *   state: {},
+ *   events: { paid: event<number>() },
+ *   handlers: {},
+ * });
+ * const payments = defineSink({
+ *   to: redisStream({ url: "redis://127.0.0.1:6379", stream: "payments" }),
+ *   follows: [on(order.events.paid, (amount, key) => key, "put")],
+ * });
+ * ```
  */
 export function defineSink<D = Value>(parts: SinkParts<D>): SinkDefinition<D> {
   const places = new Places(checkOptions("defineSink", parts, rules, "{ to }").concurrency);
@@ -255,7 +279,7 @@ function currentJobs(ctx: Context): readonly string[] {
 function startJob(ctx: Context, delayMs: number): void {
   const { queue, first, failures, isStopped } = ctx.state;
   if (queue.size === 0 || isStopped.value) return;
-  // While the other side is away, one message is enough to find that out.
+  // While the destination is failing, one message is enough to probe it.
   const length = Math.min(queue.size, failures.value > 0 ? 1 : batchSizeMax);
   const messages = Array.from({ length }, (_, at) => queue.get(String(first.value + at))!);
   ctx.start("publish", [delayMs, messages], { onEnd: "published" });
@@ -329,7 +353,7 @@ function append({ state: { queue, first, bytes } }: Context, message: Queued): v
   bytes.add(message[2]);
 }
 
-/** @returns the last one */
+/** Removes `count` messages from the front of the queue, and returns the last of them. */
 function dequeue({ state: { queue, first, bytes } }: Context, count: number): Queued | undefined {
   let last: Queued | undefined;
   for (let at = 0; at < count; at++) {
@@ -369,7 +393,10 @@ function takeAside({ state: { aside, asideBytes } }: Context): readonly Queued[]
   return messages;
 }
 
-/** Returns false during an upgrade, when the sink must behave as in version 0.2.0. */
+/**
+ * Claims storage format 10 if the cluster allows it. Returns false during an upgrade, when the sink
+ * must behave as in version 0.2.0.
+ */
 function takeFormat10(ctx: Context): boolean {
   const { format } = portOf(ctx);
   if (format.current < 10) return false;
@@ -377,7 +404,7 @@ function takeFormat10(ctx: Context): boolean {
   return true;
 }
 
-/** Reports how the key stands, and deletes it if it holds no messages. */
+/** Reports the key's status, and deletes it if it holds no messages. */
 function conclude(ctx: Context, passedCount = 0, rejections: readonly string[] = []): SinkStatus {
   const status = statusOf(ctx);
   report(ctx, passedCount, rejections);

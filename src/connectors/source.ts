@@ -1,6 +1,6 @@
 /**
- * `defineSource`: a function whose timer reads a batch behind the stored position. One commit holds the
- * sends, the new position and the next timer, so a crash can only repeat the reading.
+ * `defineSource`: a function whose timer reads a batch after the stored position. One commit holds
+ * the sends, the new position and the next timer, so a crash can only repeat the reading.
  */
 import type { Arguments } from "../definition/calling/operation-types.ts";
 import { checkOptions, hidden, invalid, isRecord } from "../definition/checks/options.ts";
@@ -41,16 +41,19 @@ export type Routed<I> = { readonly key: string } & (undefined extends I
   : { readonly input: I });
 
 export interface SourceStatus {
-  /** `stopped`: messages were lost at the broker, and it waits for `seek`. */
+  /**
+   * What the source is doing. `stopped` means that the broker lost messages, and the source waits
+   * for `seek`.
+   */
   readonly state: "paused" | "reading" | "stopped";
-  /** Messages at the broker that it has not read yet. */
+  /** The number of messages at the broker that the source has not read yet. */
   readonly lag: number;
-  /** Messages that it has read, and that have not taken effect yet. */
+  /** The number of messages that have been read but have not taken effect yet. */
   readonly sending: number;
-  /** Messages so far, including the rejected ones. */
+  /** The number of messages read so far, including rejected ones. */
   readonly read: number;
   readonly rejected: number;
-  /** Why it does not go on; "" if it does. */
+  /** Why the source is not making progress; "" if nothing is wrong. */
   readonly problem: string;
   /** Only when stopped: what to pass to `seek` to read all remaining messages. */
   readonly resumeAfter?: string;
@@ -58,19 +61,23 @@ export interface SourceStatus {
 
 /** The data of a source's event `rejected`. */
 export interface Unreadable {
-  /** The broker's. */
+  /** The broker's id of the rejected message. */
   readonly id: string;
   readonly error: string;
 }
 
-/** Its keys are the partitions of the broker's log. */
+/** The function that `defineSource` returns. Its keys are the partitions of the broker's log. */
 export type SourceDefinition = FunctionDefinition<
   Shape,
   {
-    /** Begins or resumes reading. */
+    /** Begins or resumes reading. Fails with `invalid_argument` if the adapter is misconfigured. */
     readonly start: (ctx: never) => Promise<SourceStatus>;
     readonly pause: (ctx: never) => SourceStatus;
-    /** Goes on from `"oldest"`, or behind `"newest"` or the message with this id. */
+    /**
+     * Moves the read position to `"oldest"`, or to just after `"newest"` or the message with this
+     * id. Fails with `invalid_argument` for an invalid id, and `failed_precondition` if the broker
+     * fails.
+     */
     readonly seek: (ctx: never, id: string | number) => Promise<SourceStatus>;
   },
   { readonly status: (ctx: never) => SourceStatus }
@@ -78,7 +85,7 @@ export type SourceDefinition = FunctionDefinition<
 
 const state = {
   mode: crdt.register<SourceStatus["state"]>("paused"),
-  /** "": the oldest message. */
+  /** The position after which reading continues; "" starts at the oldest message. */
   position: crdt.register(""),
   /** The position with its details. It is outdated if a node of 0.2.0 has moved `position` since. */
   detailedPosition: crdt.register(""),
@@ -86,9 +93,12 @@ const state = {
   loss: crdt.register({ problem: "", resumeAfter: "oldest" }),
   lag: crdt.register(0),
   problem: crdt.register(""),
-  /** Runs in a row that got nowhere. */
+  /** The number of consecutive runs without progress, which sets the back-off. */
   stalls: crdt.register(0),
-  /** It grows while the outbox takes whole batches, so that large messages are not read many times. */
+  /**
+   * The number of messages to read at once. It grows while the outbox takes whole batches, so that
+   * large messages are not read many times.
+   */
   batchSize: crdt.register(16),
   read: crdt.counter(),
   rejected: crdt.counter(),
@@ -109,11 +119,16 @@ const batchSizeMax = 256;
 const waitMs = 1_000;
 const pollMs = 250;
 const patienceMs = 10_000;
-/** It restarts a chain of timers that has broken, and keeps operators informed. */
+/**
+ * The period of the timer that restarts reading if it has stalled, and reports the source's status.
+ */
 const heartbeatMs = 10_000;
 const afterFailure = { baseMs: 100, maxMs: 5_000 };
 const whileFull = { baseMs: 4, maxMs: 1_000 };
-/** A read that waits holds one of its node's 256 places for timers. Further ones poll. */
+/**
+ * The maximum number of blocking reads, each of which occupies one of the node's 256 timer slots.
+ * Further reads poll.
+ */
 const waitingMax = 64;
 let waitingCount = 0;
 
@@ -142,6 +157,22 @@ const rules = {
 /**
  * Defines a function that turns a broker's messages into calls. Each takes effect once, in order.
  * @throws LatticeError `invalid_argument` that names what cannot be used and why.
+ * @example
+ * ```ts
+ * import { crdt, defineFunction } from "latticework";
+ * import { defineSource, redisStream } from "latticework/connectors";
+ *
+ * const counter = defineFunction({
+ *   state: { count: crdt.counter() },
+ *   handlers: { add: (ctx, by: number) => ctx.state.count.add(by) },
+ * });
+ * const visits = defineSource({
+ *   from: redisStream({ url: "redis://127.0.0.1:6379", stream: "visits" }),
+ *   to: counter,
+ *   handler: "add",
+ *   route: ({ fields }) => ({ key: fields["page"] ?? "home", input: 1 }),
+ * });
+ * ```
  */
 export function defineSource<M, F extends AnyFunction, H extends keyof F["handlers"] & string>(
   given: SourceParts<M, F, H>,
@@ -174,7 +205,9 @@ export function defineSource<M, F extends AnyFunction, H extends keyof F["handle
   });
 }
 
-/** It reads once, so that its answer shows a wrong address. */
+/**
+ * Starts the source and reads one batch at once, so that the reply reveals a wrong broker address.
+ */
 async function start(ctx: Context, parts: Parts): Promise<SourceStatus> {
   ctx.state.mode.set("reading");
   ctx.schedule("read", { id: "heartbeat", every: heartbeatMs });
@@ -236,7 +269,10 @@ function moveTo(ctx: Context, position: string): void {
   if (plain !== position) ctx.state.detailedPosition.set(position);
 }
 
-/** @param progress `undefined`: it does not go on */
+/**
+ * Schedules the next read and reports the source's status.
+ * @param progress `undefined` if reading stops
+ */
 function conclude(ctx: Context, progress: Progress | undefined): void {
   if (progress === undefined) ctx.cancelTimer("next");
   else ctx.schedule("read", { id: "next", inMs: progress.nextInMs });
@@ -309,7 +345,9 @@ async function fetchBatch(
   }
 }
 
-/** Sends as many as the outbox takes, and moves the position behind them. */
+/**
+ * Sends as many messages of the batch as fit in the outbox, and advances the position past them.
+ */
 function pass(ctx: Context, parts: Parts, { entries, position, lag }: Batch<unknown>) {
   const rejections: string[] = [];
   const port = portOf(ctx);
@@ -343,7 +381,7 @@ function pass(ctx: Context, parts: Parts, { entries, position, lag }: Batch<unkn
 function checkRouted(routed: unknown): Routed<Value | undefined> | undefined {
   if (routed === undefined) return undefined;
   if (isRecord(routed) && typeof routed["key"] === "string") return routed as Routed<undefined>;
-  // Its failure would otherwise be unhandled.
+  // The rejection of an async `route` would otherwise be unhandled.
   Promise.resolve(routed).catch(() => undefined);
   throw new Error("route must return { key, input } with a string as key, and must not be async");
 }

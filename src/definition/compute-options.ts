@@ -12,7 +12,7 @@ export interface ComputeOptions {
 
 const rules = { timeoutMs: milliseconds(limits.deadlineMsMax) };
 
-/** @throws LatticeError `invalid_argument` */
+/** Validates the options of `ctx.compute`. @throws LatticeError `invalid_argument` */
 export function checkComputeOptions(options: unknown): ComputeOptions {
   return checkOptions("ctx.compute", options, rules, "module, input, { timeoutMs: 1_000 }");
 }

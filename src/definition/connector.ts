@@ -4,24 +4,24 @@ import type { AnyFunction } from "./function-definition.ts";
 
 export type ConnectorKind = "source" | "sink";
 
-/** How one key of a connector stands, and what one run has done. */
+/** The status of one key of a connector, and the results of its latest run. */
 export interface ConnectorNews {
   readonly state: "reading" | "paused" | "stopped" | "publishing" | "retrying" | "idle";
-  /** Messages that wait. */
+  /** The number of messages waiting to be processed. */
   readonly lag: number;
-  /** Why it does not go on; "" if it does. */
+  /** Why the connector is not making progress; "" if nothing is wrong. */
   readonly problem: string;
   /** The handler, and its input, that an operator can call to solve the problem. */
   readonly remedy?: readonly string[] | undefined;
   readonly passedCount: number;
-  /** Why each rejected message was. */
+  /** The id and reason of each message that this run rejected. */
   readonly rejections: readonly string[];
 }
 
 export interface ConnectorPort {
   /** Calls in the key's outbox when the run began, and how many more fit. */
   readonly outbox: { readonly count: number; readonly room: number };
-  /** Of the run's encoded input. */
+  /** The size of the run's encoded input. */
   readonly inputBytes: number;
   /**
    * Like `ctx.send`, but the call waits for a majority at its target, as an event does.
@@ -29,22 +29,25 @@ export interface ConnectorPort {
    * @throws LatticeError for a key or input that cannot be sent
    */
   send(target: AnyFunction, key: string, handler: string, input: Value | undefined): boolean;
-  /** Refuses the call for now, so that its sender keeps it. */
+  /** Refuses the call with `overloaded`, so that its sender retries it later. */
   overloaded(why: string): never;
   /** The cluster's storage format. `require` throws until the upgrade to that format is finished. */
   readonly format: { readonly current: number; require(format: 10, what: string): void };
-  /** Tells operators, once the run is committed. */
+  /** Publishes the connector's status to operators once the run is committed. */
   report(news: ConnectorNews): void;
 }
 
-/** The member of `ctx`. */
+/** The name of the hidden `ctx` member that holds the `ConnectorPort`. */
 export const portMember = "~connector";
 
 export function portOf(ctx: object): ConnectorPort {
   return (ctx as Record<typeof portMember, ConnectorPort>)[portMember];
 }
 
-/** Marks one of its handlers, because a definition is frozen, and its events refer to it. */
+/**
+ * Marks a function as a source or sink by tagging one of its handlers. The definition itself is
+ * frozen, and cannot be copied because its events refer to it.
+ */
 export function markConnector<R extends object>(kind: ConnectorKind, handler: R): R {
   return Object.assign(handler, { "~connector": kind });
 }

@@ -26,34 +26,71 @@ export interface QueryContext<S> {
   readonly log: Log;
   /** The trace context of this run: pass it on to services that you call. */
   readonly trace: Trace;
-  /** Milliseconds since the epoch, by the cluster's clock, which is never set back. */
+  /** Returns the cluster's time in milliseconds since the epoch. It never goes backwards. */
   readonly now: () => number;
-  /** Uniform in [0, 1). */
+  /** Returns a uniform random number in [0, 1). In a test cluster it is determined by the seed. */
   readonly random: () => number;
   /**
-   * A handle to call another entity and wait for the result inside this run. What the other entity
-   * did stays, even if this run fails. Meanwhile a handler keeps its own entity locked; a query can
-   * only call queries.
+   * Returns a handle for calling another entity and awaiting the result inside this run. The other
+   * entity's changes stay, even if this run fails. Meanwhile a handler keeps its own entity locked;
+   * a query can only call queries. A call fails with the target's error, or with `invalid_argument`
+   * if it re-enters an entity that this chain of calls holds, or nests more than 16 deep.
+   * @example
+   * ```ts
+   * import { crdt, defineFunction } from "latticework";
+   *
+   * const product = defineFunction({
+   *   state: { price: crdt.register(0) },
+   *   handlers: {},
+   *   queries: { price: (ctx) => ctx.state.price.value },
+   * });
+   * const shop = defineFunction({
+   *   handlers: { quote: (ctx, sku: string) => ctx.get(product, sku).price() },
+   * });
+   * ```
    */
   readonly get: <F extends AnyFunction>(target: F, key: string) => AskHandle<F>;
   /**
-   * Refuses the call: the caller gets the code, message and data, and no change of the handler
-   * takes effect.
+   * Refuses the call by throwing: the caller gets the code, message and data, and no change of the
+   * handler takes effect.
+   * @example
+   * ```ts
+   * import { crdt, defineFunction } from "latticework";
+   *
+   * const seat = defineFunction({
+   *   state: { taken: crdt.flag() },
+   *   handlers: {
+   *     book(ctx) {
+   *       if (ctx.state.taken.value) ctx.fail("already_exists", "this seat is taken");
+   *       ctx.state.taken.enable();
+   *     },
+   *   },
+   * });
+   * ```
    */
   readonly fail: Fail;
-  /** The timers of this entity, the next one first. */
+  /** Returns this entity's pending timers, the earliest first. */
   readonly timers: () => readonly TimerView[];
-  /** The tasks of this entity that have not ended, the oldest first. */
+  /** Returns this entity's unfinished tasks, the oldest first. */
   readonly tasks: () => readonly TaskView[];
   /**
-   * Runs the default export of a module in a thread beside the event loop, and resolves with its
-   * result. For work that would block the node for more than a few milliseconds. Input and result
-   * are values of at most 1 MiB encoded. Meanwhile a handler keeps its entity locked. If the call
-   * is cancelled or its deadline passes, the thread is terminated. Rejects with what the function
+   * Runs the default export of a module in a worker thread, and resolves with its result. Use it
+   * for work that would block the node for more than a few milliseconds. Input and result are
+   * values of at most 1 MiB encoded. Meanwhile a handler keeps its entity locked. If the call is
+   * cancelled or its deadline passes, the thread is terminated. Rejects with what the function
    * threw, or with `invalid_argument` if the module has no such function, `deadline_exceeded` after
    * `timeoutMs`, `overloaded` if too many runs wait for a thread.
    *
    * @param module URL of the compiled module: `new URL("./price.js", import.meta.url)`
+   * @example
+   * ```ts
+   * import { defineFunction } from "latticework";
+   *
+   * const primes = new URL("./count-primes.js", import.meta.url);
+   * const math = defineFunction({
+   *   handlers: { countPrimes: (ctx, below: number) => ctx.compute<number>(primes, below) },
+   * });
+   * ```
    */
   readonly compute: <R = Value | undefined>(
     module: URL | string,
@@ -73,16 +110,54 @@ export interface HandlerContext<S> extends Omit<QueryContext<S>, "state"> {
    */
   readonly callId: string | undefined;
   /**
-   * Calls another entity after this run has taken effect, and retries until it answers. The normal
-   * way for functions to talk to each other. A run that throws sends nothing.
+   * Calls another entity after this run has taken effect, and retries until it answers. This is the
+   * usual way for functions to talk to each other. A run that throws sends nothing. If the target
+   * refuses the call, it is listed by `node.failedSends()`.
+   * @throws LatticeError `not_found` for an unknown handler, `invalid_argument` for an invalid key
+   *   or input, `too_large` for an oversized input, `overloaded` if this entity's outbox is full
+   * @example
+   * ```ts
+   * import { crdt, defineFunction } from "latticework";
+   *
+   * const counter = defineFunction({
+   *   state: { count: crdt.counter() },
+   *   handlers: { add: (ctx, by: number) => ctx.state.count.add(by) },
+   * });
+   * const page = defineFunction({
+   *   state: {},
+   *   handlers: { visit: (ctx) => ctx.send(counter, "visits").add(1) },
+   * });
+   * ```
    */
   readonly send: <F extends AnyFunction>(target: F, key: string) => Sender<F>;
   /**
-   * Another key to read and change in this run: all keys change, or none does. It must have the same
-   * `{tag}` as this key, both functions need `whenSplit: "refuse"`, and the handler must be synchronous.
+   * Adds another key to this run's transaction, to read and change it: all keys change, or none
+   * does. It must have the same `{tag}` as this key, both functions need `whenSplit: "refuse"`, and
+   * the handler must be synchronous.
    *
-   * @throws LatticeError `invalid_argument` if they do not; `aborted`, which is retried, while a handler
-   *   that awaits something holds that key
+   * @throws LatticeError `invalid_argument` if one of these conditions is not met; `aborted`, which
+   *   is retried, while a handler that awaits something holds that key
+   * @example
+   * ```ts
+   * import { crdt, defineFunction } from "latticework";
+   *
+   * const stock = defineFunction({
+   *   state: { left: crdt.counter() },
+   *   whenSplit: "refuse",
+   *   handlers: {},
+   * });
+   * const order = defineFunction({
+   *   state: { placed: crdt.flag() },
+   *   whenSplit: "refuse",
+   *   handlers: {
+   *     // Call this on a key such as "{shop}order-1".
+   *     place(ctx) {
+   *       ctx.transact(stock, "{shop}tea").state.left.add(-1);
+   *       ctx.state.placed.enable();
+   *     },
+   *   },
+   * });
+   * ```
    */
   readonly transact: <F extends AnyFunction>(target: F, key: string) => Transacted<F>;
   /**
@@ -92,28 +167,60 @@ export interface HandlerContext<S> extends Omit<QueryContext<S>, "state"> {
    * missed periods.
    *
    * @returns the timer's id
-   * @throws LatticeError `not_found` for a name that is no handler, `overloaded` beyond 256 timers
+   * @throws LatticeError `not_found` for an unknown handler, `invalid_argument` for an invalid time
+   *   or id, `too_large` for an oversized input, `overloaded` beyond 256 timers
+   * @example
+   * ```ts
+   * import { defineFunction } from "latticework";
+   *
+   * const reminder = defineFunction({
+   *   state: {},
+   *   handlers: {
+   *     set: (ctx, text: string) => ctx.schedule("ring", { inMs: 60_000 }, text),
+   *     ring: (ctx, text: string) => ctx.log.info(text),
+   *   },
+   * });
+   * ```
    */
   readonly schedule: (handler: string, when: ScheduleOptions, input?: Value) => string;
   /**
-   * Runs a handler of this entity once, when the client that made this call has gone: a timer that
-   * waits while the client is connected to any node. The same handler and input for the same client
-   * replace the earlier ones.
+   * Runs a handler of this entity once, when the client that made this call has disconnected. It
+   * sets a timer that waits while the client is connected to any node. The same handler and input
+   * for the same client replace the earlier ones.
    *
    * @returns the timer's id
    * @throws LatticeError `failed_precondition` if the call does not say which client made it,
-   *   `overloaded` beyond 4,096 of them
+   *   `overloaded` beyond 4,096 such timers
+   * @example
+   * ```ts
+   * import { crdt, defineFunction } from "latticework";
+   *
+   * const room = defineFunction({
+   *   state: { online: crdt.set<string>() },
+   *   handlers: {
+   *     join(ctx, name: string) {
+   *       ctx.state.online.add(name);
+   *       ctx.whileConnected("leave", name);
+   *     },
+   *     leave: (ctx, name: string) => ctx.state.online.delete(name),
+   *   },
+   * });
+   * ```
    */
   readonly whileConnected: (handler: string, input?: Value, options?: PresenceOptions) => string;
   /**
-   * Subscribes this entity to the events of another, until it unfollows, is deleted or expires. They go
-   * to the handlers that `follows` names by `on(event, "handler")`. Resolves when the source knows: no
-   * later event is missed.
+   * Subscribes this entity to the events of another, until it unfollows, is deleted or expires. The
+   * events go to the handlers that `follows` names by `on(event, "handler")`. Resolves when the
+   * source has recorded the subscription, so no later event is missed.
    *
-   * @throws LatticeError `unavailable` without a majority
+   * @throws LatticeError `unavailable` without a majority, `invalid_argument` if `follows` names no
+   *   handler for the source's events
    */
   readonly follow: (source: AnyFunction, key: string) => Promise<void>;
-  /** Ends that: no handler runs for it after this one. Returns whether it followed. */
+  /**
+   * Ends a subscription made with `ctx.follow`: none of its events is handled after this run.
+   * Returns whether the subscription existed.
+   */
   readonly unfollow: (source: AnyFunction, key: string) => boolean;
   /** Cancels a timer. Returns whether there was one with this id. */
   readonly cancelTimer: (id: string) => boolean;
@@ -125,22 +232,66 @@ export interface HandlerContext<S> extends Omit<QueryContext<S>, "state"> {
    */
   readonly delete: () => void;
   /**
-   * The entity expires so many milliseconds from now, 0 … ten years, instead of when it would have:
-   * then it begins anew, and nobody sees its state. `Infinity` keeps it for ever. Later changes leave
-   * that as it is, unless `ttlMs` gives it more time.
+   * Makes this entity expire `ms` milliseconds from now, replacing any earlier expiry. An expired
+   * entity starts again with empty state. Later changes keep this expiry, unless `ttlMs` gives the
+   * entity more time.
+   * @param ms 0 … ten years, or `Infinity` to keep the entity forever
+   * @throws LatticeError `invalid_argument` for any other `ms`
+   * @example
+   * ```ts
+   * import { crdt, defineFunction } from "latticework";
+   *
+   * const login = defineFunction({
+   *   state: { user: crdt.register("") },
+   *   handlers: {
+   *     begin(ctx, user: string) {
+   *       ctx.state.user.set(user);
+   *       ctx.expireIn(30 * 60_000);
+   *     },
+   *   },
+   * });
+   * ```
    */
   readonly expireIn: (ms: number) => void;
-  /** Resolves after `ms` (≥ 0) milliseconds. Meanwhile the entity stays locked. */
+  /**
+   * Resolves after `ms` (≥ 0) milliseconds. Meanwhile the entity stays locked. Fails with
+   * `invalid_argument` for an invalid duration.
+   */
   readonly sleep: (ms: number) => Promise<void>;
   /**
-   * Sends a value to those who are reading this key's `broadcasts()`, once the run has taken effect.
-   * It is neither stored nor copied, so each gets it at most once. A run that throws sends nothing.
+   * Sends a value to the current readers of this key's `broadcasts()`, once the run has taken
+   * effect. It is neither stored nor replicated, so each reader gets it at most once. A run that
+   * throws sends nothing.
    * @throws LatticeError `too_large` above 64 KiB, or beyond 256 in one run
+   * @example
+   * ```ts
+   * import { defineFunction } from "latticework";
+   *
+   * const room = defineFunction({
+   *   state: {},
+   *   handlers: { typing: (ctx, name: string) => ctx.broadcast({ typing: name }) },
+   * });
+   * ```
    */
   readonly broadcast: (data: Value) => void;
   /**
    * Runs `run` once the change is committed and answered, for side effects. Not retried: it is lost
    * if the node crashes. It cannot use `ctx.state`: read what it needs beforehand.
+   * @throws LatticeError `invalid_argument` if `run` is not a function
+   * @example
+   * ```ts
+   * import { crdt, defineFunction } from "latticework";
+   *
+   * const order = defineFunction({
+   *   state: { paid: crdt.flag() },
+   *   handlers: {
+   *     pay(ctx) {
+   *       ctx.state.paid.enable();
+   *       ctx.afterCommit(() => ctx.log.info("the order is paid"));
+   *     },
+   *   },
+   * });
+   * ```
    */
   readonly afterCommit: (run: () => void | Promise<void>) => void;
 }
@@ -188,7 +339,7 @@ export type Caller = (
   | { readonly type: "timer"; readonly id: string; readonly at: number }
 ) & {
   /**
-   * On whose behalf: the principal of the client whose call this is, or that led to it by `ctx.get`,
+   * The authenticated identity of the client that made this call, directly or through `ctx.get`,
    * `ctx.send` or a timer. Absent without authentication.
    */
   readonly principal?: string;
@@ -215,7 +366,7 @@ export interface Trace {
   readonly traceId: string;
   /** 16 hexadecimal digits: id of this run. Another attempt of the same call has another one. */
   readonly spanId: string;
-  /** Both as a `traceparent` header, with the flags of the trace. */
+  /** The trace id, span id and flags, formatted as a `traceparent` header. */
   readonly traceparent: string;
 }
 

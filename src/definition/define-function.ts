@@ -53,7 +53,10 @@ export type ContextOf<S, E, T = Nothing> = HandlerContext<S> &
   ([keyof E] extends [never] ? unknown : Emitter<E>) &
   ([keyof T] extends [never] ? unknown : TaskStarter<T>);
 
-/** `never` and not `any`: an input without a type then accepts nothing instead of anything. */
+/**
+ * A function's handlers by name. The input is `never` rather than `any`, so that an untyped input
+ * accepts nothing instead of anything.
+ */
 export type Handlers<S, E = Nothing, T = Nothing> = Readonly<
   Record<string, (ctx: ContextOf<S, E, T>, input: never) => unknown>
 >;
@@ -88,7 +91,10 @@ export type PublishedBy<S, E, I> = [keyof E | keyof I] extends [never]
   ? unknown
   : Published<EventTypes<S, E>, I>;
 
-/** The same of any definition; one of an earlier version has none of it. */
+/**
+ * A definition's events, index, subscriptions, documents and tasks. Definitions made by older
+ * versions of the package lack them.
+ */
 export type Connections = Partial<Published<Readonly<Record<string, EventType>>, AnyIndex>> & {
   readonly follows?: readonly Subscription[];
   readonly documents?: DocumentSettings | undefined;
@@ -100,27 +106,28 @@ export type FunctionParts<S, H, Q, I = Nothing, E = Nothing> = FunctionOptions &
   readonly state: S;
   /** Operations that can change the state. They run one at a time per key. */
   readonly handlers: H;
-  /** Operations that only read it. */
+  /** Operations that only read the state. */
   readonly queries?: (Q & Queries<S>) | undefined;
   /**
-   * Runs once when an entity expires, before anybody can begin it anew. It sees the state, may send
+   * Runs once when an entity expires, before any call can recreate it. It sees the state, may send
    * calls, and keeps the entity if it calls `ctx.expireIn`; other changes of the state are lost.
    */
   readonly onExpire?: ((ctx: ContextOf<S, NoInfer<E>>) => unknown) | undefined;
   /**
-   * Fills in what state that an older `version` has written lacks. Runs in front of the next call of
-   * each key, and again whenever older code has written since: so it must only add, and come to the
-   * same when it runs twice.
+   * Upgrades state written by an older `version`. It runs before the next call of each key, and
+   * again whenever older code has written since, so it must only add data and must be idempotent.
    */
   readonly migrate?: Migrate<NoInfer<S>> | undefined;
   /** Values by which keys are found and added up (`client.find`, `client.total`), 32 at most. */
   readonly index?: (I & Index<NoInfer<S>>) | undefined;
-  /** Events of other functions that its handlers get: a list of `on(…)`. */
+  /** The events of other functions that this function subscribes to: a list of `on(…)`. */
   readonly follows?:
     readonly NoInfer<unknown extends H ? Subscription : SubscriptionOf<H>>[] | undefined;
-  /** Lets clients open its texts, lists and documents: `client.open`, or `y-websocket`. */
+  /**
+   * Lets clients open the state's texts, lists and documents with `client.open` or `y-websocket`.
+   */
   readonly documents?: DocumentOptions<NoInfer<S>> | undefined;
-  /** Sees each edit of theirs before it takes effect, and can refuse it. */
+  /** Inspects each client edit of a document before it takes effect, and can refuse it. */
   readonly onEdit?: OnEdit<NoInfer<S>> | undefined;
 };
 
@@ -139,6 +146,14 @@ export const operationsMax = 256;
  * Defines a function without state: any node that receives a call runs it at once, concurrently
  * with others.
  * @throws LatticeError `invalid_argument` that names what cannot be used and why.
+ * @example
+ * ```ts
+ * import { defineFunction } from "latticework";
+ *
+ * const greeter = defineFunction({
+ *   handlers: { greet: (ctx, name: string) => `Hello, ${name}!` },
+ * });
+ * ```
  */
 export function defineFunction<
   // While `H` is being inferred, `ctx` gets its type from this default.
@@ -146,9 +161,9 @@ export function defineFunction<
   Q extends StatelessQueries = Nothing,
 >(parts: StatelessParts<H, Q>): Definition<Stateless, NoInfer<H>, NoInfer<Q>>;
 /**
- * Defines a function with events or tasks. A signature of its own, because its handlers depend on them,
- * and those who name the types of the one below do so in its order. `H` has no constraint, from which
- * `ctx` would get its type before `T` is inferred.
+ * Defines a function with events or tasks. This is a separate overload so that the plain one keeps
+ * the order of its type parameters. `H` has no constraint, because otherwise `ctx` would get its
+ * type before `T` is inferred.
  * @throws LatticeError `invalid_argument` that names what cannot be used and why.
  */
 export function defineFunction<
@@ -161,9 +176,15 @@ export function defineFunction<
   T extends Tasks<E> = Tasks<E>,
 >(
   parts: FunctionParts<S, H, Q, I, E> & {
-    /** What handlers may `ctx.emit`: by name a synchronous Standard Schema, or `event<Data>()`. */
+    /**
+     * The events that handlers may `ctx.emit`, by name. Each is a synchronous Standard Schema or
+     * `event<Data>()`.
+     */
     readonly events?: E;
-    /** Slow work that handlers may `ctx.start`. Put it above them, so that its inputs are typed. */
+    /**
+     * Long-running work that handlers may `ctx.start`. Declare it above `handlers`, so that its
+     * inputs are typed.
+     */
     readonly tasks?: T & Record<N, unknown>;
     readonly handlers: Handlers<S, E, KnownTasks<N, T>>;
   } & ({ readonly events: unknown } | { readonly tasks: unknown }),
@@ -171,6 +192,16 @@ export function defineFunction<
 /**
  * Defines a function: its state, the handlers that change it and the queries that read it.
  * @throws LatticeError `invalid_argument` that names what cannot be used and why.
+ * @example
+ * ```ts
+ * import { crdt, defineFunction } from "latticework";
+ *
+ * const counter = defineFunction({
+ *   state: { count: crdt.counter() },
+ *   handlers: { add: (ctx, by: number) => ctx.state.count.add(by) },
+ *   queries: { count: (ctx) => ctx.state.count.value },
+ * });
+ * ```
  */
 export function defineFunction<
   const S extends Shape,

@@ -1,11 +1,14 @@
-/** What a function says about the editors of its texts, lists and documents. */
+/** The options that control clients' access to a function's texts, lists and documents. */
 import type { Caller } from "./contexts.ts";
 import type { Plain, Shape, View } from "./kinds.ts";
 import { checkOptions, invalid, milliseconds } from "./checks/options.ts";
 import { hasDocument } from "./checks/shape.ts";
 import { timerDelayMsMax } from "./timers.ts";
 
-/** Everybody, nobody, or those for whom it returns `true`, at once. Grants apply besides. */
+/**
+ * Who may access a document: everyone, no one, or the callers that a synchronous predicate accepts.
+ * Grants still apply.
+ */
 export type DocumentRule<S> =
   | boolean
   | ((caller: Caller, entity: { readonly key: string; readonly state: View<S> }) => boolean);
@@ -13,30 +16,37 @@ export type DocumentRule<S> =
 export interface DocumentOptions<S> {
   /** Who may open the document of a key. Asked before anything is sent. */
   readonly read: DocumentRule<S>;
-  /** Who of these may edit it. Asked before each edit. @default false */
+  /** Which readers may also edit the document. Checked before each edit. @default false */
   readonly write?: DocumentRule<S> | undefined;
   /**
-   * A document with much history is compacted when it has had no editor for so many milliseconds.
-   * `y-websocket` clients that were away then have to load it anew.
+   * A document with much history is compacted when it has had no editor for this many milliseconds.
+   * `y-websocket` clients that were offline must then reload it.
    * @default 300,000
    */
   readonly compactAfterMs?: number | undefined;
 }
 
-/** One Yjs transaction of an editor, or all that a `y-websocket` client did while it was away. */
+/**
+ * One Yjs transaction of an editor, or all that a `y-websocket` client did while it was offline.
+ */
 export interface Edit<S> {
   readonly key: string;
-  /** The fields that it changes. */
+  /** The state fields that the edit changes. */
   readonly fields: readonly (keyof S & string)[];
-  /** The state without it, and with it. A field is only read when it is asked for. */
+  /**
+   * The state before the edit. Like those of `after`, its fields are computed only when accessed.
+   */
   readonly before: Plain<S>;
   readonly after: Plain<S>;
 }
 
-/** Refuses an edit by returning `false` or the reason, at once, or by throwing. */
+/**
+ * A synchronous check of a client's edit. It refuses the edit by returning `false` or a reason, or
+ * by throwing.
+ */
 export type OnEdit<S> = (change: Edit<S>, caller: Caller) => unknown;
 
-/** Both, checked. */
+/** The validated `documents` and `onEdit` options of a definition. */
 export interface DocumentSettings {
   readonly read: DocumentRule<Shape>;
   readonly write: DocumentRule<Shape>;
@@ -52,7 +62,7 @@ const rule = {
   default: false,
 };
 
-/** @throws LatticeError `invalid_argument` */
+/** Validates the `documents` and `onEdit` options. @throws LatticeError `invalid_argument` */
 export function checkDocuments(
   shape: Shape,
   { documents, onEdit }: { readonly documents?: unknown; readonly onEdit?: unknown },

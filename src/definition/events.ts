@@ -12,17 +12,17 @@ export type EventSchemas = Readonly<Record<string, StandardSchema>>;
 export interface EventType<D = unknown> {
   readonly name: string;
   readonly source: () => AnyFunction;
-  /** Absent for `gap`, which no handler emits. */
+  /** The schema of the event's data. Absent for `gap`, which no handler emits. */
   readonly schema?: StandardSchema;
-  /** Exists only as a type. */
+  /** Carries the data type for the compiler; absent at run time. */
   readonly "~data"?: { readonly type: D };
 }
 
 /** The data of the event `gap`, which stands in for events that are kept no longer. */
 export interface Gap<S> {
-  /** How many it stands for; `null` if the source has begun anew since. */
+  /** The number of missed events; `null` if the source entity has been recreated since. */
   readonly missed: number | null;
-  /** The state of the source after them; absent above 512 KiB. */
+  /** The state of the source after the missed events; absent above 512 KiB. */
   readonly state?: Plain<S>;
 }
 
@@ -35,11 +35,22 @@ export type EventTypes<S, E> = [keyof E] extends [never]
         : EventType<Gap<S>>;
     };
 
-/** What the `ctx` of handlers has for the schemas `E`. */
+/** The `emit` member that `ctx` has when a function declares the events `E`. */
 export interface Emitter<E> {
   /**
    * Appends an event to this entity, as part of the run's change: a run that throws emits nothing.
-   * @throws LatticeError `invalid_argument` if its schema refuses the data, `too_large` above 256 KiB
+   * @throws LatticeError `invalid_argument` if its schema refuses the data, `too_large` above 256
+   *   KiB
+   * @example
+   * ```ts
+   * import { defineFunction, event } from "latticework";
+   *
+   * const order = defineFunction({
+   *   state: {},
+   *   events: { paid: event<{ amount: number }>() },
+   *   handlers: { pay: (ctx, amount: number) => ctx.emit("paid", { amount }) },
+   * });
+   * ```
    */
   readonly emit: <N extends keyof E & string>(
     name: N,
@@ -55,9 +66,9 @@ export interface Emitter<E> {
 export interface EntityEvent<N = string, D = unknown> {
   readonly type: N;
   readonly data: D;
-  /** Milliseconds since the epoch. */
+  /** When the event was emitted, in milliseconds since the epoch. */
   readonly at: number;
-  /** To go on behind this event: `events({ after: cursor })`. */
+  /** The event's position. Pass it to `events({ after: cursor })` to resume after this event. */
   readonly cursor: string;
 }
 
@@ -67,13 +78,16 @@ export type EventOf<F> = F extends { readonly events: infer T }
   : never;
 
 export interface EventsOptions {
-  /** The `cursor` of an event, or `"now"`. @default from the oldest one that is kept */
+  /**
+   * Starts reading after the event with this `cursor`, or from `"now"`.
+   * @default from the oldest event that is kept
+   */
   readonly after?: string | undefined;
 }
 
 /** What a node answers to a reader of events. */
 export interface EventPage {
-  /** The cursors before and behind `events`. */
+  /** The cursor just before this page's events; `to` is the cursor after them. */
   readonly from: string;
   readonly to: string;
   readonly events: readonly EntityEvent[];
@@ -87,7 +101,10 @@ export type Recipients = string | readonly string[] | undefined;
 export interface Subscription<D = unknown, H = string> {
   readonly event: EventType<D>;
   readonly handler: H;
-  /** `undefined`: to the keys that have called `ctx.follow`. */
+  /**
+   * Chooses the keys that receive an event. If `undefined`, they are the keys that called
+   * `ctx.follow`.
+   */
   readonly recipients: ((data: never, sourceKey: string) => Recipients) | undefined;
 }
 
@@ -107,15 +124,35 @@ export function event<D = undefined>(): StandardSchema<D> {
 }
 
 /**
- * For `follows`: calls a handler with the data of each such event, on the keys that `recipients`
- * names, which must be pure. Each takes effect once, and those of one source in order.
+ * Creates a subscription for `follows`: each event calls `handler` on the keys returned by
+ * `recipients`, which must be pure. Each event takes effect once, in order per source key.
+ * @throws LatticeError `invalid_argument` if an argument has the wrong type
+ * @example
+ * ```ts
+ * import { crdt, defineFunction, event, on } from "latticework";
+ *
+ * const order = defineFunction({
+ *   state: {},
+ *   events: { paid: event<number>() },
+ *   handlers: {},
+ * });
+ * const revenue = defineFunction({
+ *   state: { total: crdt.counter() },
+ *   handlers: { add: (ctx, amount: number) => ctx.state.total.add(amount) },
+ *   follows: [on(order.events.paid, () => "all", "add")],
+ * });
+ * ```
  */
 export function on<D, const H extends string>(
   event: EventType<D>,
   recipients: (data: NoInfer<D>, sourceKey: string) => Recipients,
   handler: H,
 ): Subscription<NoInfer<D>, NoInfer<H>>;
-/** The same on the keys that follow the source (`ctx.follow`). */
+/**
+ * Creates a subscription for `follows`: each event calls `handler` on the keys that follow its
+ * source with `ctx.follow`.
+ * @throws LatticeError `invalid_argument` if an argument has the wrong type
+ */
 export function on<D, const H extends string>(
   event: EventType<D>,
   handler: H,

@@ -6,7 +6,7 @@ import { timerDelayMsMax } from "./timers.ts";
 /** The name of `onExpire` among the operations; no handler's name can start like it. */
 export const expireOperation = "(onExpire)";
 
-/** @throws LatticeError `invalid_argument` */
+/** Validates the argument of `ctx.expireIn`. @throws LatticeError `invalid_argument` */
 export function checkLifetime(ms: unknown): asserts ms is number {
   if (ms === Infinity || (typeof ms === "number" && ms >= 0 && ms <= timerDelayMsMax)) return;
   const wanted = "it takes milliseconds from 0 to ten years, or Infinity";

@@ -20,23 +20,26 @@ export type IsStateless<S> = string extends keyof S
     ? true
     : false;
 
-/** `S` is the shape of the state, `H` its handlers and `Q` its queries, by name. */
+/**
+ * The result of `defineFunction`. `S` is the shape of the state, `H` its handlers and `Q` its
+ * queries, by name.
+ */
 export interface FunctionDefinition<S, H, Q> {
   readonly "~latticework": "function";
-  /** It has no state, and its calls run on any node. */
+  /** Whether the function has no state, so that any node can run its calls. */
   readonly isStateless: boolean;
   readonly state: S;
   readonly handlers: H;
   readonly queries: Q;
-  /** Absent in definitions of earlier versions. */
+  /** The callback that runs when an entity expires, if any. */
   readonly onExpire?: Operation | undefined;
   readonly settings: FunctionSettings;
   readonly migrate?: AnyMigrate | undefined;
 }
 
-/** What a definition has besides: `T` are the types of its events, and `I` is its index. */
+/** The members that a definition gains from its event types `T` and its index `I`. */
 export interface Published<T, I> {
-  /** For `on`, by name. */
+  /** The function's event types by name, to be passed to `on`. */
   readonly events: T;
   readonly index: I;
 }

@@ -25,7 +25,7 @@ export interface FunctionOptions {
    */
   readonly strictAcks?: boolean | undefined;
   /**
-   * What to do without a majority of the owners: `"serve"` goes on with the reachable copy and
+   * What to do without a majority of the owners: `"serve"` continues with the reachable copy and
    * merges later, `"refuse"` fails with `unavailable`, so that nothing counts twice.
    * @default "serve"
    */
@@ -43,20 +43,20 @@ export interface FunctionOptions {
    */
   readonly watchState?: boolean | undefined;
   /**
-   * An entity expires so many milliseconds after its state last changed, 1 … ten years: then it begins
-   * anew, and nobody sees its state. `ctx.expireIn` sets another time.
+   * An entity expires this many milliseconds after its state last changed, 1 … ten years, and then
+   * starts again with empty state. `ctx.expireIn` sets another time.
    * @default never
    */
   readonly ttlMs?: number | undefined;
   /**
-   * The state may go when memory is short: the least recently used entities are deleted first,
+   * Allows eviction when memory is short: the least recently used entities are deleted first,
    * without `onExpire`.
-   * @default false: it stays, and new keys are refused instead
+   * @default false: state is kept, and new keys are refused instead
    */
   readonly cache?: boolean | undefined;
   /** How many of its newest events each key keeps for readers, 0 … 50,000. @default 100 */
   readonly eventsKept?: number | undefined;
-  /** Readers are not shown events that are older, in milliseconds. @default any age */
+  /** The maximum age, in milliseconds, of the events that readers are shown. @default any age */
   readonly eventsKeptMs?: number | undefined;
   /** Version of the code, an integer ≥ 1: raise it whenever `migrate` has to run. @default 1 */
   readonly version?: number | undefined;
@@ -66,28 +66,31 @@ export interface FunctionOptions {
 
 /** The options with their defaults filled in. */
 export interface FunctionSettings {
-  /** `undefined`: as set for the node. */
+  /** The copies that a call waits for; `undefined` uses the node's setting. */
   readonly acks: Acks | undefined;
   readonly strictAcks: boolean;
   readonly whenSplit: WhenSplit;
   readonly deadlineMs: number;
-  /** `undefined`: as is usual in the cluster (`Registry.showsState`). */
+  /**
+   * Whether clients may watch the whole state; `undefined` uses the cluster's default
+   * (`Registry.showsState`).
+   */
   readonly watchState: boolean | undefined;
-  /** `undefined`: for ever. */
+  /** How long an entity lives after its last change; `undefined` means forever. */
   readonly ttlMs: number | undefined;
   readonly cache: boolean;
-  /** Absent: the default. */
+  /** How many events each key keeps for readers; 100 if absent. */
   readonly eventsKept?: number | undefined;
   readonly eventsKeptMs?: number | undefined;
   readonly version: number;
   readonly description: string;
 }
 
-/** The wire has one byte for it, in which 0 and 255 have a special meaning. */
+/** The highest numeric `acks`. It is sent as one byte, in which 0 and 255 are reserved. */
 export const acksMax = 254;
 const descriptionLengthMax = 2_000;
 
-/** How many copies must hold a change. */
+/** The validation rule for the `acks` option. */
 export const acksRule = {
   wanted: `"durable", "all" or an integer 1 … ${acksMax}`,
   accepts: (value: unknown): value is Acks =>

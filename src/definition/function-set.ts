@@ -14,9 +14,10 @@ import { webhookOf } from "./webhook.ts";
 export const functionsMax = 1_024;
 
 /**
- * @throws LatticeError `invalid_argument` for a name that cannot be used, a value that did not come from
- *   `defineFunction`, one definition under two names, a follower without its source, or a webhook
- *   without a function that it calls
+ * Validates the functions given to a node.
+ * @throws LatticeError `invalid_argument` for a name that cannot be used, a value that did not come
+ *   from `defineFunction`, one definition under two names, a follower without its source, or a
+ *   webhook without a function that it calls
  */
 export function checkFunctionSet(functions: Functions): void {
   const entries = Object.entries(functions);
@@ -45,7 +46,10 @@ export function checkFunctionSet(functions: Functions): void {
   }
 }
 
-/** Of a user's module: its export `functions`, or else every exported definition by its name. */
+/**
+ * Returns the functions of a user's module: its export `functions`, or else every exported
+ * definition.
+ */
 export function functionsIn(exported: Readonly<Record<string, unknown>>): Functions | undefined {
   if (exported["functions"] !== undefined) return exported["functions"] as Functions;
   const definitions = Object.entries(exported).filter(([, value]) => isFunctionDefinition(value));
@@ -75,12 +79,12 @@ function checkSources(
   throw refusal(`${what} that the node is started without: add it to \`functions\``);
 }
 
-/** What runs like a handler, but is started by the node: by the name of its operation. */
+/** Returns the callbacks that the node itself runs like handlers, with their operation names. */
 export function callbacksOf({ onExpire }: AnyFunction): readonly (readonly [string, Operation])[] {
   return onExpire === undefined ? [] : [[expireOperation, onExpire]];
 }
 
-/** What commits record of the code that made them. */
+/** Returns the facts about a function's code that its commits record. */
 export function codeOf({ settings, migrate }: AnyFunction): {
   readonly version: number;
   readonly migrates: boolean;

@@ -11,8 +11,8 @@ import type { SchemaIssue, SchemaResult, StandardSchema } from "./checks/standar
 export interface CheckedHandler<C, In, Out, R> {
   (ctx: C, input: Out): R;
   /**
-   * Exists only as a type. Wrapped in an object, because otherwise an optional input would look
-   * like an unknown one.
+   * Carries the input type for the compiler. Wrapped in an object, because otherwise an optional
+   * input would look like an unknown one.
    */
   readonly "~input"?: { readonly type: In };
   readonly "~schema": StandardSchema<In, Out>;
@@ -23,6 +23,16 @@ export interface CheckedHandler<C, In, Out, R> {
  * input.
  * @throws LatticeError `invalid_argument` if `schema` is not a Standard Schema or `run` is not a
  *   function.
+ * @example
+ * ```ts
+ * import { crdt, defineFunction, handler } from "latticework";
+ * import { z } from "zod";
+ *
+ * const counter = defineFunction({
+ *   state: { count: crdt.counter() },
+ *   handlers: { add: handler(z.number().positive(), (ctx, by) => ctx.state.count.add(by)) },
+ * });
+ * ```
  */
 export function handler<In, Out, C, R>(
   schema: StandardSchema<In, Out>,
@@ -59,7 +69,7 @@ export function schemaOf(operation: unknown): StandardSchema | undefined {
 }
 
 /**
- * What the schema makes of `value`; a promise if the schema is asynchronous.
+ * Validates `value` and returns the schema's output, as a promise if the schema is asynchronous.
  * @param name of the value in messages
  * @throws LatticeError `invalid_argument` that names the path of the first issue and their number.
  */
@@ -82,7 +92,7 @@ function describe(issue: SchemaIssue, name: string): string {
   return `${[name, ...path].join(".")}: ${issue.message}`;
 }
 
-/** Recognized by its shape. */
+/** Whether a value has the shape of a Standard Schema. */
 export function isStandardSchema(value: unknown): value is StandardSchema {
   // Some libraries' schemas are functions (ArkType).
   if (value === null || (typeof value !== "object" && typeof value !== "function")) return false;

@@ -1,6 +1,6 @@
 /**
- * `internal(run)`: a handler or query that clients cannot call. A wrapper at the operation itself,
- * so that whoever reads or moves it sees who may call it.
+ * `internal(run)` marks a handler or query that clients cannot call. It wraps the operation itself,
+ * so the restriction stays visible when the code is moved.
  */
 import { LatticeError } from "../model/error.ts";
 
@@ -14,7 +14,7 @@ export interface Internal<C, A extends readonly unknown[], R, I = never> {
   readonly "~input"?: I;
 }
 
-/** What distinguishes them from other operations. */
+/** The property that identifies an operation wrapped by `internal`. */
 export interface InternalMark {
   readonly "~internal": true;
 }
@@ -24,9 +24,18 @@ export interface InternalMark {
  * `ctx.send`, timers and `node.get`. For clients it does not exist. With a schema it is
  * `internal(handler(schema, run))`.
  *
- * One signature for plain and checked handlers, because the type of `ctx` cannot be inferred through
- * overloads.
+ * There is one signature for plain and checked handlers, because the type of `ctx` cannot be
+ * inferred through overloads.
  * @throws LatticeError `invalid_argument` for anything but a function
+ * @example
+ * ```ts
+ * import { crdt, defineFunction, internal } from "latticework";
+ *
+ * const account = defineFunction({
+ *   state: { balance: crdt.counter() },
+ *   handlers: { credit: internal((ctx, amount: number) => ctx.state.balance.add(amount)) },
+ * });
+ * ```
  */
 export function internal<C, A extends readonly unknown[], R, I = never>(run: {
   (ctx: C, ...input: A): R;
@@ -35,9 +44,9 @@ export function internal<C, A extends readonly unknown[], R, I = never>(run: {
   if (typeof run !== "function") {
     throw new LatticeError("invalid_argument", "internal: takes a handler or query");
   }
-  // Not marked itself, because it may also be in use as an operation for everybody.
+  // `run` itself stays unmarked, because it may also be used as a public operation.
   const marked = (ctx: C, ...input: A): R => run(ctx, ...input);
-  // With the schema of a checked handler.
+  // Copying the properties of `run` keeps the schema of a checked handler.
   return Object.assign(marked, run, { "~internal": true as const, "~wrapped": run });
 }
 

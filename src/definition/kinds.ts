@@ -4,7 +4,9 @@
  */
 import type { Value } from "../model/value.ts";
 
-/** `Live` is the type in handlers, `View` in queries, `Plain` in watches. */
+/**
+ * Describes a state field. `Live` is the type in handlers, `View` in queries, `Plain` in watches.
+ */
 export interface Kind<Live, View, Plain> {
   readonly kind: KindName;
   readonly "~live"?: Live;
@@ -25,20 +27,28 @@ export const kindNames = [
   "list",
   "document",
 ] as const;
-/** @useDeclaredType */
+/**
+ * The name of a kind of state field.
+ * @useDeclaredType
+ */
 export type KindName = (typeof kindNames)[number];
 
 export interface CounterView {
   readonly value: number;
 }
-/** A sum to which everybody can add; concurrent additions all count. */
+/** A replicated sum, in which all concurrent additions count. */
 export interface Counter extends CounterView {
-  /** `by` is any finite number. */
+  /**
+   * Adds `by`, which may be negative.
+   * @throws LatticeError `invalid_argument` unless it is a finite number
+   */
   add(by: number): void;
 }
 
 export interface ExtremeView {
-  /** `undefined` until a value was observed. */
+  /**
+   * The highest (`crdt.max`) or lowest (`crdt.min`) number observed; `undefined` before the first.
+   */
   readonly value: number | undefined;
 }
 export interface Extreme extends ExtremeView {
@@ -48,7 +58,7 @@ export interface Extreme extends ExtremeView {
 export interface RegisterView<T> {
   readonly value: T;
 }
-/** The last write by (hybrid time, writer) wins. */
+/** A single replicated value. The last write wins, ordered by hybrid time and then by writer. */
 export interface Register<T> extends RegisterView<T> {
   set(value: T): void;
 }
@@ -66,7 +76,7 @@ export interface SetView<T> {
   values(): IterableIterator<T>;
   readonly size: number;
 }
-/** An element that is concurrently removed and added stays. */
+/** A replicated set. An element that is concurrently removed and added stays. */
 export interface SetOf<T> extends SetView<T> {
   add(value: T): void;
   delete(value: T): void;
@@ -81,13 +91,13 @@ export interface MapView<P> {
   entries(): IterableIterator<[string, P]>;
   readonly size: number;
 }
-/** A nested kind per key, created by its first change. */
+/** A map whose entries are CRDTs themselves. An entry is created by its first change. */
 export interface MapOf<Live, Plain> extends MapView<Plain> {
   at(key: string): Live;
   delete(key: string): void;
   clear(): void;
 }
-/** The last value written, per key. */
+/** A map of plain values, in which the last write to each key wins. */
 export interface ValueMap<V> extends MapView<V> {
   set(key: string, value: V): void;
   delete(key: string): void;
@@ -100,7 +110,7 @@ export interface TextView {
 }
 /** A `Y.Text`: concurrent edits merge character by character. */
 export interface Text extends TextView {
-  /** `index` in UTF-16 units, 0 … length. */
+  /** Inserts text at `index`, which counts UTF-16 units from 0 to `length`. */
   insert(index: number, text: string): void;
   delete(index: number, length: number): void;
 }
@@ -114,7 +124,7 @@ export interface ListView<T> {
 export interface List<T> extends ListView<T> {
   insert(index: number, ...items: T[]): void;
   push(...items: T[]): void;
-  /** @param count by default 1 */
+  /** Removes `count` items (by default 1), starting at `index`. */
   delete(index: number, count?: number): void;
 }
 
@@ -122,7 +132,7 @@ export interface List<T> extends ListView<T> {
 export type DocumentPath = string | readonly (string | number)[];
 
 export interface DocumentView<T> {
-  /** All of it; at first it is empty. */
+  /** The whole document as plain data; initially empty. */
   readonly value: Partial<T>;
   get<K extends keyof T & string>(key: K): T[K] | undefined;
   get(path: Exclude<DocumentPath, string>): Value | undefined;
@@ -130,12 +140,18 @@ export interface DocumentView<T> {
 /** A `Y.Map` whose objects and arrays are shared types too: changes in different places all stay. */
 export interface Document<T> extends DocumentView<T> {
   set<K extends keyof T & string>(key: K, value: T[K]): void;
-  /** Makes the objects on the way that are missing. */
+  /** Sets the value at a path, creating any missing parent objects. */
   set(path: Exclude<DocumentPath, string>, value: Value): void;
   delete(path: DocumentPath): void;
-  /** The text there. Its first edit makes one of a string, or of nothing. */
+  /**
+   * Returns the shared text at a path. A plain string or a missing value becomes one on the first
+   * edit.
+   */
   text(path: DocumentPath): Text;
-  /** The list there, likewise. */
+  /**
+   * Returns the shared list at a path. A plain array or a missing value becomes one on the first
+   * edit.
+   */
   list<I = Value>(path: DocumentPath): List<I>;
 }
 
@@ -152,7 +168,10 @@ export type MapKind<L, P> = Kind<MapOf<L, P>, MapView<P>, Readonly<Record<string
   readonly of: Kind<L, unknown, P>;
 };
 export type ValueMapKind<V> = Kind<ValueMap<V>, MapView<V>, Readonly<Record<string, V>>>;
-/** Only a field of the state can be a text, a list or a document: see `crdt.map`. */
+/**
+ * The descriptor that `crdt.text()` returns. Texts, lists and documents cannot be nested in
+ * `crdt.map`.
+ */
 export type TextKind = Kind<Text, TextView, string> & { readonly kind: "text" };
 export type ListKind<T> = Kind<List<T>, ListView<T>, readonly T[]> & { readonly kind: "list" };
 export type DocumentKind<T> = Kind<Document<T>, DocumentView<T>, Partial<T>> & {
@@ -168,8 +187,8 @@ function max(): ExtremeKind {
 function min(): ExtremeKind {
   return { kind: "min" };
 }
-// Overloads, because the type of a literal would otherwise be the only value that the register
-// takes. Pass a union as a type argument: `crdt.register<"open" | "closed">("open")`.
+// Declares a single value whose last write wins. A literal is widened to its base type, so pass a
+// union as a type argument: `crdt.register<"open" | "closed">("open")`.
 function register(initial: string): RegisterKind<string>;
 function register(initial: number): RegisterKind<number>;
 function register(initial: boolean): RegisterKind<boolean>;
@@ -184,7 +203,7 @@ function set<T>(): SetKind<T> {
   return { kind: "set" };
 }
 function map<V>(): ValueMapKind<V>;
-// Returns no kind, so that a state which uses it does not compile.
+// Maps cannot hold texts. This overload makes such a state fail to compile.
 function map(of: TextKind): {
   readonly error: "a map cannot hold texts: use one key of the function per text";
 };

@@ -1,4 +1,7 @@
-/** `migrate` of a definition: what it may be. When it runs is decided in `features/migration/migration.ts`. */
+/**
+ * The type and validation of a definition's `migrate`. When it runs is decided in
+ * `features/migration/migration.ts`.
+ */
 import { shown } from "../model/shown.ts";
 import type { Live } from "./kinds.ts";
 import { invalid } from "./checks/options.ts";
@@ -9,10 +12,10 @@ import { invalid } from "./checks/options.ts";
  */
 export type Migrate<S> = (state: Live<S>, from: number) => void;
 
-/** Of any definition. */
+/** A `migrate` function for any shape of state. */
 export type AnyMigrate = (state: never, from: number) => unknown;
 
-/** @throws LatticeError `invalid_argument` with the way out */
+/** Validates the `migrate` option. @throws LatticeError `invalid_argument` */
 export function checkMigrate(
   migrate: unknown,
   { version, isStateless }: { readonly version: number; readonly isStateless: boolean },
@@ -27,12 +30,12 @@ export function checkMigrate(
   if (version < 2) {
     throw refused("migrate needs a version: say version: 2, and raise it with each change of it");
   }
-  // Whatever ends later, or is never begun: async functions and generators.
+  // Refuses async functions and generators, which would not finish synchronously.
   if (Object.prototype.toString.call(migrate) !== "[object Function]") throw refused(notAtOnce);
   return migrate as AnyMigrate;
 }
 
-/** Why a `migrate` cannot be used that returns a promise. */
+/** The error message for a `migrate` that is not synchronous. */
 export const notAtOnce =
   "migrate must be an ordinary function, which ends at once: it runs in front of every call that " +
   "finds older state; let a handler fetch what has to be awaited";

@@ -7,7 +7,7 @@ export type IndexValue = string | number | boolean | null;
 /** The `index` of a definition: pure functions of the state, by name. */
 export type Index<S> = Readonly<Record<string, (state: View<S>) => IndexValue | undefined>>;
 
-/** Of any definition. */
+/** An `index` for any shape of state. */
 export type AnyIndex = Readonly<Record<string, (state: never) => unknown>>;
 
 /** The indexed values of one key of the function `F`. */
@@ -21,7 +21,10 @@ export type IndexedValues<F> = F extends { readonly index: infer I }
     }
   : never;
 
-/** Values between two others, or texts with a beginning. Texts are ordered by their UTF-8 bytes. */
+/**
+ * A condition that matches values within bounds, or strings with a prefix. Strings are ordered by
+ * their UTF-8 bytes.
+ */
 export interface Range<V> {
   readonly gt?: V | undefined;
   readonly gte?: V | undefined;
@@ -40,36 +43,36 @@ export interface Match<V> {
 }
 
 export interface SearchOptions {
-  /** Only keys that begin so. @default "" */
+  /** Includes only keys that start with this prefix. @default "" */
   readonly prefix?: string | undefined;
-  /** How long to wait for each part of the answer. @default 30,000 */
+  /** How many milliseconds to wait for each page of results. @default 30,000 */
   readonly timeoutMs?: number | undefined;
-  /** Ends the search with `cancelled`. */
+  /** Aborting this signal ends the search with `cancelled`. */
   readonly signal?: AbortSignal | undefined;
 }
 
 export interface KeysOptions extends SearchOptions {
-  /** Goes on behind this key. */
+  /** Resumes the listing after this key. */
   readonly after?: string | undefined;
-  /** At most so many. @default all */
+  /** The maximum number of keys. @default all */
   readonly limit?: number | undefined;
 }
 
 export interface FindOptions<V> extends SearchOptions {
   /** Orders by this indexed value, and equal ones by key. @default by key */
   readonly order?: (keyof V & string) | undefined;
-  /** @default false */
+  /** Reverses the order of the matches. @default false */
   readonly descending?: boolean | undefined;
-  /** Goes on behind this match of the same search. */
+  /** Resumes after this match, which must come from the same search. */
   readonly after?: Match<V> | undefined;
-  /** At most so many. @default all */
+  /** The maximum number of matches. @default all */
   readonly limit?: number | undefined;
 }
 
 export interface TotalOptions<V, By> extends SearchOptions {
-  /** @default all keys */
+  /** Counts only keys that meet these conditions. @default all keys */
   readonly where?: Where<V> | undefined;
-  /** One group for each of these values. @default no groups */
+  /** The name of the indexed value to group by. @default no groups */
   readonly by?: By | undefined;
   /** The indexed number to add up. @default none: sums are 0 */
   readonly sum?: { [N in keyof V]: V[N] extends number | null ? N : never }[keyof V] | undefined;
@@ -77,7 +80,7 @@ export interface TotalOptions<V, By> extends SearchOptions {
   readonly partial?: boolean | undefined;
 }
 
-/** The keys that have one value `G`. */
+/** The count and sum of the keys that share one value of the `by` option. */
 export interface Group<G> {
   readonly value: G;
   readonly count: number;
@@ -87,13 +90,16 @@ export interface Group<G> {
 export interface Total<G> {
   readonly count: number;
   readonly sum: number;
-  /** In the order of their values. */
+  /** The subtotals for each value of the `by` option, sorted by that value. */
   readonly groups: readonly Group<G>[];
   /** When counting began, in milliseconds since the epoch. */
   readonly at: number;
-  /** With `partial`: the partitions that are left out. */
+  /** The partitions that did not answer and were left out, which only `partial` allows. */
   readonly missing: readonly number[];
-  /** Of the code that computed the values: several during a deploy. */
+  /**
+   * The versions of the function that computed the indexed values. There may be several during a
+   * deploy.
+   */
   readonly versions: readonly number[];
 }
 
@@ -115,17 +121,37 @@ export interface PendingTotal<G> extends Pick<Promise<Total<G>>, "then" | "catch
  */
 export interface Searcher<F> {
   /**
-   * The keys that have state, in the order of their UTF-8 bytes. One that is there throughout comes
-   * exactly once, whichever nodes fail meanwhile.
+   * Lists the keys that have state, in the order of their UTF-8 bytes. A key that exists throughout
+   * is listed exactly once, even if nodes fail. Fails with `unavailable` if a partition does not
+   * answer in time.
    */
   keys(name: keyof F & string, options?: KeysOptions): AsyncIterable<string>;
-  /** The keys whose indexed values meet all conditions: `find("order", { amount: { gte: 100 } })`. */
+  /**
+   * Finds the keys whose indexed values meet all conditions. Fails with `invalid_argument` for an
+   * invalid condition, and `unavailable` if a partition does not answer in time.
+   * @example
+   * ```ts
+   * import { crdt, defineFunction } from "latticework";
+   * import { startNode } from "latticework/node";
+   *
+   * const order = defineFunction({
+   *   state: { amount: crdt.register(0) },
+   *   index: { amount: (state) => state.amount.value },
+   *   handlers: {},
+   * });
+   * const node = await startNode({ functions: { order } });
+   * for await (const { key } of node.find("order", { amount: { gte: 100 } })) console.log(key);
+   * ```
+   */
   find<N extends keyof F & string>(
     name: N,
     where: Where<IndexedValues<F[N]>>,
     options?: FindOptions<IndexedValues<F[N]>>,
   ): Matches<IndexedValues<F[N]>>;
-  /** Counts keys and adds up an indexed value: `total("order", { by: "product", sum: "amount" })`. */
+  /**
+   * Counts keys and adds up an indexed value: `total("order", { by: "product", sum: "amount" })`.
+   * Fails with `unavailable` if a partition does not answer in time, unless `partial` is set.
+   */
   total<N extends keyof F & string, By extends keyof IndexedValues<F[N]> = never>(
     name: N,
     options?: TotalOptions<IndexedValues<F[N]>, By>,

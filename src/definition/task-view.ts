@@ -13,14 +13,19 @@ export type TaskError = {
 export type TaskView = {
   readonly id: string;
   readonly name: string;
-  /** Milliseconds since the epoch. */
+  /** When the task was started, in milliseconds since the epoch. */
   readonly startedAt: number;
-  /** `pending`: no node runs it yet. `ending`: only its `onEnd` is left. */
+  /**
+   * What the task is doing. `pending` means that no node runs it yet, and `ending` that only its
+   * `onEnd` is left.
+   */
   readonly status: "pending" | "running" | "retrying" | "sleeping" | "waiting" | "ending";
-  /** The step, sleep or wait that it is in; of several, a step. */
+  /**
+   * The name of the task's current step, sleep or wait. If there are several, a step is preferred.
+   */
   readonly step?: string;
   readonly attempt?: number;
-  /** Of that step's last failed attempt. */
+  /** The error of the current step's last failed attempt. */
   readonly lastError?: TaskError;
   /** When the sleep, the wait or the back-off ends. */
   readonly wakeAt?: number;

@@ -14,30 +14,48 @@ export type Tasks<E = EventSchemas> = Readonly<
 >;
 
 /**
- * What a task works with. Its code runs again from the top after a crash or a long wait, and finds the
- * outcomes of steps, sleeps, waits and calls by their names. So each name is used once, and time, chance
- * and effects belong inside steps.
+ * The context passed to a task. A task's code runs again from the top after a crash or a long wait,
+ * and finds the outcomes of steps, sleeps, waits and calls by their names. So each name is used
+ * once, and time, randomness and side effects belong inside steps.
  */
 export interface Task<E = EventSchemas> {
-  /** What `ctx.start` returned. */
+  /** The task's id, as returned by `ctx.start`. */
   readonly id: string;
-  /** The key that it belongs to. */
+  /** The key of the entity that started the task. */
   readonly key: string;
   readonly log: Log;
   /**
    * Runs `run` until it succeeds, and records its result, a value of at most 1 MiB. Rejects with a
-   * `LatticeError` after the last attempt: `indeterminate` if a crash has hidden how that one ended.
+   * `LatticeError` after the last attempt: `indeterminate` if a crash left that attempt's outcome
+   * unknown.
+   * @example
+   * ```ts
+   * import { defineFunction } from "latticework";
+   *
+   * const monitor = defineFunction({
+   *   state: {},
+   *   tasks: {
+   *     probe: (task, url: string) =>
+   *       task.step("fetch", async ({ signal }) => (await fetch(url, { signal })).status),
+   *   },
+   *   handlers: { check: (ctx) => ctx.start("probe", "https://example.org") },
+   * });
+   * ```
    */
   readonly step: <R>(
     name: string,
     run: (step: Step<E>) => R,
     options?: StepOptions,
   ) => Promise<Awaited<R>>;
-  /** Resolves after `ms` milliseconds, 0 … ten years. */
+  /**
+   * Resolves after `ms` milliseconds, 0 … ten years, even across crashes. Fails with
+   * `invalid_argument` for another duration, a name used twice, or a call inside a step.
+   */
   readonly sleep: (name: string, ms: number) => Promise<void>;
   /**
-   * Resolves with the data of `ctx.notify(id, name, data)`, also if that came first; with `undefined`
-   * after `timeoutMs`.
+   * Resolves with the data of `ctx.notify(id, name, data)`, even if it was sent earlier, or with
+   * `undefined` after `timeoutMs`. Fails with `invalid_argument` for a name used twice, or a call
+   * inside a step.
    */
   readonly waitFor: <D = Value>(name: string, options?: WaitOptions) => Promise<D | undefined>;
   /** Runs a handler or query of the key, which takes effect once. Rejects if that refuses or throws. */
@@ -52,39 +70,71 @@ export interface Task<E = EventSchemas> {
 
 /** One attempt of a step. What it emits is committed within 50 ms, even if the attempt then fails. */
 export interface Step<E = EventSchemas> extends Emitter<E> {
-  /** From 1. */
+  /** The number of this attempt, starting at 1. */
   readonly attempt: number;
-  /** For outside services: 32 hexadecimal digits, the same in all attempts of this step. */
+  /**
+   * A key by which outside services can recognize retries: 32 hexadecimal digits, the same in all
+   * attempts of this step.
+   */
   readonly idempotencyKey: string;
   /** Aborted when the task is cancelled, the attempt times out, or another node has taken over. */
   readonly signal: AbortSignal;
 }
 
 export interface StepOptions {
-  /** 1 … 1,000; one that a crash cuts short counts. With 1 the step runs at most once. @default 5 */
+  /**
+   * The maximum number of attempts, 1 … 1,000, including any that a crash interrupts. With 1 the
+   * step runs at most once.
+   * @default 5
+   */
   readonly attempts?: number | undefined;
-  /** The longest wait before the second attempt; it doubles five times. @default 1,000 */
+  /**
+   * The longest wait before the second attempt, in milliseconds. It doubles with each further
+   * attempt, up to five times.
+   * @default 1,000
+   */
   readonly backoffMs?: number | undefined;
-  /** An attempt that takes longer fails with `deadline_exceeded`. @default no limit */
+  /**
+   * The time limit of one attempt in milliseconds, after which it fails with `deadline_exceeded`.
+   * @default no limit
+   */
   readonly timeoutMs?: number | undefined;
 }
 
 export interface WaitOptions {
-  /** 1 … ten years. @default no limit */
+  /** How many milliseconds to wait for the notification, 1 … ten years. @default no limit */
   readonly timeoutMs?: number | undefined;
 }
 
-/** What the `ctx` of handlers has for the tasks `T`. Each takes effect with the run's change. */
+/**
+ * The members that `ctx` has when a function declares the tasks `T`. They take effect when the run
+ * commits.
+ */
 export interface TaskStarter<T> {
   /**
    * Starts a task, unless one with the same `id` is under way.
-   * @returns its id
+   * @returns the task's id
    * @throws LatticeError `not_found` for an unknown name, `overloaded` beyond 256 tasks of this key
+   * @example
+   * ```ts
+   * import { crdt, defineFunction } from "latticework";
+   *
+   * const trial = defineFunction({
+   *   state: { expired: crdt.flag() },
+   *   tasks: { wait: (task, days: number) => task.sleep("trial", days * 86_400_000) },
+   *   handlers: {
+   *     begin: (ctx) => ctx.start("wait", 30, { onEnd: "expire" }),
+   *     expire: (ctx) => ctx.state.expired.enable(),
+   *   },
+   * });
+   * ```
    */
   readonly start: <N extends keyof T & string>(name: N, ...rest: StartArguments<T[N]>) => string;
   /**
-   * Gives a task what its `waitFor(name)` resolves with; `null` without data.
-   * @returns false if no such task is under way, or it has been notified under this name
+   * Resolves a task's `waitFor(name)` with `data`, or with `null` if there is none.
+   * @returns false if no such task is under way, or it was already notified under this name
+   * @throws LatticeError `too_large` for oversized data, `overloaded` if the key's task records are
+   *   full
    */
   readonly notify: (id: string, name: string, data?: Value) => boolean;
   /** Aborts a task's steps, and undoes nothing. Returns whether it was under way. */
@@ -108,7 +158,7 @@ export type KnownTasks<N extends string, T> = string extends keyof T
   : T;
 
 export interface StartOptions {
-  /** 1 … 128 characters. @default a unique id */
+  /** The task's id, 1 … 128 characters. @default a unique id */
   readonly id?: string | undefined;
   /** The handler that gets the `TaskEnd`, once. */
   readonly onEnd?: string | undefined;
@@ -121,7 +171,7 @@ export type TaskEnd<R = Value | undefined> = { readonly id: string; readonly nam
   | { readonly status: "cancelled"; readonly result?: undefined; readonly error?: undefined }
 );
 
-/** @throws LatticeError `invalid_argument` */
+/** Validates the `tasks` of a definition. @throws LatticeError `invalid_argument` */
 export function checkTasks(tasks: unknown = {}): Tasks {
   if (!isPlainObject(tasks)) {
     throw invalid("defineFunction", "tasks must be a plain object of functions by name");

@@ -12,7 +12,7 @@ import { isRecord } from "./checks/options.ts";
 /** When a timer is due: exactly one of `inMs`, `at` and `every`, by the cluster's clock. */
 export type ScheduleOptions = (
   | {
-      /** From now, 0 … ten years. */
+      /** The delay from now in milliseconds, 0 … ten years. */
       readonly inMs: number;
       readonly at?: undefined;
       readonly every?: undefined;
@@ -31,31 +31,35 @@ export type ScheduleOptions = (
     }
 ) & {
   /**
-   * 1 … 128 characters. Replaces a pending timer with the same id.
+   * The timer's id, 1 … 128 characters. Replaces a pending timer with the same id.
    * @default a unique id
    */
   readonly id?: string | undefined;
 };
 
-/** Of `ctx.whileConnected`. */
+/** The options of `ctx.whileConnected`. */
 export interface PresenceOptions {
-  /** How long the client may be away, 0 … an hour; noticing takes up to 3 s more. @default 5,000 */
+  /**
+   * How many milliseconds the client may be disconnected before the handler runs, 0 … an hour.
+   * Detection takes up to 3 s more.
+   * @default 5,000
+   */
   readonly graceMs?: number | undefined;
 }
 
 /** A pending timer. */
 export interface TimerView {
   readonly id: string;
-  /** The name of the handler that it runs. */
+  /** The name of the handler that the timer runs. */
   readonly handler: string;
-  /** When it is due, in milliseconds since the epoch. */
+  /** When the timer is due, in milliseconds since the epoch. */
   readonly at: number;
-  /** Its period in milliseconds; absent if it fires once. */
+  /** The timer's period in milliseconds; absent if it fires once. */
   readonly every?: number;
   readonly input: Value | undefined;
 }
 
-/** UTF-16 units. */
+/** The maximum length of a timer's id, in UTF-16 units. */
 export const timerIdLengthMax = 128;
 /** The longest delay and the longest period of a timer. */
 export const timerDelayMsMax = 10 * 365 * 24 * 3_600_000;
@@ -67,9 +71,9 @@ const graceMsMax = 3_600_000;
 const printable = /^[^\p{Cc}\p{Cs}]+$/u;
 const optionNames = ["inMs", "at", "every", "id"];
 
-/** The requested time, in whole milliseconds. */
+/** A timer's first due time and its period, in whole milliseconds. */
 export interface Due {
-  /** Since the epoch. */
+  /** When the timer is first due, in milliseconds since the epoch. */
   readonly at: number;
   readonly every: number | undefined;
 }
@@ -104,7 +108,10 @@ export function dueOf(when: ScheduleOptions, now: number): Due {
   return { at: Math.ceil(time), every: undefined };
 }
 
-/** @throws LatticeError `invalid_argument` */
+/**
+ * Validates the options of `ctx.whileConnected`, and returns the grace period in milliseconds.
+ * @throws LatticeError `invalid_argument`
+ */
 export function graceOf(options: PresenceOptions = {}): number {
   if (!isRecord(options)) throw tooManyArguments("ctx.whileConnected");
   checkKnownNames("ctx.whileConnected", "option", Object.keys(options), ["graceMs"]);
@@ -113,7 +120,7 @@ export function graceOf(options: PresenceOptions = {}): number {
   return graceMs;
 }
 
-/** @throws LatticeError `invalid_argument` */
+/** @throws LatticeError `invalid_argument` unless the id has 1 … 128 printable characters */
 export function checkTimerId(id: unknown): asserts id is string {
   const isUsable = typeof id === "string" && id.length <= timerIdLengthMax && printable.test(id);
   if (isUsable) return;
@@ -121,7 +128,7 @@ export function checkTimerId(id: unknown): asserts id is string {
   throw invalid(`the id of a timer needs 1 … ${most} printable characters`);
 }
 
-/** By shape: a date may come from another realm. */
+/** Recognizes a `Date` by its shape, because it may come from another realm. */
 function isDate(value: unknown): value is Date {
   return (
     typeof (value as { readonly getTime?: unknown } | null | undefined)?.getTime === "function"

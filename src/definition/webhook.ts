@@ -18,13 +18,13 @@ import type { FunctionOptions } from "./function-options.ts";
 /** A request to `/webhooks/{name}`, as it arrived. */
 export interface WebhookRequest {
   /**
-   * Some providers test an address with `GET`. `OPTIONS` is the handshake of CloudEvents, which only
-   * `verify` sees.
+   * The HTTP method. Some providers test an address with `GET`. `OPTIONS` is the handshake of
+   * CloudEvents, which only `verify` sees.
    */
   readonly method: "GET" | "POST" | "OPTIONS";
   /** The path and query as sent, for signatures over the address: `/webhooks/sms?to=a@b.org`. */
   readonly target: string;
-  /** By names in lower case. */
+  /** The request headers, with lower-case names. */
   readonly headers: Readonly<Record<string, string>>;
   readonly query: URLSearchParams;
   /** The bytes that were sent, 1 MiB at most: compute signatures from these. */
@@ -55,7 +55,10 @@ export interface WebhookContext<C extends WebhookCalls = WebhookCalls> extends P
   StatelessContext,
   "signal" | "log" | "trace" | "now" | "fail"
 > {
-  /** A handle whose calls have the principal `webhook:{name}`. */
+  /**
+   * Returns a handle for a function listed in `calls`. Its calls have the principal
+   * `webhook:{name}`.
+   */
   readonly get: <F extends C["function"]>(
     target: F,
     key: string,
@@ -77,7 +80,7 @@ export interface WebhookParts<C extends readonly WebhookCalls[]> extends Pick<
    * returns `true`.
    */
   readonly verify: (request: WebhookRequest) => boolean | Promise<boolean>;
-  /** All that `handle` may call. */
+  /** The functions and handlers that the webhook's `handle` may call. */
   readonly calls: C & { readonly [I in keyof C]: WebhookCalls<C[I]["function"]> };
   /** Runs for verified requests. Without a `Response`, the status is 200. */
   readonly handle: (
@@ -98,7 +101,7 @@ export type WebhookDefinition = FunctionDefinition<Stateless, NoOperations, NoOp
 // eslint-disable-next-line @typescript-eslint/no-generated-empty-object-type -- no members, on purpose
 type NoOperations = Record<never, never>;
 
-/** What a node needs of a webhook. */
+/** The validated parts of a webhook, as a node runs them. */
 export interface Webhook {
   readonly verify: (request: WebhookRequest) => unknown;
   readonly handle: (ctx: unknown, request: WebhookRequest) => unknown;
@@ -112,7 +115,7 @@ const where = "defineWebhook";
 const callsExample = '[{ function: order, handlers: ["paid"] }]';
 const isFunction = (value: unknown): value is (...args: unknown[]) => unknown =>
   typeof value === "function";
-// The default makes a missing part an error.
+// Makes an option mandatory: its default, `null`, fails validation.
 const required = { default: null, got: hidden };
 const rules = {
   verify: { ...required, wanted: "a function that checks the signature", accepts: isFunction },
@@ -137,7 +140,10 @@ export function defineWebhook<const C extends readonly WebhookCalls[]>(
   return Object.freeze({ ...defineFunction({ handlers: {}, deadlineMs, description }), webhook });
 }
 
-/** Of a definition that `defineWebhook` has made, in this copy of the package or another. */
+/**
+ * Returns the webhook of a definition made by `defineWebhook`, in this copy of the package or
+ * another.
+ */
 export function webhookOf(definition: Partial<AnyFunction>): Webhook | undefined {
   return (definition as { readonly webhook?: Webhook }).webhook;
 }

@@ -28,7 +28,7 @@ if (major < neededMajor || (major === neededMajor && minor < neededMinor)) {
   );
 }
 
-/** Unless the command has a handler of its own by then. */
+/** Exits with `code` on the signal, unless the command has installed its own handler by then. */
 function endOn(signal: NodeJS.Signals, code: number): void {
   process.on(signal, () => {
     if (process.listenerCount(signal) === 1) process.exit(code);

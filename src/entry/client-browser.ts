@@ -21,7 +21,8 @@ export { LatticeError } from "../model/error.ts";
  * Connects to a cluster. Resolves when a node has answered and sent its routing table.
  *
  * @throws LatticeError `invalid_argument` for invalid options, `unavailable` if no join address
- *   answers within `timeoutMs`, `incompatible` if the cluster or its version does not match
+ *   answers within `timeoutMs`, `incompatible` if the cluster or its version does not match,
+ *   `unauthenticated` if the credentials are refused
  */
 export function connect<F>(options: ConnectOptions): Promise<Client<F>> {
   const platform = browserPlatform();

@@ -26,7 +26,23 @@ export { LatticeError } from "../model/error.ts";
  * Connects to a cluster. Resolves when a node has answered and sent its routing table.
  *
  * @throws LatticeError `invalid_argument` for invalid options, `unavailable` if no join address
- *   answers within `timeoutMs`, `incompatible` if the cluster or its version does not match
+ *   answers within `timeoutMs`, `incompatible` if the cluster or its version does not match,
+ *   `unauthenticated` if the credentials are refused
+ * @example
+ * ```ts
+ * import { crdt, defineFunction } from "latticework";
+ * import { connect } from "latticework/client";
+ *
+ * const counter = defineFunction({
+ *   state: { count: crdt.counter() },
+ *   handlers: { add: (ctx, by: number) => ctx.state.count.add(by) },
+ * });
+ * const client = await connect<{ counter: typeof counter }>({
+ *   nodes: ["ws://127.0.0.1:7400"],
+ * });
+ * await client.get("counter", "visits").add(1);
+ * await client.close();
+ * ```
  */
 export async function connect<F>(options: ConnectOptions): Promise<Client<F>> {
   const platform = nodePlatform({ logLevel: "warn", tracer: await programTracer() });

@@ -67,19 +67,20 @@ export type { MemberStatus } from "../wire/membership-messages.ts";
 
 /** A running node. */
 export interface Node<F extends Functions> extends Searcher<F>, AsyncDisposable {
-  /** Its name in the cluster. */
+  /** The node's name in the cluster. */
   readonly id: string;
-  /** Where clients and other nodes reach it: `ws://host:port`. */
+  /** Where clients and other nodes reach this node: `ws://host:port`. */
   readonly address: string;
   /** Resolves when the node has stopped, for whatever reason. */
   readonly stopped: Promise<void>;
   /**
-   * Why the node stopped against its will: its cluster forgot it, or a later start replaced it.
+   * Why the node was forced to stop: its cluster forgot it, or a later start replaced it.
    * `undefined` while it runs and after it has left.
    */
   readonly failure: LatticeError | undefined;
   /**
-   * A handle to call a function from this process; without the network if this node leads the key.
+   * Returns a handle for calling a function from this process. Calls skip the network if this node
+   * is the key's primary. They reject with a `LatticeError`.
    */
   get<N extends keyof F & string>(name: N, key: string): HandleOf<F, N, true>;
   /**
@@ -89,47 +90,47 @@ export interface Node<F extends Functions> extends Searcher<F>, AsyncDisposable 
    */
   session(options?: SessionOptions): Session<F>;
   /**
-   * Answers a request of HTTP as the node's own port does, to be mounted where a framework takes such
-   * a function, at any path. Whatever you pass on is served: refuse before what must not be.
+   * Answers an HTTP request as the node's own port does. Mount it at any path of a framework that
+   * takes a fetch handler. It serves every request that you pass to it, so filter them first.
    */
   readonly fetch: (request: Request) => Promise<Response>;
   /**
    * Serves clients through the server that an application has already, of `node:http` or inside
-   * Express, Fastify and others: `connect({ nodes: ["wss://app.example.org/lattice"] })`. Requests of
-   * HTTP are answered below the same path. Ends with the node.
-   * @throws LatticeError `invalid_argument`
+   * Express, Fastify and others: `connect({ nodes: ["wss://app.example.org/lattice"] })`. HTTP
+   * requests are answered below the same path. Ends with the node.
+   * @throws LatticeError `invalid_argument` for invalid options
    */
   attach(server: HttpServer, options?: AttachOptions): void;
-  /** What it holds, leads and has done so far. */
+  /** Returns a snapshot of the node's members, partitions and counters. */
   status(): NodeStatus;
   /**
-   * How much its functions have been used on this node since it started: calls, CPU time, bytes,
-   * and the size of their state. With `keys: 10` also for the ten keys of each function with the
-   * most CPU time.
+   * Returns how much the functions have been used on this node since it started: calls, CPU time,
+   * bytes, and the size of their state. With `keys: 10` also for the ten keys of each function with
+   * the most CPU time.
    * @throws LatticeError `not_found` for a function that it does not have, `invalid_argument`
    */
   stats(options?: StatsOptions): NodeStats;
-  /** How busy all nodes have been in the last seconds, for whoever adds and removes nodes. */
+  /** Reports the load of all nodes over the last few seconds, for use by an autoscaler. */
   demand(): Promise<Demand>;
   /**
    * Events of the node and its cluster from this call on: `for await (const event of
    * node.events())`. Ends when the node has stopped; leaving the loop unsubscribes. For a slow
-   * reader the newest 4,096 events are kept, and it is told how many were dropped.
+   * reader the newest 4,096 events are kept, along with a count of how many were dropped.
    * @throws LatticeError `overloaded` if there are 64 readers already
    */
   events(): AsyncIterableIterator<NodeEvent>;
   /**
    * Tells the cluster that the process known as node `id` will not return. Data that only it held
    * is lost. Partitions that wait for it, because too few of their owners are left for a majority,
-   * go on with the remaining copies. If that process comes back after all, it is refused and stops;
-   * once restarted, the node joins like any other.
-   * @throws LatticeError `failed_precondition` unless it is held dead or has left, `not_found` for
-   *   an unknown id, `invalid_argument` for this node's own
+   * continue with the remaining copies. If that process comes back after all, it is refused and
+   * stops; once restarted, the node joins like any other.
+   * @throws LatticeError `failed_precondition` unless it is considered dead or has left,
+   *   `not_found` for an unknown id, `invalid_argument` for this node's own
    */
   forget(id: string): void;
   /**
-   * Calls that were sent with `ctx.send` and refused for good, by senders that this node leads: ask
-   * every node to get all of them. The newest 128 of each sender are kept.
+   * Lists the calls that were sent with `ctx.send` and permanently refused, by senders that this
+   * node leads: ask every node to get all of them. The newest 128 of each sender are kept.
    * @throws LatticeError `invalid_argument` for an invalid filter
    */
   failedSends(filter?: FailedSendFilter): readonly FailedSend[];
@@ -145,16 +146,17 @@ export interface Node<F extends Functions> extends Searcher<F>, AsyncDisposable 
   /** Drops a failed call. @throws LatticeError as `redeliver` */
   discardFailed(sender: string, id: string): Promise<void>;
   /**
-   * The keys that this node leads, as plain data, while calls go on: ask every node to get all of them.
-   * Each key is as it is when its turn comes.
-   * @param functions only keys of these
-   * @throws LatticeError `not_owner` if another node has taken over some of them meanwhile: begin anew
+   * Exports the keys that this node leads as plain data, without pausing calls. Ask every node to
+   * get all keys. Each key is read when the iteration reaches it.
+   * @param functions the functions to export; by default all
+   * @throws LatticeError `not_owner` if another node has taken over some of the keys meanwhile:
+   *   start again
    */
   exportState(functions?: readonly (keyof F & string)[]): AsyncIterableIterator<StateEntry>;
   /**
-   * Writes a key, on whichever node it is: its state, timers and expiry become those of the entry. A
-   * change that was made later than the entry's stays, so repeating this changes nothing twice.
-   * @returns `same` if the key was like that, `later` if it has been changed later
+   * Writes a key, on whichever node it is: its state, timers and expiry become those of the entry.
+   * A change that was made later than the entry's stays, so repeating this is harmless.
+   * @returns `same` if the key already matched the entry, `later` if it has been changed later
    * @throws LatticeError `invalid_argument`, `not_found` or `too_large` for what cannot be written;
    *   others, such as `unavailable`, where it helps to try again
    */
@@ -170,8 +172,9 @@ export interface Node<F extends Functions> extends Searcher<F>, AsyncDisposable 
   /** Hands everything over to other nodes, then stops; takes at most 30 s. */
   leave(): Promise<void>;
   /**
-   * Leaves for good: waits until other nodes hold its copies, however long that takes, then stops, and
-   * the others forget it. Delete its data folder once they report no `underReplicated` partition.
+   * Removes this node from the cluster permanently: waits until other nodes hold its copies,
+   * however long that takes, then stops, and the others forget it. Delete its data folder once they
+   * report no `underReplicated` partition.
    * @returns false if it left or stopped before that
    * @throws LatticeError `failed_precondition` if no other node stays
    */
@@ -186,6 +189,19 @@ export interface Node<F extends Functions> extends Searcher<F>, AsyncDisposable 
  *   or the node id is taken, `incompatible` if a join address belongs to another cluster,
  *   `unauthenticated` if it has another secret, `permission_denied` for an address other than
  *   loopback without `secret`, `cancelled` if `signal` is aborted before the node is ready
+ * @example
+ * ```ts
+ * import { crdt, defineFunction } from "latticework";
+ * import { startNode } from "latticework/node";
+ *
+ * const counter = defineFunction({
+ *   state: { count: crdt.counter() },
+ *   handlers: { add: (ctx, by: number) => ctx.state.count.add(by) },
+ * });
+ * const node = await startNode({ functions: { counter } });
+ * await node.get("counter", "visits").add(1);
+ * await node.leave();
+ * ```
  */
 export async function startNode<F extends Functions>(options: NodeOptions<F>): Promise<Node<F>> {
   const settings = checkNodeOptions(options);
@@ -245,7 +261,7 @@ export async function startNode<F extends Functions>(options: NodeOptions<F>): P
   return asyncDisposable(running, leave);
 }
 
-/** Deployed code imports the running copy of this package. */
+/** Loads this package's entry points, so that deployed code imports the running copy. */
 async function ownModules(): Promise<Readonly<Record<string, unknown>>> {
   return {
     latticework: await import("./main.ts"),

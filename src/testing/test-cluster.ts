@@ -45,7 +45,7 @@ export interface TestClusterOptions<F extends Functions> {
 /** One node of a test cluster, including its restarts. */
 export interface TestNode<F extends Functions> extends Searcher<F> {
   readonly id: string;
-  /** Where clients reach it. */
+  /** The node's address on the simulated network. */
   readonly address: string;
   readonly isRunning: boolean;
   /** A handle for calls from inside this node. */
@@ -56,7 +56,10 @@ export interface TestNode<F extends Functions> extends Searcher<F> {
    *   running
    */
   session(options?: SessionOptions): Session<F>;
-  /** @throws LatticeError `failed_precondition` while it does not run */
+  /**
+   * Returns the node's status, like `Node.status`.
+   * @throws LatticeError `failed_precondition` while the node is not running
+   */
   status(): NodeStatus;
   /**
    * Like `Node.stats`, since the node's last start. Virtual time stands still while a handler runs,
@@ -76,11 +79,20 @@ export interface TestNode<F extends Functions> extends Searcher<F> {
    *   running
    */
   forget(id: string): void;
-  /** As `Node.failedSends`. @throws LatticeError also `failed_precondition` while it does not run */
+  /**
+   * Lists permanently refused sends, like `Node.failedSends`.
+   * @throws LatticeError also `failed_precondition` while it does not run
+   */
   failedSends(filter?: FailedSendFilter): readonly FailedSend[];
-  /** As `Node.redeliver`. @throws LatticeError also `failed_precondition` while it does not run */
+  /**
+   * Retries a failed send, like `Node.redeliver`.
+   * @throws LatticeError also `failed_precondition` while it does not run
+   */
   redeliver(sender: string, id: string): Promise<void>;
-  /** As `Node.discardFailed`. @throws LatticeError also `failed_precondition` while it does not run */
+  /**
+   * Drops a failed send, like `Node.discardFailed`.
+   * @throws LatticeError also `failed_precondition` while it does not run
+   */
   discardFailed(sender: string, id: string): Promise<void>;
 }
 
@@ -97,9 +109,9 @@ export interface TestCluster<F extends Functions> extends AsyncDisposable {
   /** The clock of the whole cluster. */
   readonly time: VirtualTime;
   readonly network: SimulatedNetwork;
-  /** Another client, for tests with several callers. */
+  /** Connects another client, for tests with several callers. Fails as `connect` does. */
   connect(options?: Partial<Omit<ConnectOptions, "nodes">>): Promise<Client<F>>;
-  /** @throws LatticeError `not_found` */
+  /** Returns the node with this id. @throws LatticeError `not_found` if there is none */
   node(id: string): TestNode<F>;
   /**
    * The node that runs the handlers of this key: its primary.
@@ -108,26 +120,43 @@ export interface TestCluster<F extends Functions> extends AsyncDisposable {
   primaryOf(name: keyof F & string, key: string): string;
   /** The nodes that should hold this key; the preferred primary first. */
   ownersOf(name: keyof F & string, key: string): readonly string[];
-  /** Starts another node; resolves with its id when it is ready. */
+  /**
+   * Starts another node; resolves with its id when it is ready.
+   * @throws LatticeError `failed_precondition` if it is not ready within a virtual minute
+   */
   add(): Promise<string>;
-  /** Kills a node at once, as SIGKILL does. */
+  /** Kills a node at once, as SIGKILL does. @throws LatticeError `not_found` for an unknown node */
   crash(node: string): void;
-  /** Restarts a node that crashed or left, without its data; resolves when it is ready. */
+  /**
+   * Restarts a node that crashed or left, without its data; resolves when it is ready.
+   * @throws LatticeError `not_found` for an unknown node, `failed_precondition` if it is running or
+   *   does not become ready
+   */
   restart(node: string, options?: RestartOptions): Promise<void>;
-  /** Makes a node leave in order; resolves when it has stopped. */
+  /**
+   * Makes a node leave gracefully; resolves when it has stopped.
+   * @throws LatticeError `not_found` for an unknown node
+   */
   leave(node: string): Promise<void>;
-  /** Stops a node for a while, as SIGSTOP or a long garbage collection does, until `resume`. */
+  /**
+   * Stops a node for a while, as SIGSTOP or a long garbage collection does, until `resume`.
+   * @throws LatticeError `not_found` for an unknown node
+   */
   pause(node: string): void;
   resume(node: string): void;
-  /** Cuts all paths between nodes of different groups; clients keep theirs. */
+  /**
+   * Cuts all paths between nodes of different groups; clients keep theirs.
+   * @throws LatticeError `not_found` for an unknown node
+   */
   split(...groups: readonly (readonly string[])[]): void;
   /** Restores the network. */
   heal(): void;
   /** Lets this much virtual time pass. */
   advance(ms: number): Promise<void>;
   /**
-   * The same for hours or days: jumps over the time in which the cluster is idle, and stops for each
-   * timer and task that is due. Pending timers of `time.timers` fire late.
+   * Advances virtual time by hours or days. It jumps over the time in which the cluster is idle,
+   * and stops for each timer and task that is due. Pending timers of `time.timers` fire late.
+   * @throws LatticeError `invalid_argument` unless `ms` is 1 … ten years
    */
   skip(ms: number): Promise<void>;
   /**
@@ -142,10 +171,13 @@ export interface TestCluster<F extends Functions> extends AsyncDisposable {
 
 const nodesMax = 15;
 const startLimitMs = 60_000;
-/** Generous: a dead node's share is moved to others after ten seconds. */
+/**
+ * The virtual time after which `settled()` gives up. It far exceeds the ten seconds after which a
+ * dead node's partitions move.
+ */
 const settleLimitMs = 120_000;
 const skipPollMs = 1_000;
-/** A jump ends so much earlier: nodes and clients must hear from each other again. */
+/** A jump in virtual time ends this much early, so that nodes and clients can resume contact. */
 const wakingMs = 5_000;
 const rules = {
   // Nodes check these.
@@ -161,8 +193,22 @@ const rules = {
 };
 
 /**
- * Starts a cluster and waits until it is idle.
- * @throws LatticeError `invalid_argument`
+ * Starts a simulated cluster in this process, and waits until it is idle.
+ * @throws LatticeError `invalid_argument` for an invalid option
+ * @example
+ * ```ts
+ * import { crdt, defineFunction } from "latticework";
+ * import { createTestCluster } from "latticework/testing";
+ *
+ * const counter = defineFunction({
+ *   state: { count: crdt.counter() },
+ *   handlers: { add: (ctx, by: number) => ctx.state.count.add(by) },
+ * });
+ * const cluster = await createTestCluster({ functions: { counter } });
+ * cluster.crash(cluster.primaryOf("counter", "visits"));
+ * await cluster.client.get("counter", "visits").add(1);
+ * await cluster.close();
+ * ```
  */
 export async function createTestCluster<F extends Functions>(
   options: TestClusterOptions<F>,
@@ -282,7 +328,7 @@ class RunningCluster<F extends Functions> implements Omit<TestCluster<F>, keyof 
     const { functions } = options;
     if (functions !== undefined) checkFunctions("restart", functions);
     this.#cluster.life(node);
-    // Before the node starts, because it takes real time.
+    // Yjs is loaded before the node starts, because loading takes real time.
     if (functions !== undefined && lacksYjs(functions)) await loadYjs();
     await this.#start(node, functions);
   }

@@ -23,7 +23,7 @@ interface AskMembers<F> {
   with(options: AskOptions): AskHandle<F>;
 }
 
-/** Where the calls of a turn go. */
+/** The target of a `ctx.get` handle, and the function that makes its calls. */
 export interface AskSource {
   readonly functionName: string;
   readonly key: string;
@@ -31,7 +31,9 @@ export interface AskSource {
   readonly ask: (operation: string, input: unknown, options: AskOptions) => Promise<unknown>;
 }
 
-/** A handle over `source`; an unknown operation throws `not_found` when called. */
+/**
+ * Creates the handle that `ctx.get` returns; an unknown operation throws `not_found` when called.
+ */
 export function createAskHandle<F>(source: AskSource): AskHandle<F> {
   return makeAskHandle({ source, options: noCallOptions }) as AskHandle<F>;
 }

@@ -29,9 +29,9 @@ export interface CallOptions {
    * takes load off the primary but may show a state some milliseconds old; in a session, never one
    * older than the session has seen. `"linearizable"` costs a round trip to a majority and is never
    * stale, whatever happened to the primary; without a majority it fails with `unavailable`. A
-   * number, 2 … 7, asks so many owners (all, if there are fewer) and returns the newest state among
-   * them; if fewer can be reached, it fails with `unavailable`. More than half of the owners never
-   * miss anything that was answered before.
+   * number, 2 … 7, asks that many owners (all, if there are fewer) and returns the newest state
+   * among them; if fewer can be reached, it fails with `unavailable`. Asking a majority never
+   * misses an acknowledged write.
    * @default "primary"
    */
   readonly readFrom?: ReadFrom | undefined;
@@ -48,7 +48,7 @@ export interface CallOptions {
    * @default false
    */
   readonly ordered?: boolean | undefined;
-  /** `"full"`: calls return `Reply<T>`. @default "value" */
+  /** With `"full"`, calls return a `Reply<T>` instead of the bare result. @default "value" */
   readonly reply?: "value" | "full" | undefined;
   /**
    * The caller's W3C trace context, as in the `traceparent` header of a request. The call, and
@@ -59,8 +59,8 @@ export interface CallOptions {
    */
   readonly traceparent?: string | null | undefined;
   /**
-   * For `watch`: the node sends at most so many updates a second, 1 … 1,000. The first value comes
-   * at once, and the last one always comes.
+   * The maximum number of updates per second that a `watch` receives, 1 … 1,000. The first value
+   * arrives at once, and the last one is never skipped.
    * @default no limit
    */
   readonly maxUpdatesPerSecond?: number | undefined;
@@ -78,7 +78,7 @@ const askRules = {
   timeoutMs: milliseconds(limits.deadlineMsMax),
   signal: { wanted: "an AbortSignal", accepts: isSignal },
 };
-/** What each option takes. */
+/** The validation rule for each call option. */
 export const callRules = {
   timeoutMs: askRules.timeoutMs,
   acks: acksRule,
@@ -140,7 +140,9 @@ function merge<O extends CallOptions>(options: O, added: O, rules: OptionRules):
   return Object.freeze({ ...merged, traceparent: readTraceparent(traceparent) });
 }
 
-/** By shape: a signal may come from another realm or a polyfill. */
+/**
+ * Recognizes an `AbortSignal` by its shape, because it may come from another realm or a polyfill.
+ */
 function isSignal(value: unknown): boolean {
   const signal = value as Partial<AbortSignal> | null;
   return (

@@ -53,8 +53,23 @@ type HandleWatching<S, Q> =
     ? unknown
     : {
         /**
-         * Yields the present state and then every new one, as plain values that share unchanged
-         * parts.
+         * Yields the current state and then each new one, as plain values that share unchanged
+         * parts. A slow reader gets only the newest. Fails with `permission_denied` unless
+         * `watchState` and the client's grants allow it.
+         * @example
+         * ```ts
+         * import { crdt, defineFunction } from "latticework";
+         * import { connect } from "latticework/client";
+         *
+         * const counter = defineFunction({
+         *   state: { count: crdt.counter() },
+         *   handlers: { add: (ctx, by: number) => ctx.state.count.add(by) },
+         * });
+         * const client = await connect<{ counter: typeof counter }>({
+         *   nodes: ["ws://127.0.0.1:7400"],
+         * });
+         * for await (const { count } of client.get("counter", "visits").watch()) console.log(count);
+         * ```
          */
         watch(): AsyncIterable<Plain<S>>;
         /**
@@ -72,13 +87,18 @@ type HandleEvents<E> = [E] extends [never]
   ? unknown
   : {
       /**
-       * Yields the events of this key in order, each once, and then waits for more, through lost
-       * connections and nodes. Those that are kept no longer come as one `gap`.
+       * Yields this key's events in order, each once, and then waits for more. It survives lost
+       * connections and nodes. Events that are no longer kept are replaced by one `gap` event.
+       * Fails with `invalid_argument` for a malformed cursor, and `permission_denied` as `watch()`
+       * does.
        */
       events(options?: EventsOptions): AsyncIterable<E>;
     };
 
-/** Members of handles for functions with state, unless one of their operations `N` has the name. */
+/**
+ * Adds `broadcasts()` to the handle of a stateful function, unless one of its operations `N` has
+ * that name.
+ */
 type HandleBroadcasts<S, N> =
   IsStateless<S> extends true
     ? unknown
@@ -87,8 +107,8 @@ type HandleBroadcasts<S, N> =
       : {
           /**
            * Yields what this key's handlers pass to `ctx.broadcast` from now on, each at most once.
-           * It goes on through lost connections and nodes, and misses what was sent meanwhile. A
-           * slow reader misses the oldest. Nothing checks that the values are of the type `T`.
+           * It survives lost connections and nodes, but misses what was sent meanwhile. A slow
+           * reader misses the oldest. Nothing checks that the values are of the type `T`.
            */
           broadcasts<T = Value>(): AsyncIterable<T>;
         };
@@ -96,26 +116,49 @@ type HandleBroadcasts<S, N> =
 type PublicName<M> = { [K in keyof M]: M[K] extends InternalMark ? never : K }[keyof M];
 
 interface HandleMembers<F, D, I> {
-  /** A handle for the same function and key whose calls have these options too. */
+  /**
+   * Returns a handle for the same function and key that adds these options to its calls.
+   * @throws LatticeError `invalid_argument` for an unknown option or an invalid value
+   * @example
+   * ```ts
+   * import { crdt, defineFunction } from "latticework";
+   * import { connect } from "latticework/client";
+   *
+   * const counter = defineFunction({
+   *   state: { count: crdt.counter() },
+   *   handlers: { add: (ctx, by: number) => ctx.state.count.add(by) },
+   * });
+   * const client = await connect<{ counter: typeof counter }>({
+   *   nodes: ["ws://127.0.0.1:7400"],
+   * });
+   * const reply = await client.get("counter", "visits").with({ reply: "full" }).add(1);
+   * console.log(reply.copies);
+   * ```
+   */
   with(options: CallOptions & { readonly reply: "full" }): Handle<F, true, I>;
   with(options: CallOptions & { readonly reply: "value" }): Handle<F, false, I>;
   with(options: CallOptions & { readonly reply?: undefined }): Handle<F, D, I>;
-  /** If the type of `reply` is not known in advance, calls return either. */
+  /**
+   * Adds call options. If `reply` is not known at compile time, calls return a result or a `Reply`.
+   */
   with(options: CallOptions): Handle<F, boolean, I>;
 }
 
-/** Where the calls of handles go. */
+/** The client or node that performs the calls and watches of handles. */
 export interface HandleCallee {
   /** Resolves with the result, or with a `Reply` when `options.reply` is "full". */
   readonly call: (call: HandleCall) => Promise<unknown>;
   readonly watch: (watch: HandleWatch) => AsyncIterable<unknown>;
-  /** The existing names, if known: others are then refused without asking a node. */
+  /**
+   * The function's handler and query names, if known. Other names are refused without asking a
+   * node.
+   */
   readonly operations?: OperationNames | undefined;
   /** Whether a function has no handler or query of this name. @default as `operations` say */
   readonly lacks?: (functionName: string, operation: string) => boolean;
 }
 
-/** Where the calls of one handle go, with its function and key. */
+/** A `HandleCallee` together with the function and key of one handle. */
 export interface HandleSource extends HandleCallee {
   readonly functionName: string;
   readonly key: string;
@@ -125,10 +168,10 @@ export interface HandleCall {
   readonly functionName: string;
   readonly key: string;
   readonly operation: string;
-  /** As the caller gave it, unchecked; `undefined` when there is none. */
+  /** The caller's input, not yet validated; `undefined` if there is none. */
   readonly input: unknown;
   readonly options: CallOptions;
-  /** For the first stage of a chain, whose input contains the others: their functions. */
+  /** The function names of a pipe's later stages. Set only on the call of its first stage. */
   readonly laterStages?: readonly string[];
 }
 
@@ -137,17 +180,17 @@ export interface HandleWatch {
   readonly key: string;
   /** The query whose result is watched; `undefined` for the whole state. */
   readonly query: string | undefined;
-  /** Of the query, as the caller gave it, unchecked. */
+  /** The input of the watched query, not yet validated. */
   readonly input: unknown;
-  /** The id of the principal for whom a node watches. @default nobody */
+  /** The id of the principal on whose behalf a node watches. @default none */
   readonly principal?: string | undefined;
   readonly options: CallOptions;
 }
 
-/** As the `query` of a watch: all events, and not the newest value of something. */
+/** The special `query` name that makes a watch yield every event instead of the latest value. */
 export const eventStream = "(event stream)";
 
-/** The `query` that a method of this name watches, unless the function has taken the name. */
+/** Returns the special query name behind the handle methods `events` and `broadcasts`. */
 function streamOf(method: string): string | undefined {
   if (method === "events") return eventStream;
   return method === "broadcasts" ? broadcastsOperation : undefined;
@@ -176,12 +219,9 @@ export interface HandleStage extends HandleState {
   readonly operation: string;
 }
 
-/**
- * Passed to a method of a handle, it returns what the method would call. Any other function would
- * run.
- */
+/** A sentinel input: a handle's method that receives it describes its call instead of making it. */
 const asStage = {};
-/** Marks functions that can be asked in this way. */
+/** Marks the methods of handles, which are the only functions that understand `asStage`. */
 const isMethod = Symbol("method of a handle");
 
 type Method = LazyMethod & { [isMethod]?: true };
@@ -241,7 +281,7 @@ const makeHandle = lazyObjects<HandleState>({
   },
 });
 
-/** Rejects, as a call with any other bad input does. */
+/** Returns the rejected promise for a call that was given too many arguments. */
 export function refuseArguments({ functionName, key, operation }: HandleStage): Promise<never> {
   // eslint-disable-next-line no-restricted-globals -- the result of a call; nothing waits here
   return Promise.reject(tooManyArguments(`${functionName}/${key} ${operation}`));
@@ -258,7 +298,7 @@ function knows(names: OperationNames, operation: string): boolean {
 }
 
 /**
- * `not_found`, with the existing names and the most similar one.
+ * Builds a `not_found` error that lists the existing names and the most similar one.
  * @param forWhom " for clients" if `names` lacks the internal operations
  */
 export function operationNotFound(

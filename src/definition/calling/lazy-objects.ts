@@ -15,7 +15,7 @@ export interface LazyKind<S> {
   label(state: S): string;
   /** Fixed members; each is created when it is read. */
   readonly own: Readonly<Record<string, (state: S) => unknown>>;
-  /** The method of any other name. Asked once per object and name. */
+  /** Creates the method for a name that is not a fixed member. Called once per object and name. */
   method(state: S, name: string): LazyMethod;
 }
 
@@ -27,7 +27,7 @@ export interface LazyKind<S> {
 export function lazyObjects<S>(kind: LazyKind<S>): (state: S) => object {
   class Lazy {
     readonly #state: S;
-    /** Caches the first method, because most objects are used for only one. */
+    /** The name of the first method used. It is cached apart, because most objects use only one. */
     #name = "";
     #method: LazyMethod | undefined = undefined;
     #others: Map<string, LazyMethod> | undefined = undefined;

@@ -9,7 +9,10 @@ export function losesArguments(input: unknown, extra: readonly unknown[]): boole
   return extra.length > 0 && extra.some((one) => one !== undefined) && !isCallback(input, extra);
 }
 
-/** @param what was called, such as `cart/ann add` */
+/**
+ * Builds the error for a call with more than one input.
+ * @param what the call's label, such as `cart/ann add`
+ */
 export function tooManyArguments(
   what: string,
   advice = "a handler or query takes one input: pass several values in an object",
@@ -17,7 +20,10 @@ export function tooManyArguments(
   return new DataError("invalid_argument", what, `too many arguments; ${advice}`);
 }
 
-/** (element, index, array), or the same of a `Set` or `Map`. */
+/**
+ * Whether the arguments are those that `forEach` of an array, `Set` or `Map` passes to its
+ * callback.
+ */
 function isCallback(element: unknown, extra: readonly unknown[]): boolean {
   const [key, collection] = extra;
   if (extra.length !== 2 || typeof collection !== "object" || collection === null) return false;

@@ -8,10 +8,10 @@ import { noCallOptions } from "./call-options.ts";
 import { refuseArguments, stageOf, type HandleCall, type HandleStage } from "./handle.ts";
 import { losesArguments } from "./one-input.ts";
 
-/** A handler of a handle. */
+/** One stage of a `pipe`: a method of a handle, such as `cart.checkOut`. */
 export type Stage = (...args: never) => Promise<unknown>;
 
-/** The last one's result. */
+/** The return type of the last of the stages `S`. */
 export type LastOf<S extends readonly Stage[]> = S extends readonly [
   ...Stage[],
   infer L extends Stage,
@@ -19,7 +19,7 @@ export type LastOf<S extends readonly Stage[]> = S extends readonly [
   ? ReturnType<L>
   : ReturnType<S[number]>;
 
-/** The same stages, each taking what the one before returns. */
+/** Constrains the stages `S` so that each accepts the result of the previous one. */
 export type Fitting<In, S extends readonly Stage[]> = S extends readonly [
   infer F extends Stage,
   ...infer Rest extends readonly Stage[],
@@ -36,6 +36,19 @@ export type Fitting<In, S extends readonly Stage[]> = S extends readonly [
  * @throws LatticeError `invalid_argument` for anything but a handler of a handle, for handles of
  *   several clients, options on a later stage, or `reply: "full"`; when called, whatever the first
  *   handler throws
+ * @example
+ * ```ts
+ * import { crdt, defineFunction, pipe } from "latticework";
+ * import { startNode } from "latticework/node";
+ *
+ * const cart = defineFunction({ state: {}, handlers: { checkOut: () => 42 } });
+ * const till = defineFunction({
+ *   state: { cash: crdt.counter() },
+ *   handlers: { add: (ctx, amount: number) => ctx.state.cash.add(amount) },
+ * });
+ * const node = await startNode({ functions: { cart, till } });
+ * await pipe(node.get("cart", "ann").checkOut, node.get("till", "main").add)();
+ * ```
  */
 export function pipe<F extends Stage, S extends readonly [Stage, ...Stage[]]>(
   first: F,
@@ -61,7 +74,10 @@ export function pipe<F extends Stage, S extends readonly [Stage, ...Stage[]]>(
   return run as unknown as (...args: Parameters<F>) => never;
 }
 
-/** The time of a whole call: each stage of a chain has the deadline of its own function. */
+/**
+ * Returns the time limit of a call. For a pipe, that is the sum of its stages' limits, up to the
+ * maximum.
+ */
 export function chainDeadlineMs(
   firstMs: number,
   { laterStages }: Pick<HandleCall, "laterStages">,

@@ -10,12 +10,10 @@ export interface Reply<T> {
   readonly copies: number;
   /** A majority of the owners has the change on disk: it outlasts the crash of all nodes. */
   readonly synced: boolean;
-  /** The node that ran it. */
+  /** The id of the node that ran the call. */
   readonly node: string;
   /** Network hops of the call: 1 if it went straight to the primary. */
   readonly hops: number;
-  /**
-   * For a call in a session: a token of what this answer shows, without the rest of the session.
-   */
+  /** A session token that covers only this reply. Present only for calls in a session. */
   readonly token?: string;
 }

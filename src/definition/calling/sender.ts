@@ -13,7 +13,7 @@ export type Sender<F> =
     ? { readonly [K in keyof H]: (...args: Arguments<H[K]>) => void }
     : never;
 
-/** Where sends go. */
+/** The target of a `ctx.send`, and the function that queues its calls. */
 export interface SenderSource {
   readonly functionName: string;
   readonly key: string;

@@ -3,7 +3,7 @@
  */
 import { LatticeError } from "../../model/error.ts";
 
-/** Beyond this the edit distance is not computed: names are at most 128 characters. */
+/** Names longer than this get no spelling suggestion, since no valid name is that long. */
 const suggestionLengthMax = 128;
 
 /** @throws LatticeError `invalid_argument` naming the first of `given` that is not in `known`. */
@@ -23,7 +23,9 @@ export function checkKnownNames(
   }
 }
 
-/** `" (did you mean 'add'?)"`, or "" if nothing is similar. */
+/**
+ * Returns a spelling suggestion such as `" (did you mean 'add'?)"`, or "" if nothing is similar.
+ */
 export function didYouMean(name: string, known: readonly string[]): string {
   let best = "";
   let bestDistance = Math.max(1, Math.floor(name.length / 3)) + 1;

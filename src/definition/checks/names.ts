@@ -24,10 +24,7 @@ export function isLanguageName(name: string): boolean {
   return languageNames.has(name);
 }
 
-/**
- * The name of a handler or query (`what`).
- * @throws LatticeError `invalid_argument`
- */
+/** Validates the name of a handler or query. @throws LatticeError `invalid_argument` */
 export function checkMemberName(what: string, name: string): void {
   if ((reservedNames as readonly string[]).includes(name)) {
     refuse(what, name, `every handle has it already (reserved: ${reservedNames.join(", ")})`);
@@ -36,7 +33,10 @@ export function checkMemberName(what: string, name: string): void {
   checkOperationName(name);
 }
 
-/** @throws LatticeError `invalid_argument` */
+/**
+ * Validates the name of a state field, event, task or indexed value.
+ * @throws LatticeError `invalid_argument`
+ */
 export function checkFieldName(name: string, what = "state field"): void {
   if (languageNames.has(name)) {
     refuse(what, name, "every object has a property of that name");

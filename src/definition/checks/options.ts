@@ -1,24 +1,25 @@
 /**
- * Options as tables. A row says what an option takes, in the words of its error, and what it is
- * when it is not given. So whatever takes options refuses wrong ones in the same way: a misspelt
- * option that is ignored fails silently.
+ * Validates options against a table of rules, which give each option's accepted values and default.
+ * Unknown options are refused, because ignoring a misspelt one would fail silently.
  */
 import { LatticeError } from "../../model/error.ts";
 import { shown, shownForNumber } from "../../model/shown.ts";
 import { checkKnownNames } from "./known-names.ts";
 
 export interface OptionRule {
-  /** The end of the sentence "zone must be …". */
+  /** Describes the accepted values, completing an error message such as "zone must be …". */
   readonly wanted: string;
   /** A type guard, which gives the option its type. */
   readonly accepts: (value: unknown) => boolean;
   /** How the error shows a refused value. @default `shown` */
   readonly got?: (value: unknown) => string;
-  /** What `undefined` and `null` stand for. An option without a default refuses `null`. */
+  /**
+   * The value used in place of `undefined` or `null`. An option without a default refuses `null`.
+   */
   readonly default?: unknown;
 }
 
-/** `undefined`: an option that is checked elsewhere. */
+/** Validation rules by option name. `undefined` marks an option that is validated elsewhere. */
 export type OptionRules = Readonly<Record<string, OptionRule | undefined>>;
 
 type Accepted<R> = R extends { readonly accepts: (value: unknown) => value is infer V }
@@ -31,9 +32,10 @@ export type Checked<T extends OptionRules> = {
 };
 
 /**
- * @param where what takes the options, such as `startNode`
- * @param example what could be given instead of something that is no object
- * @throws LatticeError `invalid_argument` that names the option and says what it takes
+ * Validates an options object, and returns its values with the defaults filled in.
+ * @param where the function that takes the options, such as `startNode`
+ * @param example sample arguments, shown if `options` is not an object
+ * @throws LatticeError `invalid_argument` that names the option and its accepted values
  */
 export function checkOptions<const T extends OptionRules>(
   where: string,
@@ -71,7 +73,7 @@ export function isRecord(value: unknown): value is Readonly<Record<string, unkno
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
-/** For values that are secret, or too long to help. */
+/** Used as a rule's `got` to keep a secret or lengthy value out of the error message. */
 export function hidden(): string {
   return "";
 }

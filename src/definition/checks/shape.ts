@@ -10,10 +10,13 @@ import { didYouMean, quote } from "./known-names.ts";
 import { checkFieldName } from "./names.ts";
 
 export const fieldsMax = 256;
-/** Most maps inside each other, `crdt.map(crdt.map(…))`. */
+/** The maximum nesting depth of `crdt.map(crdt.map(…))`. */
 export const kindDepthMax = 8;
 
-/** @throws LatticeError `invalid_argument` that names the field. */
+/**
+ * Validates the `state` of a definition.
+ * @throws LatticeError `invalid_argument` that names the field.
+ */
 export function checkShape(state: unknown): void {
   if (typeof state !== "object" || state === null || Array.isArray(state)) {
     throw invalid("state must be an object of kinds by name, such as { sold: crdt.counter() }");
@@ -40,7 +43,7 @@ function checkKind(path: string, value: unknown, depth: number): void {
   checkParts(path, value, kind, depth);
 }
 
-/** Checks the other members of a kind, which may have been written by hand. */
+/** Checks the settings of a CRDT descriptor, which may have been written by hand. */
 function checkParts(path: string, value: object, kind: string, depth: number): void {
   const parts = value as {
     readonly of?: unknown;
@@ -64,7 +67,7 @@ export function notInMaps(kind: SharedKindName): string {
   return `a map cannot hold ${kind}s; ${advice}`;
 }
 
-/** Whether some of its fields are kept in a Yjs document. */
+/** Whether any field of the state is stored in a Yjs document. */
 export function hasDocument(shape: Shape): boolean {
   return Object.values(shape).some(({ kind }) => isSharedKind(kind));
 }
