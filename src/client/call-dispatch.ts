@@ -53,7 +53,7 @@ export class CallDispatch {
     this.#caller = caller;
     this.#session = session;
     this.#random = random;
-    // The node knows who the client is.
+    // The node fills in the principal from the client's login.
     this.#behalf = { principal: "", inSession: session !== undefined };
   }
 
@@ -80,7 +80,9 @@ export class CallDispatch {
     else this.#lineOf(link).push(call);
   }
 
-  /** A query that any owner can answer starts with a random one, and is retried like every call. */
+  /**
+   * Chooses the link for a call. A query that any owner may answer first goes to a random owner.
+   */
   #linkFor(call: PendingCall): NodeLink | undefined {
     const { partition, tried } = call;
     if (call.isStateless) return this.#links.nextReady(tried);
@@ -112,9 +114,7 @@ export class CallDispatch {
     this.#lines.delete(link);
   }
 
-  /**
-   * Calls that wait for any node may find one now; those that wait too long for a link are moved.
-   */
+  /** Reroutes the calls that wait for any node, or for a link that is too slow to open. */
   routesChanged(): void {
     if (!this.#links.isConnected) return;
     const moving: PendingCall[] = [];

@@ -8,7 +8,7 @@ import { errorCodeOf, isIndeterminate, type AttemptEnd } from "../routing/retry-
 import type { FailureMessage } from "../wire/messages.ts";
 import type { PendingCall } from "./pending-call.ts";
 
-/** A node refused the call, and no retry is left. */
+/** Builds the error for a call that a node refused and that will not be retried. */
 export function failureError(call: PendingCall, failure: FailureMessage): LatticeError {
   const indeterminate = isIndeterminate(call.attemptsSoFar(), failure.indeterminate);
   const { functionName, key, callId } = call;
@@ -31,7 +31,7 @@ export function failureError(call: PendingCall, failure: FailureMessage): Lattic
   return new LatticeError(errorCodeOf(failure.code), named, details);
 }
 
-/** No node could be reached, or the one that had the call is gone. */
+/** Builds the error for a call that reached no node, or whose link was lost. */
 export function linkError(
   call: PendingCall,
   code: AttemptEnd["code"],
@@ -57,7 +57,10 @@ export function deadlineError(call: PendingCall, node: string, problem: string):
   );
 }
 
-/** @param why the reason, such as "its signal was aborted" */
+/**
+ * Builds the error for a cancelled call.
+ * @param why the reason, such as "its signal was aborted"
+ */
 export function cancelledError(call: PendingCall, why: string, cause: unknown): LatticeError {
   return new LatticeError("cancelled", `${title(call)}: ${why}`, {
     ...names(call),
@@ -66,7 +69,7 @@ export function cancelledError(call: PendingCall, why: string, cause: unknown): 
   });
 }
 
-/** `cart/alice add`. */
+/** Returns the call's label for error messages, such as `cart/alice add`. */
 function title(call: PendingCall): string {
   return `${call.entityName} ${call.operation}`;
 }

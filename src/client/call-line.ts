@@ -44,8 +44,8 @@ export class CallLine {
   }
 
   /**
-   * The queue may grow to twice the remaining length before the next time, so this costs O(1) per
-   * call.
+   * Drops the calls that no longer wait here. The queue may then double before the next compaction,
+   * so the cost is O(1) per call.
    */
   #clear(): void {
     this.#calls = this.#calls.filter((call, index) => index >= this.#first && this.#holds(call));

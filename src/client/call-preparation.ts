@@ -14,7 +14,10 @@ import type { CatalogueEntry } from "../wire/messages.ts";
 
 const noInput = new Uint8Array(0);
 
-/** @throws LatticeError `not_found` with the existing functions. */
+/**
+ * Looks up a function in the routing table.
+ * @throws LatticeError `not_found` with the existing functions.
+ */
 export function catalogueEntry(table: RoutingTable, functionName: string): CatalogueEntry {
   const entry = table.functions.get(functionName);
   if (entry !== undefined) return entry;
@@ -27,7 +30,10 @@ export function catalogueEntry(table: RoutingTable, functionName: string): Catal
   );
 }
 
-/** How an operation of this function is called: no handler runs for a reading, and a search runs anywhere. */
+/**
+ * Adjusts a function's catalogue entry for built-in reads: they ignore its deadline, and a search
+ * may run on any node.
+ */
 export function entryFor(entry: CatalogueEntry, operation: string): CatalogueEntry {
   if (!isReading(operation)) return entry;
   return { ...entry, stateless: operation === searchOperation, deadlineMs: limits.deadlineMsMax };
@@ -40,7 +46,10 @@ export function isQuery(entry: CatalogueEntry, operation: string): boolean {
   throw operationNotFound(entry.name, operation, entry, " for clients");
 }
 
-/** @throws LatticeError `invalid_argument` that names the path, `too_large`. */
+/**
+ * Validates and encodes a call's input.
+ * @throws LatticeError `invalid_argument` if it is not a value, `too_large` above the payload limit
+ */
 export function encodeInput(entry: CatalogueEntry, operation: string, input: unknown): Uint8Array {
   if (input === undefined) return noInput;
   const bytes = encodeValue(checkValue(input, "input"));

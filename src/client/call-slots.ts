@@ -9,7 +9,7 @@ import type { PendingCall } from "./pending-call.ts";
 /** Calls that a client may have in flight; more are refused with `overloaded`. */
 export const maxPendingCalls = 2 ** 18;
 const slotMask = maxPendingCalls - 1;
-/** An id has 31 bits. */
+/** The number of generations per slot that fit in a 31-bit call id. */
 const generationCount = 2 ** 31 / maxPendingCalls;
 
 export class CallSlots {
@@ -49,7 +49,7 @@ export class CallSlots {
     call.id = this.#idOf(slot);
   }
 
-  /** @param answered no further answer can come under its id */
+  /** Frees the call's slot. @param answered no further answer can come under its id */
   remove(call: PendingCall, answered: boolean): void {
     const slot = call.id & slotMask;
     if (!answered) this.#giveUp(slot);

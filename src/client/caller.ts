@@ -40,7 +40,7 @@ export interface CallerOptions {
   readonly table: RoutingTable;
   readonly links: NodeLinks;
   readonly protection: boolean;
-  /** `undefined`: the calls belong to no session. */
+  /** The log positions that the client's session has seen; `undefined` without a session. */
   readonly session: SessionPositions | undefined;
   readonly clusterTime: ClusterTime;
   readonly partitionOf: (functionName: string, key: string) => number;
@@ -62,7 +62,10 @@ export class Caller implements CallOwner {
   readonly #deadlines: DeadlineWheel;
   readonly #retries: DeadlineWheel;
   readonly #dispatch: CallDispatch;
-  /** The request for the next promise; see `#begin`. */
+  /**
+   * Passes a request from `call` to the shared promise executor `#begin`, which avoids a closure
+   * per call.
+   */
   #request: HandleCall | undefined;
   #staleTimer: Timer | undefined;
   #isClosed = false;
@@ -101,7 +104,7 @@ export class Caller implements CallOwner {
     return this.#slots.count;
   }
 
-  /** One call; resolves with its value or `Reply`, rejects with a `LatticeError`. */
+  /** Makes a call; resolves with its value or `Reply`, rejects with a `LatticeError`. */
   readonly call = (request: HandleCall): Promise<unknown> => {
     this.#request = request;
     return new Promise(this.#begin);
@@ -215,15 +218,15 @@ export class Caller implements CallOwner {
     call.reject(failureError(call, failure));
   }
 
-  /** By the time known here the call had not ended, so that time was wrong. */
+  /** Corrects the client's estimate of the cluster time after a node refused a call as late. */
   #learnTime(call: PendingCall, { data }: FailureMessage): void {
     const time = decodeValue(data);
     if (typeof time === "number") this.#clusterTime.learn(time);
-    // If it is sent again, it gets a new one.
+    // A retry computes its end from the corrected time.
     call.endsAt = 0;
   }
 
-  /** Calls that were sent may have run; the others go elsewhere. */
+  /** Retries or fails the calls of a lost link. Those already sent may have run. */
   linkEnded(link: NodeLink): void {
     this.#dispatch.forget(link);
     for (const call of this.#engine.open().filter((candidate) => candidate.link === link)) {
@@ -233,7 +236,10 @@ export class Caller implements CallOwner {
     }
   }
 
-  /** Takes the call off its link and does what the engine says; false if the call is over. */
+  /**
+   * Handles a failed attempt, and retries the call if the engine allows it. Returns false if the
+   * call is over.
+   */
   #retry(call: PendingCall, failure: AttemptFailure, answered: boolean): boolean {
     const now = this.#platform.clock.now();
     const link = call.link;
@@ -261,7 +267,7 @@ export class Caller implements CallOwner {
     if (!call.isOver) this.#dispatch.send(call, this.#platform.clock.now());
   };
 
-  /** Called by the deadline wheel. */
+  /** Fails a call whose deadline has passed. */
   expired(call: PendingCall): void {
     const { link } = call;
     const node = call.isSent && link !== undefined ? link.node : "";
@@ -292,17 +298,19 @@ export class Caller implements CallOwner {
     if (next !== undefined) this.#dispatch.send(next, this.#platform.clock.now());
   }
 
-  /** A link has room again. */
+  /** Sends the calls that were waiting for room on this link. */
   drained(link: NodeLink): void {
     this.#dispatch.drained(link);
   }
 
-  /** Calls that wait for a node may find one now. */
+  /** Tries again to route the calls that are waiting for a node. */
   routesChanged(): void {
     if (!this.#isClosed) this.#dispatch.routesChanged();
   }
 
-  /** The table names other primaries: calls at the old ones are checked after a grace time. */
+  /**
+   * Schedules a resend of the calls that former primaries have not answered after a grace period.
+   */
   primariesChanged(): void {
     if (this.#slots.count === 0 || this.#isClosed) return;
     this.#staleTimer ??= this.#platform.timers.after(staleCallGraceMs, () => {
@@ -334,7 +342,7 @@ export class Caller implements CallOwner {
     }
   }
 
-  /** No node takes the client: calls that wait for one fail. */
+  /** Fails all unsent calls, because the cluster refused the client's credentials. */
   denied(error: LatticeError): void {
     // Newest first, or the end of an ordered call would send the next.
     for (const call of this.#engine.open().reverse()) {
@@ -379,7 +387,7 @@ class Retry implements WheelEntry {
     this.#call = call;
   }
 
-  /** Called by the wheel. */
+  /** Retries the call when its back-off is over. */
   expire(): void {
     this.#again(this.#call);
   }

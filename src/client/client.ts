@@ -3,7 +3,8 @@
  * knows functions only by name: their types come from `typeof functions`, their options from the
  * nodes.
  *
- * `connectWith` takes the world as arguments; the entry files give it the real one.
+ * `connectWith` takes the platform and transport as arguments; the entry files give it the real
+ * ones.
  */
 /// <reference lib="esnext.disposable" preserve="true" />
 import {
@@ -48,15 +49,32 @@ const closeTimeoutMs = 1_000;
 /** A connected client of a cluster with the functions `F`. */
 export interface Client<F> extends Searcher<F>, AsyncDisposable {
   /**
-   * A handle for a function and key. Sends nothing until one of its methods is called.
+   * Returns a handle for a function and key. Sends nothing until one of its methods is called.
+   * Calls reject with a `LatticeError`, whose `indeterminate` says whether they may have taken
+   * effect.
    * @throws LatticeError `invalid_argument` for an invalid key
    */
   get<N extends keyof F & string>(name: N, key: string): HandleOf<F, N>;
   /**
-   * Opens the texts, lists and documents of a key as shared types of Yjs, which is loaded only then.
-   * Resolves when their content is here.
-   * @throws LatticeError `permission_denied` unless the function's `documents` let you, `unavailable`
-   *   if no node has answered for 30 s
+   * Opens the texts, lists and documents of a key as shared types of Yjs, which is loaded only
+   * then. Resolves when their content has arrived.
+   * @throws LatticeError `permission_denied` unless the function's `documents` let you,
+   *   `unavailable` if no node has answered for 30 s
+   * @example
+   * ```ts
+   * import { crdt, defineFunction } from "latticework";
+   * import { connect } from "latticework/client";
+   *
+   * const note = defineFunction({
+   *   state: { body: crdt.text() },
+   *   documents: { read: true, write: true },
+   *   handlers: {},
+   * });
+   * const client = await connect<{ note: typeof note }>({ nodes: ["ws://127.0.0.1:7400"] });
+   * const todo = await client.open("note", "todo");
+   * todo.state.body.insert(0, "Buy tea");
+   * await todo.saved();
+   * ```
    */
   open<N extends keyof F & string>(name: N, key: string): Promise<LiveDocument<F[N]>>;
   /**
@@ -67,7 +85,7 @@ export interface Client<F> extends Searcher<F>, AsyncDisposable {
    *   token
    */
   token(): string;
-  /** Whether it is connected to a node, for instance to show "offline". */
+  /** Returns whether the client is connected to a node, for instance to show "offline". */
   status(): ClientStatus;
   /**
    * Events of the connection from this call on: `for await (const event of client.events())`. Ends
@@ -77,8 +95,8 @@ export interface Client<F> extends Searcher<F>, AsyncDisposable {
    */
   events(): AsyncIterableIterator<ClientEvent>;
   /**
-   * Closes its documents, then the client: pending calls reject with `cancelled`, watches end. Resolves when the
-   * connections are closed, after one second at most.
+   * Closes all open documents, then the client: pending calls reject with `cancelled`, watches end.
+   * Resolves when the connections are closed, after one second at most.
    */
   close(): Promise<void>;
 }
@@ -159,9 +177,9 @@ export class Connection implements NodeLinksEvents {
   #opening:
     { resolve: () => void; reject: (error: LatticeError) => void; isOwnNode: boolean } | undefined;
   #openTimer: Timer | undefined;
-  /** As the settings name it, or else the first node that answered. */
+  /** The expected cluster name: from the settings, or else from the first node that answered. */
   #cluster: string;
-  /** A node has refused this client, so there is one. */
+  /** Whether any node has refused this client, which proves that a node is reachable. */
   #wasRefused = false;
   #closing: Promise<void> | undefined;
   readonly #endLooks: (() => void) | undefined;
@@ -243,7 +261,10 @@ export class Connection implements NodeLinksEvents {
     );
   }
 
-  /** @param isOwnNode it is that of this process, which does not come back once it leaves */
+  /**
+   * Dials the join addresses, and resolves when a routing table has arrived.
+   * @param isOwnNode the node runs in this process, so connecting fails at once if it is leaving
+   */
   opened({ isOwnNode = false } = {}): Promise<void> {
     return new Promise((resolve, reject) => {
       this.#opening = { resolve, reject, isOwnNode };
@@ -255,7 +276,7 @@ export class Connection implements NodeLinksEvents {
   }
 
   welcomed(link: NodeLink, welcome: WelcomeMessage): void {
-    // Later, the address of a dead node may belong to a stranger.
+    // The name is pinned, because another cluster may later reuse a dead node's address.
     this.#cluster ||= welcome.cluster;
     if (welcome.cluster === this.#cluster) return;
     const message = `it belongs to cluster "${welcome.cluster}", not to "${this.#cluster}"`;
@@ -342,7 +363,10 @@ export class Connection implements NodeLinksEvents {
     }
   }
 
-  /** Nobody knows this client: its calls would wait in vain, unless another link is open. */
+  /**
+   * Handles refused credentials: fails `connect`, and the waiting calls unless another link is
+   * open.
+   */
   #denied(why: string): void {
     const error = new LatticeError("unauthenticated", why);
     this.#openFailed(error);
@@ -351,7 +375,7 @@ export class Connection implements NodeLinksEvents {
     if (this.#settings.hasFixedToken) this.#watches.fail(error);
   }
 
-  /** Waiting is pointless if every join address belongs to another cluster. */
+  /** Fails `connect` early if every join address belongs to another cluster or version. */
   #giveUpIfHopeless(): void {
     const { nodes } = this.#settings;
     if (!nodes.every((address) => this.#misfits.has(address))) return;

@@ -13,7 +13,10 @@ export class ClusterTime {
     this.#clock = clock;
   }
 
-  /** @param time in milliseconds; 0 from nodes that do not state it */
+  /**
+   * Records the cluster time that a node has reported.
+   * @param time in milliseconds; 0 from nodes that do not state it
+   */
   learn(time: number): void {
     if (time > 0) this.#offsetMs = time - this.#clock.now();
   }

@@ -40,8 +40,8 @@ export interface ConnectOptions {
    */
   readonly session?: boolean | undefined;
   /**
-   * What tells the cluster who you are, or a function that gets it: it is asked before every
-   * connection and before what it gave expires. Browsers send their cookies anyway.
+   * The token that authenticates this client, or a function that returns one. The function is
+   * called before every connection and before its token expires. Browsers also send their cookies.
    */
   readonly auth?: string | (() => string | Promise<string>) | undefined;
   /** A `client.token()` of a session to continue: nothing older than it has seen is shown. */
@@ -55,19 +55,19 @@ export interface ConnectOptions {
 
 export interface ConnectSettings {
   readonly nodes: readonly string[];
-  /** "" for any. */
+  /** The required cluster name; "" accepts any. */
   readonly cluster: string;
   readonly timeoutMs: number;
   readonly direct: boolean;
   readonly protection: boolean;
-  /** `undefined`: the calls are in no session. */
+  /** The log positions that the client's session has seen; `undefined` without a session. */
   readonly session: SessionPositions | undefined;
   readonly auth: Credentials | undefined;
   /** `auth` was given as a string, so a refusal of it is final. */
   readonly hasFixedToken: boolean;
 }
 
-/** Gets what tells the cluster who the client is. */
+/** A function that returns the client's authentication token. */
 export type Credentials = () => string | Promise<string>;
 
 const maxJoinAddresses = 64;
@@ -87,7 +87,7 @@ const rules = {
     wanted: "a string, or a function that returns one",
     accepts: (value: unknown): value is string | Credentials =>
       typeof value === "function" || (typeof value === "string" && value !== ""),
-    // Never what may be a token.
+    // Only the type is shown, because the value may be a secret.
     got: (value: unknown) => typeof value,
   },
 };

@@ -33,7 +33,7 @@ export class EventReader implements AsyncIterator<EntityEvent> {
     return this.#events.next();
   }
 
-  /** Also while `next` waits, which a generator alone would not. */
+  /** Ends the iteration even while `next` is pending, which a plain generator cannot do. */
   async return(): Promise<IteratorResult<EntityEvent>> {
     this.#isOver = true;
     await this.#newest?.return?.();
@@ -66,7 +66,10 @@ export class EventReader implements AsyncIterator<EntityEvent> {
     }
   }
 
-  /** @param isNews it is not what a watch begins with, which may be too old to be shown */
+  /**
+   * Yields the events from the reader's cursor up to the page `newest`.
+   * @param isNews false for a watch's first page, whose events may be too old to show
+   */
   async *#catchUp(newest: EventPage, isNews: boolean): AsyncGenerator<EntityEvent, void> {
     if (this.#cursor === "now") this.#cursor = newest.to;
     for (let isBehind = this.#cursor !== newest.to; isBehind;) {
@@ -77,7 +80,10 @@ export class EventReader implements AsyncIterator<EntityEvent> {
     }
   }
 
-  /** Linearizable: a deposed primary would not know the cursor, and tell of a gap. */
+  /**
+   * Fetches the next page of events. The read is linearizable, because a deposed primary would not
+   * know the cursor and would report a gap.
+   */
   #ask(): Promise<EventPage> {
     const { functionName, key } = this.#request;
     const options = {

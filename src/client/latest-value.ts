@@ -4,7 +4,7 @@
  */
 import { isError } from "../model/any-realm.ts";
 
-/** What an unread value counts beside its size. */
+/** The bytes charged for each unread value in addition to its own size. */
 const overheadBytes = 256;
 
 export class LatestValue<T> implements AsyncIterableIterator<T> {
@@ -14,7 +14,7 @@ export class LatestValue<T> implements AsyncIterableIterator<T> {
     readonly reject: (error: unknown) => void;
   }[] = [];
   readonly #roomBytes: number;
-  /** The oldest first. */
+  /** The values not read yet, oldest first. */
   readonly #unread: { readonly value: T; readonly bytes: number }[] = [];
   #unreadBytes = 0;
   #failure: { readonly error: unknown } | undefined;
@@ -29,7 +29,7 @@ export class LatestValue<T> implements AsyncIterableIterator<T> {
     this.#roomBytes = roomBytes;
   }
 
-  /** Drops the oldest unread values for which there is no room. */
+  /** Delivers or buffers a value, and drops the oldest unread ones if the buffer is full. */
   push(value: T, bytes = 0): void {
     if (this.#isOver) return;
     const reader = this.#readers.shift();

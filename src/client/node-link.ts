@@ -30,7 +30,7 @@ import {
 import type { Credentials } from "./connect-options.ts";
 import { Pulse } from "./pulse.ts";
 
-/** Connecting and the answer to hello together. */
+/** The time limit for connecting to a node and receiving its welcome. */
 const dialTimeoutMs = 5_000;
 /** A node that calls wait for is dialled within this time, whatever the back-off. */
 const awaitedRestMs = 1_000;
@@ -40,13 +40,13 @@ const awaitedRestMs = 1_000;
 const patienceMs = 500;
 /** Bytes of call input written between two checks of the buffers. */
 const bytesBetweenChecks = 64 * 1024;
-/** Fewer calls are not worth a frame of their own while others are being made. */
+/** The smallest batch of calls that is worth flushing before the end of the event loop's turn. */
 const smallestSplit = 32;
 /** What a message with credentials takes beside the token: its type and two lengths. */
 const credentialsEnvelopeBytes = 5;
 
 export interface LinkOwner {
-  /** The id under which the client calls. */
+  /** The caller id that the client puts on its calls. */
   readonly caller: string;
   readonly platform: Platform;
   readonly transport: Transport;
@@ -62,13 +62,13 @@ export interface LinkOwner {
    * ended.
    */
   changed(link: NodeLink): void;
-  /** It can take calls again after it was full. */
+  /** Called when a link that was full can take calls again. */
   drained(link: NodeLink): void;
   ended(link: NodeLink, end: LinkEnd): void;
 }
 
 export interface LinkEnd {
-  /** Whether it had been ready. */
+  /** Whether the link had completed its handshake before it ended. */
   readonly wasReady: boolean;
   readonly refused: RefusedMessage | undefined;
 }
@@ -101,7 +101,7 @@ export class NodeLink {
     this.address = address;
   }
 
-  /** "" before the first welcome. */
+  /** The id of the node at the other end; "" before the first welcome. */
   get node(): NodeId {
     return this.#node;
   }
@@ -115,12 +115,12 @@ export class NodeLink {
     return this.#state === "ready";
   }
 
-  /** Being opened, and not late yet. */
+  /** Whether the link is being opened and is still worth waiting for. */
   get isPromising(): boolean {
     return this.#state === "opening" && !this.#isLate;
   }
 
-  /** Being opened for longer than calls wait for it. */
+  /** Whether the link has been opening for longer than calls will wait. */
   get isLate(): boolean {
     return this.#state === "opening" && this.#isLate;
   }
@@ -133,7 +133,7 @@ export class NodeLink {
     return this.#state === "opening" || this.#state === "ready";
   }
 
-  /** For `chooseTarget`. */
+  /** The link's health as one of `standings`, by which `chooseTarget` ranks nodes. */
   get standing(): number {
     switch (this.#state) {
       case "ready":
@@ -149,7 +149,7 @@ export class NodeLink {
   }
 
   /**
-   * Opens it, unless it is open, being opened, backing off or closed for good.
+   * Opens the link, unless it is open, being opened, backing off or permanently closed.
    * @param lateCount number of late attempts at other nodes: if there are several, the cause is
    *   probably a rush of clients, which further attempts would make worse
    */
@@ -215,7 +215,7 @@ export class NodeLink {
     this.#restFor(random() * awaitedRestMs);
   }
 
-  /** The connection may be dead: asks the node. */
+  /** Probes the node, because the connection may be dead. */
   doubt(): void {
     this.#pulse?.doubt();
   }
@@ -258,7 +258,7 @@ export class NodeLink {
     return batchedCount >= smallestSplit && 2 * batchedCount >= this.inFlightCount;
   }
 
-  /** Closes it for good, with a goodbye if it is ready. */
+  /** Closes the link permanently, with a goodbye if it is ready. */
   close(): void {
     this.#timer?.cancel();
     this.#pulse?.stop();
@@ -321,7 +321,10 @@ export class NodeLink {
       });
   }
 
-  /** Every node would close the connection without a word, which looks like an outage. */
+  /**
+   * Refuses an oversized token locally. Nodes would just close the connection, which looks like an
+   * outage.
+   */
   #refuseToken(bytes: number, bytesMax: number): void {
     this.problem =
       `the token is too long: it has ${bytes} bytes, and ${bytesMax} fit; ` +

@@ -13,7 +13,7 @@ import type { Message, WelcomeMessage } from "../wire/messages.ts";
 import type { Credentials } from "./connect-options.ts";
 import { NodeLink, type LinkEnd, type LinkOwner } from "./node-link.ts";
 
-/** Links of one client; calls to nodes beyond it are forwarded by one of these. */
+/** The maximum number of links per client. Calls to further nodes are forwarded. */
 const maxLinks = 128;
 /** Most problems that an error message lists. */
 const maxProblemsTold = 4;
@@ -31,7 +31,7 @@ export interface NodeLinksOptions {
 }
 
 export interface NodeLinksEvents {
-  /** Throws to refuse the node. */
+  /** Called when a node has answered the hello. Throws to refuse the node. */
   welcomed(link: NodeLink, welcome: WelcomeMessage): void;
   message(link: NodeLink, message: Message): void;
   /** Calls that wait for a node, or for a better one, may find one now. */
@@ -52,7 +52,7 @@ export class NodeLinks implements LinkOwner {
   #bySlot: (NodeLink | undefined)[] = [];
   #standing = new Uint8Array(0);
   #boots: ReadonlyMap<string, number> = new Map();
-  /** Rises with every call that any node can run. */
+  /** The round-robin counter that spreads stateless calls over the open links. */
   #turn = 0;
   #isClosed = false;
   #whenClosed: (() => void) | undefined;
@@ -165,7 +165,7 @@ export class NodeLinks implements LinkOwner {
     return problems.slice(0, maxProblemsTold).join("; ");
   }
 
-  /** The table's members changed, moved or were restarted. */
+  /** Updates the links after members of the routing table joined, left, moved or restarted. */
   membersChanged(): void {
     const { table, nodes, direct } = this.#options;
     const wanted = new Set(nodes);
@@ -187,7 +187,7 @@ export class NodeLinks implements LinkOwner {
     this.#remap();
   }
 
-  /** Ends all links; resolves through `done` when their connections are gone. */
+  /** Ends all links; calls `done` when their connections are gone. */
   close(done: () => void): void {
     this.#isClosed = true;
     for (const link of this.#byAddress.values()) link.close();
@@ -230,7 +230,7 @@ export class NodeLinks implements LinkOwner {
     this.#options.events.routesChanged();
   }
 
-  /** After a lost link, the first attempt goes to another known node at once. */
+  /** Dials a random known node, unless a healthy link is open or about to open. */
   #keepOneOpen(): void {
     if (this.#isClosed) return;
     const idle: NodeLink[] = [];
@@ -243,7 +243,10 @@ export class NodeLinks implements LinkOwner {
     idle[randomBelow(this.platform.random, idle.length)]?.dial(lateCount);
   }
 
-  /** One link is enough: a late one would stay open, and burden its node with a connection. */
+  /**
+   * Abandons pending dials once a link is ready, so that a client which needs only one link opens
+   * no more.
+   */
   #abandonOthers(): void {
     for (const link of this.#byAddress.values()) link.abandon();
   }

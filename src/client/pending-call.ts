@@ -13,7 +13,7 @@ import { noneTried } from "../routing/target.ts";
 import type { CatalogueEntry } from "../wire/messages.ts";
 import type { NodeLink } from "./node-link.ts";
 
-/** The owner of calls, told when the deadline of one has passed. */
+/** The owner of calls, notified when the deadline of one has passed. */
 export interface CallOwner {
   /** The caller id of the client. */
   readonly id: string;
@@ -24,12 +24,15 @@ export interface CallOwner {
 export interface CallStart {
   readonly owner: CallOwner;
   readonly request: HandleCall;
-  /** The function that it calls. */
+  /** The catalogue entry of the called function. */
   readonly entry: CatalogueEntry;
   readonly partition: number;
   readonly input: Uint8Array;
   readonly isQuery: boolean;
-  /** 0 if it is unprotected, or protected by an idempotency key, which must outlive this client. */
+  /**
+   * The number by which nodes recognize retries of the call. It is 0 if the call is unprotected or
+   * uses an idempotency key.
+   */
   readonly number: number;
   /** Rises with every call of the client. */
   readonly sequence: number;
@@ -39,7 +42,9 @@ export interface CallStart {
   readonly reject: (error: unknown) => void;
 }
 
-/** Nodes are named by their slot in the routing table. */
+/**
+ * A client's call that has not settled yet. It refers to nodes by their slots in the routing table.
+ */
 export class PendingCall implements Call<PendingCall, number>, WheelEntry {
   readonly #owner: CallOwner;
   readonly request: HandleCall;
@@ -57,19 +62,24 @@ export class PendingCall implements Call<PendingCall, number>, WheelEntry {
   /** The id on the wire, assigned by `CallSlots`. */
   id = 0;
   /**
-   * The link that it was sent to, or waits for. `undefined` while it waits for any node, and after
-   * its end.
+   * The link that the call was sent to, or waits for. `undefined` while it waits for any node, and
+   * after its end.
    */
   link: NodeLink | undefined = undefined;
   isSent = false;
-  /** See `CallMessage`; fixed when it is first sent. */
+  /** The deadline of a protected call in cluster time, set when it is first sent; otherwise 0. */
   endsAt = 0;
-  /** It went to the first owner of the table, not to a node that would forward it. */
+  /**
+   * Whether the call was routed straight to the primary, rather than to a node that forwards it.
+   */
   toPrimary = false;
   /** An attempt was sent, so a cancelled call may still take effect. */
   wasSent = false;
   attempts: CallProgress | undefined = undefined;
-  /** For wait–die, from its first refusal on; 0 before. */
+  /**
+   * The call's start as a hybrid time, which gives it priority in wait–die deadlock prevention; 0
+   * until it is first refused.
+   */
   ageTime = 0;
   /** Stops listening to the user's signal. */
   stopListening: (() => void) | undefined = undefined;
@@ -104,7 +114,7 @@ export class PendingCall implements Call<PendingCall, number>, WheelEntry {
     this.reject = start.reject;
   }
 
-  /** Any node can run it. */
+  /** Whether the call needs no state, so that any node can run it. */
   get isStateless(): boolean {
     return this.#entry.stateless;
   }
@@ -126,7 +136,7 @@ export class PendingCall implements Call<PendingCall, number>, WheelEntry {
     return entityName(this.functionName, this.key);
   }
 
-  /** Its id in the log lines of nodes; `undefined`: assigned by the node. */
+  /** The call's id in the logs of nodes; `undefined` if the node assigns it. */
   get callId(): string | undefined {
     if (!this.isProtected) return undefined;
     return this.number > 0
@@ -143,17 +153,17 @@ export class PendingCall implements Call<PendingCall, number>, WheelEntry {
     return this.isQuery && (readFrom === "any" || typeof readFrom === "number");
   }
 
-  /** By number or by idempotency key. Meaningless for queries. */
+  /** Whether a number or an idempotency key keeps retries of the call from taking effect twice. */
   get isProtected(): boolean {
     return this.number > 0 || this.idempotencyKey !== "";
   }
 
-  /** "" if there is none, and for queries, which need none. */
+  /** The call's idempotency key; "" if it has none or is a query. */
   get idempotencyKey(): string {
     return this.isQuery ? "" : (this.request.options.idempotencyKey ?? "");
   }
 
-  /** Resolves with a `Reply`. */
+  /** Whether the call resolves with a full `Reply` instead of the bare result. */
   get isFull(): boolean {
     return this.request.options.reply === "full";
   }
@@ -174,7 +184,7 @@ export class PendingCall implements Call<PendingCall, number>, WheelEntry {
     return (this.attempts ??= noProgress(this));
   }
 
-  /** Called by the deadline wheel. */
+  /** Called by the deadline wheel when the call's deadline has passed. */
   expire(): void {
     this.#owner.expired(this);
   }

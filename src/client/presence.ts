@@ -7,7 +7,7 @@ import { limits } from "../model/limits.ts";
 import type { Platform, Timer } from "../platform/platform.ts";
 import { LatestValue } from "./latest-value.ts";
 
-/** A client without a node for so long counts as disconnected. */
+/** A client without a node for this long counts as disconnected. */
 const offlineAfterMs = 1_000;
 
 /** The status of a client. */
@@ -46,7 +46,10 @@ export class Presence {
     return { connected: this.#isConnected };
   }
 
-  /** @throws LatticeError `overloaded` beyond `limits.eventReadersMax` */
+  /**
+   * Subscribes to the client's connection events.
+   * @throws LatticeError `overloaded` beyond `limits.eventReadersMax`
+   */
   events(): AsyncIterableIterator<ClientEvent> {
     if (this.#readers.size >= limits.eventReadersMax) {
       throw new LatticeError(
@@ -61,7 +64,7 @@ export class Presence {
     return reader;
   }
 
-  /** Links were opened or closed. */
+  /** Updates the connection status after a link has opened or closed. */
   update(hasNode: boolean): void {
     if (hasNode) {
       this.#timer?.cancel();

@@ -7,12 +7,12 @@ import type { Timer, Timers } from "../platform/platform.ts";
 import type { MessageChannel } from "../transport/message-channel.ts";
 import type { Message } from "../wire/messages.ts";
 
-/** If nothing arrives for so long after the question, the connection is dead. */
+/** The connection counts as dead if nothing arrives within this time after a probe. */
 const answerMs = 5_000;
 
 /**
- * Nodes that speak protocol 7 know no echo from clients. They refuse this watch of nothing, and the
- * client ignores that like the end of a watch it has left.
+ * The probe for nodes of protocol 7, which accept no echo from clients. They refuse this invalid
+ * watch, which proves that they are alive.
  */
 const watchOfNothing: Message = {
   type: "watch",
@@ -30,7 +30,7 @@ export class Pulse {
   readonly #timers: Timers;
   readonly #channel: MessageChannel;
   readonly #died: () => void;
-  /** While an answer is awaited. */
+  /** The timeout of the current probe; `undefined` if none is pending. */
   #timer: Timer | undefined;
   #hasHeard = false;
 
@@ -46,7 +46,7 @@ export class Pulse {
     this.#hasHeard = true;
   }
 
-  /** Asks the node, unless an answer is already awaited. */
+  /** Probes the node, unless a probe is already pending. */
   doubt(): void {
     if (this.#timer !== undefined) return;
     this.#hasHeard = false;

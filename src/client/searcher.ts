@@ -1,4 +1,7 @@
-/** `keys`, `find` and `total`. A node checks the question and merges the answer; this turns its pages. */
+/**
+ * The client's side of `keys`, `find` and `total`. A node validates the search and merges the
+ * results; this file pages through them.
+ */
 import {
   mergeCallOptions,
   noCallOptions,
@@ -24,7 +27,7 @@ export function searcherOf<F>({ call, watch }: Pick<HandleCallee, "call" | "watc
   const ask = (search: Search): Promise<unknown> =>
     call({ ...search, key: "*", operation: searchOperation });
 
-  // The key only chooses a node: the same one for all who watch the same, so that it runs once.
+  // The key only selects a node. Equal searches get the same key, so that they are evaluated once.
   const live = (search: Search) => () => {
     const key = `*${hashText(JSON.stringify(search.input)).toString(36)}`;
     return watch({ ...search, key, query: searchOperation });
@@ -65,7 +68,7 @@ export function searcherOf<F>({ call, watch }: Pick<HandleCallee, "call" | "watc
   return searcher as Searcher<F>;
 }
 
-/** A promise that is made when somebody waits for it. */
+/** Returns a thenable that calls `make` only when it is first awaited. */
 export function lazily<T>(make: () => Promise<T>): Pick<Promise<T>, "then" | "catch" | "finally"> {
   let promise: Promise<T> | undefined;
   const made = (): Promise<T> => (promise ??= make());
@@ -82,7 +85,8 @@ function searchOf(
   where: unknown = {},
   { timeoutMs = limits.deadlineMsDefault, signal, ...options }: Options = {},
 ): Search {
-  // It would be left out, and a missing user name would find the keys of everybody.
+  // An `undefined` condition would be dropped, so a missing user name would match every user's
+  // keys.
   const blank = isRecord(where) && Object.keys(where).find((name) => where[name] === undefined);
   if (typeof blank === "string") {
     throw invalid(

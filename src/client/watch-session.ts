@@ -17,11 +17,11 @@ export interface WatchTarget {
   readonly functionName: string;
   readonly key: string;
   readonly partition: number;
-  /** "" for the whole state; with `query` the name of a query. */
+  /** The name of the watched query, or "" for the whole state. */
   readonly field: string;
   readonly query: boolean;
   readonly input: Uint8Array;
-  /** For whom a node watches. */
+  /** The principal on whose behalf a node watches, if any. */
   readonly principal: string | undefined;
   readonly maxUpdatesPerSecond: number | undefined;
 }
@@ -30,9 +30,9 @@ export class WatchSession {
   readonly id: number;
   readonly target: WatchTarget;
   readonly values: LatestValue<unknown>;
-  /** Where it is subscribed; `undefined` while it looks for a node. */
+  /** The link on which the watch is subscribed; `undefined` while it looks for a node. */
   link: NodeLink | undefined = undefined;
-  /** Slots asked since the last back-off. */
+  /** The routing-table slots of the nodes tried since the last back-off. */
   tried: readonly number[] = [];
   failures = 0;
   retryTimer: Timer | undefined = undefined;
@@ -54,7 +54,10 @@ export class WatchSession {
     return { type: "watch", id: this.id, ...this.target, resume: this.#version };
   }
 
-  /** Takes a message; false if it does not fit the known version, and a new snapshot is needed. */
+  /**
+   * Applies a snapshot or change; false if it does not fit the known version, and a new snapshot is
+   * needed.
+   */
   take(message: SnapshotMessage | ChangeMessage): boolean {
     const before = this.#value;
     try {

@@ -23,19 +23,21 @@ import type { NodeLink } from "./node-link.ts";
 import type { NodeLinks } from "./node-links.ts";
 import { WatchSession, type WatchTarget } from "./watch-session.ts";
 
-/** Watches of one client; a node accepts as many on one connection. */
+/** The maximum number of watches per client; a node accepts as many on one connection. */
 export const maxWatches = 1_024;
 
 /**
- * Up to so many are checked at once whenever routes change; more are checked together within
- * `lookWithinMs`.
+ * Up to this many watches are rerouted at once when routes change. With more, rerouting is batched.
  */
 const fewWatches = 64;
-/** After a node has died, routes change every few milliseconds for a while. */
+/**
+ * The longest delay of a batched rerouting of watches. After a node dies, routes change every few
+ * milliseconds.
+ */
 const lookWithinMs = 100;
 /**
- * After a link is lost, its watches wait for so long to learn the new primary: asked at once, the
- * other owners would not know it yet, or would send each watch on.
+ * After a link is lost, its watches wait up to this long to learn the new primary: asked at once,
+ * the other owners would not know it yet, or would redirect each watch.
  */
 const takeoverMs = 250;
 
@@ -65,9 +67,7 @@ export class Watches {
     return this.#sessions.size;
   }
 
-  /**
-   * Every iteration is a watch of its own, which starts with its first step and ends with its last.
-   */
+  /** Returns an iterable for a watch. Each loop over it has a subscription of its own. */
   readonly watch = (request: HandleWatch): AsyncIterable<unknown> => ({
     [Symbol.asyncIterator]: () => this.#start(request),
   });
@@ -139,7 +139,7 @@ export class Watches {
     link.send(session.request());
   }
 
-  /** Links or tables changed: those that look for a node, or for a better one, try again. */
+  /** Reroutes the watches that have no node, or are not at their primary. */
   routesChanged(): void {
     if (this.#sessions.size <= fewWatches) {
       this.#look();
@@ -166,7 +166,7 @@ export class Watches {
     return link !== undefined && links.isPrimary(partition, link);
   }
 
-  /** An old primary would send no more changes. */
+  /** Moves a watch to the current primary, because a former primary sends no more changes. */
   #moveToPrimary(session: WatchSession, link: NodeLink): void {
     const { links } = this.#options;
     const { partition } = session.target;
@@ -246,7 +246,10 @@ export class Watches {
   }
 }
 
-/** @throws LatticeError `invalid_argument`, `not_found` with the existing queries */
+/**
+ * Checks that `query` names a query of the function.
+ * @throws LatticeError `invalid_argument` or `not_found`
+ */
 function checkQuery(entry: CatalogueEntry, query: unknown): void {
   if (typeof query === "string" && isQuery(entry, query)) return;
   const what = typeof query === "string" ? `${query} is a handler` : "watch takes a query's name";

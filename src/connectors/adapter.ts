@@ -8,12 +8,12 @@ import type { Value } from "../model/value.ts";
  */
 export interface SourceAdapter<M> {
   read(request: ReadRequest): Promise<Batch<M> | Loss>;
-  /** The position behind the message with this id, or behind the `"newest"` one. */
+  /** Returns the position just after the message with this id, or after the `"newest"` one. */
   locate(id: string, request: PartitionRequest): Promise<string>;
 }
 
 export interface PartitionRequest {
-  /** The key of the source. */
+  /** The partition to read, which is the key of the source. */
   readonly partition: string;
   /** Aborted when nobody waits for the answer any longer. */
   readonly signal: AbortSignal;
@@ -22,32 +22,35 @@ export interface PartitionRequest {
 export interface ReadRequest extends PartitionRequest {
   /** A position that this adapter has returned. `undefined`: begin with the oldest message. */
   readonly after: string | undefined;
-  /** At most so many messages. */
+  /** The maximum number of messages to return. */
   readonly limit: number;
-  /** If there is no message, it may wait so long for one. */
+  /** How long the adapter may wait for a message if there is none. */
   readonly waitMs: number;
 }
 
 export interface Batch<M> {
-  /** In order, without gaps. */
+  /** The messages that were read, in order and without gaps. */
   readonly entries: readonly BatchEntry<M>[];
-  /** Behind all of them. */
+  /** The position just after the batch, where the next read starts. */
   readonly position: string;
-  /** How many more there are, as far as is known. */
+  /** The number of messages left after this batch, as far as is known. */
   readonly lag: number;
 }
 
 export interface BatchEntry<M> {
-  /** The broker's own name for it, which `locate` takes. */
+  /** The broker's id of the message, as `locate` accepts it. */
   readonly id: string;
-  /** Behind it. It should hold the log's identity, so that a log that was made anew is noticed. */
+  /**
+   * The position just after this message. It should include the log's identity, so that a recreated
+   * log is detected.
+   */
   readonly position: string;
   readonly message: M;
 }
 
 /** Unread messages are gone, or the log is no longer the same. The source stops. */
 export interface Loss {
-  /** What has happened, for operators. */
+  /** A description of the loss, for operators. */
   readonly lost: string;
   /** The id of the last message that was read. Without it, operators are shown the position. */
   readonly lastId?: string;
@@ -57,29 +60,32 @@ export interface Loss {
 
 export interface SinkAdapter {
   /**
-   * Resolves when the other side has stored the message. If it throws, the same message comes again later.
-   * The messages of one key come one after the other.
+   * Resolves when the destination has stored the message. If it throws, the same message comes
+   * again later. The messages of one key come one after the other.
    *
-   * An error may have the property `retryAfterMs`: the least time until the key's next attempt, up to a
-   * day. `Infinity` stops the key until an operator calls `resend`.
+   * An error may have the property `retryAfterMs`: the least time until the key's next attempt, up
+   * to a day. `Infinity` stops the key until an operator calls `resend`.
    */
   publish(message: OutgoingMessage, signal: AbortSignal): Promise<Rejection | void>;
 }
 
 export interface OutgoingMessage {
-  /** Printable ASCII; the same whenever the message is repeated. */
+  /** The message's id, in printable ASCII. It stays the same on every retry. */
   readonly id: string;
-  /** Of the sink. */
+  /** The sink key that queued the message. */
   readonly key: string;
-  /** When it reached the sink, in milliseconds since the epoch. */
+  /** When the message reached the sink, in milliseconds since the epoch. */
   readonly at: number;
   readonly data: Value;
   /** `data` as JSON, with bytes as `{"$bytes":"AQID"}`. */
   readonly json: string;
 }
 
-/** The other side refuses this message. The sink sets it aside and publishes the next one. */
+/**
+ * The result of `publish` when the destination permanently refuses a message. The sink sets it
+ * aside and publishes the next one.
+ */
 export interface Rejection {
-  /** Why, for operators. */
+  /** The reason why the message was refused, for operators. */
   readonly rejected: string;
 }

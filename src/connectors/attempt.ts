@@ -1,4 +1,4 @@
-/** Calls of an adapter: they end in time, and their errors can be shown. */
+/** Puts time limits on calls to adapters, and makes their errors safe to show. */
 import { readableText } from "../platform/readable-fields.ts";
 
 const problemLengthMax = 500;
@@ -33,7 +33,10 @@ export function unlessAborted<R>(signal: AbortSignal, work: Promise<R>): Promise
   });
 }
 
-/** With its cause, and without credentials. Never empty. */
+/**
+ * Describes an error and its cause for operators, with credentials removed. The text is never
+ * empty.
+ */
 export function problemOf(error: unknown): string {
   const { cause } = Object(error) as Partial<Error>;
   const texts = new Set([error, ...(cause === undefined ? [] : [cause])].map(textOf));

@@ -2,37 +2,42 @@
 import assert from "node:assert/strict";
 import type { Batch, Loss, OutgoingMessage, SinkAdapter, SourceAdapter } from "./adapter.ts";
 
-/** An empty log, and the ways to change it. */
+/**
+ * The fixture of `sourceChecks`: an adapter for an empty log, and functions that change the log.
+ */
 export interface SourceFixture<M> {
   readonly adapter: SourceAdapter<M>;
-  /** @default "0" */
+  /** The partition that the checks read. @default "0" */
   readonly partition?: string;
   append(texts: readonly string[]): Promise<unknown>;
-  /** What `append` was given for it. */
+  /** Returns the text that was passed to `append` for this message. */
   textOf(message: M): string;
-  /** Removes all but the newest so many messages. */
+  /** Removes all but the newest `keptCount` messages. */
   trim(keptCount: number): Promise<unknown>;
   /** Deletes the log, and makes an empty one of the same name. */
   recreate(): Promise<unknown>;
 }
 
-/** An empty destination. */
+/** The fixture of `sinkChecks`: an adapter for an empty destination. */
 export interface SinkFixture {
   readonly adapter: SinkAdapter;
-  /** What has arrived there, in order. */
+  /** Returns the messages that have reached the destination, in order. */
   received(): Promise<readonly { readonly id: string; readonly json: string }[]>;
-  /** From now on the destination cannot be reached. */
+  /** Makes the destination unreachable from now on. */
   cutOff(): Promise<unknown>;
 }
 
-/** By what they check. */
+/** Test functions, keyed by a description of what each checks. */
 export type Checks = Readonly<Record<string, () => Promise<void>>>;
 
 const { signal } = new AbortController();
 const texts = (from: number, to: number): string[] =>
   Array.from({ length: to - from }, (_, at) => `message ${from + at} ✓`);
 
-/** @param open is called once for each check */
+/**
+ * Returns the conformance tests of a source adapter. Each rejects if the adapter fails it.
+ * @param open is called once for each check
+ */
 export function sourceChecks<M>(open: () => Promise<SourceFixture<M>>): Checks {
   const check = (run: (log: Log<M>) => Promise<void>) => async () => run(logOf(await open()));
   return {
@@ -85,7 +90,10 @@ export function sourceChecks<M>(open: () => Promise<SourceFixture<M>>): Checks {
   };
 }
 
-/** @param open is called once for each check */
+/**
+ * Returns the conformance tests of a sink adapter. Each rejects if the adapter fails it.
+ * @param open is called once for each check
+ */
 export function sinkChecks(open: () => Promise<SinkFixture>): Checks {
   const messages = ["plain", { lines: 'a\r\n"b" ✓' }, [1, null]].map(
     (data, at): OutgoingMessage => ({
@@ -142,7 +150,7 @@ function logOf<M>(fixture: SourceFixture<M>) {
       }
       return assert.fail("no message came");
     },
-    /** All messages up to the end. */
+    /** Reads all messages from `after` to the end of the log. */
     async rest(after: string | undefined) {
       const entries: Batch<M>["entries"][number][] = [];
       for (let position = after; ;) {

@@ -1,4 +1,4 @@
-/** Lets so many runs work at once; the others wait in order. */
+/** A semaphore: a fixed number of runs proceed at once, and the others wait in order. */
 export class Places {
   #freeCount: number;
   readonly #waiting = new Set<() => void>();

@@ -20,9 +20,11 @@ export interface QueryContext<S> {
   readonly key: string;
   /** The state to read. */
   readonly state: View<S>;
+  /** The client, function or timer that made this call. */
   readonly caller: Caller;
   /** Aborted when the call is cancelled or its deadline passes. */
   readonly signal: AbortSignal;
+  /** Writes to the node's log, with this call's details added. */
   readonly log: Log;
   /** The trace context of this run: pass it on to services that you call. */
   readonly trace: Trace;
@@ -99,6 +101,7 @@ export interface QueryContext<S> {
   ) => Promise<R>;
 }
 
+/** The `ctx` of a handler whose function has the state `S`. */
 export interface HandlerContext<S> extends Omit<QueryContext<S>, "state"> {
   /** The state to read and change. All changes of a run take effect together, or none does. */
   readonly state: Live<S>;

@@ -52,6 +52,7 @@ export interface ExtremeView {
   readonly value: number | undefined;
 }
 export interface Extreme extends ExtremeView {
+  /** Keeps `value` if it is a new maximum (`crdt.max`) or minimum (`crdt.min`). */
   observe(value: number): void;
 }
 
@@ -93,6 +94,7 @@ export interface MapView<P> {
 }
 /** A map whose entries are CRDTs themselves. An entry is created by its first change. */
 export interface MapOf<Live, Plain> extends MapView<Plain> {
+  /** Returns the entry at `key` for changing it, whether or not it exists yet. */
   at(key: string): Live;
   delete(key: string): void;
   clear(): void;
@@ -178,12 +180,15 @@ export type DocumentKind<T> = Kind<Document<T>, DocumentView<T>, Partial<T>> & {
   readonly kind: "document";
 };
 
+/** Declares a sum that starts at 0. All concurrent additions count. */
 function counter(): CounterKind {
   return { kind: "counter" };
 }
+/** Declares a field that keeps the highest number observed. */
 function max(): ExtremeKind {
   return { kind: "max" };
 }
+/** Declares a field that keeps the lowest number observed. */
 function min(): ExtremeKind {
   return { kind: "min" };
 }
@@ -196,12 +201,15 @@ function register<T>(initial: T): RegisterKind<T>;
 function register(initial: Value): RegisterKind<Value> {
   return { kind: "register", default: initial };
 }
+/** Declares a boolean. `wins` decides between concurrent changes; by default enabling wins. */
 function flag(options: { readonly wins?: "enable" | "disable" | undefined } = {}): FlagKind {
   return { kind: "flag", wins: options.wins ?? "enable" };
 }
+/** Declares a set. An element that is concurrently removed and added stays. */
 function set<T>(): SetKind<T> {
   return { kind: "set" };
 }
+/** Declares a map of plain values, in which the last write to each key wins. */
 function map<V>(): ValueMapKind<V>;
 // Maps cannot hold texts. This overload makes such a state fail to compile.
 function map(of: TextKind): {
@@ -210,20 +218,25 @@ function map(of: TextKind): {
 function map(of: { readonly kind: "list" | "document" }): {
   readonly error: "a map cannot hold lists or documents: use crdt.document()";
 };
+/** Declares a map whose entries have the kind `of`, as in `crdt.map(crdt.counter())`. */
 function map<L, V, P>(of: Kind<L, V, P>): MapKind<L, P>;
 function map(of?: Kind<unknown, unknown, unknown>): unknown {
   return of === undefined ? { kind: "value-map" } : { kind: "map", of };
 }
+/** Declares a text whose concurrent edits merge character by character. */
 function text(): TextKind {
   return { kind: "text" };
 }
+/** Declares an ordered list that keeps all concurrent insertions. */
 function list<T = Value>(): ListKind<T> {
   return { kind: "list" };
 }
+/** Declares a nested object in which concurrent changes to different places all stay. */
 function document<T extends object = Record<string, Value>>(): DocumentKind<T> {
   return { kind: "document" };
 }
 
+/** The kinds of replicated fields that the `state` of a function can declare. */
 export const crdt = {
   counter,
   max,

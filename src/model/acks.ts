@@ -1,4 +1,4 @@
-/** What a call waits for: so many copies, every owner's, or a majority of them on disk. */
+/** What a call waits for: a number of copies, every owner's, or a majority of them on disk. */
 export type Acks = number | "all" | "durable";
 
 /** How many owners' copies are compared. */
@@ -10,19 +10,20 @@ export type ReaderCount = 2 | 3 | 4 | 5 | 6 | 7;
  *   was sent, unless that primary has been replaced without noticing yet;
  * - `"linearizable"`: also there, and the answer waits until a majority confirms the primary;
  * - `"any"`: on any owner, with the state that it knows to be committed;
- * - a number: on so many owners, or all if there are fewer. The newest answer counts.
+ * - a number: on that many owners, or all if there are fewer. The newest answer counts.
  */
 export type ReadFrom = "primary" | "any" | "linearizable" | ReaderCount;
 
 /**
- * The same as an owner receives it: with `1`, its answer is compared with those of other owners.
+ * `ReadFrom` as an owner receives it. `1` asks for its own copy, to be compared with those of other
+ * owners.
  */
 export type OwnReadFrom = ReadFrom | 1;
 
 /** Whether calls are served where no majority of owners is reachable. */
 export type WhenSplit = "serve" | "refuse";
 
-/** Disks count for more than any number of copies in memory. */
+/** Returns the stricter of two settings. `"durable"` outranks any number of copies in memory. */
 export function stricterAcks(one: Acks, other: Acks): Acks {
   if (typeof one === "number" && typeof other === "number") return Math.max(one, other);
   return one === "durable" || other === "durable" ? "durable" : "all";

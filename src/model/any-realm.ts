@@ -37,7 +37,7 @@ export function isThenable(value: unknown): value is PromiseLike<unknown> {
   );
 }
 
-/** `Set` of `[object Set]`. */
+/** Returns an object's built-in tag, such as `Set` for `[object Set]`; "" for other values. */
 function tagOf(value: unknown): string {
   if (typeof value !== "object" || value === null) return "";
   return Object.prototype.toString.call(value).slice("[object ".length, -1);

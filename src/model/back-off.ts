@@ -13,18 +13,26 @@ export interface BackOff {
   readonly maxMs: number;
 }
 
-/** Between two attempts of one call. Short: a takeover takes tens of milliseconds. */
+/**
+ * The back-off between attempts of a call. It is short, because a takeover takes tens of
+ * milliseconds.
+ */
 export const callBackOff: BackOff = { baseMs: 10, maxMs: 1_000 };
 
-/** Between two dials of one node by a client. */
+/** The back-off between a client's attempts to connect to one node. */
 export const clientDialBackOff: BackOff = { baseMs: 250, maxMs: 30_000 };
 
-/** Milliseconds to wait before attempt `attempt` + 1 (`attempt` ≥ 0 have failed in a row before). */
+/**
+ * Returns a random delay between 0 and a ceiling that doubles with each `attempt`, counted from 0.
+ */
 export function fullJitterMs(backOff: BackOff, attempt: number, random: Random): number {
   return random() * ceilingMs(backOff, attempt);
 }
 
-/** The same, but at least half the ceiling: for those with few attempts, which must not go at once. */
+/**
+ * Like `fullJitterMs`, but at least half the ceiling, so that a few attempts are not used up at
+ * once.
+ */
 export function equalJitterMs(backOff: BackOff, attempt: number, random: Random): number {
   return (ceilingMs(backOff, attempt) * (1 + random())) / 2;
 }

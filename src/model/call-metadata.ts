@@ -1,11 +1,10 @@
 /**
- * What holds for a call wherever it goes: who makes it, under which name and until when, what was
- * asked for, and what it is part of. Whoever makes a call states this once; it passes through
- * all layers and nodes as one object. What differs between its attempts, such as the time left,
- * stands beside it.
+ * The data that accompanies a call through all layers and nodes: its caller, identity, deadline,
+ * options and trace. The caller sets it once. Whatever differs between attempts, such as the time
+ * left, is kept outside it.
  *
- * The four ways to make a call stand side by side here, so that the compiler asks for each what
- * becomes of a new field.
+ * All four ways to make a call build their metadata here, so that the compiler makes each handle a
+ * new field.
  */
 import type { Acks, OwnReadFrom, ReadFrom, WhenSplit } from "./acks.ts";
 import type { EntityName } from "./ids.ts";
@@ -13,37 +12,40 @@ import type { HybridTime } from "./time.ts";
 
 export interface CallMetadata {
   /**
-   * With `number`, identifies a call that must not run twice; "" for none. With the number 0 it is
-   * an idempotency key: one call, whoever makes it.
+   * The caller id that, with `number`, identifies a call which must not run twice; "" for none. If
+   * `number` is 0, this is an idempotency key, shared by all callers.
    */
   readonly caller: string;
   readonly number: number;
   /**
-   * The path from the call (caller, number) to this one: "" for that call itself, otherwise asks
-   * and stages.
+   * This call's path below its root call, through `ctx.get` calls and pipe stages; "" for the root
+   * itself.
    */
   readonly path: string;
   /**
-   * When the call (caller, number) ends, in milliseconds of the cluster's time. Set once, by its
-   * caller. 0 without protection.
+   * The root call's deadline in milliseconds of cluster time, set once by its caller; 0 for an
+   * unprotected call.
    */
   readonly endsAt: number;
-  /** On whose behalf it is made: the id of a principal, "" for nobody's. */
+  /** The id of the principal on whose behalf the call is made; "" for none. */
   readonly principal: string;
   /** Sent by an outbox: `caller` names the sending entity and its writer. */
   readonly outbox: boolean;
   /** Copies to wait for; `undefined`: as set by the function. */
   readonly acks: Acks | undefined;
-  /** `undefined`: as set by the function. */
+  /** Whether to serve the call without a majority; `undefined` uses the function's setting. */
   readonly whenSplit: WhenSplit | undefined;
-  /** Where it may run, if it is a query. */
+  /** Which copies may answer the call, if it is a query. */
   readonly readFrom: OwnReadFrom;
   /**
-   * Made in a session: it is never served degraded, never on a state older than the session has
-   * seen, and calls that it makes are confirmed by a majority.
+   * Whether the call belongs to a session. If so, it is never served degraded, never on a state
+   * older than the session has seen, and calls that it makes are confirmed by a majority.
    */
   readonly inSession: boolean;
-  /** Age of the root call, for wait–die; 0 and "" for a root call without one yet. */
+  /**
+   * When the root call began, which gives it priority in wait–die deadlock prevention; 0 (and
+   * `ageId` "") until assigned.
+   */
   readonly ageTime: HybridTime;
   readonly ageId: string;
   /**
@@ -55,7 +57,7 @@ export interface CallMetadata {
   readonly trace: string;
 }
 
-/** Of a root call without protection that asks for nothing special. */
+/** The metadata of an unprotected root call with default options. */
 export const plainMetadata: CallMetadata = Object.freeze({
   caller: "",
   number: 0,
@@ -73,7 +75,7 @@ export const plainMetadata: CallMetadata = Object.freeze({
   trace: "",
 });
 
-/** Under this name a call takes effect once, however often it is sent. */
+/** The identity of a call, which lets it take effect once however often it is sent. */
 export type CallName = Pick<CallMetadata, "caller" | "number" | "path" | "endsAt">;
 
 /** Those options of `.with(…)` that go with the call. */
@@ -84,7 +86,7 @@ interface Options {
   readonly traceparent?: string | null | undefined;
 }
 
-/** Of a call through the handle of a client or a node. */
+/** Builds the metadata of a call made through a client's or node's handle. */
 export function metadataOfCall(
   name: CallName,
   behalf: Pick<CallMetadata, "principal" | "inSession">,
@@ -110,8 +112,8 @@ export function metadataOfCall(
 }
 
 /**
- * Of a call that a turn awaits.
- * @param asking of the call that the turn runs
+ * Builds the metadata of a call made with `ctx.get`.
+ * @param asking the metadata of the call whose handler makes it
  */
 export function metadataOfAsk(
   name: CallName,
@@ -137,7 +139,10 @@ export function metadataOfAsk(
   };
 }
 
-/** Of a later stage of a `pipe`. The stage before it is over, and holds nothing. */
+/**
+ * Builds the metadata of a later stage of a `pipe`. The previous stage has ended and holds no
+ * locks.
+ */
 export function metadataOfStage(name: CallName, before: CallMetadata): CallMetadata {
   return {
     caller: name.caller,
@@ -158,7 +163,7 @@ export function metadataOfStage(name: CallName, before: CallMetadata): CallMetad
 }
 
 /**
- * Of a call from an outbox.
+ * Builds the metadata of a call from an outbox.
  * @param sent what the outbox has kept of the sending turn
  */
 export function metadataOfSend(
@@ -185,8 +190,9 @@ export function metadataOfSend(
 }
 
 /**
- * Copies to wait for. Whoever has a principal is not trusted to weaken what the function asks for.
- * @param own what the function asks for
+ * Returns the copies that a call waits for. A caller with a principal cannot weaken the function's
+ * setting.
+ * @param own the function's setting
  */
 export function acksFor(metadata: CallMetadata, own: Acks): Acks {
   const { acks } = metadata;
@@ -196,7 +202,10 @@ export function acksFor(metadata: CallMetadata, own: Acks): Acks {
   return typeof acks === "string" ? acks : Math.max(acks, own);
 }
 
-/** What happens without a majority, by the same rule. */
+/**
+ * Returns a call's effective `whenSplit`. A caller with a principal cannot override the function's
+ * `"refuse"`.
+ */
 export function whenSplitFor(metadata: CallMetadata, own: WhenSplit): WhenSplit {
   const { whenSplit } = metadata;
   if (whenSplit === undefined) return own;

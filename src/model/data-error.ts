@@ -16,7 +16,7 @@ export class DataError extends LatticeError {
     this.#problem = problem;
   }
 
-  /** Whether a thrown value is one; runs no code of that value. */
+  /** Whether a thrown value is a `DataError`. The check triggers no getters or proxy traps. */
   static is(thrown: unknown): thrown is DataError {
     return typeof thrown === "object" && thrown !== null && #problem in thrown;
   }

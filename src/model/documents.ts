@@ -12,28 +12,37 @@ export function isSharedKind(kind: string): kind is SharedKindName {
   return Object.hasOwn(sharedTypes, kind);
 }
 
-/** Yjs draws client ids below this. The ids of documents follow, and then those of nodes. */
+/**
+ * The exclusive upper bound of editors' Yjs client ids. Document ids lie above it, and nodes' ids
+ * above those.
+ */
 export const editorIdsEnd = 2 ** 32;
 
-/** Primaries restore keys under ids below this, since of two writes to a key the higher id wins. */
+/**
+ * Primaries restore map keys under Yjs client ids below this, so that an editor's concurrent write,
+ * with its higher id, wins.
+ */
 export const restoringIdsEnd = 2 ** 16;
 
 export function isDocumentId(id: number): boolean {
   return id >= editorIdsEnd && id < 2 * editorIdsEnd;
 }
 
-/** An entry of Yjs's awareness protocol. The state is JSON: "null" for somebody who has gone. */
+/** An entry of Yjs's awareness protocol. The state is JSON: "null" for an editor that has left. */
 export type AwarenessEntry = readonly [client: number, clock: number, state: string];
 
 export type DocumentRequest =
-  /** `document`: the id of the one that the editor has; 0 before it has got any. */
+  /**
+   * Starts following a document. `document` is the id of the one that the editor has, or 0 for
+   * none.
+   */
   | {
       readonly type: "join";
       readonly document: number;
       readonly vector: Uint8Array;
       readonly writes: boolean;
     }
-  /** Answered when there is news, or after some seconds. */
+  /** A long poll for changes, answered when there are any or after a few seconds. */
   | { readonly type: "poll"; readonly log: string; readonly position: number }
   | { readonly type: "awareness"; readonly entry: AwarenessEntry }
   /** A piece of an update that is too large for one call. */
@@ -44,9 +53,15 @@ export interface EditRequest {
   readonly type: "edit";
   readonly document: number;
   readonly updates: readonly Uint8Array[];
-  /** So many pieces stand in place of `updates`. */
+  /**
+   * The number of preceding `part` requests that carry the update in place of `updates`; 0 for
+   * none.
+   */
   readonly partCount: number;
-  /** It holds edits that were saved elsewhere. A refusal would undo those too, so it is `early` instead. */
+  /**
+   * Whether the update includes edits that were already saved elsewhere. Refusing it would undo
+   * those too, so the node answers `early` instead.
+   */
   readonly holdsSaved?: boolean;
 }
 
@@ -58,7 +73,7 @@ export interface DocumentNews {
   readonly canWrite: boolean;
 }
 
-/** Its one update is all that the editor lacks. */
+/** The answer to a join. Its single update contains everything that the editor lacks. */
 export interface Joined extends DocumentNews {
   readonly log: string;
   readonly document: number;
@@ -84,21 +99,33 @@ export function rejectionOf({ code, data }: LatticeError): Rejection | undefined
   return code === "failed_precondition" ? (data as Rejection | undefined) : undefined;
 }
 
-/** Apart from `limits`, so that other clients do not load them. */
+/**
+ * The limits of document editing. They are separate from `limits`, so that clients without
+ * documents do not load them.
+ */
 export const editorLimits = {
-  /** One update; from a `y-websocket` client so much only when it connects. */
+  /**
+   * The maximum size of a Yjs update. A `y-websocket` client may send this much only when it
+   * connects.
+   */
   updateBytesMax: 4 * 1024 * 1024,
   liveUpdateBytesMax: 256 * 1024,
-  /** Updates in one call. */
+  /** The maximum number of Yjs updates in one call. */
   updatesMax: 64,
   vectorBytesMax: 64 * 1024,
-  /** Yjs client ids under which one update writes. Each load of a page takes one. */
+  /** The maximum number of Yjs client ids in one update. Each page load uses a new id. */
   newIdsMax: 1_024,
-  /** The same in a document; beyond it a fresh one begins, also under its editors. */
+  /**
+   * The maximum number of Yjs client ids in a document. Beyond it the document is replaced by a
+   * fresh one, even while it is being edited.
+   */
   idsMax: 2_048,
-  /** The awareness state of one editor, and the editors of a document whose state is passed on. */
+  /**
+   * The maximum size of one editor's awareness state. At most `awareEditorsMax` states per document
+   * are relayed.
+   */
   awarenessBytesMax: 16 * 1024,
   awareEditorsMax: 1_000,
-  /** What a node holds for all its editors. */
+  /** The maximum number of bytes that a node holds for all its editors together. */
   heldBytesMax: 128 * 1024 * 1024,
 } as const;

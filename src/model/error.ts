@@ -60,6 +60,7 @@ export function observeErrors(observe: (error: LatticeError) => void): () => voi
   };
 }
 
+/** The error that calls and API functions fail with. Branch on `code`, never on `message`. */
 export class LatticeError extends Error {
   override readonly name = "LatticeError";
   readonly code: ErrorCode;
@@ -95,16 +96,16 @@ export class LatticeError extends Error {
 }
 
 /**
- * A node that refuses an attempt says that nothing took effect. It cannot know of earlier attempts, or of
- * what its caller did before, so whoever does know corrects the text: people act on it, not on the flag.
+ * Replaces "nothing took effect" in the message of an indeterminate error. The refusing node could
+ * not know of earlier attempts, and people act on the text rather than the flag.
  */
 function withoutDenial(message: string): string {
   return message.replace(/nothing took effect(, try [^;)]*)?/g, "the call may have taken effect");
 }
 
 /**
- * The error of a call that was cut short after a part of it may have taken effect. Other errors are the
- * call's own answer, and stay as they are.
+ * Marks an error as indeterminate if it interrupted a call that may have partly taken effect.
+ * Errors that are the call's own answer stay unchanged.
  */
 export function afterEffects(error: LatticeError): LatticeError {
   const { code, retryable, indeterminate } = error;
@@ -112,13 +113,13 @@ export function afterEffects(error: LatticeError): LatticeError {
   return isCutShort && !indeterminate ? withDetails(error, { indeterminate: true }) : error;
 }
 
-/** The same error with the id of its call, unless it has one already. */
+/** Returns the error with the id of its call, unless it has one already. */
 export function ofCall(error: LatticeError, call: string): LatticeError {
   if (error.call !== undefined) return error;
   return withDetails(error, { call });
 }
 
-/** The same error with some details changed. */
+/** Returns a copy of the error with some details changed. */
 export function withDetails(error: LatticeError, changes: ErrorDetails): LatticeError {
   const { code, message, indeterminate, retryAfterMs, node, key, call, data, cause } = error;
   const details = { indeterminate, retryAfterMs, node, function: error.function, key, call };

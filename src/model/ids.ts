@@ -15,15 +15,15 @@ export type BootId = number;
  */
 export type ProcessId = string;
 
-/** A slice of the key space, 0 … Q − 1. */
+/** The number of a partition, a slice of the key space: 0 … partition count − 1. */
 export type PartitionId = number;
 
 /**
- * A random 53-bit id that numbers commits: of one term of a primary, or of one fork (`writer.ts`).
+ * The random 53-bit id of a source of commits: one term of a primary, or one fork (`writer.ts`).
  */
 export type WriterId = number;
 
-/** `function/key`; the first `/` separates. */
+/** An entity's name, `function/key`. The first `/` separates the two. */
 export type EntityName = string;
 
 export function processId(node: NodeId, boot: BootId): ProcessId {

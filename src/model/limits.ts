@@ -3,44 +3,55 @@
  * are defined there. Any flood must end in a refusal by one of these, never in exhausted memory.
  */
 export const limits = {
-  /** UTF-8 bytes of a key. */
+  /** The maximum length of a key, in UTF-8 bytes. */
   keyBytesMax: 512,
-  /** UTF-16 units of a function, handler or query name. */
+  /** The maximum length of a function, handler or query name, in UTF-16 units. */
   nameLengthMax: 128,
-  /** UTF-16 units of a node id. */
+  /** The maximum length of a node id, in UTF-16 units. */
   nodeIdLengthMax: 128,
-  /** Values in one value, containers included; more would not fit the payload limits anyway. */
+  /**
+   * The maximum number of elements nested in one value, containers included; more would not fit the
+   * payload limits anyway.
+   */
   valueNodesMax: 1_048_576,
 
-  /** Encoded input of one call from a client. */
+  /** The maximum size of the encoded input of one call from a client. */
   clientPayloadBytesMax: 1024 * 1024,
-  /** Encoded input of a watched query, which its node keeps. */
+  /** The maximum size of the encoded input of a watched query, which its node keeps. */
   watchInputBytesMax: 16 * 1024,
-  /** One frame, and so one message, between nodes. */
+  /** The maximum size of one frame, and so one message, between nodes. */
   nodeFrameBytesMax: 16 * 1024 * 1024,
-  /** One message on a control channel: a larger one would delay probes behind it. */
+  /**
+   * The maximum size of a message on a control channel: a larger one would delay probes behind it.
+   */
   controlMessageBytesMax: 16 * 1024,
-  /** The first frame of a connection, before the peer is known. */
+  /** The maximum size of the first frame of a connection, before the peer is known. */
   helloFrameBytesMax: 8 * 1024,
-  /** From accepting a connection to the end of its handshake. */
+  /** The time allowed from accepting a connection to the end of its handshake. */
   helloDeadlineMs: 5_000,
   /** Connections of a node that have not finished the handshake; beyond it the oldest are dropped. */
   greetingConnectionsMax: 1_024,
-  /** Connections per node. */
+  /** The maximum number of connections per node. */
   connectionsMax: 10_000,
 
-  /** Calls in flight per connection, and per node. */
+  /** The maximum number of calls in flight per connection, and per node. */
   callsPerConnectionMax: 1_024,
   callsPerNodeMax: 16_384,
-  /** Bodies of requests to webhooks, which anybody can send, that a node holds at one time. */
+  /**
+   * The maximum total size of the webhook bodies that a node holds at once. Sending them needs no
+   * authentication.
+   */
   webhookBodiesBytesMax: 64 * 1024 * 1024,
-  /** Calls waiting for one entity. */
+  /** The maximum number of calls waiting for one entity. */
   entityQueueMax: 12_288,
-  /** Partitions that one answer in a session can report as seen; those of its own call first. */
+  /**
+   * The maximum number of partition positions that one reply reports to a session. The call's own
+   * come first.
+   */
   seenPositionsMax: 256,
-  /** Characters of a session's token: several times what one of 65,536 partitions takes. */
+  /** The maximum length of a session token: several times what 65,536 partitions need. */
   tokenLengthMax: 1_048_576,
-  /** Calls that ask calls that ask calls. */
+  /** The maximum nesting depth of `ctx.get` calls, and the maximum length of a pipe. */
   callDepthMax: 16,
   /** Share of a node's heap for results that are remembered for retries. */
   retryHeapShare: 0.25,
@@ -59,46 +70,56 @@ export const limits = {
 
   /** Events that wait for one reader; beyond it the oldest are dropped and counted. */
   eventBacklogMax: 4_096,
-  /** Readers of one node's events. */
+  /** The maximum number of readers of one node's events. */
   eventReadersMax: 64,
 
-  /** Encoded data of one event of an entity, and the events of one run together. */
+  /** The maximum encoded size of one event. `emittedBytesMax` bounds all events of one run. */
   eventBytesMax: 256 * 1024,
   emittedBytesMax: 2 * 1024 * 1024,
-  /** Events that an entity keeps for readers. */
+  /** The default number of events that an entity keeps for readers. */
   eventsKeptDefault: 100,
   eventsKeptMax: 50_000,
-  /** Bytes of them, and of those that a follower lacks; beyond it the oldest are dropped. */
+  /**
+   * The maximum size of the events that an entity keeps for readers and lagging followers. Beyond
+   * it the oldest are dropped.
+   */
   feedBytesMax: 8 * 1024 * 1024,
-  /** New followers of an entity that its relays do not know yet. */
+  /**
+   * The maximum number of an entity's new followers that wait to be registered with the relays
+   * which fan out its events.
+   */
   enrolmentsMax: 65_536,
 
-  /** Tasks of one entity, and the bytes of all that they have recorded. */
+  /**
+   * The maximum number of tasks per entity. `taskRecordsBytesMax` bounds their records together.
+   */
   tasksMax: 256,
   taskRecordsBytesMax: 8 * 1024 * 1024,
 
-  /** Encoded data of one broadcast, and the broadcasts of one run. */
+  /** The maximum encoded size of one broadcast. */
   broadcastBytesMax: 64 * 1024,
   broadcastsPerRunMax: 256,
-  /** Broadcasts that wait in a client for one loop; beyond it the oldest are dropped. */
+  /**
+   * The bytes of broadcasts that a client buffers for one reader; beyond it the oldest are dropped.
+   */
   broadcastBacklogBytes: 4 * 1024 * 1024,
 
-  /** Values in the index of one function, and the characters of one that is a text. */
+  /** The maximum number of indexed values per function. */
   indexValuesMax: 32,
   indexTextLengthMax: 1_024,
-  /** Groups of one total. */
+  /** The maximum number of groups in the result of `total`. */
   groupsMax: 100_000,
-  /** Matches of a watched search. */
+  /** The maximum number of matches of a watched search. */
   watchedMatchesMax: 10_000,
 
-  /** Of one transaction, the called key included. */
+  /** The maximum number of keys in a transaction, including the called key. */
   transactionKeysMax: 64,
-  /** Half of the largest message between nodes. */
+  /** The maximum size of a transaction's changes: half of the largest message between nodes. */
   transactionBytesMax: 8 * 1024 * 1024,
 
-  /** The code of one deploy, with its dependencies. */
+  /** The maximum size of the code of one deploy, with its dependencies. */
   bundleBytesMax: 64 * 1024 * 1024,
 
-  /** Members in one membership message. */
+  /** The maximum number of members in one membership message. */
   membersPerMessageMax: 512,
 } as const;

@@ -10,7 +10,7 @@ export interface LogPosition {
   readonly position: number;
 }
 
-/** What an answer shows of one partition. */
+/** The log position of one partition that a reply reflects. */
 export interface SeenPosition {
   readonly partition: PartitionId;
   readonly mark: LogPosition;

@@ -12,7 +12,10 @@ const nodeIdPattern = /^[^\s#\p{Cc}\p{Surrogate}]{1,128}$/u;
 const clusterNamePattern = /^[A-Za-z0-9][\w.-]{0,127}$/;
 
 const surrogate = /\p{Surrogate}/u;
-/** Much faster than the search, but not in every browser. */
+/**
+ * The native check for unpaired surrogates. It is much faster than a regular expression, but some
+ * browsers lack it.
+ */
 const { isWellFormed } = String.prototype as { readonly isWellFormed?: (this: string) => boolean };
 
 /**
@@ -22,28 +25,34 @@ export function unpairedSurrogateAt(text: string): number {
   return isWellFormed?.call(text) === true ? -1 : text.search(surrogate);
 }
 
-/** `^[A-Za-z][\w.-]{0,127}$`. @throws LatticeError `invalid_argument` */
+/**
+ * Checks that a function name matches `^[A-Za-z][\w.-]{0,127}$`.
+ * @throws LatticeError `invalid_argument`
+ */
 export function checkFunctionName(name: unknown): asserts name is string {
   if (typeof name !== "string" || !functionNamePattern.test(name)) {
     refuse("function name", name, "use 1 to 128 letters, digits, '_', '.' or '-', a letter first");
   }
 }
 
-/** A handler's, query's or state field's name. @throws LatticeError `invalid_argument` */
+/** Validates the name of a handler or query. @throws LatticeError `invalid_argument` */
 export function checkOperationName(name: unknown): asserts name is string {
   if (typeof name !== "string" || !operationNamePattern.test(name)) {
     refuse("handler name", name, "use 1 to 128 letters, digits, '_', '$' or '-', no digit first");
   }
 }
 
-/** @throws LatticeError `invalid_argument` */
+/**
+ * @throws LatticeError `invalid_argument` unless the id has 1 … 128 characters, without white
+ *   space, control characters or `#`
+ */
 export function checkNodeId(id: unknown): asserts id is string {
   if (typeof id !== "string" || !nodeIdPattern.test(id)) {
     refuse("node id", id, "use 1 to 128 characters without white space, control characters or '#'");
   }
 }
 
-/** @throws LatticeError `invalid_argument` */
+/** Validates a cluster name. @throws LatticeError `invalid_argument` */
 export function checkClusterName(name: unknown): asserts name is string {
   if (typeof name !== "string" || !clusterNamePattern.test(name)) {
     refuse("cluster name", name, "use 1 to 128 letters, digits, '_', '.' or '-'");
@@ -51,8 +60,9 @@ export function checkClusterName(name: unknown): asserts name is string {
 }
 
 /**
- * A key: 1 to 512 bytes of UTF-8 without control characters. One pass and no allocation, because
- * it runs for every call that enters a node. @throws LatticeError `invalid_argument`
+ * Validates a key: 1 to 512 bytes of UTF-8 without control characters. One pass and no allocation,
+ * because it runs for every call that enters a node.
+ * @throws LatticeError `invalid_argument`
  */
 export function checkKey(key: unknown): asserts key is string {
   if (typeof key !== "string") refuse("key", key, "a key is a string");

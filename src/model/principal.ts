@@ -5,15 +5,16 @@
 import { LatticeError } from "./error.ts";
 import { shown } from "./shown.ts";
 
-/** Somebody whom a node has recognized. */
+/** The authenticated identity of a client. */
 export interface Principal {
-  /** Its name, 1 to 256 characters; what functions see as `ctx.caller.principal`. */
+  /** The principal's name, 1 to 256 characters; what functions see as `ctx.caller.principal`. */
   readonly id: string;
-  /** @default call, query and watch everything */
+  /** What the principal may do. @default call, query and watch everything */
   readonly grants?: readonly Grant[] | undefined;
   /**
-   * When it has to show new credentials, in milliseconds since the epoch. Clients are asked for them
-   * in time. @default never
+   * When the client must present new credentials, in milliseconds since the epoch. Clients are
+   * asked for them in time.
+   * @default never
    */
   readonly expiresAt?: number | undefined;
 }
@@ -21,16 +22,19 @@ export interface Principal {
 /** Permissions, for some functions and keys. */
 export interface Grant {
   readonly may: Permission | readonly Permission[];
-  /** Names of functions; a `*` at the end stands for any rest. @default all functions */
+  /**
+   * The names of the functions that the grant covers. A trailing `*` matches any suffix.
+   * @default all functions
+   */
   readonly functions?: string | readonly string[] | undefined;
-  /** Beginnings of keys. @default all keys */
+  /** The key prefixes that the grant covers. @default all keys */
   readonly keys?: string | readonly string[] | undefined;
 }
 
 /**
- * `call` handlers, ask a `query`, `watch` state, queries or events, `list` keys with their indexed values;
- * `observe` metrics and status of the cluster, `operate` it, `deploy` code to it. The last three concern no
- * function and no key.
+ * What a grant can allow: `call` handlers, ask a `query`, `watch` state, queries or events, `list`
+ * keys with their indexed values; `observe` metrics and status of the cluster, `operate` it,
+ * `deploy` code to it. The last three concern no function and no key.
  */
 export type Permission = "call" | "query" | "watch" | "list" | "observe" | "operate" | "deploy";
 
@@ -63,7 +67,7 @@ export function isGranted(
   );
 }
 
-/** The error for somebody who lacks a grant. */
+/** Builds the `permission_denied` error for a principal that lacks a grant. */
 export function denial(
   { id }: Principal,
   permission: Permission,

@@ -1,15 +1,24 @@
 /**
- * Queries that no definition names, but clients may ask and watch. No handler's name can start like
- * these.
+ * The names of built-in queries that clients may call and watch. No handler's name can start with a
+ * parenthesis.
  */
 
-/** Keys, matches or totals of a function. Any node answers, whatever the key of the call is. */
+/**
+ * The built-in query behind `keys`, `find` and `total`. Any node answers it, whatever the call's
+ * key.
+ */
 export const searchOperation = "(search)";
-/** Events of one key. */
+/** The built-in query that reads a key's events. */
 export const eventsOperation = "(events)";
-/** All that the editors of a key's document ask (`documents.ts`). It is repeated like a query. */
+/**
+ * The built-in operation for all requests of document editors (`documents.ts`). It is retried like
+ * a query.
+ */
 export const documentOperation = "(document)";
-/** The broadcasts of one key. It can only be watched, and each `snapshot` is one of them. */
+/**
+ * The built-in query for a key's broadcasts. It can only be watched, and each `snapshot` message
+ * carries one broadcast.
+ */
 export const broadcastsOperation = "(broadcasts)";
 
 export function isReading(operation: unknown): boolean {

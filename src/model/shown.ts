@@ -5,7 +5,7 @@ import { isThenable } from "./any-realm.ts";
 
 const lengthMax = 64;
 
-/** `7400`, `the string "7400"`, `undefined`, `object` … */
+/** Formats a value for an error message: `7400`, `the string "7400"`, `undefined`, `object` … */
 export function shown(value: unknown): string {
   if (typeof value === "string") return `the string ${JSON.stringify(value.slice(0, lengthMax))}`;
   const isPlain = typeof value === "number" || typeof value === "boolean" || value === null;

@@ -15,8 +15,8 @@ export function compareTerms(a: Term | undefined, b: Term | undefined): number {
 }
 
 /**
- * Numbers are counted in eras (rule 28 of `replication/README.md`): a takeover that rests on disks
- * begins a new one, so that a disk which comes back late never holds a later term.
+ * The number of terms in an era. A takeover based on disks starts a new era, so that a disk which
+ * returns late never holds a later term (rule 28 of `replication/README.md`).
  */
 const eraLength = 2 ** 24;
 
@@ -24,7 +24,7 @@ export function eraOf(term: Term | undefined): number {
   return Math.floor((term?.number ?? 0) / eraLength);
 }
 
-/** The first number of the era after that of `number`. */
+/** Returns the first term number of the era after the one that contains `number`. */
 export function nextEra(number: number): number {
   return (Math.floor(number / eraLength) + 1) * eraLength;
 }

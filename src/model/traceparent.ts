@@ -9,29 +9,32 @@
  */
 const pattern = /^00-(?!0{32})[0-9a-f]{32}-(?!0{16})[0-9a-f]{16}-[0-9a-f]{2}$/;
 
-/** Later versions start the same way and may continue after a dash; "ff" is not a version. */
+/**
+ * Matches a traceparent of a version after 00. Later versions start the same way and may continue
+ * after a dash; "ff" is not a version.
+ */
 const laterPattern =
   /^(?!00|ff)[0-9a-f]{2}-(?!0{32})[0-9a-f]{32}-(?!0{16})[0-9a-f]{16}-[0-9a-f]{2}(-|$)/;
 /** Flags that version 00 knows: the trace is recorded; its id was drawn at random. */
 const knownFlags = 0x03;
-/** The only one that a later version has in common with it. */
+/** The "sampled" flag, the only one that is kept from a traceparent of a later version. */
 const sampled = 0x01;
 
-/** Hexadecimal digits of the ids. */
+/** The length of a trace id in hexadecimal digits. */
 export const traceIdDigits = 32;
 export const spanIdDigits = 16;
 const traceIdAt = 3;
 const spanIdAt = traceIdAt + traceIdDigits + 1;
 const flagsAt = spanIdAt + spanIdDigits + 1;
 
-/** Whether `text` has the form above; ids of only zeros are invalid. */
+/** Whether `text` is a W3C traceparent of version 00; ids of only zeros are invalid. */
 export function isTraceparent(text: unknown): text is string {
   return typeof text === "string" && pattern.test(text);
 }
 
 /**
- * Converts a `traceparent` header, possibly of a later version, to the form above. `undefined` for
- * a malformed one: the standard then requires a new trace.
+ * Converts a `traceparent` header, possibly of a later version, to version 00. `undefined` for a
+ * malformed one: the standard then requires a new trace.
  */
 export function readTraceparent(header: string): string | undefined {
   const isLater = laterPattern.test(header);
@@ -46,12 +49,12 @@ export function firstFlags(traceId: string, share: number): string {
   return parseInt(traceId.slice(-8), 16) < share * 2 ** 32 ? "01" : "00";
 }
 
-/** @param traceparent one that has the form */
+/** Returns the trace id of a valid traceparent. */
 export function traceIdOf(traceparent: string): string {
   return traceparent.slice(traceIdAt, traceIdAt + traceIdDigits);
 }
 
-/** @param traceparent one that has the form */
+/** Returns the span id of a valid traceparent. */
 export function spanIdOf(traceparent: string): string {
   return traceparent.slice(spanIdAt, spanIdAt + spanIdDigits);
 }

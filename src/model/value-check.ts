@@ -53,7 +53,9 @@ export function checkOptionalValue(value: unknown, path: string): Value | undefi
   return value === undefined ? undefined : checkValue(value, path);
 }
 
-/** Marks `ctx.state` and its fields, which are easily taken for their values. */
+/**
+ * Marks `ctx.state` and its fields, so that using one in place of its value gives a helpful error.
+ */
 export const liveState = Symbol("live state");
 
 /** One traversal of a value; `keys` and `containers` are the path from its root. */
@@ -216,7 +218,10 @@ function refuse(walk: Walk, problem: string): never {
   throw new DataError("invalid_argument", spell(walk), problem);
 }
 
-/** `line.items[3]["odd key"]`, shortened in the middle if it is very long. */
+/**
+ * Formats the current path for an error message, such as `line.items[3]["odd key"]`, shortened in
+ * the middle if it is very long.
+ */
 function spell(walk: Walk): string {
   let text = walk.path;
   for (const key of walk.keys) {

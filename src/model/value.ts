@@ -13,7 +13,10 @@ export type Value =
 
 export const maxValueDepth = 64;
 
-/** The whole state of a key nests values inside fields, up to 8 nested maps, and a set or map. */
+/**
+ * The maximum depth of a key's whole state, which nests values inside fields, up to 8 nested maps,
+ * and a set or map.
+ */
 export const maxStateDepth = maxValueDepth + 10;
 
 /**

@@ -17,8 +17,8 @@ export function forkWriter(random: Random): WriterId {
 }
 
 /**
- * Whether it numbers the commits of a term, which are all in the partition's stream, one term after
- * the other.
+ * Whether a writer id belongs to a primary's term rather than a fork. The commits of terms are all
+ * in the partition's stream, in order.
  */
 export function isTermWriter(writer: WriterId): boolean {
   return writer % 2 === 0;

@@ -46,7 +46,7 @@ export function drivenHandle(
   });
 }
 
-/** The same client, driven. */
+/** Wraps a client so that virtual time passes while its operations are awaited. */
 export function drivenClient<F>(time: VirtualTime, client: Client<F>): Client<F> {
   const handles = client as unknown as HandleMaker;
   const close = (): Promise<void> => time.settled(client.close());
@@ -71,7 +71,7 @@ export function drivenClient<F>(time: VirtualTime, client: Client<F>): Client<F>
   return asyncDisposable(driven, close);
 }
 
-/** The same searches, driven. */
+/** Wraps a searcher so that virtual time passes while its results are awaited. */
 export function drivenSearcher<F>(time: VirtualTime, inner: () => Searcher<F>): Searcher<F> {
   return {
     keys: (name, options) => drivenIterable(time, inner().keys(name, options)),
@@ -97,7 +97,7 @@ function drivenIterable<T>(time: VirtualTime, inner: AsyncIterable<T>): AsyncIte
   return { [Symbol.asyncIterator]: () => drivenIterator(time, inner[Symbol.asyncIterator]()) };
 }
 
-/** The same iterator, but virtual time passes while its next value is awaited. */
+/** Wraps an iterator so that virtual time passes while its next value is awaited. */
 export function drivenIterator<T>(
   time: VirtualTime,
   inner: AsyncIterator<T>,

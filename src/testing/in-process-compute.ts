@@ -15,7 +15,10 @@ export class InProcessCompute implements Compute {
     this.#time = time;
   }
 
-  /** One instance serves all nodes, so that modules are loaded in a fixed order. */
+  /**
+   * Runs a computation after all earlier ones. One instance serves all nodes, so that modules are
+   * loaded in a fixed order.
+   */
   run({ module, input, signal }: ComputeRun): Promise<Uint8Array> {
     const end = this.#last.then(() => runModule({ module, input }));
     this.#last = end;

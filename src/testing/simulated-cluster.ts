@@ -29,19 +29,22 @@ import { SimulatedNetwork } from "./simulated-network.ts";
 export interface SimulatedClusterOptions {
   readonly functions: Functions;
   readonly seed: number;
-  /** A power of two. @default 32 */
+  /** The number of partitions, a power of two. @default 32 */
   readonly partitionCount?: number;
   readonly replicas?: number;
   /** A logger for one boot of a node. @default silent */
   readonly logger?: (node: NodeId) => Logger;
-  /** @default true */
+  /**
+   * Whether the network checks that senders leave frames unchanged after sending them.
+   * @default true
+   */
   readonly verifyFrames?: boolean;
   /** The usual delay between any two hosts. @default a local network */
   readonly link?: LinkModel;
   readonly buggify?: Buggify;
-  /** Each node writes down what it holds, and its disk outlives its processes. @default false */
+  /** Gives each node a virtual disk that survives its restarts. @default false */
   readonly hasDisks?: boolean;
-  /** For functions that do not set `acks`. */
+  /** The default for functions that do not set `acks`. */
   readonly acks?: Acks;
 }
 
@@ -50,7 +53,7 @@ export interface StartOptions {
   /** Nodes to join through; if there are none, it creates a cluster. */
   readonly join: readonly NodeId[];
   /**
-   * If given, a cluster is created once so many nodes see each other and none belongs to one.
+   * If given, a cluster is created once this many nodes see each other and none belongs to one.
    * Otherwise a joining node waits for ever, so that it never creates a second cluster.
    */
   readonly createWith?: number;
@@ -58,16 +61,19 @@ export interface StartOptions {
   readonly functions?: Functions | undefined;
 }
 
-/** `fatal`: it stopped by itself; see `problem`. */
+/**
+ * The state of a simulated process. `fatal` means that it stopped itself, for the reason in
+ * `Life.problem`.
+ */
 export type LifeState = "up" | "paused" | "crashed" | "left" | "fatal";
 
 /** One process of a node. */
 export interface Life {
   readonly id: NodeId;
-  /** Virtual time. */
+  /** The virtual time at which the process started. */
   readonly startedAt: number;
   readonly platform: VirtualNode;
-  /** `undefined` until its port is bound. */
+  /** The process's node; `undefined` until its port is bound. */
   node: LatticeNode | undefined;
   state: LifeState;
   problem: LatticeError | undefined;
@@ -75,7 +81,7 @@ export interface Life {
 
 const port = 7400;
 const partitionCountDefault = 32;
-/** Longer than any run. */
+/** A duration longer than any simulation. */
 const foreverMs = 365 * 24 * 3_600_000;
 
 export class SimulatedCluster {
@@ -85,9 +91,9 @@ export class SimulatedCluster {
   readonly #compute: InProcessCompute;
   /** The latest process of every node. */
   readonly #lives = new Map<NodeId, Life>();
-  /** All processes, for totals. */
+  /** Every process that was ever started, including ended ones. */
   readonly allLives: Life[] = [];
-  /** By node; empty without disks. */
+  /** The virtual disk of each node; empty unless `hasDisks` is set. */
   readonly disks = new Map<NodeId, VirtualDisk>();
   #clientCount = 0;
 
@@ -127,7 +133,7 @@ export class SimulatedCluster {
     return nodes;
   }
 
-  /** @throws LatticeError `not_found` */
+  /** Returns the latest process of a node. @throws LatticeError `not_found` for an unknown id */
   life(id: NodeId): Life {
     const life = this.#lives.get(id);
     if (life !== undefined) return life;
@@ -212,7 +218,7 @@ export class SimulatedCluster {
     return disk;
   }
 
-  /** Kills the machine: peers are not told, and its disk keeps only what was synced. */
+  /** Kills the machine: peers are not notified, and its disk keeps only what was synced. */
   powerOff(id: NodeId): void {
     const life = this.life(id);
     if (life.state !== "up" && life.state !== "paused") return;
@@ -223,7 +229,7 @@ export class SimulatedCluster {
     life.node?.endReaders();
   }
 
-  /** SIGSTOP. */
+  /** Suspends a node's process, as SIGSTOP does. */
   pause(id: NodeId): void {
     const life = this.life(id);
     if (life.state !== "up") return;
@@ -231,7 +237,7 @@ export class SimulatedCluster {
     life.platform.pause();
   }
 
-  /** SIGCONT: overdue timers fire before anything is read. */
+  /** Resumes a paused process, as SIGCONT does. Overdue timers fire before any input is read. */
   resume(id: NodeId): void {
     const life = this.life(id);
     if (life.state !== "paused") return;
@@ -239,7 +245,7 @@ export class SimulatedCluster {
     life.platform.resume();
   }
 
-  /** Leaves in order; resolves when the node is gone. */
+  /** Makes a node leave gracefully; resolves when it has stopped. */
   async leave(id: NodeId): Promise<void> {
     const life = this.life(id);
     if (life.node === undefined || life.state !== "up") return;
@@ -281,7 +287,7 @@ export class SimulatedCluster {
   }
 }
 
-/** Ignores a node that was killed while it left. */
+/** Marks a process as having left, unless it was killed while leaving. */
 function noteLeft(life: Life): void {
   if (life.state === "up") life.state = "left";
 }

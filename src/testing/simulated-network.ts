@@ -18,7 +18,9 @@ export type FrameTap = (from: string, to: string, frame: Uint8Array, connection:
 const linkDelayMsMax = 2_000;
 
 export class SimulatedNetwork {
-  /** The faults by pairs of hosts: `cut`, `heal`, `reset`, `setLink` … */
+  /**
+   * The underlying network, for faults between pairs of hosts: `cut`, `heal`, `reset`, `setLink` …
+   */
   readonly paths: MemoryNetwork;
   #tap: FrameTap | undefined;
   #connectionCount = 0;
@@ -46,7 +48,10 @@ export class SimulatedNetwork {
     this.#tap = tap;
   }
 
-  /** The transport of one process on the host `name`; `timers` are its `input`. */
+  /**
+   * Returns the transport of one process on the host `name`. Pass the process's `input` timers,
+   * which deliver its frames.
+   */
   transportFor(name: string, timers: Timers): Transport {
     const inner = this.paths.transportFor(name, timers);
     return {
@@ -108,13 +113,13 @@ export function jitteryLink(medianMs: number, sigma: number, bytesPerMs = 1_000_
   };
 }
 
-/** Box and Muller (1958). */
+/** Draws from the standard normal distribution, by the method of Box and Muller (1958). */
 function normal(random: Random): number {
   const radius = Math.sqrt(-2 * Math.log(1 - random()));
   return radius * Math.cos(2 * Math.PI * random());
 }
 
-/** `ws://name:port` or `name:port`. */
+/** Extracts the host name from `ws://name:port` or `name:port`. */
 function hostOf(address: string): string {
   const start = address.startsWith("ws://") ? 5 : 0;
   return address.slice(start, address.lastIndexOf(":"));

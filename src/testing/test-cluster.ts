@@ -143,6 +143,7 @@ export interface TestCluster<F extends Functions> extends AsyncDisposable {
    * @throws LatticeError `not_found` for an unknown node
    */
   pause(node: string): void;
+  /** Resumes a paused node. @throws LatticeError `not_found` for an unknown node */
   resume(node: string): void;
   /**
    * Cuts all paths between nodes of different groups; clients keep theirs.

@@ -24,16 +24,22 @@ export type AskDocument = (
   options: { readonly timeoutMs: number; readonly signal: AbortSignal },
 ) => Promise<unknown>;
 
-/** While a promise of its methods is open, the link asks for nothing more. */
+/**
+ * The editor that a `DocumentLink` reports to. The link stops polling while a promise from these
+ * callbacks is pending.
+ */
 export interface LinkOwner {
-  /** What the editor has, at least. */
+  /** Returns a Yjs state vector of content that the editor is known to have. */
   vector(): Uint8Array;
   joined(joined: Joined): void | Promise<void>;
   news(news: DocumentNews): void | Promise<void>;
-  /** So many more of the updates that were given to `send` are committed. */
+  /** Reports that `count` more of the updates passed to `send` are committed. */
   saved(count: number): void;
   refused(reason: string): void;
-  /** Trying again would not help. @param isOfEdit reading may still be possible */
+  /**
+   * Reports that the link has failed permanently.
+   * @param isOfEdit an edit failed, so reading may still be possible
+   */
   ended(error: LatticeError, isOfEdit: boolean): void;
 }
 
@@ -43,12 +49,18 @@ interface Outgoing {
   readonly holdsSaved?: boolean;
 }
 
-/** Of a first attempt. It doubles, for large documents on slow networks. */
+/**
+ * The time limit of a request's first attempt. It doubles on retries, for large documents on slow
+ * networks.
+ */
 const timeoutMs = 10_000;
 const doublingsMax = 4;
 const backOff: BackOff = { baseMs: 100, maxMs: 2_000 };
 const callBytesMax = 512 * 1024;
-/** For how long updates wait for what they build on, which a fork may still bring. */
+/**
+ * How long an update is retried while the node lacks edits that it depends on, which merging a fork
+ * may still supply.
+ */
 export const mergePatienceMs = 60_000;
 const finalCodes = [
   "permission_denied",
@@ -75,7 +87,7 @@ export class DocumentLink {
   #isEnding = false;
   #stuckAt: number | undefined;
 
-  /** @param document the id of the one that the editor has, or 0 */
+  /** @param document the id of the document that the editor already has, or 0 */
   constructor(platform: Platform, ask: AskDocument, owner: LinkOwner, document: number) {
     this.#platform = platform;
     this.#askDocument = ask;
@@ -93,22 +105,26 @@ export class DocumentLink {
     });
   }
 
-  /** Only after it has joined. */
+  /** Queues an edit for the node. Call this only after the link has joined. */
   send(update: Uint8Array): void {
     this.#enqueue({ update, isRepair: false });
   }
 
   /**
-   * Sends all that the editor has and the node lacked when it joined. That goes last, so that the updates
-   * in it are judged one by one, unless they cannot do without it.
-   * @param holdsSaved as in `EditRequest`; only if its unsaved edits are also given to `send`
+   * Queues an update with everything that the node lacked when the editor joined. It goes last, so
+   * that queued edits are validated one by one, unless they depend on it.
+   * @param holdsSaved as in `EditRequest`; set it only if the unsaved edits are also passed to
+   *   `send`
    */
   repair(update: Uint8Array, { holdsSaved = false } = {}): void {
-    // No items, no deletes.
+    // An empty Yjs update takes two bytes.
     if (update.length > 2) this.#enqueue({ update, isRepair: true, holdsSaved });
   }
 
-  /** Only the newest is sent, and only once: editors repeat theirs. */
+  /**
+   * Sends the editor's newest awareness state. It is not retried, because editors repeat it
+   * periodically.
+   */
   tell(entry: AwarenessEntry): void {
     this.#untold = entry;
     if (!this.#isTelling) void this.#tellAll();
@@ -188,7 +204,10 @@ export class DocumentLink {
     );
   }
 
-  /** The editor has seen more than the node has: a fork that is not merged yet, or one that is lost. */
+  /**
+   * Backs off after an edit was rejected because the editor is ahead of the node, as after a fork
+   * that is unmerged or lost. Rethrows other errors.
+   */
   async #wait(error: LatticeError, { isRepair }: Outgoing): Promise<undefined> {
     const why = rejectionOf(error);
     const now = this.#platform.clock.now();

@@ -29,18 +29,19 @@ export type SharedState<F> = F extends { readonly state: infer S }
     }
   : never;
 
-/** What the listeners of a document are told. */
+/** The events of an open document, with the arguments of their listeners. */
 export interface DocumentEvents {
   /** `isSaved` or `canWrite` has changed. */
   status: [];
   /** An edit of yours is being undone, for this reason. */
   refused: [reason: string];
   /**
-   * The content was loaded anew, since it has been compacted or deleted, and your unsaved edits were merged
-   * into it. Those of `state` are the same types. Get nested ones again, and clear a `Y.UndoManager`.
+   * The document was reloaded because it had been compacted or deleted, and your unsaved edits were
+   * merged into it. The shared types in `state` stay valid. Get nested ones again, and clear any
+   * `Y.UndoManager`.
    */
   replaced: [];
-  /** It follows the cluster no more; with an error unless you have closed it. */
+  /** The document has stopped synchronizing. `error` is `undefined` if you closed it. */
   closed: [error: LatticeError | undefined];
 }
 
@@ -48,15 +49,18 @@ export interface DocumentEvents {
 export interface LiveDocument<F> extends AsyncDisposable {
   readonly state: SharedState<F>;
   readonly doc: Y.Doc;
-  /** Who has it open, with what they say of themselves, such as a name and a cursor. */
+  /** The Yjs awareness: who has the document open, with details such as a name and a cursor. */
   readonly awareness: Awareness;
-  /** Without it your edits are refused. */
+  /** Whether this client may edit the document. If not, its edits are refused. */
   readonly canWrite: boolean;
   /** Whether the cluster has answered all your edits. */
   readonly isSaved: boolean;
-  /** Resolves when `isSaved`. @throws LatticeError if the document is closed first */
+  /**
+   * Resolves when the cluster has answered all your edits.
+   * @throws LatticeError if the document is closed first
+   */
   saved(): Promise<void>;
-  /** @returns a function that removes the listener */
+  /** Adds a listener for an event of the document. @returns a function that removes the listener */
   on<E extends keyof DocumentEvents>(
     event: E,
     listener: (...told: DocumentEvents[E]) => void,

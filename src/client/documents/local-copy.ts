@@ -1,21 +1,21 @@
 /**
- * A client's copy of a document as updates: those that the cluster has, apart from those that it may not
- * have. If the document is replaced, the second are put into words against the first (`replace.ts`).
+ * A client's copy of a document, as two lists of updates: saved and unsaved. If the document is
+ * replaced, the unsaved ones are converted to patches against the saved ones (`replace.ts`).
  */
 import type { Joined } from "../../model/documents.ts";
 
 export type CopyHead = Pick<Joined, "document" | "fields" | "canWrite">;
 
-/** A copy is what a list of these adds up to. */
+/** One change to a local copy of a document. Replaying the records in order rebuilds the copy. */
 export type CopyRecord =
   | { readonly type: "head"; readonly head: CopyHead }
   | { readonly type: "received" | "edited"; readonly updates: readonly Uint8Array[] }
   | { readonly type: "saved"; readonly count: number };
 
-/** Where a copy outlasts its page. Never rejects. */
+/** Storage that keeps a document's local copy across page loads. Its methods never reject. */
 export interface CopyStore {
   readonly records: readonly CopyRecord[];
-  /** @param record the latest; `undefined`: all of the copy is new */
+  /** Appends `record` to the stored copy, or rewrites the whole copy if there is no record. */
   write(copy: LocalCopy, record?: CopyRecord): Promise<void>;
   close(): Promise<void>;
 }
@@ -35,7 +35,7 @@ export class LocalCopy {
     for (const record of records) this.#apply(record);
   }
 
-  /** Whether one update would be much smaller than those that it has. */
+  /** Whether the saved updates have grown enough to be worth merging into one. */
   get isLong(): boolean {
     return this.#savedBytes > 2 * (this.saved[0]?.length ?? 0) + slackBytes;
   }

@@ -29,16 +29,19 @@ export interface DocumentHost extends Pick<HandleCallee, "call"> {
   readonly platform: Platform;
   readonly presence: { readonly status: { readonly connected: boolean } };
   readonly isClosing: boolean;
-  /** What it closes before itself. */
+  /** The open documents and other resources that the client closes before it closes itself. */
   readonly dependants: Set<{ close(): Promise<void> }>;
 }
 
 const openMsMax = 30_000;
 const closeMsMax = 5_000;
-/** Before edits that cannot be saved are dropped: an observer may make them again at once. */
+/**
+ * The delay before refused edits are dropped. It prevents a tight loop if an observer makes them
+ * again at once.
+ */
 const dropMs = 1_000;
 
-/** @throws LatticeError as `Client.open` says */
+/** Opens a key's document and waits for its content. @throws LatticeError as `Client.open` says */
 export async function openDocument<F>(
   host: DocumentHost,
   functionName: string,
@@ -64,7 +67,7 @@ class OpenDocument {
   #link: DocumentLink | undefined;
   /** The link has joined, and been given all unsaved updates. */
   #isSending = false;
-  /** Takes the updates that a replacement makes, in place of the copy. */
+  /** Collects local updates while the document is being replaced; otherwise `undefined`. */
   #merged: Uint8Array[] | undefined;
   #end: LatticeError | undefined;
 
@@ -135,7 +138,10 @@ class OpenDocument {
     await this.#finish();
   }
 
-  /** @param replacing loads all anew, and says what becomes of unsaved edits */
+  /**
+   * Starts a new link for the document.
+   * @param replacing if set, reloads the document, and merges or drops unsaved edits
+   */
   #connect(replacing?: "merge" | "drop"): void {
     let next = replacing;
     const owner: LinkOwner = {
@@ -174,13 +180,13 @@ class OpenDocument {
       return;
     }
     if (!this.#isSending) for (const update of this.#copy.unsaved) link.send(update);
-    // With one update, all that it has is what it has just been sent.
+    // A single saved update is the one that the node has just sent, so it needs no repair.
     const hadContent = this.#isSending || this.#copy.saved.length > 1;
     if (canWrite && hadContent)
       link.repair(Y.encodeStateAsUpdate(this.doc, vector), { holdsSaved: true });
     this.#isSending = true;
     this.#showFields();
-    // Under a new clock, since the others may have been told that it has gone.
+    // Advances the awareness clock, because other editors may think that this one has left.
     this.#guard(() => this.awareness.setLocalState(this.awareness.getLocalState()));
     this.#emit("status");
   }
@@ -218,7 +224,7 @@ class OpenDocument {
     const { doc, awareness } = this;
     const patches = unsaved === "merge" ? unsavedPatches(this.#copy, joined.vector) : [];
     const merged: Uint8Array[] = [];
-    // What observers write into the old document goes with it.
+    // Edits that observers make to the old document are discarded with it.
     this.#merged = [];
     this.#guard(() => wipe(doc, this));
     this.#merged = merged;
@@ -255,7 +261,10 @@ class OpenDocument {
     ]);
   };
 
-  /** When they are asked for, since a list may also be taken as a `Y.XmlFragment`. */
+  /**
+   * Defines the fields of `state` as lazy getters, because the user may instead open a list as a
+   * `Y.XmlFragment`.
+   */
   #showFields(): void {
     for (const [name, kind] of Object.entries(this.#copy.head?.fields ?? {})) {
       const get = (): unknown => rootOf(this.doc, name, sharedTypes[kind]);
@@ -273,7 +282,10 @@ class OpenDocument {
     }
   }
 
-  /** The application's listeners must not stop the exchange. */
+  /**
+   * Runs code that calls the application's listeners, and logs their errors so that synchronization
+   * continues.
+   */
   #guard(run: () => void): void {
     try {
       run();
@@ -285,7 +297,10 @@ class OpenDocument {
     }
   }
 
-  /** Resolves with false when the time is over; rejects when the document is closed. */
+  /**
+   * Waits for a condition. Resolves with false after `limitMs`, and rejects if the document is
+   * closed.
+   */
   #until(isReached: () => boolean, limitMs?: number): Promise<boolean> {
     return new Promise((resolve, reject) => {
       const look = (isLate = false): void => {
@@ -316,7 +331,7 @@ class OpenDocument {
   }
 
   #newClientId(): number {
-    // Also above those that a primary takes because the ones before them are in use.
+    // Leaves a margin for the ids that a primary takes when its reserved ones are in use.
     const first = 2 * restoringIdsEnd;
     return first + Math.floor(this.#host.platform.random() * (editorIdsEnd - first));
   }
@@ -326,7 +341,9 @@ function headOf({ document, fields, canWrite }: Joined): NonNullable<LocalCopy["
   return { document, fields, canWrite };
 }
 
-/** A bad state must not hide those that came with it. */
+/**
+ * Whether an awareness entry holds usable JSON. One bad entry would otherwise fail its whole batch.
+ */
 function isReadable([, , state]: AwarenessEntry): boolean {
   try {
     JSON.stringify(JSON.parse(state));

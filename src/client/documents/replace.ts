@@ -1,4 +1,4 @@
-/** Moves an editor from a document that is no more to the present one. */
+/** Moves an editor from a compacted or deleted document to its replacement. */
 import * as Y from "yjs";
 import { patchesOf, type Patches } from "../../state/documents/patch.ts";
 import { keepFormatting } from "../../state/documents/text.ts";
@@ -10,7 +10,11 @@ export function applyAll(doc: Y.Doc, updates: readonly Uint8Array[], origin?: un
     Y.transact(doc, () => updates.forEach((update) => Y.applyUpdate(doc, update)), origin, false);
 }
 
-/** @param vector of the present document, which says what had arrived although no answer did */
+/**
+ * Converts a copy's unsaved edits to patches for the replacement document.
+ * @param vector the replacement's state vector, which reveals edits that arrived but were never
+ *   acknowledged
+ */
 export function unsavedPatches({ saved, unsaved }: LocalCopy, vector: Uint8Array): Patches {
   const clocks = Y.decodeStateVector(vector);
   const arrivedCount =
@@ -24,8 +28,9 @@ export function unsavedPatches({ saved, unsaved }: LocalCopy, vector: Uint8Array
 }
 
 /**
- * What `some` of the updates have changed. The others may repeat them: a node shows an edit before it is on
- * disk, and may lose it afterwards. So the state before them is found by their ids, not by leaving them out.
+ * Returns the changes made by `some` of `all` updates, as patches. Other updates may duplicate
+ * them, because a node relays an edit before it is on disk and may then lose it. So the earlier
+ * state is found by their ids, not by leaving them out.
  */
 function patchesAmong(all: readonly Uint8Array[], some: readonly Uint8Array[]): Patches {
   const document = new Y.Doc();
@@ -53,8 +58,9 @@ export function isAhead(
 }
 
 /**
- * Makes a document as good as new, with the same roots, so that editors stay bound to them. Observers see
- * that all is deleted; then the deleted items go too, or later edits would name them as neighbours.
+ * Empties a document but keeps its root types, so that editors stay bound to them. Observers see
+ * that all is deleted; then the deleted items are purged, or later edits would name them as
+ * neighbours.
  */
 export function wipe(doc: Y.Doc, origin: unknown): void {
   try {

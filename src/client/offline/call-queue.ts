@@ -1,7 +1,7 @@
 /**
- * Calls that outlast their page. All tabs append to one queue, and whichever holds the lock sends them, one
- * after the other. Each has an idempotency key, so it may be sent again for as long as nodes remember that.
- * To know for how long, it is marked before it first leaves.
+ * Calls that outlast their page. All tabs append to one queue, and whichever holds the lock sends
+ * them, one after the other. Each has an idempotency key, so it may be sent again for as long as
+ * nodes remember that. To enforce that, its time is stored before it is first sent.
  */
 import type { HandleCall, HandleCallee } from "../../definition/calling/handle.ts";
 import { LatticeError, type ErrorCode, type ErrorDetails } from "../../model/error.ts";
@@ -24,7 +24,10 @@ export interface Sender extends Pick<HandleCallee, "call"> {
 
 type Outcome = Pick<SettledCall, "value" | "error">;
 
-/** Between tabs. Without an id: there is a new call. */
+/**
+ * A message between tabs: the outcome of the call `id`, or, without an id, news that a call was
+ * queued.
+ */
 interface Notice {
   readonly id?: string;
   readonly value?: unknown;
@@ -32,12 +35,18 @@ interface Notice {
     (ErrorDetails & { readonly code: ErrorCode; readonly message: string }) | undefined;
 }
 
-/** Nodes remember an idempotency key for ten minutes at least; the rest is for the way there. */
+/**
+ * How long a stored call may be resent. Nodes remember its idempotency key for ten minutes; one is
+ * left for transit.
+ */
 export const resendMsMax = 9 * 60 * 1_000;
-/** A refusal may last, as that of a key with all its timers set, and later calls wait behind it. */
+/** A stored call fails after being refused for this long, because it blocks all later calls. */
 export const refusedMsMax = 60_000;
 const lookMs = 250;
-/** Not `unavailable`: calls wait for a majority as they do for a connection. */
+/**
+ * The errors that count towards `refusedMsMax`. `unavailable` does not: calls wait for a majority
+ * as they do for a connection.
+ */
 const refusalCodes: readonly ErrorCode[] = ["overloaded", "aborted"];
 const passingCodes: readonly ErrorCode[] = ["deadline_exceeded", "indeterminate", "cancelled"];
 
@@ -83,7 +92,10 @@ export class CallQueue {
     }).finally(() => this.#waiting.delete(id));
   }
 
-  /** Ends an attempt that the client would otherwise repeat by itself, perhaps after a night's sleep. */
+  /**
+   * Aborts the current attempt if it is disconnected or too old. The client might otherwise retry
+   * it after nodes have forgotten its idempotency key.
+   */
   checkAttempt(): void {
     if (this.#attempt === undefined) return;
     const isOver = !this.#sender.links.isConnected || this.#isForgotten(this.#attempt.sentAt);
@@ -105,7 +117,10 @@ export class CallQueue {
     if (!this.#end.signal.aborted) this.#running ??= this.#run();
   }
 
-  /** Every tab goes on until the queue is empty, since the one that sends may be closed at any time. */
+  /**
+   * Sends stored calls until the queue is empty. Every tab keeps trying, since the sending tab may
+   * close at any time.
+   */
   async #run(): Promise<void> {
     const { timers, logger } = this.#sender.platform;
     while (this.#hasWork && !this.#end.signal.aborted) {
@@ -121,7 +136,7 @@ export class CallQueue {
     this.#running = undefined;
   }
 
-  /** @returns whether none is left */
+  /** Sends stored calls in order, if this tab gets the lock. Returns whether the queue is empty. */
   async #drain(): Promise<boolean> {
     const release = await tryLock(this.#name);
     try {
@@ -132,7 +147,7 @@ export class CallQueue {
         if (outcome === undefined) break;
         this.#report(kept, outcome);
         await this.#database.delete("calls", kept.number!);
-        // Only now: whoever awaits it may leave the page.
+        // The call is deleted first, because the code that awaits it may leave the page.
         this.#settle(kept, outcome);
       }
       return false;
@@ -141,7 +156,7 @@ export class CallQueue {
     }
   }
 
-  /** @returns `undefined` if it has to be tried again */
+  /** Makes one attempt at a stored call. Returns `undefined` if it must be retried. */
   async #send(kept: KeptCall): Promise<Outcome | undefined> {
     const { platform, links } = this.#sender;
     const { call, sentAt = platform.clock.wallNow() } = kept;
@@ -157,12 +172,12 @@ export class CallQueue {
     } catch (thrown) {
       const error = thrown as LatticeError;
       if (!isPassing(error)) return { error };
-      // It may have run, now or earlier: the mark stays, and ends the repeats.
+      // The call may have run, so `sentAt` stays and limits how long it is retried.
       if (error.indeterminate || kept.sentAt !== undefined) return undefined;
       let { refusedMs = 0 } = kept;
       if (refusalCodes.includes(error.code)) refusedMs += platform.clock.now() - begunAt + lookMs;
       if (refusedMs >= refusedMsMax) return { error };
-      // It has not run, so it needs no mark.
+      // The call has not run, so it is stored without `sentAt`.
       await this.#store({ ...kept, refusedMs });
       return undefined;
     }
@@ -188,13 +203,16 @@ export class CallQueue {
     return this.#sender.call({ ...call, options }).finally(() => end.abort());
   }
 
-  /** With a clock that was set back, nobody knows how long ago it was. */
+  /**
+   * Whether nodes may have forgotten a call sent at `sentAt`. Also true if the clock was set back,
+   * since its age is then unknown.
+   */
   #isForgotten(sentAt: number): boolean {
     const ageMs = this.#sender.platform.clock.wallNow() - sentAt;
     return ageMs > resendMsMax || ageMs < -1_000;
   }
 
-  /** On the disk: a mark that a power cut takes back would let the call run twice. */
+  /** Writes a call durably. If a power cut lost its `sentAt`, it could run twice. */
   async #store(kept: KeptCall): Promise<void> {
     try {
       const transaction = this.#database.transaction("calls", "readwrite", {
@@ -226,7 +244,10 @@ export class CallQueue {
   }
 }
 
-/** A handler's own `unauthenticated` names its call; that of a connection passes with new credentials. */
+/**
+ * Whether an error is temporary. A connection's `unauthenticated` is, since new credentials may fix
+ * it; a handler's, which names its call, is not.
+ */
 function isPassing({ code, retryable, call }: LatticeError): boolean {
   return (
     retryable || passingCodes.includes(code) || (code === "unauthenticated" && call === undefined)

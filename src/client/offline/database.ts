@@ -6,11 +6,11 @@ import type { TableMessage } from "../../wire/messages.ts";
 import type { CopyHead, CopyRecord } from "../documents/local-copy.ts";
 
 export interface KeptCall {
-  /** Rises. */
+  /** The call's position in the queue, assigned by IndexedDB. */
   readonly number?: number;
   readonly id: string;
   readonly call: HandleCall;
-  /** Set before it first leaves, by the wall clock. */
+  /** The wall-clock time of the first attempt that may have run, stored before it is sent. */
   readonly sentAt?: number | undefined;
   /** The time of all attempts that were refused, with the pauses after them. */
   readonly refusedMs?: number;
@@ -33,16 +33,16 @@ interface Schema extends DBSchema {
     value: KeptCopy;
     indexes: { entity: string[]; functionName: string; unsavedCount: number };
   };
-  /** By copy and position. */
+  /** The records of document copies, keyed by copy id and position. */
   records: { key: [string, number]; value: CopyRecord };
 }
 
 export type Database = IDBPDatabase<Schema>;
 
-/** What is stored with an earlier one must still open. */
+/** The IndexedDB schema version. Databases of earlier versions must still open. */
 const formatVersion = 1;
 
-/** The types of Node.js have none of this. */
+/** The browser globals used here, which the types of Node.js lack. */
 const browser = globalThis as unknown as {
   readonly indexedDB?: unknown;
   readonly IDBKeyRange: { bound<K>(lower: K, upper: K): K };
@@ -53,7 +53,10 @@ const browser = globalThis as unknown as {
   };
 };
 
-/** @throws LatticeError `failed_precondition` */
+/**
+ * Opens the client's IndexedDB database.
+ * @throws LatticeError `failed_precondition` if storage or Web Locks are unavailable
+ */
 export async function openDatabase(name: string): Promise<Database> {
   if (browser.indexedDB === undefined || browser.navigator?.locks === undefined) {
     throw new LatticeError(
@@ -79,7 +82,9 @@ export function storageFailed(cause: unknown): never {
   throw new LatticeError("failed_precondition", message, { cause });
 }
 
-/** Without waiting for another turn of the page, which may not come. */
+/**
+ * Commits a transaction explicitly, because the page may close before it would commit by itself.
+ */
 export function committed(transaction: {
   readonly done: Promise<void>;
   commit?(): void;
@@ -88,14 +93,14 @@ export function committed(transaction: {
   return transaction.done;
 }
 
-/** All keys from one to another. */
+/** Returns the inclusive IndexedDB key range from `lower` to `upper`. */
 export function between<K>(lower: K, upper: K): K {
   return browser.IDBKeyRange.bound(lower, upper);
 }
 
 /**
- * Takes a lock that ends with the page, unless somebody holds it.
- * @returns what releases it
+ * Takes a Web Lock, which is held at most until the page closes.
+ * @returns a function that releases it, or `undefined` if the lock is taken
  */
 export function tryLock(name: string): Promise<(() => Promise<unknown>) | undefined> {
   return new Promise((resolve, reject) => {

@@ -2,11 +2,15 @@ import type { LatticeError } from "../../model/error.ts";
 
 export interface OfflineOptions {
   /**
-   * Clients of one origin with the same name share their calls and documents. Give each user and each
-   * cluster its own: a kept call is made as whoever is connected then.
+   * The name of the offline store. Clients of one origin with the same name share their calls and
+   * documents. Use one name per user and cluster, because a stored call is sent with the
+   * credentials in use at that time.
    */
   readonly name: string;
-  /** Is told how each kept call has ended, in the tab that sent it: its promise may have gone with its page. */
+  /**
+   * Called with the outcome of each stored call, in the tab that sent it. The call's promise may
+   * have been lost in a reload.
+   */
   readonly onSettled?: ((call: SettledCall) => void) | undefined;
 }
 
@@ -16,6 +20,9 @@ export interface SettledCall {
   readonly operation: string;
   readonly input: unknown;
   readonly value?: unknown;
-  /** With the code `indeterminate` if it was sent, and nobody knows any more whether it ran. */
+  /**
+   * Why the call failed. The code is `indeterminate` if it was sent and its outcome can no longer
+   * be learned.
+   */
   readonly error?: LatticeError;
 }

@@ -12,26 +12,35 @@ import { openDatabase, storageFailed, type Database, type KeptCopy } from "./dat
 import type { OfflineOptions } from "./offline-options.ts";
 import { StoredCopies } from "./stored-copies.ts";
 
-/** What it needs of a client's connection. */
+/** What offline mode needs of a client's connection. */
 export interface OfflineHost extends Sender, DocumentHost {
   readonly table: RoutingTable;
   readonly links: Sender["links"] & { start(): void };
   opened(): Promise<void>;
   close(): Promise<void>;
-  /** @throws LatticeError if no node would take it */
+  /**
+   * Validates a call before it is stored.
+   * @throws LatticeError for an unknown function or an invalid input
+   */
   check(call: HandleCall): void;
   open<F>(functionName: string, key: string, store?: CopyStore): Promise<LiveDocument<F>>;
 }
 
-/** For how long `connect` waits for a node, if it can do without. */
+/** How long `connect` waits for a node before it starts from stored data. */
 const startMs = 1_000;
 const startLookMs = 20;
 const upkeepMs = 2_000;
-/** Then other copies get their turn. Longer than a link waits for a merge. */
+/**
+ * The time allowed for saving one stored copy before the next is tried. It exceeds
+ * `mergePatienceMs`.
+ */
 const saveMsMax = 120_000;
 
 export class Offline {
-  /** The same, but it tells the queue before it dials. */
+  /**
+   * The client's transport, wrapped so that each dial makes the call queue check its current
+   * attempt.
+   */
   readonly transport: Transport;
   readonly #options: OfflineOptions;
   readonly #end = new AbortController();
@@ -40,10 +49,12 @@ export class Offline {
   #copies!: StoredCopies;
   #calls: CallQueue | undefined;
   #storedFunctions: unknown;
-  /** Copies that may not be opened; they are tried again by the next page. */
+  /**
+   * The ids of stored copies that failed permanently. They are retried after the next page load.
+   */
   readonly #givenUp = new Set<string>();
 
-  /** @throws LatticeError `invalid_argument` */
+  /** @throws LatticeError `invalid_argument` for invalid options */
   constructor(options: OfflineOptions, transport: Transport) {
     const { name, onSettled = () => undefined, ...unknown } = { ...options };
     if (
@@ -60,14 +71,17 @@ export class Offline {
     this.transport = {
       listen: transport.listen.bind(transport),
       dial: (...how) => {
-        // Not from within the client's own work.
+        // Deferred, to avoid re-entering the client while it dials.
         this.#host.platform.timers.defer(() => this.#calls?.checkAttempt());
         return transport.dial(...how);
       },
     };
   }
 
-  /** The first time it needs a node, to learn which functions there are. */
+  /**
+   * Opens the storage and starts connecting. Only the first start needs a node, to learn the
+   * cluster's functions.
+   */
   async start(host: OfflineHost): Promise<void> {
     try {
       await this.#start(host);
@@ -97,7 +111,10 @@ export class Offline {
     void this.#keepUp();
   }
 
-  /** Whoever gives a call a time limit or a signal wants it now or never. */
+  /**
+   * Stores and queues a call of a stateful handler. Other calls, and any with a timeout or signal,
+   * are sent directly.
+   */
   readonly call = async (call: HandleCall): Promise<unknown> => {
     const { timeoutMs, signal } = call.options;
     const entry = this.#host.table.functions.get(call.functionName);
@@ -155,7 +172,7 @@ export class Offline {
     );
   }
 
-  /** Edits in documents that no tab has open. */
+  /** Sends the unsaved edits of stored documents that no tab has open. */
   async #saveLeftOver(): Promise<void> {
     for (const copy of await this.#copies.unsaved()) {
       const store = this.#givenUp.has(copy.id) ? undefined : await this.#copies.tryTake(copy);

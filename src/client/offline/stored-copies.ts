@@ -8,7 +8,7 @@ import { between, committed, tryLock, type Database, type KeptCopy } from "./dat
 
 type CopyName = Pick<KeptCopy, "id" | "functionName" | "key">;
 
-/** A page that is being reloaded holds its lock a moment longer. */
+/** How long to wait for a copy's lock, which a reloading page holds for a moment. */
 const reloadMs = 300;
 
 export class StoredCopies {
@@ -20,7 +20,10 @@ export class StoredCopies {
     this.#platform = platform;
   }
 
-  /** The latest free copy, first of those with unsaved edits; or a new one, with what is saved in another. */
+  /**
+   * Locks the newest free copy of a document, preferring those with unsaved edits. If none is free,
+   * creates one from the saved content of another.
+   */
   async take(functionName: string, key: string): Promise<CopyStore> {
     const copies = await this.#database.getAllFromIndex("copies", "entity", [functionName, key]);
     copies.sort(
@@ -48,7 +51,7 @@ export class StoredCopies {
   async tryTake(name: CopyName): Promise<CopyStore | undefined> {
     const release = await tryLock(`latticework copy ${name.id}`);
     if (release === undefined) return undefined;
-    /** Of the next record; at 0 all is written anew. */
+    /** The position of the next record; 0 makes the next write store the whole copy. */
     let position = 0;
     let written = Promise.resolve();
     return {
@@ -72,7 +75,10 @@ export class StoredCopies {
     };
   }
 
-  /** A new document can be begun offline, if the fields of its function are known. */
+  /**
+   * Returns the records of an empty document, so that it can be created offline. Its fields come
+   * from another copy of the same function, if there is one.
+   */
   async #blank(functionName: string): Promise<readonly CopyRecord[]> {
     const other = await this.#database.getFromIndex("copies", "functionName", functionName);
     return other === undefined
@@ -80,7 +86,7 @@ export class StoredCopies {
       : [{ type: "head", head: { ...other.head, document: 0, canWrite: true } }];
   }
 
-  /** Up to the first that could not be written. */
+  /** Reads a copy's records, up to the first gap left by a failed write. */
   async #read(id: string): Promise<readonly CopyRecord[]> {
     const { store } = this.#database.transaction("records");
     const [keys, records] = await Promise.all([

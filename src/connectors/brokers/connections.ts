@@ -4,7 +4,10 @@
  */
 import { unlessAborted } from "../attempt.ts";
 
-/** Longer than a source's pauses, and short enough not to keep a process alive for long. */
+/**
+ * How long an unused connection stays open: longer than a source's pauses, but not long enough to
+ * hold up the exit of a process.
+ */
 const lingerMs = 3_000;
 
 interface Held<C> {

@@ -5,7 +5,9 @@ import { detailsMark } from "../position.ts";
 
 export interface Position {
   readonly sequence: number;
-  /** When the stream was made: a new one of the same name numbers its messages anew. */
+  /**
+   * When the stream was created. A recreated stream of the same name restarts its sequence numbers.
+   */
   readonly created: string;
   /** The time of the stream's newest message when it was last read; "" if unknown. */
   readonly newestTime: string;
@@ -30,8 +32,9 @@ export function hasGaps({ state }: StreamInfo): boolean {
 }
 
 /**
- * A server may report a later `created` after a restart. The stream is still the same if it began before
- * a message that the source has seen in it.
+ * Whether a position belongs to this stream, rather than to an earlier one of the same name. A
+ * server may report a later `created` after a restart. The stream is still the same if it began
+ * before a message that the source has seen in it.
  */
 export function isSameStream({ created, newestTime }: Position, info: StreamInfo): boolean {
   if (created === info.created) return true;
@@ -40,7 +43,10 @@ export function isSameStream({ created, newestTime }: Position, info: StreamInfo
   return times.some((time) => Date.parse(time) > 0 && sortable(time) <= sortable(newestTime));
 }
 
-/** The loss that shows at the ends of the stream, if any. */
+/**
+ * Detects a loss from the stream's identity and its first and last sequence: it was replaced,
+ * rolled back or trimmed.
+ */
 export function lossAtEnds(position: Position, info: StreamInfo): Loss | undefined {
   const { first_seq: first, last_seq: last } = info.state;
   const name = `the stream ${info.config.name}`;

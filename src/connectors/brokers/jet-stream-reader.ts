@@ -1,6 +1,6 @@
 /**
- * Reads a stream through a temporary consumer that acknowledges nothing. The consumer only saves work: it
- * is made anew whenever it is not exactly where the stored position is.
+ * Reads a stream through a temporary consumer that acknowledges nothing. The consumer only saves
+ * work: it is recreated whenever it is not exactly where the stored position is.
  */
 import type {
   Consumer,
@@ -34,14 +34,17 @@ interface Cursor extends Position {
   readonly consumer: Consumer;
   readonly deliveredCount: number;
   readonly pendingCount: number;
-  /** Of the stream, before the consumer was last asked. */
+  /** The stream's last sequence number, as read before the latest request to the consumer. */
   readonly lastSequence: number;
 }
 
-/** The least that the client takes. */
+/** How long a fetch waits for messages. This is the minimum that the NATS client accepts. */
 const expiresMs = 1_000;
 const unusedNanoseconds = 30e9;
-/** Half of what a server buffers, by default, before it cuts off a client as a slow consumer. */
+/**
+ * The size limit of one fetch: half of what a server buffers, by default, before it cuts off a
+ * client as a slow consumer.
+ */
 const fetchBytesMax = 32 * 1024 * 1024;
 /** A batch takes no further fetch once it is this large. */
 const batchBytes = 4 * 1024 * 1024;
@@ -50,7 +53,10 @@ export class JetStreamReader {
   readonly #manager: JetStreamManager;
   readonly #stream: string;
   readonly #allowGaps: boolean;
-  /** The client limits a fetch by count or by bytes, not both. So many messages fit at any size. */
+  /**
+   * The number of largest-size messages that fit in one fetch. The NATS client limits a fetch by
+   * count or by bytes, not both.
+   */
   readonly #fetchCountMax: number;
   #cursor: Cursor | undefined;
 
@@ -76,7 +82,7 @@ export class JetStreamReader {
     const cursor = await this.#cursorAt(after, filter);
     if ("lost" in cursor) return cursor;
     const pulled = await this.#pull(cursor, limit, waitMs);
-    // After the pull, so that it tells of all that was trimmed before.
+    // Read after the pull, so that it reflects everything trimmed until then.
     const info = await this.#info();
     if (!isSameStream(cursor, info)) return lossAtEnds(cursor, info)!;
     const sequence = after === undefined && pulled[0] ? pulled[0].seq - 1 : cursor.sequence;
@@ -85,7 +91,10 @@ export class JetStreamReader {
     return this.#batchOf(pulled, from, info, expectsAll);
   }
 
-  /** @param expectsAll whether every skipped sequence is a loss */
+  /**
+   * Turns pulled messages into a batch, or reports a loss.
+   * @param expectsAll whether every skipped sequence is a loss
+   */
   async #batchOf(
     pulled: readonly JsMsg[],
     from: Cursor,
@@ -117,7 +126,10 @@ export class JetStreamReader {
     return { entries, position: entries.at(-1)!.position, lag: pendingCount };
   }
 
-  /** A fetch waits until it is full, so this asks for no more messages than there are. */
+  /**
+   * Fetches up to `limit` messages. A fetch waits until it is full, so this asks for no more
+   * messages than there are.
+   */
   async #pull(
     { consumer, pendingCount }: Cursor,
     limit: number,
@@ -159,7 +171,10 @@ export class JetStreamReader {
     return storedCount < info.state.last_seq - sequence;
   }
 
-  /** Moves past the messages of other subjects, or their trimming would look like a loss. */
+  /**
+   * Handles a read without messages. It advances past those of other subjects, whose trimming would
+   * otherwise look like a loss.
+   */
   async #idle(cursor: Cursor, info: StreamInfo, expectsAll: boolean): Promise<Batch<never> | Loss> {
     const { num_pending: pendingCount, delivered } = await cursor.consumer.info();
     const isInStep = delivered.consumer_seq === cursor.deliveredCount;
@@ -177,7 +192,7 @@ export class JetStreamReader {
     const kept = this.#cursor;
     this.#cursor = undefined;
     if (kept !== undefined && textOf(kept) === after) return kept;
-    // Else the server removes it when it has been unused for a while.
+    // If this fails, the server removes the unused consumer after a while.
     await kept?.consumer.delete().catch(() => false);
     const info = await this.#info();
     const oldest = positionAt(Math.max(0, info.state.first_seq - 1), info);

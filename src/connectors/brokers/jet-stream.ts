@@ -17,13 +17,19 @@ import {
 } from "./options.ts";
 
 export interface JetStreamOptions {
-  /** `nats://host:4222`, or several. `tls://` requires TLS. `user:password@` or `token@` logs in. */
+  /**
+   * One or more server addresses, such as `nats://host:4222`. `tls://` requires TLS.
+   * `user:password@` or `token@` logs in.
+   */
   readonly servers: string | readonly string[];
   /** The name of the stream. It must exist, and a source needs the retention `limits`. */
   readonly stream: string;
-  /** For a source: which messages it reads, with wildcards. For a sink: where it publishes. */
+  /** The subject that a source reads, which may have wildcards, or that a sink publishes to. */
   readonly subject?: NameByKey | undefined;
-  /** For a source: read on when messages were removed from the middle of the stream. @default false */
+  /**
+   * Lets a source continue when messages were removed from the middle of the stream.
+   * @default false
+   */
   readonly allowGaps?: boolean | undefined;
   /** The JetStream domain of the stream, if it is reached through a leaf node. */
   readonly domain?: string | undefined;
@@ -49,14 +55,16 @@ const rules = {
   connection: { wanted: "an object", accepts: isRecord, got: hidden },
 };
 const packages = "@nats-io/jetstream @nats-io/transport-node";
-/** The message exceeds the stream's `max_msg_size`. */
+/** JetStream's error code for a message that exceeds the stream's `max_msg_size`. */
 const tooLargeCode = 10_054;
-/** For the headers of a message. */
+/** The bytes reserved for headers when a message is checked against the server's size limit. */
 const headerBytes = 128;
 
 /**
- * A JetStream stream, as a source's `from` or a sink's `to`. It needs the packages `@nats-io/jetstream` and
- * `@nats-io/transport-node`. A sink publishes JSON, with the id as `Nats-Msg-Id`.
+ * A JetStream stream, as a source's `from` or a sink's `to`. It needs the packages
+ * `@nats-io/jetstream` and `@nats-io/transport-node`. A sink publishes JSON, with the id as
+ * `Nats-Msg-Id`.
+ * @throws LatticeError `invalid_argument` for an invalid option
  */
 export function jetStream(
   options: JetStreamOptions,
@@ -118,7 +126,10 @@ async function open({ servers, stream, allowGaps = false, domain, connection }: 
   return { nats, manager, client: manager.jetstream(), reader };
 }
 
-/** Unlike `URL`, this takes addresses without a scheme, and passwords that are not escaped. */
+/**
+ * Splits a server address into scheme, host and login. Unlike `URL`, this takes addresses without a
+ * scheme, and passwords that are not escaped.
+ */
 function partsOf(address: string) {
   const [, scheme, user, pass, host] = /^(?:(\w+):\/\/)?(?:([^:]*)(?::(.*))?@)?(.*)$/s.exec(
     address.trim(),

@@ -1,7 +1,7 @@
 /** What the adapters' options have in common. */
 import { hidden, invalid } from "../../definition/checks/options.ts";
 
-/** One name for all keys, or one for each. */
+/** A stream or subject name: either fixed, or computed from the connector's key. */
 export type NameByKey = string | ((key: string) => string);
 
 export const isText = (value: unknown): value is string =>
@@ -12,7 +12,10 @@ export const nameByKey = {
   accepts: (value: unknown): value is NameByKey => isText(value) || typeof value === "function",
 };
 
-/** It is required, and never shown, because it may hold a password. */
+/**
+ * Returns the rule for a required URL option. Errors never show the value, which may hold a
+ * password.
+ */
 export function urlRule(...schemes: readonly string[]) {
   return {
     default: null,
@@ -29,14 +32,20 @@ export function nameFor(name: NameByKey, key: string): string {
   return typeof name === "string" ? name : name(key);
 }
 
-/** Two keys that read the same would have every message take effect twice. */
+/**
+ * Allows only the source key "0" if the stream or subject is fixed. Two keys would each deliver
+ * every message.
+ */
 export function checkPartition(where: string, option: string, name: unknown, key: string): void {
   if (typeof name === "function" || key === "0") return;
   const advice = `use the key 0, or make ${option} a function of the key`;
   throw invalid(where, `all keys would read the same messages: ${advice}`);
 }
 
-/** For `import()` of an optional peer. */
+/**
+ * Returns a rejection handler for the `import()` of an optional dependency, which says what to
+ * install.
+ */
 export function missing(where: string, packages: string): (cause: unknown) => never {
   return (cause) => {
     if ((cause as NodeJS.ErrnoException).code !== "ERR_MODULE_NOT_FOUND") throw cause;

@@ -9,7 +9,7 @@ type TlsOptions = Readonly<Record<string, unknown>> | undefined;
 
 interface Use {
   readonly stream: string;
-  /** Uses with the same name share a connection. */
+  /** The name of the connection. Commands with the same name share one. */
   readonly name: string;
   readonly signal: AbortSignal;
 }

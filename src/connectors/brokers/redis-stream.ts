@@ -19,7 +19,7 @@ export interface RedisStreamOptions {
   readonly url: string;
   /** The name of the stream. */
   readonly stream: NameByKey;
-  /** For a sink: trim the stream to about so many entries. @default it is not trimmed */
+  /** Makes a sink trim the stream to about this many entries. @default no trimming */
   readonly maxLength?: number | undefined;
   /** For `rediss://`: options of Node's `tls.connect`, such as `ca`, `cert`, `key` and `servername`. */
   readonly tls?: Readonly<Record<string, unknown>> | undefined;
@@ -30,7 +30,7 @@ export interface RedisMessage {
   readonly stream: string;
   /** The fields as text. Reading one that is not valid UTF-8 throws. */
   readonly fields: Readonly<Record<string, string>>;
-  /** The same fields as bytes. */
+  /** The entry's fields as raw bytes. */
   readonly bytes: Readonly<Record<string, Uint8Array>>;
 }
 
@@ -38,13 +38,13 @@ type Entry = readonly [id: Buffer, fields: readonly Buffer[]];
 
 interface Position {
   readonly id: string;
-  /** How many entries were added up to this one. */
+  /** The number of entries ever added to the stream, up to and including this position. */
   readonly count: number;
 }
 
 /** A stream at one moment. */
 interface Snapshot {
-  /** The newest entry that it has ever had. */
+  /** The position of the newest entry that was ever added to the stream. */
   readonly end: Position;
   readonly length: number;
   readonly firstId: string | undefined;
@@ -62,8 +62,9 @@ const beginning: Position = { id: "0-0", count: 0 };
 const pageSize = 1_000;
 
 /**
- * A Redis stream, as a source's `from` or a sink's `to`. It needs the package `@redis/client`; a source
- * needs Redis 7. A sink adds entries with the fields `id`, `key` and `data`.
+ * A Redis stream, as a source's `from` or a sink's `to`. It needs the package `@redis/client`; a
+ * source needs Redis 7. A sink adds entries with the fields `id`, `key` and `data`.
+ * @throws LatticeError `invalid_argument` for an invalid option
  */
 export function redisStream(
   options: RedisStreamOptions,
@@ -127,7 +128,7 @@ function batchOf(
     const { id } = message;
     return { id, position: textOf({ id, count: from.count + at + 1 }), message };
   });
-  // Entries that were deleted one by one put the count off, and the end sets it right.
+  // Deleting single entries makes the count drift; reaching the end corrects it.
   const isAtEnd = entries.length < limit || entries.at(-1)!.id === end.id;
   if (isAtEnd) return { entries, position: textOf(end), lag: 0 };
   const lag = Math.max(1, end.count - from.count - limit);
@@ -150,7 +151,10 @@ function messageOf(stream: string, [id, pairs]: Entry): RedisMessage {
   return Object.defineProperty(message, "bytes", { enumerable: false });
 }
 
-/** A stream that is back from a snapshot still has entries that were read, which "oldest" would repeat. */
+/**
+ * Returns the id to resume after, following a loss. A stream restored from a snapshot still has
+ * entries that were read, which "oldest" would repeat.
+ */
 function resumptionOf(from: Position, { end, firstId }: Snapshot): string {
   if (firstId === undefined || isBefore(from.id, firstId)) return "oldest";
   return isBefore(end.id, from.id) ? end.id : from.id;

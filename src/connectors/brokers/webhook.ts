@@ -6,13 +6,16 @@ import type { SinkAdapter } from "../adapter.ts";
 import { isText, urlRule } from "./options.ts";
 
 export interface WebhookOptions {
-  /** Redirects are not followed. */
+  /** The URL that messages are posted to. Redirects are not followed. */
   readonly url: string;
-  /** `whsec_` and at least 24 random bytes in base64. While you replace it, give the old and the new one. */
+  /**
+   * The signing secret: `whsec_` and at least 24 random bytes in base64. While you replace it, give
+   * the old and the new one.
+   */
   readonly secret: string | readonly string[];
-  /** Of the CloudEvents. @default "latticework.message" */
+  /** The `type` attribute of the posted CloudEvents. @default "latticework.message" */
   readonly type?: string | undefined;
-  /** Of the CloudEvents. @default "/latticework" */
+  /** The `source` attribute of the posted CloudEvents. @default "/latticework" */
   readonly source?: string | undefined;
   /** Further headers, such as `authorization`. A `content-type` replaces that of CloudEvents. */
   readonly headers?: Readonly<Record<string, string>> | undefined;
@@ -33,10 +36,16 @@ const rules = {
   source: { wanted: "a string", accepts: isText, default: "/latticework" },
   headers: { wanted: "an object of strings", accepts: isRecord, got: hidden },
 };
-/** These are about the message. Others, such as 401 or 404, pass when somebody repairs the endpoint. */
+/**
+ * The HTTP statuses that reject the message itself. Others, such as 401 or 404, are retried until
+ * the endpoint is fixed.
+ */
 const finalStatuses = [400, 413, 422];
 
-/** An HTTP endpoint, as a sink's `to`. Any status from 200 to 299 counts as delivered. */
+/**
+ * An HTTP endpoint, as a sink's `to`. Any status from 200 to 299 counts as delivered.
+ * @throws LatticeError `invalid_argument` for an invalid option
+ */
 export function webhook(options: WebhookOptions): SinkAdapter {
   const { url, secret, type, source } = checkOptions("webhook", options, rules, "{ url, secret }");
   const { host, username, password } = new URL(url);
@@ -87,7 +96,10 @@ function headersOf({ headers }: WebhookOptions): Record<string, string> {
   }
 }
 
-/** 410 asks the sender to stop. `Retry-After` is in seconds, or a date on the receiver's clock. */
+/**
+ * Returns the delay that a response asks for: `Infinity` for status 410, which means stop.
+ * `Retry-After` is in seconds, or a date on the receiver's clock.
+ */
 function retryAfterMsOf({ status, headers }: Response): number {
   if (status === 410) return Infinity;
   const value = headers.get("retry-after") ?? "0";

@@ -6,6 +6,7 @@ import type { HandleOf } from "./handle.ts";
  * served without a majority.
  */
 export interface Session<F> {
+  /** Returns a handle whose calls belong to this session. */
   get<N extends keyof F & string>(name: N, key: string): HandleOf<F, N, true>;
   /**
    * What the session has seen so far, a few bytes for each partition that it has called. A session

@@ -4,7 +4,7 @@ import type { Folder } from "../../platform/folder.ts";
 import type { ConformanceCase } from "./conformance-case.ts";
 
 export interface FolderSubject {
-  /** Opens the same folder, which is new and empty; twice is like from two processes. */
+  /** Opens the folder under test, which starts empty. Each call acts like a separate process. */
   readonly open: () => Folder;
   /** Lets time pass until `promise` settles. */
   readonly wait: <T>(promise: Promise<T>) => Promise<T>;
@@ -16,7 +16,7 @@ interface FolderCase {
   readonly run: (folder: Folder, subject: FolderSubject) => Promise<void>;
 }
 
-/** Every case gets a folder of its own, which it holds. */
+/** Returns the conformance cases for folders. Each runs on a fresh, locked folder. */
 export function folderConformance(
   make: () => FolderSubject | Promise<FolderSubject>,
 ): readonly ConformanceCase[] {

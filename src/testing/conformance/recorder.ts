@@ -19,7 +19,7 @@ export class Recorder implements ConnectionHandlers {
     this.#connection = connection;
   }
 
-  /** How it ended, or "" while it is open. */
+  /** How the connection ended, or "" while it is open. */
   get endType(): CloseReason["type"] | "" {
     return this.ended?.reason.type ?? "";
   }

@@ -11,7 +11,7 @@ import type { TransportSubject } from "./transport-subject.ts";
 
 export type FrameLimits = Pick<ListenOptions, "maxFrameBytes" | "maxFirstFrameBytes">;
 
-/** A case that runs on a stage. */
+/** A transport test case that receives a `TransportStage` as its fixture. */
 export interface StagedCase {
   readonly name: string;
   readonly run: (stage: TransportStage) => Promise<void>;
@@ -28,7 +28,7 @@ export interface Pair {
 export interface Listening {
   readonly listener: Listener;
   readonly accepted: readonly Recorder[];
-  /** Resolves when so many connections have been accepted. */
+  /** Resolves when `count` connections have been accepted. */
   readonly came: (count: number) => Promise<void>;
 }
 
