@@ -1,7 +1,7 @@
 /**
- * Where features plug into the runtime. Hooks are synchronous, but for `finish`, and run in the order of the list of
- * features. Those of turns and commits run for every call, so their first line returns if they have
- * nothing to do.
+ * The hooks by which features plug into the runtime. All but `finish` are synchronous, and they run
+ * in the order of the list of features. The hooks of turns and commits run for every call, so they
+ * must return at once if they have nothing to do.
  */
 import { assert } from "../model/assert.ts";
 import type { LatticeError } from "../model/error.ts";
@@ -23,7 +23,10 @@ export interface Hooks extends Partial<Callbacks> {
   readonly operations?: Readonly<Record<string, InternalOperation>>;
   /** The reports that other nodes can request for operators, by topic. Results are sent as JSON. */
   readonly reports?: Partial<FeatureReports>;
-  /** Wraps the user's code of each turn, `beforeHandler` and `afterCommit` included. One feature at most. */
+  /**
+   * Wraps the user's code of each turn, including `beforeHandler` and `afterCommit`. Only one
+   * feature may have this hook.
+   */
   readonly aroundHandler?: AroundHandler;
 }
 
@@ -31,7 +34,9 @@ export interface Hooks extends Partial<Callbacks> {
 // eslint-disable-next-line @typescript-eslint/no-empty-object-type -- features add the members
 export interface FeatureReports {}
 
-/** Returns `run(turn, argument)`. The argument saves a closure per call. */
+/**
+ * A wrapper that must return `run(turn, argument)`. Passing the argument saves a closure per call.
+ */
 export type AroundHandler = <A>(
   turn: Turn,
   run: (turn: Turn, argument: A) => unknown,
@@ -39,26 +44,39 @@ export type AroundHandler = <A>(
 ) => unknown;
 
 interface Callbacks {
-  /** Before a turn that has not run yet gets its draft. The first hook with an answer decides. */
+  /**
+   * Decides whether and how a new turn runs, before it gets its draft. The first hook that returns
+   * a verdict wins.
+   */
   readonly admit: (turn: Turn, entity: Entity, isFork: boolean) => Admission | undefined;
-  /** The draft exists. What this throws fails the turn. */
+  /** Called before the handler, once the turn has its draft. An exception fails the turn. */
   readonly beforeHandler: (turn: Turn, entity: Entity) => void;
-  /** The handler has returned, and the draft can still be changed. Not for queries. */
+  /**
+   * Called after the handler has returned, while the draft can still be changed. Queries skip this
+   * hook.
+   */
   readonly beforeCommit: (turn: Turn, encodedResult: Uint8Array) => void;
-  /** The turn has run, or was answered from its record; its answer may still wait for copies. */
+  /**
+   * Called when a turn has run, or a retry was answered from the stored result. The answer may
+   * still wait for replication.
+   */
   readonly afterTurn: (turn: Turn) => void;
-  /** The turn is over, however it ended. Its caller is told next. */
+  /** Called when a turn has its outcome, just before its caller gets the answer. */
   readonly onSettled: (turn: Turn, outcome: TurnOutcome) => void;
-  /** The turn has used so much processor time. This can come several times, and after `onSettled`. */
+  /**
+   * Called with processor time that a turn has used. This can happen several times, even after
+   * `onSettled`.
+   */
   readonly onSpent: (turn: Turn, ms: number) => void;
-  /** Users' code has run outside a turn. */
+  /** Called with the usage of users' code that ran outside a turn. */
   readonly onCharge: (charge: Charge) => void;
 
-  /** What callers may see of an entity that this node serves has changed. */
+  /** Called when the visible state of an entity that this node serves has changed. */
   readonly onCommit: (partition: PartitionId, entity: Entity, cause: CommitCause) => void;
   /**
-   * This node's role in a partition has changed, or its copy, or the definitions. If it leads the
-   * partition, `onCommit` follows for each entity that is not packed.
+   * Called when this node's role in a partition, its copy of the partition or the function
+   * definitions have changed. If the node leads the partition, `onCommit` follows for each entity
+   * that is not packed.
    */
   readonly onPartition: (partition: PartitionId, leads: boolean) => void;
   readonly onNode: (event: NodeChange) => void;
@@ -69,12 +87,18 @@ interface Callbacks {
   readonly pendingWork: (goal: Goal) => string | undefined;
   /** Why an idle node must not sleep after all. Unlike pending work, this is logged as a warning. */
   readonly reasonToStay: () => string | undefined;
-  /** The node has stopped. Its end waits for this, which must be short and never rejects. */
+  /**
+   * Does the feature's last work after the node has stopped. The shutdown waits for it, so it must
+   * be short and never reject.
+   */
   readonly finish: () => Promise<void>;
 
-  /** A client has sent something other than a call. Returns whether it was for this feature. */
+  /**
+   * Called when a client sends something other than a call. Returns whether this feature handled
+   * the message.
+   */
   readonly onMessage: (client: ConnectedClient, message: Message) => boolean;
-  /** A client's connection takes messages again, or is gone. */
+  /** Called when a client's connection has room for messages again, or has closed. */
   readonly onConnection: (client: ConnectedClient, event: "drained" | "closed") => void;
 
   /**
@@ -109,7 +133,7 @@ export interface FeatureMetric {
   readonly value: number | ReadonlyMap<string, number>;
 }
 
-/** What a part of a task, or a computation in a thread, has used for a principal. */
+/** The usage that a part of a task, or a computation in a thread, bills to a principal. */
 export interface Charge {
   readonly address: EntityAddress;
   readonly principal: string;
@@ -124,31 +148,37 @@ export type Admission =
   | { readonly type: "empty" }
   | Prelude;
 
-/** Another turn of the entity runs first; then this one is admitted anew, with `hadPrelude`. */
+/**
+ * The verdict that another turn of the entity must run first. The waiting turn is then admitted
+ * again, with `hadPrelude`.
+ */
 export interface Prelude {
   readonly type: "prelude";
   readonly call: OwnCall;
-  /** What the waiting turn fails with if the other one does. */
+  /** Returns the error for the waiting turn if the turn that ran ahead of it fails. */
   readonly failure: (outcome: TurnOutcome) => LatticeError;
 }
 
 export type CommitCause =
   /** A majority holds the change, and this node leads the entity. */
   | "commit"
-  /** It was made without a majority: show it, but do not act on it. */
+  /** The change was made without a majority: show it, but do not act on it. */
   | "fork"
   /** Nothing has changed, but this node has begun to lead the entity. */
   | "takeover";
 
 type NodeChange =
   | { readonly type: "started" | "leaving" | "stopped" }
-  /** What is sent to that node now arrives before anything about partitions. */
+  /** A link to `node` is up. Messages sent from the hook arrive before any replication message. */
   | { readonly type: "linked"; readonly node: NodeId }
-  /** It runs other definitions. `releasedAt` is the cluster time of their deploy, if they had one. */
+  /**
+   * The function definitions were replaced. `releasedAt` is the cluster time of their deploy, if
+   * any.
+   */
   | { readonly type: "reloaded"; readonly releasedAt?: number | undefined }
   /** The cluster's clock has jumped. The scheduler has taken care of its jobs. */
   | { readonly type: "clock-set" }
-  /** An owner, which uses this share of its memory, wants room in its partitions. */
+  /** The node `node` uses `share` of its memory, and needs room in the partitions that it owns. */
   | { readonly type: "memory-short"; readonly node: NodeId; readonly share: number }
   /** This node has collected its garbage, and has room. */
   | { readonly type: "memory-ample" };

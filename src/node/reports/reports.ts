@@ -20,7 +20,7 @@ import { LoadGauge } from "./load-gauge.ts";
 import { pendingWorkOf } from "./pending-work.ts";
 import { refusedSendsOf, type RefusedQuery } from "./refused-sends.ts";
 
-/** What only the node as a whole can do. */
+/** The methods of the node that reports need in addition to its parts. */
 interface Life {
   status(): NodeStatus;
   leave(): Promise<void>;
@@ -45,7 +45,10 @@ const firstTopics: ReadonlySet<Topic> = new Set<Topic>([
 ]);
 
 const timeoutMs = 5_000;
-/** Shorter, so that whoever measures round trips, or is asked for its metrics, is in time itself. */
+/**
+ * The timeout of reports that are requested while answering another request, which must not time
+ * out itself.
+ */
 const shortTimeoutMs = 2_000;
 const lackingLooks = 5;
 const lackingLookMs = 100;
@@ -54,9 +57,10 @@ export function answerReports(parts: NodeParts, life: Life): void {
   const reporters = { ...parts.hooks.reports, ...reportersOf(parts, life) };
   const respond = async ({ input }: NodeRequest<Question>): Promise<string> => {
     const [topic, ...words] = input;
-    // A later version may ask for more.
+    // A newer node may ask for a topic that this one lacks.
     if (!Object.hasOwn(reporters, topic)) throw new LatticeError("not_found", "no such report");
-    // Values have a limit of depth, which a state inside a report could exceed.
+    // Reports travel as JSON, because a state inside one could exceed the depth limit of encoded
+    // values.
     return JSON.stringify(await reporters[topic]!(words));
   };
   for (const name of [firstOperation, laterOperation]) {
@@ -64,7 +68,10 @@ export function answerReports(parts: NodeParts, life: Life): void {
   }
 }
 
-/** Asks a node, which may be this one; `undefined` if it does not answer, or not know the topic. */
+/**
+ * Requests a report from a node, which may be this one. Returns `undefined` if the node does not
+ * answer or does not know the topic.
+ */
 export async function reportOf<T extends Topic>(
   parts: NodeParts,
   node: NodeId,
@@ -137,7 +144,10 @@ function reportersOf(parts: NodeParts, life: Life) {
   };
 }
 
-/** Under load the slowest owner is always slightly behind: only what lacks at every look counts. */
+/**
+ * Counts the partitions that stay under-replicated over several checks. One check is not enough,
+ * because under load the slowest owner is always slightly behind.
+ */
 async function lackingCountOf(parts: NodeParts): Promise<number> {
   let lacking = [...underReplicated(parts)];
   for (let looks = 1; looks < lackingLooks && lacking.length > 0; looks += 1) {
@@ -155,7 +165,7 @@ async function roundTripMs(parts: NodeParts, to: NodeId): Promise<number | null>
   return (await reportOf(parts, to, "ping")) === true ? platform.clock.now() - askedAt : null;
 }
 
-/** @param functionName "" for all */
+/** Lists the failing handlers of one function, or of all if `functionName` is "". */
 function failingHandlersOf(
   { turns }: NodeParts,
   functionName: string,
@@ -172,7 +182,7 @@ function failingHandlersOf(
 
 function copyOf(parts: NodeParts, functionName: string, key: string) {
   const { partitions, registry, clusterClock, foundation } = parts;
-  // During a deploy, the code here may hide what that of the asking node shows.
+  // During a deploy, this node's code may hide state that the asking node's code shows.
   registry.checkStateForClients(functionName);
   const name = `${functionName}/${key}`;
   const entity = partitions.replica(partitions.partitionOf(name))?.glance(name);
