@@ -34,8 +34,9 @@ export type Topic = keyof Reporters;
 export type Report<T extends Topic> = Awaited<ReturnType<Reporters[T]>>;
 
 /**
- * The first release takes an unknown topic of `(report)` for a defect of its own, and stays unhealthy
- * until it restarts. An unknown operation it simply refuses, so all later topics use another.
+ * The operation for the topics that the first release knows. That release treats an unknown topic
+ * as its own defect, and stays unhealthy until it restarts. It simply refuses an unknown operation,
+ * so later topics use another one.
  */
 const firstOperation: ReportRequest = "(report)";
 const laterOperation: ReportRequest = "(inquire)";
