@@ -106,9 +106,9 @@ exports.layers = {
   "features/compute": { imports: ["platform/node"], builtins: ["*"], libraries: ["piscina"] },
   "features/deploy": { imports: ["platform/node"], builtins: ["*"] },
   "features/usage": { imports: [], builtins: ["*"] },
-  /** The watchdog's thread opens connections of its own. */
+  /** The watchdog's thread opens its own connections; the leak watch uses the memory thresholds. */
   "features/quarantine": {
-    imports: ["platform/node", "transport", "transport/node"],
+    imports: ["platform/node", "transport", "transport/node", "runtime/partitions/memory-watch"],
     builtins: ["*"],
   },
   "features/search/query": { imports: [], ...pure },

@@ -44,8 +44,8 @@ export async function launchRealNode(
   const { fd, idle, dataDir, computeThreads: threads } = given;
   const { featureOptions, functions } = await prepareFeatures(given, surroundings);
   const inherited = fd === undefined ? undefined : await InheritedSocket.take(fd);
-  const { address: host, port } = inherited?.address ?? { address: given.host, port: given.port };
-  const settings = { ...given, functions, host, port };
+  const bound = inherited && { host: inherited.address.address, port: inherited.address.port };
+  const settings = { ...given, functions, ...bound };
   const visits = idle && new Visits(idle.afterMs);
   const use = visits && { visits, callCount: 0 };
   try {

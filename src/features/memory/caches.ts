@@ -138,4 +138,3 @@ function isCache(registry: Registry, functionName: string): boolean {
 function evict(draft: Draft): void {
   draft.delete();
 }
-

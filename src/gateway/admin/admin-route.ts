@@ -110,7 +110,7 @@ const orders: Readonly<Record<string, Page>> = {
   },
   release: async ({ parts }, _, target) =>
     json({
-      released: await parts.feature(quarantineFeature)!.quarantine.release(target.join("/")),
+      released: (await parts.feature(quarantineFeature)?.quarantine.release(target.join("/"))) ?? 0,
     }),
   cancel: async (node, { query }, name) =>
     json({ cancelled: await cancelTask(node, name.join("/"), query) }),
