@@ -1,8 +1,11 @@
-/** Addresses of nodes as people type and paste them. */
+/** Parses the node addresses that users give on the command line. */
 import { devAddressesOf } from "./dev/dev-record.ts";
 import type { Invocation } from "./verb.ts";
 
-/** `127.0.0.1:7400`, `http://127.0.0.1:7400` and `ws://127.0.0.1:7400/` all give the same address. */
+/**
+ * Normalizes an option's value to WebSocket addresses. `127.0.0.1:7400`, `http://127.0.0.1:7400`
+ * and `ws://127.0.0.1:7400/` all give the same address.
+ */
 export function addressesOf(given: Invocation["options"][string]): readonly string[] {
   const texts = Array.isArray(given) ? (given as readonly string[]) : [String(given)];
   return texts.map((text) => {
@@ -15,7 +18,10 @@ export function addressesOf(given: Invocation["options"][string]): readonly stri
 export interface Entrances {
   /** The addresses in `--node`, followed by the other nodes of any `dev` that runs one of them. */
   readonly addresses: readonly string[];
-  /** `dev` runs these nodes, so it is worth waiting for one that does not answer. */
+  /**
+   * Whether `latticework dev` restarts these nodes, which makes an unresponsive one worth waiting
+   * for.
+   */
   readonly areRestarted: boolean;
 }
 

@@ -29,7 +29,7 @@ export async function runCommandLine(words: readonly string[]): Promise<void> {
   }
 }
 
-/** How verbs are written in the help of the program. */
+/** The usage string of each subcommand, as listed by `latticework --help`. */
 const usages = new WeakMap<Command, string>();
 
 function programOf(all: readonly Verb[]): Command {

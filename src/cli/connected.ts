@@ -1,6 +1,7 @@
 /**
- * A client for the time of one command. It does not dial the addresses that nodes advertise without
- * checking them: through a tunnel, `127.0.0.1:7400` of the server is another cluster on this machine.
+ * Connects a client for the duration of one command. Addresses that nodes advertise are verified
+ * before use: through a tunnel, the server's `127.0.0.1:7400` may be a different cluster on this
+ * machine.
  */
 import type { Functions } from "latticework";
 import { connect, type Client, type ConnectOptions } from "latticework/client";
@@ -18,7 +19,10 @@ const addressesMax = 64;
 type Work<T> = (client: Client<Functions>) => Promise<T>;
 type Way = Pick<ConnectOptions, "nodes" | "cluster" | "direct">;
 
-/** Calls through a node of `--node`, which forwards, and closes the client when `work` has ended. */
+/**
+ * Runs `work` with a client, then closes the client. All calls are forwarded by a node given in
+ * `--node`.
+ */
 export function connected<T>(invocation: Invocation, work: Work<T>): Promise<T> {
   return connectedBy({ nodes: [], direct: false }, invocation, work);
 }

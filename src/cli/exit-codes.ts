@@ -1,4 +1,4 @@
-/** How a command ends, for scripts. */
+/** The process exit codes of `latticework` commands. */
 export const exitCodes = {
   ok: 0,
   failed: 1,

@@ -1,4 +1,4 @@
-/** What went wrong, what to do about it, and the exit code that scripts can tell it by. */
+/** Describes why a command failed: a message, advice, and an exit code for scripts. */
 import { LatticeError, type ErrorCode } from "latticework";
 import { tokenFromEnvironment } from "./credentials.ts";
 import { exitCodes, type ExitCode } from "./exit-codes.ts";

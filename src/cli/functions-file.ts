@@ -18,8 +18,9 @@ import { UsageError } from "./usage-error.ts";
 type Exports = Readonly<Record<string, unknown>>;
 
 /**
- * `jiti` leaves JavaScript to Node, which never forgets a module, and has no option against that. So
- * each translated file begins by replacing `jitiImport`, the function that its imports have become.
+ * The name of a virtual module that replaces `jitiImport`, the function that `jiti` compiles
+ * imports to, at the top of each transpiled file. Reloading needs this: `jiti` always leaves
+ * JavaScript files to Node.js, which caches modules forever.
  */
 const importerModule = "latticework/(importer)";
 const importerCode = `jitiImport = require("${importerModule}")(require);`;
@@ -70,12 +71,15 @@ export class FunctionsFile {
     return [...new Set(files.map((file) => path.resolve(file)))];
   }
 
-  /** Whether a file or package exists by now that the last load could not find. */
+  /** Whether a file or package that the last load could not find now exists. */
   get hasFoundMissing(): boolean {
     return this.#missing.some((exists) => exists());
   }
 
-  /** @throws UsageError that says what is wrong with the file */
+  /**
+   * Loads or reloads the functions file and the user's files that it imports.
+   * @throws UsageError that says what is wrong with the file
+   */
   async load(): Promise<NodeProgram> {
     for (const file of this.#cached()) Reflect.deleteProperty(this.#jiti.cache, file);
     this.#tried.clear();
@@ -114,7 +118,7 @@ export class FunctionsFile {
   }
 }
 
-/** Loads the file into the cache of `require`, from which it can be removed. */
+/** Imports one of the user's files through the `require` cache, so that a reload can evict it. */
 async function importOwn(from: Jiti, file: string): Promise<unknown> {
   if (file.endsWith(".cjs")) return withDefault(createRequire(file)(file));
   if (!/\.m?js$/.test(file)) return from.import(file);
@@ -124,7 +128,7 @@ async function importOwn(from: Jiti, file: string): Promise<unknown> {
   return (exported as Exports | null)?.["__esModule"] === true ? exported : withDefault(exported);
 }
 
-/** A CommonJS module as `import` sees it. */
+/** Adds a `default` export to the exports of a CommonJS module, as `import` does. */
 function withDefault(exported: unknown): Exports {
   return { ...(exported as Exports), default: exported };
 }

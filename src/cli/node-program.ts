@@ -1,4 +1,4 @@
-/** What a user's module offers to a node: functions, and who may call them. */
+/** The exports of a user's module that a node uses: functions, and who may call them. */
 import type { Functions } from "latticework";
 import type { Authenticate } from "latticework/node";
 import { functionsIn } from "../definition/function-set.ts";

@@ -1,4 +1,4 @@
-/** What the `package.json` of this package says. */
+/** Reads this package's own `package.json`. */
 import { readFileSync } from "node:fs";
 
 interface OwnPackage {

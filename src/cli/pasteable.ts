@@ -1,8 +1,8 @@
-/** Commands that people can paste into the shell from which they ran this one. */
+/** Formats suggested `latticework` commands so that users can paste them into their shell. */
 import path from "node:path";
 import { quoted } from "../views/wording.ts";
 
-/** The whole command of `latticework` with these words. */
+/** Returns a shell-quoted `latticework` command line with these arguments. */
 export function pasteable(words: readonly string[]): string {
   return [...ownName(), ...words.map(quoted)].join(" ");
 }

@@ -1,4 +1,7 @@
-/** Tells how far a long task is, and how long it will take: on a terminal one line that changes, elsewhere a line now and then. */
+/**
+ * Reports the progress and remaining time of a long task. Updates one line in place on a terminal,
+ * and prints occasional lines otherwise.
+ */
 import type { Terminal } from "./terminal.ts";
 
 const redrawMs = 200;

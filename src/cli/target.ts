@@ -1,4 +1,4 @@
-/** `cart/alice`: a function and a key, which may have more slashes. */
+/** Parses a `function/key` argument such as `cart/alice`. The key may contain slashes. */
 import { UsageError } from "./usage-error.ts";
 
 export interface Target {

@@ -1,5 +1,5 @@
 /**
- * What a command says. Results go to standard output, so that other programs can read them;
+ * The output of commands. Results go to standard output, so that other programs can read them;
  * comments, errors and advice go to standard error. With `--json` there are no comments, and every
  * result is one line of JSON.
  */

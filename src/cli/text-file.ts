@@ -1,7 +1,13 @@
-/** Small text files as editors and shells save them: PowerShell's `>` writes UTF-16, for example. */
+/**
+ * Reads small text files in the encodings that editors and shells use: PowerShell's `>` writes
+ * UTF-16, for example.
+ */
 import { readFileSync } from "node:fs";
 
-/** The text without a byte-order mark, and with `\n` as its line ends. @throws as `readFileSync` */
+/**
+ * Reads a text file, removing any byte-order mark and normalizing line endings to LF.
+ * @throws the errors of `readFileSync`
+ */
 export function readTextFile(file: string): string {
   const bytes = readFileSync(file);
   return new TextDecoder(encodingOf(bytes)).decode(bytes).replaceAll(/\r\n?/g, "\n");

@@ -1,4 +1,4 @@
-/** Inputs and results as people and shells write them. */
+/** Parses call inputs from the command line, and formats results for display. */
 import type { Value } from "latticework";
 import { checkJsonNumbers } from "../codec/json-numbers.ts";
 import { valueFromJson, valueToJson, type JsonValue } from "../codec/value-json.ts";

@@ -1,4 +1,7 @@
-/** What the command line knows of a verb before it loads its code, so that help appears at once. */
+/**
+ * The description of a subcommand ("verb"). It is separate from the verb's code, so that help
+ * appears without loading that.
+ */
 import type { ExitCode } from "./exit-codes.ts";
 import type { Terminal } from "./terminal.ts";
 
@@ -14,7 +17,7 @@ export interface Verb {
   /** Further text that the verb's own help shows after the summary. */
   readonly details?: string;
   readonly options?: readonly VerbOption[];
-  /** Words after `latticework`, and what they do. */
+  /** Examples for the help text: the arguments after `latticework`, and what they do. */
   readonly examples: readonly (readonly [command: string, does: string])[];
   readonly load: () => Promise<{ readonly run: RunVerb }>;
   /** Hides the verb from the help, because only this program runs it, in child processes. */

@@ -1,4 +1,7 @@
-/** All verbs, in the order of the help. `docs/command-line.md` is compared with them. */
+/**
+ * All subcommands, in the order that the help lists them. `docs/command-line.md` is checked against
+ * this list.
+ */
 import type { Verb, VerbOption } from "./verb.ts";
 
 const anyNode: VerbOption = {

@@ -38,7 +38,7 @@ export class CallDispatch {
   readonly #session: SessionPositions | undefined;
   readonly #random: Random;
   readonly #behalf: Pick<CallMetadata, "principal" | "inSession">;
-  /** Calls that wait for one link: for its handshake, or for room. */
+  /** The calls queued for each link until it finishes its handshake or has capacity. */
   readonly #lines = new Map<NodeLink, CallLine>();
   /** Calls for which no node can be reached now. */
   readonly #parked = new CallLine(undefined);
@@ -94,7 +94,7 @@ export class CallDispatch {
     return this.#links.routeToAny(partition, this.#random);
   }
 
-  /** A link has room again: sends what waits there. */
+  /** Sends the calls queued for a link that has capacity again. */
   drained(link: NodeLink): void {
     const line = this.#lines.size === 0 ? undefined : this.#lines.get(link);
     if (line === undefined) return;
@@ -109,7 +109,7 @@ export class CallDispatch {
     }
   }
 
-  /** A link is gone: forgets its queue, whose calls are moved elsewhere by the caller. */
+  /** Drops the queue of a lost link. The caller must reroute the queued calls. */
   forget(link: NodeLink): void {
     this.#lines.delete(link);
   }

@@ -6,7 +6,7 @@
 import type { NodeLink } from "./node-link.ts";
 import type { PendingCall } from "./pending-call.ts";
 
-/** Shorter queues are not worth compacting. */
+/** The minimum queue length at which stale entries are cleared out. */
 const clearLengthMin = 1_024;
 
 export class CallLine {
@@ -16,7 +16,7 @@ export class CallLine {
   #first = 0;
   #clearLength = clearLengthMin;
 
-  /** @param link `undefined` for the calls that wait for any node */
+  /** @param link the link that the queued calls wait for; `undefined` if any node will do */
   constructor(link: NodeLink | undefined) {
     this.#link = link;
   }

@@ -1,6 +1,6 @@
 /**
- * Checks a call before it is sent: unknown names, bad keys, inputs that are not values or too
- * large. So such mistakes cost nodes nothing.
+ * Validates a call before it is sent, so that unknown names, bad keys and invalid or oversized
+ * inputs put no load on the nodes.
  */
 import { encodeValue } from "../codec/value-bytes.ts";
 import { operationNotFound } from "../definition/calling/handle.ts";
@@ -39,7 +39,10 @@ export function entryFor(entry: CatalogueEntry, operation: string): CatalogueEnt
   return { ...entry, stateless: operation === searchOperation, deadlineMs: limits.deadlineMsMax };
 }
 
-/** Whether an operation is a query. @throws LatticeError `not_found` with the existing ones. */
+/**
+ * Whether an operation is a query.
+ * @throws LatticeError `not_found` for an unknown operation, listing those that exist
+ */
 export function isQuery(entry: CatalogueEntry, operation: string): boolean {
   if (entry.handlers.includes(operation)) return false;
   if (entry.queries.includes(operation) || isReading(operation)) return true;

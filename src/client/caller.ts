@@ -1,6 +1,6 @@
 /**
- * Drives the call engine for a client, from the user's promise to the answer: encodes and sends
- * calls, matches answers, and keeps the time of deadlines and back-offs.
+ * Runs a client's calls through the call engine: encodes and sends them, matches answers to their
+ * promises, and runs the timers for deadlines and back-offs.
  */
 import { decodeValue } from "../codec/value-bytes.ts";
 import { checkStatelessCall } from "../definition/calling/call-options.ts";
@@ -30,8 +30,8 @@ import { PendingCall, type CallOwner } from "./pending-call.ts";
 /** Resolution of back-offs between attempts, in milliseconds. */
 const retrySlotMs = 2;
 /**
- * When a partition has a new primary, calls still unanswered at the old one are sent again after
- * this time, because a primary that hands over first answers the calls it has.
+ * How long to wait before resending unanswered calls to a partition's new primary. The old primary
+ * answers its pending calls during a handover.
  */
 const staleCallGraceMs = 500;
 
@@ -99,7 +99,7 @@ export class Caller implements CallOwner {
     this.#retries = new DeadlineWheel(clock, platform.timers, retrySlotMs);
   }
 
-  /** Calls that are not settled. */
+  /** The number of calls that have not settled yet. */
   get pendingCount(): number {
     return this.#slots.count;
   }
@@ -276,7 +276,10 @@ export class Caller implements CallOwner {
     call.reject(deadlineError(call, node, link?.problem ?? this.#links.problem()));
   }
 
-  /** Takes a call off its link. @param answered nothing more can arrive for this attempt */
+  /**
+   * Detaches a call from its link.
+   * @param answered true if no further response can arrive for this attempt
+   */
   #leave(call: PendingCall, answered: boolean): void {
     const { link, isSent } = call;
     call.link = undefined;
@@ -352,7 +355,7 @@ export class Caller implements CallOwner {
     }
   }
 
-  /** Settles all calls. Later ones are refused. */
+  /** Rejects all pending calls and refuses new ones. */
   close(): void {
     this.#isClosed = true;
     this.#staleTimer?.cancel();
@@ -368,7 +371,10 @@ export class Caller implements CallOwner {
   }
 }
 
-/** Callers can lower the time that the function allows, but not raise it. */
+/**
+ * The total time allowed for a call. The caller's timeout can shorten the function's deadline, but
+ * not extend it.
+ */
 function totalMsOf(deadlineMs: number, timeoutMs: number | undefined): number {
   return Math.min(timeoutMs ?? deadlineMs, deadlineMs, limits.deadlineMsMax);
 }

@@ -78,11 +78,9 @@ export interface Client<F> extends Searcher<F>, AsyncDisposable {
    */
   open<N extends keyof F & string>(name: N, key: string): Promise<LiveDocument<F[N]>>;
   /**
-   * What this client has seen so far, as text: a few bytes for each partition that it has called.
-   * Another client can continue from it (`connect({ token })`) and is then never shown anything
-   * older.
-   * @throws LatticeError `failed_precondition` unless it was connected with `session: true` or a
-   *   token
+   * Returns a session token that records what this client has seen, in a few bytes per partition
+   * called. A client that continues from it (`connect({ token })`) never sees older state.
+   * @throws LatticeError `failed_precondition` unless connected with `session: true` or a token
    */
   token(): string;
   /** Returns whether the client is connected to a node, for instance to show "offline". */
@@ -106,8 +104,8 @@ export interface ClientWorld {
   readonly platform: Platform;
   readonly transport: Transport;
   /**
-   * For environments where connections can die unnoticed: calls `look` whenever that may have
-   * happened. Returns a function that stops it.
+   * Registers a callback for whenever connections may have died unnoticed, in environments where
+   * they can. Returns a function that unregisters it.
    */
   readonly onDoubt?: (look: () => void) => () => void;
 }
@@ -156,7 +154,7 @@ export async function connectWith<F>(
 
 let documents: typeof Documents | undefined;
 
-/** Loads the code of documents, and Yjs with it. */
+/** Lazily loads the module for collaborative documents, including Yjs. */
 export async function loadDocuments(): Promise<typeof Documents> {
   return (documents ??= await import("./documents/open-document.ts"));
 }

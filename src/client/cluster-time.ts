@@ -1,7 +1,7 @@
 /**
- * The cluster's time, as stated by nodes. Calls state their end in it. It is extrapolated by the
- * local clock, which may stop while a laptop sleeps; a node that receives a call which ended long
- * ago replies with the time.
+ * Estimates the cluster time, in which call deadlines are expressed. The time last reported by a
+ * node is extrapolated with the local clock, which may stop while a laptop sleeps. A node that
+ * receives a long-expired call therefore replies with the current time.
  */
 import type { Clock } from "../platform/platform.ts";
 
@@ -22,8 +22,8 @@ export class ClusterTime {
   }
 
   /**
-   * The cluster's time when the local clock shows `now`; 0 while unknown: then nodes set the end of
-   * calls.
+   * Converts the local time `now` to cluster time, in milliseconds. Returns 0 while that is
+   * unknown, in which case nodes set the deadlines of calls.
    */
   at(now: number): number {
     return this.#offsetMs === undefined ? 0 : Math.ceil(this.#offsetMs + now);

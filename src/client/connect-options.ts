@@ -1,4 +1,4 @@
-/** The options of `connect`, and their check: mistakes are reported before anything is dialled. */
+/** The options of `connect` and their validation, which runs before any connection is opened. */
 import { checkClusterName } from "../model/names.ts";
 import { SessionPositions } from "../routing/session-positions.ts";
 import { boolean, checkOptions, invalid, milliseconds } from "../definition/checks/options.ts";
@@ -12,7 +12,10 @@ export interface ConnectOptions {
    * attached. `http:` and `https:` stand for `ws:` and `wss:`.
    */
   readonly nodes: readonly string[];
-  /** Refuse clusters with another name with `incompatible`. @default that of the first node that answers */
+  /**
+   * The expected cluster name. Connecting to another cluster fails with `incompatible`.
+   * @default the cluster of the first node that answers
+   */
   readonly cluster?: string | undefined;
   /**
    * How long `connect` tries before it fails with `unavailable`, in milliseconds, 1 … 300,000.
@@ -44,7 +47,10 @@ export interface ConnectOptions {
    * called before every connection and before its token expires. Browsers also send their cookies.
    */
   readonly auth?: string | (() => string | Promise<string>) | undefined;
-  /** A `client.token()` of a session to continue: nothing older than it has seen is shown. */
+  /**
+   * A token from `client.token()` that continues its session: this client never sees older state
+   * than that one did.
+   */
   readonly token?: string | undefined;
   /**
    * In browsers: keep opened documents and calls of handlers in IndexedDB, so that they outlast a lost
@@ -63,7 +69,7 @@ export interface ConnectSettings {
   /** The log positions that the client's session has seen; `undefined` without a session. */
   readonly session: SessionPositions | undefined;
   readonly auth: Credentials | undefined;
-  /** `auth` was given as a string, so a refusal of it is final. */
+  /** Whether `auth` is a fixed string, which cannot be refreshed if a node rejects it. */
   readonly hasFixedToken: boolean;
 }
 
@@ -92,7 +98,10 @@ const rules = {
   },
 };
 
-/** @throws LatticeError `invalid_argument` that names the option and says what it takes. */
+/**
+ * Validates the options of `connect` and fills in defaults.
+ * @throws LatticeError `invalid_argument` that names the option and its valid values
+ */
 export function checkConnectOptions(options: ConnectOptions): ConnectSettings {
   const checked = checkOptions("connect", options, rules, '{ nodes: ["ws://127.0.0.1:7400"] }');
   const { timeoutMs, protection, direct, session, auth } = checked;

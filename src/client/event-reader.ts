@@ -1,6 +1,7 @@
 /**
- * `handle.events()`. Watches the newest event of a key, and asks for what lies between that and its
- * cursor. Nodes keep nothing for a reader, so it may be as slow, or away as long, as it likes.
+ * Implements `handle.events()`: watches a key's newest event, and fetches the events between the
+ * reader's cursor and that one. Nodes keep no state per reader, so readers can be slow or offline
+ * for any length of time.
  */
 import type { EntityEvent, EventPage } from "../definition/events.ts";
 import type { HandleCallee, HandleWatch } from "../definition/calling/handle.ts";

@@ -22,7 +22,7 @@ export class LatestValue<T> implements AsyncIterableIterator<T> {
 
   /**
    * @param stop called once, when the reader leaves or the source ends
-   * @param roomBytes for unread values; the newest is always kept
+   * @param roomBytes the buffer size for unread values; the newest is always kept
    */
   constructor(stop: () => void, roomBytes = 0) {
     this.#stop = stop;
@@ -48,7 +48,7 @@ export class LatestValue<T> implements AsyncIterableIterator<T> {
     return value;
   }
 
-  /** The source ended. What was not read yet is still delivered, then the error, if any. */
+  /** Ends the iteration. Unread values are still delivered, followed by the error, if any. */
   end(failure?: { readonly error: unknown }): void {
     if (this.#isOver) return;
     this.#isOver = true;

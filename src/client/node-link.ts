@@ -32,17 +32,15 @@ import { Pulse } from "./pulse.ts";
 
 /** The time limit for connecting to a node and receiving its welcome. */
 const dialTimeoutMs = 5_000;
-/** A node that calls wait for is dialled within this time, whatever the back-off. */
+/** The longest back-off before redialling a node while calls are waiting for a connection. */
 const awaitedRestMs = 1_000;
-/**
- * Calls wait no longer than this for a link that is being opened, if another one can forward them.
- */
+/** How long calls wait for a link to open before another node may forward them. */
 const patienceMs = 500;
-/** Bytes of call input written between two checks of the buffers. */
+/** How many bytes of call input are written between checks for a full send buffer. */
 const bytesBetweenChecks = 64 * 1024;
 /** The smallest batch of calls that is worth flushing before the end of the event loop's turn. */
 const smallestSplit = 32;
-/** What a message with credentials takes beside the token: its type and two lengths. */
+/** The overhead of a credentials message beyond the token: its type and two length fields. */
 const credentialsEnvelopeBytes = 5;
 
 export interface LinkOwner {
@@ -54,12 +52,15 @@ export interface LinkOwner {
   readonly auth: Credentials | undefined;
   /** Whether the client calls every node directly, instead of staying with one. */
   readonly direct: boolean;
-  /** The link can carry calls from now on. Throw to refuse the node. */
+  /**
+   * Called when the node's welcome completes the handshake, so the link can carry calls. Throw to
+   * reject the node.
+   */
   welcomed(link: NodeLink, welcome: WelcomeMessage): void;
   message(link: NodeLink, message: Message): void;
   /**
-   * Something that routing depends on changed: the link is late, was demoted, or its back-off
-   * ended.
+   * Called when a link changes in a way that affects routing: it became ready, it is slow to open,
+   * its node is leaving, or its back-off ended.
    */
   changed(link: NodeLink): void;
   /** Called when a link that was full can take calls again. */
@@ -91,7 +92,7 @@ export class NodeLink {
   #isBlocked = false;
   #uncheckedBytes = 0;
   #refused: RefusedMessage | undefined;
-  /** The last problem, for error messages; "" for none. */
+  /** The link's latest connection problem, for error messages; "" for none. */
   problem = "";
   /** Calls sent and not answered. */
   inFlightCount = 0;
@@ -106,7 +107,7 @@ export class NodeLink {
     return this.#node;
   }
 
-  /** The version agreed with the node; 0 without a connection. */
+  /** The protocol version agreed with the node; 0 without a connection. */
   get protocol(): number {
     return this.#channel?.protocol ?? 0;
   }
@@ -183,7 +184,7 @@ export class NodeLink {
   }
 
   /**
-   * Abandons an attempt that nobody waits for any more, without counting it as a failure of the
+   * Aborts a connection attempt that is no longer needed, without counting it as a failure of the
    * node.
    */
   abandon(): void {
@@ -195,7 +196,7 @@ export class NodeLink {
     channel?.terminate();
   }
 
-  /** The node is known to be back: the next dial ignores the back-off. */
+  /** Resets the reconnection back-off. Called when the node is known to be up again. */
   forgive(): void {
     this.#failures = 0;
     if (this.#state !== "resting") return;
@@ -205,8 +206,8 @@ export class NodeLink {
   }
 
   /**
-   * Calls are waiting for a node: shortens a long back-off. Jitter spreads the dials of many
-   * clients.
+   * Shortens a long reconnection back-off because calls are waiting. Jitter keeps clients from all
+   * dialling at once.
    */
   hurry(): void {
     const { clock, random } = this.#owner.platform;
@@ -220,7 +221,7 @@ export class NodeLink {
     this.#pulse?.doubt();
   }
 
-  /** Sends a message now, in this turn's frame. Only when ready. */
+  /** Sends a message in the frame of the current event loop turn. The link must be ready. */
   send(message: Message): void {
     this.#channel?.send(message);
   }
@@ -234,7 +235,10 @@ export class NodeLink {
     );
   }
 
-  /** Notes the size of a call that was sent; large ones trigger a check of the buffers. */
+  /**
+   * Counts a sent call as in flight. After enough bytes, flushes and blocks the link if its send
+   * buffer is full.
+   */
   noteSent(bytes: number): void {
     this.inFlightCount += 1;
     const channel = this.#channel;
@@ -301,7 +305,7 @@ export class NodeLink {
     else this.#identify(auth, { ...hello, features: [credentialsFeature, ...features] });
   }
 
-  /** Gets the credentials, and sends them, after the hello if there is one. */
+  /** Obtains a token from `auth` and sends it to the node, preceded by `hello` if given. */
   #identify(auth: Credentials, hello?: HelloMessage): void {
     const channel = this.#channel;
     Promise.resolve()

@@ -1,7 +1,6 @@
 /**
- * All links of a client: the join addresses it was given and the members that the tables name.
- * Keeps one link open as long as the client lives; opens others when a call needs them. Keeps the
- * standing of every node in the routing table.
+ * Manages a client's links to its join addresses and to the members in its routing table. Keeps one
+ * link open at all times, and opens others on demand. Tracks each node's reachability for routing.
  */
 import type { PartitionId } from "../model/ids.ts";
 import { randomBelow, type Random } from "../model/random.ts";
@@ -15,7 +14,7 @@ import { NodeLink, type LinkEnd, type LinkOwner } from "./node-link.ts";
 
 /** The maximum number of links per client. Calls to further nodes are forwarded. */
 const maxLinks = 128;
-/** Most problems that an error message lists. */
+/** The maximum number of connection problems listed in an error message. */
 const maxProblemsTold = 4;
 
 export interface NodeLinksOptions {
@@ -34,7 +33,7 @@ export interface NodeLinksEvents {
   /** Called when a node has answered the hello. Throws to refuse the node. */
   welcomed(link: NodeLink, welcome: WelcomeMessage): void;
   message(link: NodeLink, message: Message): void;
-  /** Calls that wait for a node, or for a better one, may find one now. */
+  /** Called when the available routes have changed, so that waiting calls can be routed again. */
   routesChanged(): void;
   drained(link: NodeLink): void;
   ended(link: NodeLink, end: LinkEnd): void;
@@ -83,7 +82,10 @@ export class NodeLinks implements LinkOwner {
     this.#keepOneOpen();
   }
 
-  /** Calls are waiting and no node can be reached: shortens all back-offs. */
+  /**
+   * Shortens the reconnection back-off of all links. Called when calls are waiting and no node is
+   * reachable.
+   */
   hurry(): void {
     for (const link of this.#byAddress.values()) link.hurry();
   }
@@ -142,7 +144,7 @@ export class NodeLinks implements LinkOwner {
     return leaving;
   }
 
-  /** A link for a call that any node can run: the open ones in turn. */
+  /** Picks an open link round-robin, for a call that any node can run. */
   nextReady(tried: readonly number[]): NodeLink | undefined {
     const isUsable = (link: NodeLink): boolean =>
       link.isReady && link.standing === standings.linked && !tried.includes(this.slotOf(link));
@@ -156,7 +158,7 @@ export class NodeLinks implements LinkOwner {
     return undefined;
   }
 
-  /** Why no node can be reached, for messages. */
+  /** Describes why no node can be reached, for error messages. */
   problem(): string {
     const problems: string[] = [];
     for (const { address, problem } of this.#byAddress.values()) {

@@ -34,7 +34,7 @@ export interface CallStart {
    * uses an idempotency key.
    */
   readonly number: number;
-  /** Rises with every call of the client. */
+  /** The call's sequence number, which increases with every call that the client makes. */
   readonly sequence: number;
   readonly startedAt: number;
   readonly totalMs: number;
@@ -73,7 +73,7 @@ export class PendingCall implements Call<PendingCall, number>, WheelEntry {
    * Whether the call was routed straight to the primary, rather than to a node that forwards it.
    */
   toPrimary = false;
-  /** An attempt was sent, so a cancelled call may still take effect. */
+  /** Whether any attempt was sent. If so, the call may take effect even if it is cancelled. */
   wasSent = false;
   attempts: CallProgress | undefined = undefined;
   /**
@@ -81,7 +81,7 @@ export class PendingCall implements Call<PendingCall, number>, WheelEntry {
    * until it is first refused.
    */
   ageTime = 0;
-  /** Stops listening to the user's signal. */
+  /** Removes the call's listener from the user's abort signal. */
   stopListening: (() => void) | undefined = undefined;
 
   wheelTick = notInWheel;
@@ -131,7 +131,7 @@ export class PendingCall implements Call<PendingCall, number>, WheelEntry {
     return this.request.operation;
   }
 
-  /** `function/key`, for messages. */
+  /** The call's target as `function/key`, for error messages. */
   get entityName(): string {
     return entityName(this.functionName, this.key);
   }

@@ -36,7 +36,7 @@ export class Presence {
   #isClosed = false;
   #timer: Timer | undefined;
 
-  /** @param problem why no node can be reached */
+  /** @param problem returns the reason why no node can be reached */
   constructor(platform: Pick<Platform, "clock" | "timers">, problem: () => string) {
     this.#platform = platform;
     this.#problem = problem;

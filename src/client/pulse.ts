@@ -41,7 +41,7 @@ export class Pulse {
     this.#died = died;
   }
 
-  /** Something arrived, so the node is alive. */
+  /** Records that a message arrived, which proves that the node is alive. */
   heard(): void {
     this.#hasHeard = true;
   }

@@ -12,7 +12,7 @@ import type { ChangeMessage, SnapshotMessage, WatchMessage } from "../wire/messa
 import type { LatestValue } from "./latest-value.ts";
 import type { NodeLink } from "./node-link.ts";
 
-/** What is watched. */
+/** The target of a `watch()` subscription. */
 export interface WatchTarget {
   readonly functionName: string;
   readonly key: string;

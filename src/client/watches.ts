@@ -1,7 +1,7 @@
 /**
- * The watches of a client. Each is subscribed at the primary of its partition, or at another node
- * that serves it. When that node goes or stops serving it, the watch subscribes elsewhere and
- * states the version it has. It ends with an error only if other nodes would refuse it too.
+ * Manages a client's watches. Each subscribes at its partition's primary, or at another node that
+ * can serve it. If that node fails or stops serving it, the watch resumes elsewhere from its last
+ * version. It ends with an error only if other nodes would refuse it too.
  */
 import type { HandleWatch } from "../definition/calling/handle.ts";
 import { LatticeError } from "../model/error.ts";
@@ -270,7 +270,10 @@ function refusal(target: WatchTarget, end: WatchEndMessage, link: NodeLink): Lat
   return new LatticeError(end.code, `${what}: ${end.message}`, details);
 }
 
-/** Whether another node, or the same one later, might accept the watch. */
+/**
+ * Whether a watch ended with a transient error, so that a retry at this or another node may
+ * succeed.
+ */
 function isPassing(end: WatchEndMessage): boolean {
   switch (end.code) {
     case "not_owner":

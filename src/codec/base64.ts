@@ -21,7 +21,7 @@ export function encodeBase64(bytes: Uint8Array): string {
   return decodeUtf8(text, 0, text.length);
 }
 
-/** The bytes, or `undefined` if `text` is not padded base64. */
+/** Decodes padded base64. Returns `undefined` if `text` is invalid. */
 export function decodeBase64(text: string): Uint8Array | undefined {
   if (text.length % 4 !== 0) return undefined;
   const padding = text.endsWith("==") ? 2 : text.endsWith("=") ? 1 : 0;

@@ -30,7 +30,7 @@ export class ByteReader {
     this.#end = bytes.length;
   }
 
-  /** Bytes left before the end, or before the end of the narrowed block. */
+  /** The number of bytes left to read, up to the end of the input or the limit set by `narrow`. */
   get remaining(): number {
     return this.#end - this.#at;
   }
@@ -106,7 +106,7 @@ export class ByteReader {
     return value;
   }
 
-  /** A view of the next `length` bytes: it shares memory with what is read. */
+  /** Reads the next `length` bytes. The result is a view into the input, not a copy. */
   raw(length: number): Uint8Array {
     if (length === 0) return emptyBytes;
     this.#need(length);
@@ -115,7 +115,7 @@ export class ByteReader {
     return this.#bytes.subarray(start, this.#at);
   }
 
-  /** A view of bytes whose length precedes them as a varint. */
+  /** Reads a varint length and then that many bytes. The result is a view into the input. */
   bytes(): Uint8Array {
     return this.raw(this.varint());
   }
@@ -127,7 +127,7 @@ export class ByteReader {
     return this.text(length);
   }
 
-  /** The next `length` bytes as UTF-8. */
+  /** Reads the next `length` bytes as a UTF-8 string. */
   text(length: number): string {
     if (length === 0) return "";
     this.#need(length);
@@ -169,7 +169,7 @@ export class ByteReader {
     return count;
   }
 
-  /** @throws MalformedBytes unless everything was read */
+  /** Checks that all input has been read. @throws MalformedBytes if bytes are left over */
   finish(): void {
     if (this.#at !== this.#end) fail("has bytes left over");
   }

@@ -75,7 +75,7 @@ export class ByteWriter {
     this.#end += 8;
   }
 
-  /** An integer of 0 … 2^53 − 1 in 1 to 8 bytes: 7 bits each, low ones first (LEB128). */
+  /** Writes an integer of 0 … 2^53 − 1 as LEB128: 1 to 8 bytes of 7 bits each, low bits first. */
   varint(value: number): void {
     if (this.#end + 8 > this.#chunk.length) this.#grow(8);
     const chunk = this.#chunk;
@@ -112,7 +112,7 @@ export class ByteWriter {
     this.#end = at + 1;
   }
 
-  /** The bytes without a length, which the reader must know. */
+  /** Writes bytes without a length prefix, so the reader must already know the length. */
   raw(bytes: Uint8Array): void {
     const { length } = bytes;
     if (this.#end + length > this.#chunk.length) this.#grow(length);
@@ -136,7 +136,10 @@ export class ByteWriter {
     this.raw(bytes);
   }
 
-  /** A varint length in bytes and the UTF-8 form; unpaired surrogates become U+FFFD. */
+  /**
+   * Writes a string as UTF-8, prefixed by its byte length as a varint. Unpaired surrogates become
+   * U+FFFD.
+   */
   string(text: string): void {
     const length = text.length;
     if (length > shortLength) {
@@ -202,8 +205,8 @@ export class ByteWriter {
   }
 
   /**
-   * Writes the length in front of the bytes since `openBlock`, and moves these if 1 byte is too
-   * short for it.
+   * Ends a block started by `openBlock` and fills in its length prefix. Shifts the contents if the
+   * prefix needs more than one byte.
    */
   closeBlock(opened: number): void {
     const from = this.#start + opened;

@@ -1,8 +1,8 @@
 /**
- * Caches object keys of values, which repeat from call to call: finding a string costs a third of
- * building and hashing a new one. It has a fixed number of slots, each with the last key that fell
- * into it, so hostile keys can make it useless, but never large. Only ASCII keys of moderate length
- * are kept.
+ * Caches the property names of decoded objects, which repeat from call to call: a lookup costs a
+ * third as much as building and hashing a new string. The cache has a fixed number of slots, each
+ * holding the last key that hashed to it, so hostile keys can make it useless, but never large.
+ * Only ASCII keys of moderate length are kept.
  */
 import { decodeUtf8 } from "./utf8.ts";
 
@@ -12,7 +12,10 @@ const keyBytesMax = 32;
 export class KeyCache {
   readonly #keys: string[] = Array.from({ length: slotCount }, () => "");
 
-  /** The string in `bytes[start, end)`, which must lie inside `bytes`. */
+  /**
+   * Decodes `bytes[start, end)` as UTF-8, reusing a cached string if possible. The range must be
+   * within bounds.
+   */
   decode(bytes: Uint8Array, start: number, end: number): string {
     const length = end - start;
     if (length === 0 || length > keyBytesMax) return decodeUtf8(bytes, start, end);

@@ -38,8 +38,8 @@ export class KeyTable<T> {
   #lastOwnerId = -1;
 
   /**
-   * The slot of a key, or `noSlot`.
-   *
+   * Looks up the key in `bytes[start, end)`. Returns its slot number, or `noSlot` if it is not in
+   * the table.
    * @param owner name of the function that the key belongs to
    */
   find(owner: string, bytes: Uint8Array, start: number, end: number): number {
@@ -176,7 +176,7 @@ export class KeyTable<T> {
   }
 }
 
-/** One step of FNV-1a, by words. */
+/** Mixes a 32-bit word into a hash: one step of FNV-1a, applied to a word instead of a byte. */
 function mix(hash: number, word: number): number {
   return Math.imul(hash ^ word, 0x01000193);
 }

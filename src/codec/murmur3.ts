@@ -4,7 +4,9 @@
  */
 import { textEncoder } from "./utf8.ts";
 
-/** The hash of the UTF-8 bytes of `text`, or of bytes, as an unsigned 32-bit integer. */
+/**
+ * Returns the MurmurHash3 of `input` as an unsigned 32-bit integer. Strings are hashed as UTF-8.
+ */
 export function murmur3(input: string | Uint8Array, seed: number): number {
   return typeof input === "string" ? hashString(input, seed) : hashBytes(input, seed);
 }
@@ -41,7 +43,9 @@ function unitAt(first: string, second: string, split: number, at: number): numbe
   return at === split ? 0 : first.charCodeAt(at);
 }
 
-/** ASCII text is its own UTF-8, so it can be hashed without a copy. */
+/**
+ * Hashes the UTF-8 bytes of a string. ASCII text needs no encoding, so it is hashed without a copy.
+ */
 function hashString(text: string, seed: number): number {
   const length = text.length;
   let hash = seed | 0;

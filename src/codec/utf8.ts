@@ -1,17 +1,23 @@
 /**
- * UTF-8 with the functions that browsers and Node share. Short ASCII strings, such as keys and
- * names, are decoded in a loop: that is faster than `TextDecoder`.
+ * UTF-8 encoding and decoding, using only APIs available in both browsers and Node. Short ASCII
+ * strings, such as keys and names, are decoded in a loop, which is faster than `TextDecoder`.
  */
 export const textEncoder = new TextEncoder();
 
-/** Keeps a leading U+FEFF, which the default decoder would drop. Bad sequences become U+FFFD. */
+/**
+ * A UTF-8 decoder that, unlike the default, keeps a leading U+FEFF. Invalid sequences become
+ * U+FFFD.
+ */
 const textDecoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /** Text up to this length is measured in a loop; for longer text the engine's encoder is faster. */
 const shortText = 64;
 const counted = new Uint8Array(16_384);
 
-/** Bytes of `text` in UTF-8; an unpaired surrogate counts as the 3 bytes of U+FFFD. */
+/**
+ * Returns the UTF-8 length of `text` in bytes. An unpaired surrogate counts as the 3 bytes of
+ * U+FFFD.
+ */
 export function utf8Length(text: string): number {
   if (text.length <= shortText) return shortLength(text);
   let bytes = 0;
@@ -43,7 +49,7 @@ const shortBytes = 32;
 /** Scratch arrays for the character codes of short strings, one for each length. */
 const units: number[][] = [];
 
-/** The string in `bytes[start, end)`, which must lie inside `bytes`. */
+/** Decodes `bytes[start, end)` as UTF-8. The range must be within bounds. */
 export function decodeUtf8(bytes: Uint8Array, start: number, end: number): string {
   const length = end - start;
   if (length <= shortBytes) {

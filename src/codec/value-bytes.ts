@@ -1,7 +1,8 @@
 /**
- * `Value` ⇄ bytes, as MessagePack, limited to what a `Value` can be. Libraries add extension types
- * that build dates, errors and compiled records from untrusted bytes, and would make up a third of
- * the browser client. Reading checks depth, counts and finiteness in the same pass.
+ * Encodes and decodes a `Value` in a subset of MessagePack. No library is used: libraries add
+ * extension types that build dates, errors and compiled records from untrusted bytes, and would
+ * make up a third of the browser client. Decoding checks depth, element counts and that numbers are
+ * finite in the same pass.
  */
 import { LatticeError } from "../model/error.ts";
 import { limits } from "../model/limits.ts";
@@ -152,7 +153,10 @@ function encodeShort(value: number): Uint8Array {
   return bytes;
 }
 
-/** The shared encoding of an integer of 0 … 127, whose only byte is `byte`; `undefined` for others. */
+/**
+ * Returns a shared one-byte array holding `byte` if it encodes an integer of 0 … 127, otherwise
+ * `undefined`.
+ */
 export function sharedEncoding(byte: number): Uint8Array | undefined {
   return byte < 0x80 ? encodeShort(byte) : undefined;
 }

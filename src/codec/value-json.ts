@@ -8,7 +8,7 @@ import { checkValue, type ValueBounds } from "../model/value-check.ts";
 import { setProperty, type Value } from "../model/value.ts";
 import { decodeBase64, encodeBase64 } from "./base64.ts";
 
-/** A `Value` without bytes. */
+/** A `Value` that contains no byte arrays, so JSON can represent it directly. */
 export type JsonValue =
   null | boolean | number | string | readonly JsonValue[] | { readonly [key: string]: JsonValue };
 

@@ -1,10 +1,14 @@
-/** What a broker's adapter must do. `conformance.ts` checks it. */
+/**
+ * The interfaces that a message broker's adapter implements. `conformance.ts` tests adapters
+ * against them.
+ */
 import type { Value } from "../model/value.ts";
 
 /**
- * Reads messages of the type `M` from a log. The position is kept in the cluster, so reading must not
- * consume anything: the same request may come again. What a method throws is reported, and it is called
- * again later. A `LatticeError` with the code `invalid_argument` also makes `start` and `seek` fail.
+ * Reads messages of type `M` from a broker's log. The cluster stores the read position and may
+ * repeat a request, so reading must not consume messages. If a method throws, the error is reported
+ * and the call is retried later. A `LatticeError` with the code `invalid_argument` also makes the
+ * source's `start` and `seek` fail.
  */
 export interface SourceAdapter<M> {
   read(request: ReadRequest): Promise<Batch<M> | Loss>;
@@ -15,12 +19,15 @@ export interface SourceAdapter<M> {
 export interface PartitionRequest {
   /** The partition to read, which is the key of the source. */
   readonly partition: string;
-  /** Aborted when nobody waits for the answer any longer. */
+  /** Aborted when the result of the request is no longer needed. */
   readonly signal: AbortSignal;
 }
 
 export interface ReadRequest extends PartitionRequest {
-  /** A position that this adapter has returned. `undefined`: begin with the oldest message. */
+  /**
+   * The position to read after, as returned earlier by this adapter; `undefined` starts at the
+   * oldest message.
+   */
   readonly after: string | undefined;
   /** The maximum number of messages to return. */
   readonly limit: number;
@@ -48,7 +55,10 @@ export interface BatchEntry<M> {
   readonly message: M;
 }
 
-/** Unread messages are gone, or the log is no longer the same. The source stops. */
+/**
+ * The result of `read` when unread messages were deleted or the log was replaced. It stops the
+ * source.
+ */
 export interface Loss {
   /** A description of the loss, for operators. */
   readonly lost: string;

@@ -3,7 +3,10 @@ import { readableText } from "../platform/readable-fields.ts";
 
 const problemLengthMax = 500;
 
-/** Rejects after `ms`, or when `outer` is aborted, even if `run` ignores its signal. */
+/**
+ * Calls `run` with a timeout. Rejects after `ms` milliseconds or when `outer` is aborted, even if
+ * `run` ignores its signal.
+ */
 export async function within<R>(
   ms: number,
   outer: AbortSignal,

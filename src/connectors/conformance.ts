@@ -1,4 +1,7 @@
-/** Checks of an adapter against its real broker. They throw, so any test runner can run them. */
+/**
+ * Conformance tests for an adapter, run against its real broker. They throw on failure, so they
+ * work with any test runner.
+ */
 import assert from "node:assert/strict";
 import type { Batch, Loss, OutgoingMessage, SinkAdapter, SourceAdapter } from "./adapter.ts";
 
@@ -141,7 +144,7 @@ function logOf<M>(fixture: SourceFixture<M>) {
     trim: (keptCount: number) => fixture.trim(keptCount),
     recreate: () => fixture.recreate(),
     locate: (id: string) => adapter.locate(id, { partition, signal }),
-    /** The next batch that is not empty. */
+    /** Reads until a batch contains messages, and returns that batch. Fails after 30 tries. */
     async next(after: string | undefined, limit: number): Promise<Batch<M>> {
       for (let tries = 0, position = after; tries < 30; tries++) {
         const found = await batch(position, limit, 1_000);

@@ -3,7 +3,10 @@
  * therefore stores a position both with and without them, so that nodes of either version can take over.
  */
 
-/** Separates a position from its details. Adapters must also accept the position alone. */
+/**
+ * In a position string, separates the basic read position from extra details that version 0.2.0
+ * cannot parse. Adapters must also accept a position without the details.
+ */
 export const detailsMark = "\u001e+";
 
 export function withoutDetails(position: string): string {

@@ -26,8 +26,9 @@ export interface SinkParts<D> {
   /** The events to publish: a list of `on(event, (data) => key, "put")`. */
   readonly follows?: readonly Subscription<unknown, "put">[] | undefined;
   /**
-   * The id of a message, by which receivers recognize repeats. Different messages need different ids.
-   * @default a unique one, which is also used if this function returns none
+   * Computes the id by which receivers deduplicate a message. Different messages need different
+   * ids.
+   * @default a unique id, which is also used if this function returns none
    */
   readonly id?: ((data: D) => string) | undefined;
   /** How many keys may publish at the same time, on each node. @default 64 */
@@ -39,13 +40,16 @@ export interface SinkParts<D> {
 export interface SinkStatus {
   /** The number of messages in this key's queue. */
   readonly lag: number;
-  /** Rejected and skipped messages, which wait for `resend` or `discard`. Absent if there are none. */
+  /**
+   * The number of rejected and skipped messages awaiting `resend` or `discard`. Absent if there are
+   * none.
+   */
   readonly setAside?: number;
-  /** Why messages wait or are set aside; "" if nothing is wrong. */
+  /** Why the sink's messages are delayed or were set aside; "" if nothing is wrong. */
   readonly problem: string;
 }
 
-/** The data of a sink's event `rejected`. */
+/** The data of the `rejected` event, which a sink emits for a message that it could not publish. */
 export interface Unpublishable {
   readonly id: string;
   readonly error: string;
@@ -58,11 +62,17 @@ export type SinkDefinition<D> = FunctionDefinition<
   Shape,
   {
     readonly put: Internal<never, [data: D], void>;
-    /** Queues the messages that were set aside, and ends any wait for the next attempt. */
+    /**
+     * Requeues the rejected and skipped messages, and resumes publishing without waiting for the
+     * next retry.
+     */
     readonly resend: (ctx: never) => SinkStatus;
-    /** Sets aside the message that keeps failing. Fails with `failed_precondition` if none does. */
+    /**
+     * Sets aside the message that keeps failing to publish. Fails with `failed_precondition` if
+     * there is none.
+     */
     readonly skip: (ctx: never) => SinkStatus;
-    /** Deletes the messages that were set aside. */
+    /** Deletes the rejected and skipped messages that the sink has set aside. */
     readonly discard: (ctx: never) => SinkStatus;
   },
   { readonly status: (ctx: never) => SinkStatus }
@@ -97,7 +107,10 @@ const state = {
   asideBytes: crdt.counter(),
   /** Whether the receiver has asked for no more messages. */
   isStopped: crdt.register(false),
-  /** The ids of tasks whose message was skipped. Their outcomes no longer apply to the queue. */
+  /**
+   * The ids of publishing tasks whose message was skipped. Their results must no longer change the
+   * queue.
+   */
   abandoned: crdt.set<string>(),
 };
 type Context = HandlerContext<typeof state> & {
@@ -111,9 +124,15 @@ type Context = HandlerContext<typeof state> & {
  */
 const queueBytesMax = 900 * 1024;
 const entryBytes = 96;
-/** A `Job` wraps a message's data in three arrays, and must itself be a value. */
+/**
+ * The limits on the depth and node count of a message's data. Three levels are reserved, because a
+ * `Job` nests the data in three arrays and must still be a valid `Value`.
+ */
 const dataBounds = { depthMax: maxValueDepth - 3, nodesMax: limits.valueNodesMax };
-/** Reports cut longer ids, which might not fit in an event. */
+/**
+ * The length to which a message id is truncated when a rejection is reported, so that it fits in an
+ * event.
+ */
 const reportedIdLengthMax = 16 * 1024;
 const batchSizeMax = 256;
 const patienceMs = 30_000;
@@ -230,7 +249,10 @@ function enqueue(ctx: Context, id: string, data: Value): void {
   report(ctx, 0, []);
 }
 
-/** Starts a task if the queue lacks one, as it does after an import. */
+/**
+ * Starts a publishing task if the queue has none, for example after an import, and reports the
+ * sink's status.
+ */
 function resume(ctx: Context): void {
   if (currentJobs(ctx).length === 0) startJob(ctx, 0);
   report(ctx, 0, []);
@@ -275,7 +297,10 @@ function currentJobs(ctx: Context): readonly string[] {
     .filter((id) => !ctx.state.abandoned.has(id));
 }
 
-/** Starts a task for the front of the queue, unless the queue is empty or stopped. */
+/**
+ * Starts a task that publishes the next batch of queued messages, unless the queue is empty or the
+ * sink is stopped.
+ */
 function startJob(ctx: Context, delayMs: number): void {
   const { queue, first, failures, isStopped } = ctx.state;
   if (queue.size === 0 || isStopped.value) return;
@@ -366,7 +391,10 @@ function dequeue({ state: { queue, first, bytes } }: Context, count: number): Qu
   return last;
 }
 
-/** Sets a message aside, and returns a line about it for operators. */
+/**
+ * Sets aside a message that cannot be published, and emits `rejected`. Returns a one-line
+ * description for operators.
+ */
 function reject(ctx: Context, message: Queued, error: string): string {
   const [wholeId, , bytes, data] = message;
   const id = wholeId.slice(0, reportedIdLengthMax);

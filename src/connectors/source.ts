@@ -24,12 +24,12 @@ import { withoutDetails } from "./position.ts";
 
 export interface SourceParts<M, F extends AnyFunction, H extends keyof F["handlers"]> {
   readonly from: SourceAdapter<M>;
-  /** The function that gets the messages. */
+  /** The function to which the source delivers its messages. */
   readonly to: F;
   readonly handler: H;
   /**
-   * The key and the input for a message, or `undefined` to ignore it. It must be synchronous and pure. If
-   * it throws, the message is rejected and skipped.
+   * Maps a message to the target key and handler input, or to `undefined` to ignore it. It must be
+   * synchronous and pure. If it throws, the message is rejected and skipped.
    */
   readonly route: (message: M) => Routed<Arguments<F["handlers"][H]>[0]> | undefined;
   /** One or two sentences that describe the source in tools. */
@@ -55,11 +55,14 @@ export interface SourceStatus {
   readonly rejected: number;
   /** Why the source is not making progress; "" if nothing is wrong. */
   readonly problem: string;
-  /** Only when stopped: what to pass to `seek` to read all remaining messages. */
+  /**
+   * The id to pass to `seek` to read all remaining messages. Present only while the source is
+   * stopped.
+   */
   readonly resumeAfter?: string;
 }
 
-/** The data of a source's event `rejected`. */
+/** The data of the `rejected` event, which a source emits for a message that it had to skip. */
 export interface Unreadable {
   /** The broker's id of the rejected message. */
   readonly id: string;
@@ -87,9 +90,15 @@ const state = {
   mode: crdt.register<SourceStatus["state"]>("paused"),
   /** The position after which reading continues; "" starts at the oldest message. */
   position: crdt.register(""),
-  /** The position with its details. It is outdated if a node of 0.2.0 has moved `position` since. */
+  /**
+   * The read position, including adapter details that version 0.2.0 cannot parse. It is stale if a
+   * 0.2.0 node has since changed `position`.
+   */
   detailedPosition: crdt.register(""),
-  /** Where to resume after a loss. It applies only while `problem` is the same. */
+  /**
+   * Where to resume reading after messages were lost. Valid only while its `problem` equals the
+   * source's current one.
+   */
   loss: crdt.register({ problem: "", resumeAfter: "oldest" }),
   lag: crdt.register(0),
   problem: crdt.register(""),
@@ -108,7 +117,10 @@ type Context = HandlerContext<typeof state> & {
 };
 type Parts = SourceParts<unknown, AnyFunction, string>;
 
-/** What a run has done, and when the next one is due. */
+/**
+ * The outcome of one read by a source: the messages forwarded and rejected, and the delay before
+ * the next read.
+ */
 interface Progress {
   readonly nextInMs: number;
   readonly passedCount?: number;

@@ -1,4 +1,6 @@
-/** Asks for the token that a client would give as `auth`. */
+/**
+ * The console's sign-in form. It asks for the same token that clients pass as their `auth` option.
+ */
 import { switchToken, token } from "./requests.ts";
 
 export function SignIn({ refusal }: { readonly refusal: string }) {

@@ -1,4 +1,4 @@
-/** What sources and sinks need of a node, beyond what any function gets. Not public. */
+/** The internal API that a node gives to sources and sinks, in addition to the ordinary `ctx`. */
 import type { Value } from "../model/value.ts";
 import type { AnyFunction } from "./function-definition.ts";
 
@@ -11,7 +11,10 @@ export interface ConnectorNews {
   readonly lag: number;
   /** Why the connector is not making progress; "" if nothing is wrong. */
   readonly problem: string;
-  /** The handler, and its input, that an operator can call to solve the problem. */
+  /**
+   * A suggested fix for the connector's problem: the name of a handler for an operator to call,
+   * followed by its input.
+   */
   readonly remedy?: readonly string[] | undefined;
   readonly passedCount: number;
   /** The id and reason of each message that this run rejected. */
@@ -24,14 +27,18 @@ export interface ConnectorPort {
   /** The size of the run's encoded input. */
   readonly inputBytes: number;
   /**
-   * Like `ctx.send`, but the call waits for a majority at its target, as an event does.
+   * Like `ctx.send`, but the call is held until a majority of the target's owners is available, as
+   * with events.
    * @returns false if the outbox is full
    * @throws LatticeError for a key or input that cannot be sent
    */
   send(target: AnyFunction, key: string, handler: string, input: Value | undefined): boolean;
   /** Refuses the call with `overloaded`, so that its sender retries it later. */
   overloaded(why: string): never;
-  /** The cluster's storage format. `require` throws until the upgrade to that format is finished. */
+  /**
+   * The version of the cluster's storage format. `require` throws unless the cluster has finished
+   * upgrading to the given version.
+   */
   readonly format: { readonly current: number; require(format: 10, what: string): void };
   /** Publishes the connector's status to operators once the run is committed. */
   report(news: ConnectorNews): void;

@@ -18,7 +18,7 @@ import type { PresenceOptions, ScheduleOptions, TimerView } from "./timers.ts";
 export interface QueryContext<S> {
   /** The key of this instance of the function. */
   readonly key: string;
-  /** The state to read. */
+  /** A read-only view of this key's state. */
   readonly state: View<S>;
   /** The client, function or timer that made this call. */
   readonly caller: Caller;
@@ -106,10 +106,10 @@ export interface HandlerContext<S> extends Omit<QueryContext<S>, "state"> {
   /** The state to read and change. All changes of a run take effect together, or none does. */
   readonly state: Live<S>;
   /**
-   * Identifies this call to outside services, as an idempotency key: 32 hexadecimal digits. It is the
-   * same when the handler runs again after a crash, and differs between calls. `undefined` where a
-   * second run cannot be recognized: in calls without protection, and in functions without state
-   * unless the call was sent.
+   * An idempotency key that identifies this call to outside services: 32 hexadecimal digits. It
+   * stays the same when the handler runs again after a crash, and differs between calls. It is
+   * `undefined` where a retry cannot be recognized: for calls that are not deduplicated, and in
+   * stateless functions unless the call was sent, as with `ctx.send`.
    */
   readonly callId: string | undefined;
   /**
@@ -228,10 +228,10 @@ export interface HandlerContext<S> extends Omit<QueryContext<S>, "state"> {
   /** Cancels a timer. Returns whether there was one with this id. */
   readonly cancelTimer: (id: string) => boolean;
   /**
-   * Deletes this entity: its state becomes empty and its timers and tasks are gone. Later changes in the same
-   * run create it again. A delete wins over changes made meanwhile on the other side of a network
-   * partition. Calls are still remembered, so a retry of an earlier call does not bring anything
-   * back.
+   * Deletes this entity: clears its state and removes its timers and tasks. Later changes in the
+   * same run recreate it. A delete wins over concurrent changes on the other side of a network
+   * partition. Deduplication records are kept, so retrying an earlier call does not restore
+   * anything.
    */
   readonly delete: () => void;
   /**
@@ -299,7 +299,9 @@ export interface HandlerContext<S> extends Omit<QueryContext<S>, "state"> {
   readonly afterCommit: (run: () => void | Promise<void>) => void;
 }
 
-/** A key of the function `F` in a transaction. Its members are like those of `ctx`. */
+/**
+ * Gives a transaction access to one key of the function `F`. Its members work like those of `ctx`.
+ */
 export interface Transacted<F extends AnyFunction> {
   readonly key: string;
   readonly state: Live<F["state"]>;
@@ -323,7 +325,10 @@ export type StatelessQueryContext = Pick<
 export type StatelessContext = StatelessQueryContext &
   Pick<HandlerContext<Shape>, "sleep" | "callId">;
 
-/** Ends the run at once, by throwing. */
+/**
+ * The type of `ctx.fail`, which ends the run immediately by throwing an error with this code,
+ * message and data.
+ */
 export type Fail = (code: RefusalCode, message: string, data?: Value) => never;
 
 /** Who made the call, as far as known. */
@@ -336,8 +341,8 @@ export type Caller = (
       readonly key: string;
     }
   /**
-   * A timer of this entity that was due `at`, in milliseconds since the epoch; the `id` is "" for
-   * `onExpire`.
+   * A call made by one of this entity's timers. `at` is its due time in milliseconds since the
+   * epoch; `id` is "" for `onExpire`.
    */
   | { readonly type: "timer"; readonly id: string; readonly at: number }
 ) & {
@@ -348,7 +353,10 @@ export type Caller = (
   readonly principal?: string;
 };
 
-/** The codes that handlers and queries can refuse with. All others are reserved for the system. */
+/**
+ * The error codes with which handlers and queries can refuse a call. All others are reserved for
+ * the system.
+ */
 export type RefusalCode = (typeof refusalCodes)[number];
 
 export const refusalCodes = [
@@ -361,13 +369,17 @@ export const refusalCodes = [
 ] as const;
 
 /**
- * One run's span in a W3C trace context (https://www.w3.org/TR/trace-context/). Its parent is the
- * caller's span: the one given by `.with({ traceparent })`, or that of the run which asked or sent.
+ * The span of one handler or query run, as a W3C trace context
+ * (https://www.w3.org/TR/trace-context/). Its parent is the caller's span: the one given by
+ * `.with({ traceparent })`, or that of the run which called through `ctx.get` or `ctx.send`.
  */
 export interface Trace {
-  /** 32 hexadecimal digits: id of the whole trace, which log lines of all its runs include. */
+  /**
+   * The id of the whole trace, as 32 hexadecimal digits. It appears in the log lines of every run
+   * in the trace.
+   */
   readonly traceId: string;
-  /** 16 hexadecimal digits: id of this run. Another attempt of the same call has another one. */
+  /** The id of this run's span, as 16 hexadecimal digits. Each attempt of a call gets a new one. */
   readonly spanId: string;
   /** The trace id, span id and flags, formatted as a `traceparent` header. */
   readonly traceparent: string;

@@ -74,9 +74,10 @@ type Reserved = (typeof reservedNames)[number];
 type Clash<H, Q> = (keyof H & (Reserved | keyof Q)) | (keyof Q & Reserved);
 
 /**
- * A function's definition, or, when it uses a reserved name or one name twice, a type that no
- * function fits, with the reason in it. A condition on `H` inside the parameter would stop its
- * inference. With `queries: undefined`, `Q` is the widest type, which has no names.
+ * The return type of `defineFunction`: the definition, or an error type that states the problem if
+ * an operation name is reserved or used twice. The check is made here because a condition on the
+ * parameter would prevent inference of `H`. With `queries: undefined`, `Q` is inferred as the
+ * widest type, which is treated as no queries.
  */
 export type Definition<S, H, Q> = string extends keyof Q
   ? FunctionDefinition<S, H, Nothing>
@@ -86,7 +87,7 @@ export type Definition<S, H, Q> = string extends keyof Q
         readonly error: `a handle cannot have two members named '${Clash<H, Q> & string}'`;
       };
 
-/** What the events `E` and the index `I` add to a definition. */
+/** The members that a function definition gains by declaring the events `E` or the index `I`. */
 export type PublishedBy<S, E, I> = [keyof E | keyof I] extends [never]
   ? unknown
   : Published<EventTypes<S, E>, I>;
@@ -118,7 +119,10 @@ export type FunctionParts<S, H, Q, I = Nothing, E = Nothing> = FunctionOptions &
    * again whenever older code has written since, so it must only add data and must be idempotent.
    */
   readonly migrate?: Migrate<NoInfer<S>> | undefined;
-  /** Values by which keys are found and added up (`client.find`, `client.total`), 32 at most. */
+  /**
+   * Up to 32 named values computed from each key's state, which `client.find` searches and
+   * `client.total` aggregates.
+   */
   readonly index?: (I & Index<NoInfer<S>>) | undefined;
   /** The events of other functions that this function subscribes to: a list of `on(…)`. */
   readonly follows?:
@@ -131,7 +135,7 @@ export type FunctionParts<S, H, Q, I = Nothing, E = Nothing> = FunctionOptions &
   readonly onEdit?: OnEdit<NoInfer<S>> | undefined;
 };
 
-/** The parts of a function without state. */
+/** The argument of `defineFunction` for a stateless function. */
 export type StatelessParts<H, Q> = Omit<FunctionOptions, StatefulOption> & {
   readonly state?: undefined;
   /** Operations with side effects. If a caller repeats a call, it runs twice. */

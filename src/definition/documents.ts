@@ -14,7 +14,7 @@ export type DocumentRule<S> =
   | ((caller: Caller, entity: { readonly key: string; readonly state: View<S> }) => boolean);
 
 export interface DocumentOptions<S> {
-  /** Who may open the document of a key. Asked before anything is sent. */
+  /** Who may open a key's document. Checked before any of it is sent to the client. */
   readonly read: DocumentRule<S>;
   /** Which readers may also edit the document. Checked before each edit. @default false */
   readonly write?: DocumentRule<S> | undefined;

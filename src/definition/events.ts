@@ -1,4 +1,4 @@
-/** Events: how a definition declares them, how another one follows them, and what readers get. */
+/** Types and helpers for declaring a function's events, subscribing to them and reading them. */
 import type { AnyFunction } from "./function-definition.ts";
 import type { Plain } from "./kinds.ts";
 import type { Arguments } from "./calling/operation-types.ts";
@@ -18,7 +18,9 @@ export interface EventType<D = unknown> {
   readonly "~data"?: { readonly type: D };
 }
 
-/** The data of the event `gap`, which stands in for events that are kept no longer. */
+/**
+ * The data of the `gap` event, which is delivered in place of events that are no longer retained.
+ */
 export interface Gap<S> {
   /** The number of missed events; `null` if the source entity has been recreated since. */
   readonly missed: number | null;
@@ -26,7 +28,10 @@ export interface Gap<S> {
   readonly state?: Plain<S>;
 }
 
-/** What a definition with the state `S` and the schemas `E` has as `events`. */
+/**
+ * The type of a definition's `events` property: an `EventType` for each schema in `E`, plus `gap`
+ * if there are any. `S` is the function's state.
+ */
 export type EventTypes<S, E> = [keyof E] extends [never]
   ? E
   : {
@@ -62,7 +67,7 @@ export interface Emitter<E> {
   ) => void;
 }
 
-/** An event as readers get it. */
+/** An event emitted by an entity, as delivered to readers. */
 export interface EntityEvent<N = string, D = unknown> {
   readonly type: N;
   readonly data: D;
@@ -72,7 +77,7 @@ export interface EntityEvent<N = string, D = unknown> {
   readonly cursor: string;
 }
 
-/** Any event of the function `F`, told apart by `type`. */
+/** The union of all events of the function `F`, discriminated by `type`. */
 export type EventOf<F> = F extends { readonly events: infer T }
   ? { [N in keyof T]: T[N] extends EventType<infer D> ? EntityEvent<N, D> : never }[keyof T]
   : never;
@@ -85,7 +90,7 @@ export interface EventsOptions {
   readonly after?: string | undefined;
 }
 
-/** What a node answers to a reader of events. */
+/** One page of an entity's events, as a node returns it to a reader. */
 export interface EventPage {
   /** The cursor just before this page's events; `to` is the cursor after them. */
   readonly from: string;
@@ -94,10 +99,13 @@ export interface EventPage {
   readonly hasMore: boolean;
 }
 
-/** The keys that an event goes to; `undefined`: none. */
+/** The key or keys to deliver an event to, or `undefined` for none. */
 export type Recipients = string | readonly string[] | undefined;
 
-/** What `on` returns: events with the data `D` go to the handler `H`. */
+/**
+ * A subscription created by `on`. It delivers events with data of type `D` to the handler named
+ * `H`.
+ */
 export interface Subscription<D = unknown, H = string> {
   readonly event: EventType<D>;
   readonly handler: H;
@@ -108,7 +116,10 @@ export interface Subscription<D = unknown, H = string> {
   readonly recipients: ((data: never, sourceKey: string) => Recipients) | undefined;
 }
 
-/** A subscription whose data one of the handlers `H` takes. */
+/**
+ * A subscription to an event that names one of the handlers `H`, whose input type must accept the
+ * event's data.
+ */
 export type SubscriptionOf<H> = string extends keyof H
   ? Subscription
   : {

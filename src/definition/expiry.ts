@@ -1,9 +1,15 @@
-/** The argument of `ctx.expireIn`, and the name of `onExpire`. */
+/**
+ * Entity expiry: validates the argument of `ctx.expireIn`, and defines the operation name of
+ * `onExpire`.
+ */
 import { DataError } from "../model/data-error.ts";
 import { shown } from "../model/shown.ts";
 import { timerDelayMsMax } from "./timers.ts";
 
-/** The name of `onExpire` among the operations; no handler's name can start like it. */
+/**
+ * The operation name under which `onExpire` runs. It cannot clash with a handler's name, which
+ * never starts with "(".
+ */
 export const expireOperation = "(onExpire)";
 
 /** Validates the argument of `ctx.expireIn`. @throws LatticeError `invalid_argument` */

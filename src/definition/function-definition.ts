@@ -7,13 +7,17 @@ import type { Shape } from "./kinds.ts";
 import type { AnyMigrate } from "./migration.ts";
 
 /**
- * Stands for the shape of a function without state. Its only member never exists at run time, and
- * distinguishes it from a shape without fields. It must not be optional: without
- * `exactOptionalPropertyTypes` it could then be `undefined`, which no field of a shape is.
+ * A marker type used as the state shape of a stateless function. Its only member never exists at
+ * run time, and distinguishes it from a state without fields. The member must not be optional:
+ * without `exactOptionalPropertyTypes` it could then be `undefined`, which is not a valid state
+ * field.
  */
 export type Stateless = Readonly<Record<"~stateless", never>>;
 
-/** Whether `S` is `Stateless`; false if it may be any shape. */
+/**
+ * Whether the state shape `S` is `Stateless`. False for the generic `Shape`, whose fields are
+ * unknown.
+ */
 export type IsStateless<S> = string extends keyof S
   ? false
   : "~stateless" extends keyof S

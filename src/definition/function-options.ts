@@ -8,20 +8,21 @@ import { shownForNumber } from "../model/shown.ts";
 import { boolean, checkOptions, hidden, integer, invalid, milliseconds } from "./checks/options.ts";
 import { timerDelayMsMax } from "./timers.ts";
 
-/** The options as users write them. */
+/** The options of `defineFunction`, before defaults are applied. */
 export interface FunctionOptions {
   /**
-   * Copies that must hold a change before its call is answered: 1 … 254, or `"all"` owners. Values
-   * below a majority of the owners count as a majority, except 1, which answers before replication.
-   * More copies cost latency, and availability while an owner is down. With `"durable"` a majority
-   * must have it on disk (the node's `dataDir`), and so must all that the call awaits: it then
-   * outlasts the crash of all nodes at once.
+   * How many copies must hold a change before its call is answered: 1 … 254, or `"all"` owners.
+   * Values below a majority of the owners are raised to a majority, except 1, which answers before
+   * replication. More copies add latency, and reduce availability while an owner is down. With
+   * `"durable"`, a majority must have the change on disk (the node's `dataDir`), so that it
+   * survives a crash of all nodes at once; the same applies to any calls that this call awaits.
    * @default the `acks` option of the node: a majority of the owners
    */
   readonly acks?: Acks | undefined;
   /**
-   * Refuse with `unavailable`, before running, if fewer copies than `acks` are possible.
-   * @default false: run, and report the number of copies in the reply
+   * Whether a call fails with `unavailable`, without running, if fewer copies are available than
+   * `acks` requires.
+   * @default false: the call runs, and its reply reports the number of copies
    */
   readonly strictAcks?: boolean | undefined;
   /**
@@ -37,9 +38,9 @@ export interface FunctionOptions {
    */
   readonly deadlineMs?: number | undefined;
   /**
-   * Whether clients can `watch()` the whole state and read its `events()`. With false they see what
-   * queries show them.
-   * @default true, but false in a cluster that knows its clients (`startNode({ auth })`)
+   * Whether clients can `watch()` the whole state and read its `events()`. If false, they see only
+   * what queries return.
+   * @default true, but false if the cluster authenticates clients (`startNode({ auth })`)
    */
   readonly watchState?: boolean | undefined;
   /**
@@ -64,7 +65,7 @@ export interface FunctionOptions {
   readonly description?: string | undefined;
 }
 
-/** The options with their defaults filled in. */
+/** A function's validated options, with defaults filled in. */
 export interface FunctionSettings {
   /** The copies that a call waits for; `undefined` uses the node's setting. */
   readonly acks: Acks | undefined;
@@ -166,7 +167,10 @@ const ofState: readonly (StatefulOption | StatefulPart)[] = [
 ];
 const planned = ["idleMs", "collaboration", "onCreate", "mcp"];
 
-/** @throws LatticeError `invalid_argument` for an unknown, not yet available or unusable option. */
+/**
+ * Validates a function's options, and fills in the defaults.
+ * @throws LatticeError `invalid_argument` for an unknown, not yet available or invalid option.
+ */
 export function checkFunctionOptions(options: FunctionOptions): FunctionSettings {
   const early = Object.keys(options).find((name) => planned.includes(name));
   if (early !== undefined) {
@@ -176,7 +180,10 @@ export function checkFunctionOptions(options: FunctionOptions): FunctionSettings
   return checkOptions("defineFunction", options, rules, "{ state, handlers }");
 }
 
-/** @throws LatticeError `invalid_argument` for an option that is about state. */
+/**
+ * Checks that a stateless function uses no option that requires state.
+ * @throws LatticeError `invalid_argument`
+ */
 export function checkStatelessOptions(
   options: FunctionOptions & Readonly<Partial<Record<StatefulPart, unknown>>>,
 ): void {

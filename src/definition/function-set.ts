@@ -1,4 +1,4 @@
-/** What a node needs to know of the definitions that it is given. */
+/** Validates and inspects the function definitions given to a node. */
 import { LatticeError } from "../model/error.ts";
 import { checkFunctionName } from "../model/names.ts";
 import type { Connections } from "./define-function.ts";

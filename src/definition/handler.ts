@@ -7,7 +7,10 @@ import { LatticeError } from "../model/error.ts";
 import { isMarkedInternal } from "./internal.ts";
 import type { SchemaIssue, SchemaResult, StandardSchema } from "./checks/standard-schema.ts";
 
-/** A handler whose callers pass `In` and which receives `Out`. */
+/**
+ * A handler whose input is validated by a schema. Callers pass `In`, and the handler receives the
+ * schema's output `Out`.
+ */
 export interface CheckedHandler<C, In, Out, R> {
   (ctx: C, input: Out): R;
   /**

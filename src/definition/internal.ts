@@ -5,8 +5,8 @@
 import { LatticeError } from "../model/error.ts";
 
 /**
- * An operation that was marked by `internal`, with context `C`, arguments `A` and result `R`. `I` is
- * the `~input` of a checked handler, and `never` for others.
+ * A handler or query marked by `internal`, with context `C`, arguments `A` and result `R`. `I` is
+ * the input type of its schema, or `never` if it has none.
  */
 export interface Internal<C, A extends readonly unknown[], R, I = never> {
   (ctx: C, ...input: A): R;

@@ -122,7 +122,10 @@ export interface ListView<T> {
   get(index: number): T | undefined;
   toArray(): T[];
 }
-/** A `Y.Array`: items keep their order, and those that are inserted concurrently all stay. */
+/**
+ * A replicated list, backed by a `Y.Array`. Items keep their order, and concurrent insertions are
+ * all preserved.
+ */
 export interface List<T> extends ListView<T> {
   insert(index: number, ...items: T[]): void;
   push(...items: T[]): void;
@@ -130,7 +133,9 @@ export interface List<T> extends ListView<T> {
   delete(index: number, count?: number): void;
 }
 
-/** A key of a document, or the keys and indexes that lead further into it. */
+/**
+ * A location in a document: a top-level key, or a path of keys and array indexes to a nested value.
+ */
 export type DocumentPath = string | readonly (string | number)[];
 
 export interface DocumentView<T> {
@@ -139,7 +144,10 @@ export interface DocumentView<T> {
   get<K extends keyof T & string>(key: K): T[K] | undefined;
   get(path: Exclude<DocumentPath, string>): Value | undefined;
 }
-/** A `Y.Map` whose objects and arrays are shared types too: changes in different places all stay. */
+/**
+ * A replicated document, backed by a `Y.Map`. Nested objects and arrays are Yjs shared types too,
+ * so concurrent changes to different parts are all preserved.
+ */
 export interface Document<T> extends DocumentView<T> {
   set<K extends keyof T & string>(key: K, value: T[K]): void;
   /** Sets the value at a path, creating any missing parent objects. */

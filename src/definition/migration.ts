@@ -7,8 +7,8 @@ import type { Live } from "./kinds.ts";
 import { invalid } from "./checks/options.ts";
 
 /**
- * Brings state that older code has written up to the `version` of the definition.
- * @param from the version that wrote last, as far as that is known; otherwise 1
+ * Upgrades state written by older code to the definition's current `version`.
+ * @param from the version that last wrote the state, or 1 if unknown
  */
 export type Migrate<S> = (state: Live<S>, from: number) => void;
 

@@ -1,7 +1,7 @@
-/** Reading across the keys of a function: what a definition declares, and what callers ask and get. */
+/** Types for searching across a function's keys: index declarations, search options and results. */
 import type { View } from "./kinds.ts";
 
-/** What an index holds; `null` stands for no value. Texts have up to 1,024 characters. */
+/** A value stored in an index; `null` means no value. Strings can have up to 1,024 characters. */
 export type IndexValue = string | number | boolean | null;
 
 /** The `index` of a definition: pure functions of the state, by name. */
@@ -36,7 +36,7 @@ export interface Range<V> {
 /** Conditions on indexed values `V`, all of which must hold. */
 export type Where<V> = { readonly [N in keyof V]?: V[N] | Range<Extract<V[N], string | number>> };
 
-/** A key that was found. */
+/** One result of `find`: a matching key and its indexed values. */
 export interface Match<V> {
   readonly key: string;
   readonly values: V;
@@ -59,7 +59,7 @@ export interface KeysOptions extends SearchOptions {
 }
 
 export interface FindOptions<V> extends SearchOptions {
-  /** Orders by this indexed value, and equal ones by key. @default by key */
+  /** The name of the indexed value to sort by. Ties are sorted by key. @default sorted by key */
   readonly order?: (keyof V & string) | undefined;
   /** Reverses the order of the matches. @default false */
   readonly descending?: boolean | undefined;
@@ -74,7 +74,7 @@ export interface TotalOptions<V, By> extends SearchOptions {
   readonly where?: Where<V> | undefined;
   /** The name of the indexed value to group by. @default no groups */
   readonly by?: By | undefined;
-  /** The indexed number to add up. @default none: sums are 0 */
+  /** The name of the numeric indexed value to sum. @default none: sums are 0 */
   readonly sum?: { [N in keyof V]: V[N] extends number | null ? N : never }[keyof V] | undefined;
   /** Leaves out partitions that do not answer in two seconds, instead of failing. @default false */
   readonly partial?: boolean | undefined;
@@ -92,7 +92,7 @@ export interface Total<G> {
   readonly sum: number;
   /** The subtotals for each value of the `by` option, sorted by that value. */
   readonly groups: readonly Group<G>[];
-  /** When counting began, in milliseconds since the epoch. */
+  /** When the computation of this total began, in milliseconds since the epoch. */
   readonly at: number;
   /** The partitions that did not answer and were left out, which only `partial` allows. */
   readonly missing: readonly number[];
@@ -103,21 +103,22 @@ export interface Total<G> {
   readonly versions: readonly number[];
 }
 
-/** What `find` returns. Nothing is asked before it is iterated or watched. */
+/** The lazy result of `find`. No request is sent until it is iterated or watched. */
 export interface Matches<V> extends AsyncIterable<Match<V>> {
-  /** Yields all matches, at most 10,000, and again when they have changed. */
+  /** Yields the list of all matches, at most 10,000, and a new list whenever they change. */
   watch(): AsyncIterable<readonly Match<V>[]>;
 }
 
-/** What `total` returns. Nothing is asked before it is awaited or watched. */
+/** The lazy result of `total`. No request is sent until it is awaited or watched. */
 export interface PendingTotal<G> extends Pick<Promise<Total<G>>, "then" | "catch" | "finally"> {
-  /** Yields the total, and again when a key that it counts has changed. */
+  /** Yields the current total, and a new one whenever a key included in it changes. */
   watch(): AsyncIterable<Total<G>>;
 }
 
 /**
- * Reads committed state across the keys of the functions `F`. Fails with `unavailable`, and names the
- * partitions, where some have no primary or are still being indexed when the time is up.
+ * Searches committed state across the keys of the functions `F`. If some partitions have no primary
+ * or are still being indexed when a search times out, it fails with an `unavailable` error that
+ * names them.
  */
 export interface Searcher<F> {
   /**
@@ -158,7 +159,7 @@ export interface Searcher<F> {
   ): PendingTotal<IndexedValues<F[N]>[By]>;
 }
 
-/** A search as it is sent to a node, which checks it. */
+/** A search request as sent to a node, not yet validated. */
 export interface SearchInput {
   readonly type: "keys" | "find" | "total";
   readonly where: unknown;

@@ -1,4 +1,4 @@
-/** What `ctx.tasks()` shows of a task. */
+/** Types for the task status that `ctx.tasks()` returns. */
 import type { ErrorCode } from "../model/error.ts";
 import type { Value } from "../model/value.ts";
 
@@ -9,7 +9,7 @@ export type TaskError = {
   readonly data?: Value;
 };
 
-/** A task that has not ended. */
+/** The status of an unfinished task, as listed by `ctx.tasks()`. */
 export type TaskView = {
   readonly id: string;
   readonly name: string;
@@ -27,6 +27,8 @@ export type TaskView = {
   readonly attempt?: number;
   /** The error of the current step's last failed attempt. */
   readonly lastError?: TaskError;
-  /** When the sleep, the wait or the back-off ends. */
+  /**
+   * When the task's current sleep, wait or retry back-off ends, in milliseconds since the epoch.
+   */
   readonly wakeAt?: number;
 };

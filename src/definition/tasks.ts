@@ -1,4 +1,4 @@
-/** Tasks as users write, start and see them: slow work that holds no key and outlasts crashes. */
+/** The public API of tasks: long-running work that does not block its key and survives crashes. */
 import { isPlainObject } from "../model/any-realm.ts";
 import type { Value } from "../model/value.ts";
 import type { Arguments } from "./calling/operation-types.ts";
@@ -58,17 +58,26 @@ export interface Task<E = EventSchemas> {
    * inside a step.
    */
   readonly waitFor: <D = Value>(name: string, options?: WaitOptions) => Promise<D | undefined>;
-  /** Runs a handler or query of the key, which takes effect once. Rejects if that refuses or throws. */
+  /**
+   * Calls a handler or query on the task's own key. The call takes effect once, even if the task is
+   * replayed. Rejects if the handler or query refuses or throws.
+   */
   readonly call: <R = Value | undefined>(
     name: string,
     handler: string,
     input?: Value,
   ) => Promise<R>;
-  /** Throws an error with this code. In a step, no further attempt follows. */
+  /**
+   * Throws an error with the given code. Inside a step, it also prevents the step from being
+   * retried.
+   */
   readonly fail: Fail;
 }
 
-/** One attempt of a step. What it emits is committed within 50 ms, even if the attempt then fails. */
+/**
+ * The context passed to one attempt of a task's step. Events that it emits are committed within 50
+ * ms, even if the attempt later fails.
+ */
 export interface Step<E = EventSchemas> extends Emitter<E> {
   /** The number of this attempt, starting at 1. */
   readonly attempt: number;
@@ -137,7 +146,10 @@ export interface TaskStarter<T> {
    *   full
    */
   readonly notify: (id: string, name: string, data?: Value) => boolean;
-  /** Aborts a task's steps, and undoes nothing. Returns whether it was under way. */
+  /**
+   * Cancels a task and aborts its running steps, without undoing their effects. Returns whether the
+   * task was in progress.
+   */
   readonly cancelTask: (id: string) => boolean;
 }
 
@@ -150,8 +162,9 @@ export type StartArguments<F> =
       : [input: Arguments<F>[0], options?: StartOptions];
 
 /**
- * The tasks `T`, named `N`, as handlers know them. TypeScript infers from top to bottom: of tasks that
- * stand below the handlers it knows only the names.
+ * The task types visible to handlers: `T` if it has been inferred, otherwise untyped tasks with the
+ * names `N`. TypeScript infers from top to bottom, so it knows only the names of tasks declared
+ * below the handlers.
  */
 export type KnownTasks<N extends string, T> = string extends keyof T
   ? Record<N, (task: never, input?: unknown) => unknown>
@@ -160,7 +173,7 @@ export type KnownTasks<N extends string, T> = string extends keyof T
 export interface StartOptions {
   /** The task's id, 1 … 128 characters. @default a unique id */
   readonly id?: string | undefined;
-  /** The handler that gets the `TaskEnd`, once. */
+  /** The name of a handler to call once when the task ends, with a `TaskEnd` as its input. */
   readonly onEnd?: string | undefined;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Timers as handlers set and see them. Checks the arguments of `ctx.schedule`. A timer belongs to
- * its entity and runs one of its handlers.
+ * The public types of timers, and validation of the arguments of `ctx.schedule`. A timer belongs to
+ * an entity and runs one of its handlers.
  */
 import { DataError } from "../model/data-error.ts";
 import { shown } from "../model/shown.ts";
@@ -18,7 +18,10 @@ export type ScheduleOptions = (
       readonly every?: undefined;
     }
   | {
-      /** A date, or milliseconds since the epoch. A time in the past is due at once. */
+      /**
+       * When the timer fires, as a date or in milliseconds since the epoch. If that is in the past,
+       * it fires immediately.
+       */
       readonly at: number | Date;
       readonly inMs?: undefined;
       readonly every?: undefined;
@@ -61,13 +64,16 @@ export interface TimerView {
 
 /** The maximum length of a timer's id, in UTF-16 units. */
 export const timerIdLengthMax = 128;
-/** The longest delay and the longest period of a timer. */
+/** The maximum delay or period of a timer, in milliseconds: ten years. */
 export const timerDelayMsMax = 10 * 365 * 24 * 3_600_000;
 export const timerPeriodMsMin = 1_000;
 const graceMsDefault = 5_000;
 const graceMsMax = 3_600_000;
 
-/** Control characters break logs; lone surrogates have no UTF-8, so two ids would become one. */
+/**
+ * Matches the characters allowed in a timer id. It excludes control characters, which break logs,
+ * and lone surrogates, which UTF-8 cannot encode, so that different ids could collide.
+ */
 const printable = /^[^\p{Cc}\p{Cs}]+$/u;
 const optionNames = ["inMs", "at", "every", "id"];
 
@@ -79,8 +85,8 @@ export interface Due {
 }
 
 /**
- * When a timer that is set at `now` is due for the first time.
- * @param now by the cluster's clock
+ * Validates the timing options of `ctx.schedule`, and returns when the timer is first due.
+ * @param now the current time on the cluster's clock
  * @throws LatticeError `invalid_argument`
  */
 export function dueOf(when: ScheduleOptions, now: number): Due {

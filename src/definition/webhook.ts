@@ -1,6 +1,7 @@
 /**
- * `defineWebhook`: a function without state that HTTP requests of an outside service start. It is
- * given to a node among its `functions`, so it is loaded, reloaded and metered as they are.
+ * `defineWebhook` defines a stateless function that an external service triggers with HTTP
+ * requests. A webhook is listed in a node's `functions`, so it is loaded, reloaded and metered like
+ * any other function.
  */
 import type { Handle } from "./calling/handle.ts";
 import { didYouMean, quote } from "./checks/known-names.ts";
@@ -22,12 +23,15 @@ export interface WebhookRequest {
    * CloudEvents, which only `verify` sees.
    */
   readonly method: "GET" | "POST" | "OPTIONS";
-  /** The path and query as sent, for signatures over the address: `/webhooks/sms?to=a@b.org`. */
+  /**
+   * The path and query string as sent, such as `/webhooks/sms?to=a@b.org`. Use it to verify
+   * signatures that cover the URL.
+   */
   readonly target: string;
   /** The request headers, with lower-case names. */
   readonly headers: Readonly<Record<string, string>>;
   readonly query: URLSearchParams;
-  /** The bytes that were sent, 1 MiB at most: compute signatures from these. */
+  /** The raw request body, at most 1 MiB. Compute signatures from these bytes. */
   readonly body: NodeBuffer;
   /** The body, read as UTF-8. */
   readonly text: string;
@@ -38,7 +42,7 @@ type NodeBuffer = typeof globalThis extends { Buffer: { alloc(size: number): inf
   ? B
   : Uint8Array;
 
-/** What a webhook may call of one function: the names of handlers and queries, internal ones too. */
+/** The handlers and queries of one function that a webhook may call. Internal ones are allowed. */
 export interface WebhookCalls<F extends AnyFunction = AnyFunction> {
   readonly function: F;
   readonly handlers: readonly (keyof F["handlers"] | keyof F["queries"])[];
@@ -46,7 +50,10 @@ export interface WebhookCalls<F extends AnyFunction = AnyFunction> {
 
 /** A handle for the function `F` that has only the operations `N`. */
 export type WebhookHandle<F, N> = Pick<Handle<F, false, true>, N & keyof Handle<F, false, true>> & {
-  /** Calls of one key with the same idempotency key take effect once, within `idempotencyKeyMs`. */
+  /**
+   * Returns a handle whose calls carry an idempotency key. Within `idempotencyKeyMs`, calls to one
+   * key with the same idempotency key take effect only once.
+   */
   with(options: { readonly idempotencyKey: string }): WebhookHandle<F, N>;
 };
 
@@ -82,14 +89,14 @@ export interface WebhookParts<C extends readonly WebhookCalls[]> extends Pick<
   readonly verify: (request: WebhookRequest) => boolean | Promise<boolean>;
   /** The functions and handlers that the webhook's `handle` may call. */
   readonly calls: C & { readonly [I in keyof C]: WebhookCalls<C[I]["function"]> };
-  /** Runs for verified requests. Without a `Response`, the status is 200. */
+  /** Handles a request that has passed `verify`. If it returns no `Response`, the status is 200. */
   readonly handle: (
     ctx: WebhookContext<NoInfer<C>[number]>,
     request: WebhookRequest,
   ) => Response | void | Promise<Response | void>;
   /**
-   * For how many milliseconds the idempotency keys of its calls are remembered, 1 … 30 days. Cover
-   * the time for which the provider retries; each key takes memory until then.
+   * How long the idempotency keys of the webhook's calls are remembered, in milliseconds, up to 30
+   * days. It should cover the provider's retry period; each key uses memory for that long.
    * @default 4 days
    */
   readonly idempotencyKeyMs?: number | undefined;

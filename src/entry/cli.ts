@@ -1,7 +1,8 @@
 #!/usr/bin/env node
 /**
- * The command `latticework`. An old Node must be able to parse this file, so that it can say which
- * version is needed: no static imports, and no syntax newer than `import()`.
+ * The entry point of the `latticework` command. Old versions of Node.js must be able to parse this
+ * file, so that it can report the required version: use no static imports, and no syntax newer than
+ * `import()`.
  */
 const oldestNode = "20.19";
 

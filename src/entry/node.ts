@@ -84,9 +84,9 @@ export interface Node<F extends Functions> extends Searcher<F>, AsyncDisposable 
    */
   get<N extends keyof F & string>(name: N, key: string): HandleOf<F, N, true>;
   /**
-   * Makes calls from this process in one session: each sees what earlier ones wrote and were shown,
-   * whichever node answers. With `token` it continues an earlier session.
-   * @throws LatticeError `invalid_argument` for anything but a token of this cluster
+   * Starts a session for calls from this process: each call sees what earlier calls wrote or read,
+   * whichever node answers. Pass `token` to continue an earlier session.
+   * @throws LatticeError `invalid_argument` if `token` is not a session token of this cluster
    */
   session(options?: SessionOptions): Session<F>;
   /**
@@ -135,15 +135,17 @@ export interface Node<F extends Functions> extends Searcher<F>, AsyncDisposable 
    */
   failedSends(filter?: FailedSendFilter): readonly FailedSend[];
   /**
-   * Sends a failed call again, after all others of its sender. Takes effect once, however often and
-   * on whichever node you repeat this.
+   * Retries a call listed by `failedSends`, queuing it behind its sender's other calls. It takes
+   * effect once, however often and on whichever node you call this.
    * @param sender `function/key`
    * @throws LatticeError `not_found` if there is no such call (any more), `overloaded` if the
-   *   outbox of its sender is full, `unavailable` or `deadline_exceeded` if no primary could be
-   *   reached
+   *   sender's outbox is full, `unavailable` or `deadline_exceeded` if no primary could be reached
    */
   redeliver(sender: string, id: string): Promise<void>;
-  /** Drops a failed call. @throws LatticeError as `redeliver` */
+  /**
+   * Discards a call listed by `failedSends`.
+   * @throws LatticeError as `redeliver` does
+   */
   discardFailed(sender: string, id: string): Promise<void>;
   /**
    * Exports the keys that this node leads as plain data, without pausing calls. Ask every node to
@@ -162,11 +164,12 @@ export interface Node<F extends Functions> extends Searcher<F>, AsyncDisposable 
    */
   importState(entry: StateEntry): Promise<"written" | "same" | "later">;
   /**
-   * Replaces the definitions of its functions while it runs: calls that have begun end in the old
-   * code, later ones run the new code on the same state. Do so on all nodes, because each runs what
-   * it has. Handles that you hold keep the operations that they were made with.
-   * @throws LatticeError `failed_precondition` if a field of a state has become another kind, or with
-   *   `acceptDeploys`; `invalid_argument` as `startNode` does. The node then keeps its definitions
+   * Replaces the function definitions of the running node. Calls in progress finish with the old
+   * code; later calls run the new code on the same state. Call it on every node, because each runs
+   * its own definitions. Existing handles keep the operations that they were created with.
+   * @throws LatticeError `failed_precondition` if a state field has changed its kind, or if
+   *   `acceptDeploys` is set; `invalid_argument` as `startNode` does. The node then keeps its old
+   *   definitions
    */
   reload(functions: F): Promise<void>;
   /** Hands everything over to other nodes, then stops; takes at most 30 s. */

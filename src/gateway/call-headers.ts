@@ -43,7 +43,10 @@ export function callOptionsOf(headers: HttpHeaders): CallOptions | undefined {
   return options;
 }
 
-/** A whole number if the text is one; anything else is left for the option's rule to refuse. */
+/**
+ * Converts a string of digits to a number. Other text is returned unchanged, for option validation
+ * to reject.
+ */
 export function numberOr(text: string): string | number {
   return /^\d+$/.test(text) ? Number(text) : text;
 }

@@ -1,6 +1,6 @@
 /**
- * `/fn/{function}/{key}/{handler}`: calls with JSON. A query may also be called by `GET`, with its
- * input as `?input=`.
+ * The route `/fn/{function}/{key}/{handler}`, which calls a handler with JSON input. A query may
+ * also be called with `GET`, passing its input as `?input=`.
  */
 import type { CallOptions } from "../definition/calling/call-options.ts";
 import { limits } from "../model/limits.ts";
@@ -17,7 +17,7 @@ type Operations = Readonly<Record<string, (input?: unknown) => Promise<unknown>>
   with(options: CallOptions): Operations;
 };
 
-/** Makes the call that the request describes. */
+/** Calls the handler or query that an HTTP request names, and returns the HTTP response. */
 export async function answerCall(node: LatticeNode, request: AdmittedRequest): Promise<HttpAnswer> {
   const [functionName = "", key = "", operation = ""] = request.path;
   node.registry.checkForClients(functionName, operation);

@@ -60,8 +60,9 @@ export function retryAnswer(error: LatticeError): HttpAnswer {
 export const refusedId = "refused-for-good";
 
 /**
- * The id of the last event that a reconnecting reader has, or "". Some polyfills of `EventSource` send
- * it as a parameter instead of a header; that one is removed from `parameters`.
+ * Returns the id of the last event that a reconnecting client received, or "". Some `EventSource`
+ * polyfills send it as a query parameter instead of a header; that parameter is removed from
+ * `parameters`.
  */
 export function takeLastEventId({ headers }: HttpRequest, parameters: URLSearchParams): string {
   const parameter = parameters.get("lastEventId") ?? "";

@@ -104,8 +104,8 @@ function shownOf({ type, data = null, at, cursor }: EntityEvent): Value {
 }
 
 /**
- * The events for one reader. It asks for the next page only when the reader has taken the last, so a
- * stuck reader costs one page and delays nobody.
+ * Streams a key's events to one HTTP client. It fetches the next page only after the client has
+ * consumed the previous one, so a stalled client costs one page and delays no one else.
  */
 class FeedStream implements AsyncIterableIterator<string>, Follower<EventPage> {
   /** Called once, when the reader leaves or the stream ends. */
@@ -187,8 +187,9 @@ class FeedStream implements AsyncIterableIterator<string>, Follower<EventPage> {
 }
 
 /**
- * Tells a reader where to resume before it has had any event. Libraries ignore an id without data, and
- * the name keeps this event from `onmessage`.
+ * Formats a server-sent event that gives a client a resume position before its first real event. It
+ * has data because libraries ignore an id without any, and a name so that it does not reach
+ * `onmessage`.
  */
 function positionEvent(cursor: string): string {
   return `id: ${cursor}\nevent: position\ndata: null\n\n`;

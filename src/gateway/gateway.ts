@@ -1,6 +1,6 @@
 /**
- * Everything that a node answers by HTTP, wherever the request came in: its own port, the server of
- * an application, or `node.fetch`.
+ * Handles all of a node's HTTP requests, whether they arrive on its own port, through an
+ * application's server or through `node.fetch`.
  */
 import { LatticeError } from "../model/error.ts";
 import type { LatticeNode } from "../node/lattice-node.ts";

@@ -1,4 +1,4 @@
-/** Inputs and results as JSON. */
+/** Converts the inputs and results of calls from and to JSON. */
 import { checkJsonNumbers } from "../codec/json-numbers.ts";
 import { valueFromJson, valueToJson } from "../codec/value-json.ts";
 import { LatticeError } from "../model/error.ts";

@@ -1,7 +1,8 @@
 /**
- * The JSON Schemas of inputs, as parts of one OpenAPI document. A schema library gives each input a document
- * of its own, whose references start at its own root. Generators resolve them from the root of the whole,
- * whatever `$id` says. So all that is referred to moves to `components/schemas`.
+ * Embeds the JSON Schemas of inputs in one OpenAPI document. Schema libraries produce a standalone
+ * schema for each input, with references relative to its own root. Code generators resolve
+ * references from the OpenAPI document's root, ignoring `$id`, so every referenced schema is moved
+ * to `components/schemas`.
  */
 import { isRecord } from "../definition/checks/options.ts";
 
@@ -12,7 +13,7 @@ const dataKeywords = new Set(["const", "default", "enum", "example", "examples"]
 const namingKeywords = new Set(["properties", "patternProperties", "dependentSchemas"]);
 /** Keywords that describe a schema's own document, and are dropped when the schema is embedded. */
 const documentKeywords = new Set(["$schema", "$id", "$defs", "definitions"]);
-/** What Zod, Valibot and ArkType call a schema that has no name. */
+/** Matches the names that Zod, Valibot and ArkType generate for anonymous schemas. */
 const madeUpName = /^(__schema\d+|\d+|type|(intersection|union|alias)\d+)$/;
 
 export class SharedSchemas {
@@ -27,7 +28,7 @@ export class SharedSchemas {
    */
   readonly #nameByContent = new Map<string, string>();
 
-  /** @param taken names of other schemas in the document */
+  /** @param taken the schema names already in use in the OpenAPI document */
   constructor(taken: readonly string[]) {
     this.#taken = new Set(taken);
   }

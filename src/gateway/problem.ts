@@ -30,7 +30,7 @@ export const statusOf: Readonly<Record<ErrorCode, number>> = {
 /** The default `Retry-After` for retryable errors. */
 export const retryAfterMsDefault = 1_000;
 
-/** An error for which HTTP has a status of its own. */
+/** An error that carries a specific HTTP status code and response headers. */
 export class HttpProblem extends LatticeError {
   readonly status: number;
   readonly headers: Readonly<Record<string, string>>;

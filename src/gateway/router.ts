@@ -15,7 +15,7 @@ import { HttpProblem, problemAnswer } from "./problem.ts";
 /** An HTTP request with its URL split up for a route. */
 export interface RoutedRequest {
   readonly http: HttpRequest;
-  /** The parts of the path after the route's own, decoded: `["cart", "ann", "add"]`. */
+  /** The decoded path segments after the route's prefix, such as `["cart", "ann", "add"]`. */
   readonly path: readonly string[];
   /** The raw query string, without the "?". */
   readonly query: string;

@@ -29,7 +29,7 @@ import {
 import { inputOfQuery, jsonAnswer } from "./json.ts";
 import { checkMethod } from "./router.ts";
 
-/** A handle of any function with state. */
+/** The methods of a stateful function's handle that are needed to watch it. */
 interface Watchable {
   with(options: CallOptions): Watchable;
   watch(query?: string, input?: unknown): AsyncIterable<unknown>;
@@ -122,8 +122,8 @@ function watchableOf(node: LatticeNode, request: AdmittedRequest): Watchable {
 }
 
 /**
- * The limit on updates: a header like every option, or a parameter, since an `EventSource` cannot set
- * headers.
+ * Reads a watch's `maxUpdatesPerSecond`. It can be given as a header, like any call option, or as a
+ * query parameter, since an `EventSource` cannot set headers.
  * @throws LatticeError `invalid_argument`
  */
 function rateOf(parameters: URLSearchParams, headers: CallOptions): CallOptions {

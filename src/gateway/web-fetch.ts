@@ -1,4 +1,6 @@
-/** Lets an `HttpHandler` answer a `Request` of the Fetch API, as frameworks pass it on. */
+/**
+ * Adapts an `HttpHandler` to the Fetch API's `Request` and `Response`, which web frameworks use.
+ */
 import { LatticeError } from "../model/error.ts";
 import { bodyTooLarge, joined } from "../transport/http-body.ts";
 import type { HttpHandler, HttpHeaders } from "../transport/http.ts";

@@ -1,4 +1,6 @@
-/** What membership asks of its driver, or tells it. */
+/**
+ * The outputs of the membership protocol: actions for the runtime to perform, and events to report.
+ */
 import { noEffects } from "../model/effect-list.ts";
 import type { BootId, NodeId } from "../model/ids.ts";
 import type { MembershipMessage } from "../wire/membership-messages.ts";
@@ -28,16 +30,25 @@ export type MembershipEffect =
   | { readonly type: "clock-set"; readonly aheadMs: number }
   /** A later boot of this node id exists, so this process must stop. Reported once. */
   | { readonly type: "outdated"; readonly boot: BootId }
-  /** An operator has declared this process gone, on node `by`: it must stop. Reported once. */
+  /**
+   * An operator on node `by` has declared this process permanently gone, so it must stop. Reported
+   * once.
+   */
   | { readonly type: "forgotten"; readonly by: NodeId }
-  /** Call `polled` once sockets have been read again (`setImmediate` twice). */
+  /**
+   * Call `Membership.polled` after the event loop has read its sockets again (`setImmediate`
+   * twice).
+   */
   | { readonly type: "poll" }
-  /** A statement was out of bounds and ignored; `from` sent it. */
+  /** An update about `node`, sent by `from`, had invalid values and was ignored. */
   | { readonly type: "malformed"; readonly from: NodeId; readonly node: NodeId }
   /** A new member was ignored because the table is full. */
   | { readonly type: "table-full"; readonly node: NodeId };
 
-/** Collects the effects of one call, so that the parts need not pass lists around. */
+/**
+ * Collects the effects of one `Membership` method call, so that its components need not pass lists
+ * around.
+ */
 export class EffectSink {
   #effects: MembershipEffect[] = [];
 

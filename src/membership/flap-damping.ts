@@ -120,8 +120,8 @@ export class FlapDamping {
   }
 
   /**
-   * Adds the restart count, as recorded here, to a statement about a new boot that has not announced
-   * its own yet.
+   * Fills in this node's estimate of the restart count and damping, if the update is about a
+   * restarted member that has not announced its own yet.
    */
   counted(statement: MemberUpdate, known: Member | undefined, now: number): MemberUpdate {
     const isFirst =

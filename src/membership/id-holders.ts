@@ -1,15 +1,17 @@
 /**
- * One id, one process: which process is linked to this node under which id, and whether a node that
- * says hello may use its id. A restarted node has a higher boot id, but so has a second process that
- * was given the same id by mistake. The difference is whether the first one still answers, so it is
- * pinged, and the newcomer waits for what comes of it.
+ * Keeps two processes from using the same node id. Tracks which process is connected under each id,
+ * and decides whether a connecting node may use its id. A restarted node has a higher boot id, but
+ * so does a second process that was given the same id by mistake. To tell them apart, the first
+ * process is pinged, and the newcomer waits for the outcome.
  */
 import type { BootId, NodeId } from "../model/ids.ts";
 import type { EffectSink } from "./effects.ts";
 import { isFinal } from "./member.ts";
 import type { MemberTable } from "./member-table.ts";
 
-/** How long the process known by an id may take to answer when a newcomer claims that id. */
+/**
+ * How long the current holder of a node id has to answer a ping when another process claims the id.
+ */
 const waitMs = 2000;
 /**
  * The maximum number of concurrent checks for duplicate node ids. Beyond it, the oldest is dropped.
@@ -27,10 +29,13 @@ export type HelloJudgement =
       readonly code: "same_node" | "duplicate_node" | "boot_too_low" | "leaving";
       readonly rememberedBoot: BootId;
     }
-  /** The process known by this id is being pinged: ask again when its link closes or at `untilAt`. */
+  /**
+   * The current holder of the node id is being pinged. Ask again when its link closes, or at
+   * `untilAt`.
+   */
   | { readonly type: "wait"; readonly untilAt: number };
 
-/** One boot of a node. */
+/** Identifies one run of a node, from start to exit. */
 interface Process {
   readonly id: NodeId;
   readonly boot: BootId;
@@ -65,7 +70,9 @@ export class IdHolders {
     if (life?.boot === boot) life.isLinked = false;
   }
 
-  /** Whether this process was ever linked: only then can a link to it have been lost. */
+  /**
+   * Whether the given process has been connected to this node. Only then can a link to it be lost.
+   */
   hasMet({ id, boot }: Process): boolean {
     return this.#lives.get(id)?.boot === boot;
   }

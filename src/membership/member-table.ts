@@ -1,6 +1,6 @@
 /**
- * The member table: one record for every node ever heard of, this one included, until it has been
- * dead or left for a day. It stores and counts; `statements.ts` decides how records change.
+ * The member table: one record for every known node, including this one, kept until a day after the
+ * node died or left. It only stores and counts records; `statements.ts` decides how they change.
  */
 import { assert } from "../model/assert.ts";
 import type { NodeId } from "../model/ids.ts";
@@ -82,7 +82,7 @@ export class MemberTable {
     return this.#digest;
   }
 
-  /** The record, if the member is alive or suspect. */
+  /** Returns the member's record if it is alive or suspect. */
   live(node: NodeId): Member | undefined {
     const member = this.#members.get(node);
     return member !== undefined && isLive(member) ? member : undefined;
@@ -114,7 +114,7 @@ export class MemberTable {
     if (this.#members.has(node)) this.#heardAt.set(node, now);
   }
 
-  /** When a frame last arrived; −Infinity for never. */
+  /** When a frame last arrived from `node`, in milliseconds; −Infinity if none has. */
   heardAt(node: NodeId): number {
     return this.#heardAt.get(node) ?? -Infinity;
   }

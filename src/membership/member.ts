@@ -1,9 +1,9 @@
 /**
- * A member as one table records it: the statement about it that holds, and since when.
+ * A record of the member table: the winning update about a member, and when its status was learned.
  *
- * A new field begins in `wire/membership-messages.ts`. The compiler then asks for its place on the
- * wire and for its value at the start of a boot (`beginning`), from which the rest follows: records,
- * statements, digests, and who hears of a change. Texts and numbers need a bound in `isSound`.
+ * To add a field, start in `wire/membership-messages.ts`. The compiler then requires its wire
+ * encoding and its initial value (`beginning`). Records, updates, digests and change notifications
+ * follow from that. Strings and numbers also need a bound in `isSound`.
  */
 import type { NodeId } from "../model/ids.ts";
 import { limits } from "../model/limits.ts";
@@ -17,7 +17,7 @@ import { refutationsMax } from "./precedence.ts";
  * successor.
  */
 export interface Member extends MemberUpdate {
-  /** When the status was learned here, in milliseconds of the injected clock. */
+  /** When this node learned the member's status, in milliseconds of the injected clock. */
   readonly statusAt: number;
 }
 
@@ -85,8 +85,9 @@ export function digestPart(member: Member): number {
 }
 
 /**
- * Whether id, numbers and texts are within their bounds, and the address is one to dial. The wire
- * checks the types; this keeps one bad sender from filling everybody's tables.
+ * Whether a member update's ids, numbers and strings are within bounds, and its address is not
+ * link-local. Decoding checks the types; this keeps one bad sender from filling every node's member
+ * table.
  */
 export function isSound(statement: MemberUpdate): boolean {
   return (

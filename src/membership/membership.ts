@@ -1,10 +1,11 @@
 /**
- * Who is in the cluster as far as this node can tell: SWIM (Das et al. 2002) with Lifeguard's
- * extensions (Dadgar et al. 2018) and the rules of memberlist, over streams. Pure: every method
- * takes the time and returns effects; the only timer is `nextTickAt`.
+ * This node's view of who is in the cluster: SWIM (Das et al. 2002) with Lifeguard's extensions
+ * (Dadgar et al. 2018) and the rules of memberlist, over streams. Pure: methods take the time and
+ * return effects; the only timer is `nextTickAt`.
  *
- * It is advisory: it says where data should live and whom to ask first, while majorities decide
- * elsewhere who may commit. This file only composes the parts, one file each.
+ * Membership is advisory: it determines where data should live and which node to ask first, while
+ * majorities decide elsewhere who may commit. This file only composes the components, each of which
+ * has its own file.
  */
 import { LatticeError } from "../model/error.ts";
 import type { BootId, NodeId } from "../model/ids.ts";
@@ -76,7 +77,10 @@ export class Membership {
   #upkeepAt: number;
   #nextTickAt: number;
 
-  /** @throws LatticeError `invalid_argument` for an identity out of bounds */
+  /**
+   * Starts with this node as the only member.
+   * @throws LatticeError `invalid_argument` if a field of `options.self` is out of bounds
+   */
   constructor(options: MembershipOptions) {
     const { self, replicas, damping = dampingRules, random, clock, now } = options;
     const first = soundStatement(self);
@@ -113,7 +117,7 @@ export class Membership {
     gossip.add(first);
   }
 
-  /** Every node heard of, this one included, until dead or left for a day. */
+  /** All known nodes, including this one. A node is removed a day after it died or left. */
   get members(): ReadonlyMap<NodeId, Member> {
     return this.#table.members;
   }
@@ -170,12 +174,18 @@ export class Membership {
     return this.#finish(now);
   }
 
-  /** Any frame from `node`, on any channel, counts as an ack of a running probe. Cheap. */
+  /**
+   * Records that a frame arrived from `node` on any channel, which counts as an ack for a pending
+   * probe. Cheap to call.
+   */
   heardFrom(node: NodeId, now: number): void {
     this.#table.hear(node, now);
   }
 
-  /** A hello with `peer` was completed, by either side. Both sides must report it. */
+  /**
+   * Records a completed handshake with `peer`. Both nodes must call this, whichever of them
+   * dialled.
+   */
   linkUp(peer: MemberIdentity, now: number): readonly MembershipEffect[] {
     if (peer.id !== this.self.id && !this.#table.hasLeft) {
       this.#damping.meet(now);
@@ -192,7 +202,10 @@ export class Membership {
     return this.#finish(now);
   }
 
-  /** The last link to this boot of `node` is gone, and the next dial ended as `evidence` says. */
+  /**
+   * Records that the last link to this boot of `node` has closed. `evidence` says whether the peer
+   * said goodbye, or else how the redial ended.
+   */
   linkLost(
     node: NodeId,
     boot: BootId,
@@ -213,8 +226,9 @@ export class Membership {
   }
 
   /**
-   * Whether a newcomer may hold its id; see `id-holders.ts`. After `wait` ask again with the
-   * same newcomer when the old link closes or at `untilAt`, then close the old link if accepted.
+   * Decides whether a connecting node may use its node id; see `id-holders.ts`. If the answer is
+   * `wait`, call again when the link to the id's current holder closes or at `untilAt`. If the
+   * newcomer is then accepted, close that link.
    */
   judgeHello(
     newcomer: { readonly id: NodeId; readonly boot: BootId },
@@ -224,12 +238,15 @@ export class Membership {
     return { judgement, effects: this.#finish(now) };
   }
 
-  /** Reports the p99 of the event-loop delay over the last second or so. */
+  /** Records the 99th percentile of this node's event-loop delay over about the last second. */
   loopDelay(p99Ms: number): void {
     this.#pace.loopDelay(p99Ms);
   }
 
-  /** Compares tables with `node`, as after an unknown table id. Repeats within a second do nothing. */
+  /**
+   * Starts comparing member tables with `node`, for example after its call showed a different
+   * placement. Does nothing if repeated within a second.
+   */
   compareWith(node: NodeId, now: number): readonly MembershipEffect[] {
     const wanted = this.#table.live(node) !== undefined && node !== this.self.id;
     if (wanted && !this.#table.hasLeft && !this.#pushPull.isRecent(node, now)) {
@@ -238,7 +255,7 @@ export class Membership {
     return this.#finish(now);
   }
 
-  /** Announces that this node takes no more partitions. */
+  /** Announces that this node is about to leave the cluster and takes no more partitions. */
   leaving(now: number): readonly MembershipEffect[] {
     if (!this.self.leaving) this.#statements.announce({ leaving: true }, now);
     return this.#finish(now);

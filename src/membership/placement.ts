@@ -1,10 +1,10 @@
 /**
- * The placement set: the members that partitions are spread over. It is not the set of living
- * members. Suspects stay, and the dead stay for a while, because a pause or a quick restart must
- * not move data; leaving members are out at once. Calls skip dead owners anyway.
+ * The placement set: the members that partitions are spread over. It differs from the set of live
+ * members. Suspects stay in it, and dead members stay for a while, because a pause or a quick
+ * restart must not move data; calls skip dead owners anyway. Leaving members are removed at once.
  *
- * Damped members are out as well, but only while there are enough others for all copies: moving
- * data once more is better than having one copy less.
+ * Damped members (those that keep crashing) are excluded too, but only while enough others remain
+ * for all copies: moving data again is better than having one copy fewer.
  */
 import { isLive, type Member } from "./member.ts";
 import type { MemberTable } from "./member-table.ts";
@@ -23,7 +23,10 @@ export class PlacementSet {
   /** When the next dead member drops out of the placement set; Infinity if there is none. */
   #dueAt = Infinity;
 
-  /** @param replicas copies of every partition, the same on all nodes */
+  /**
+   * Computes the initial set of members that get partitions.
+   * @param replicas the number of copies of each partition, the same on all nodes
+   */
   constructor(table: MemberTable, replicas: number, now: number) {
     this.#table = table;
     this.#replicas = replicas;

@@ -36,7 +36,10 @@ export function compareIncarnations(a: Incarnation, b: Incarnation): number {
   return a.boot !== b.boot ? a.boot - b.boot : a.refutations - b.refutations;
 }
 
-/** Positive when `a` beats `b`, zero when they say the same. */
+/**
+ * Compares two claims about a member by incarnation, then status. Positive if `a` overrides `b`,
+ * zero if they are equal.
+ */
 export function comparePrecedence(a: Claim, b: Claim): number {
   return compareIncarnations(a, b) || rank[a.status] - rank[b.status];
 }

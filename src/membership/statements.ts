@@ -1,14 +1,15 @@
 /**
- * What this node believes: it takes statements about members, from others and from its own probes,
- * and keeps the one with the higher precedence. Changes are passed on as news.
+ * Merges updates about members, from other nodes and from this node's probes, into the member
+ * table.
+ * The update with the higher precedence wins, and changes are gossiped. `i` is the incarnation.
  *
- *                 suspect(≥ i)               time is over, or hard evidence
+ *                 suspect(≥ i)               timeout, or hard evidence
  *     alive(i) ───────────────▶ suspect(i) ─────────────────────────────────▶ dead(i)
  *        ▲  ▲                       │                                            │
- *        │  └──── alive(> i) ───────┘ the subject refuted                        │
+ *        │  └──── alive(> i) ───────┘ the member refuted                         │
  *        └─────── alive(> i) ────────────────────────────────────────────────────┘
- *     left(i), said by the subject itself, ends its boot; only a later boot comes back.
- *     gone, said by an operator of one who is dead or has left, does the same, whatever it says.
+ *     left(i), announced by the member itself, is final: it can return only by restarting.
+ *     gone, declared by an operator for a dead or departed member, is final too, and irrefutable.
  */
 import type { BootId, NodeId } from "../model/ids.ts";
 import type { MemberIdentity, MemberUpdate } from "../wire/membership-messages.ts";
@@ -98,9 +99,9 @@ export class Statements {
   }
 
   /**
-   * A hello was completed: the peer lives. Only the peer may raise its incarnation, so if we hold
-   * it suspect or dead we tell it, and it refutes. We also tell it the restarts that we have
-   * counted, which it may not know of.
+   * Handles a completed handshake, which shows that the peer is alive. Only the peer may raise its
+   * incarnation, so if it is recorded as suspect or dead, it is sent that record to refute. It is
+   * also sent this node's count of its restarts, which it may not know.
    */
   meet(peer: MemberIdentity, now: number): void {
     const { table, sink } = this.#parts;
@@ -117,7 +118,7 @@ export class Statements {
     }
   }
 
-  /** This node announces a change of itself, under a new incarnation. */
+  /** Changes this node's own member record, and announces it under a new incarnation. */
   announce(
     change: Partial<Pick<Member, "status" | "leaving" | "restarts" | "damped">>,
     now: number,
@@ -221,7 +222,7 @@ export class Statements {
     this.#outdated = true;
   }
 
-  /** An operator has declared this process gone, on node `by`. */
+  /** Reports, once, that an operator on node `by` has declared this process permanently gone. */
   #hearOfEnd(by: NodeId): void {
     if (!this.#isForgotten) this.#parts.sink.add({ type: "forgotten", by });
     this.#isForgotten = true;

@@ -1,7 +1,7 @@
 /** What a call waits for: a number of copies, every owner's, or a majority of them on disk. */
 export type Acks = number | "all" | "durable";
 
-/** How many owners' copies are compared. */
+/** The number of replicas that a query reads; the newest answer wins. */
 export type ReaderCount = 2 | 3 | 4 | 5 | 6 | 7;
 
 /**
@@ -20,7 +20,7 @@ export type ReadFrom = "primary" | "any" | "linearizable" | ReaderCount;
  */
 export type OwnReadFrom = ReadFrom | 1;
 
-/** Whether calls are served where no majority of owners is reachable. */
+/** Whether to serve or refuse calls when a majority of a partition's owners is unreachable. */
 export type WhenSplit = "serve" | "refuse";
 
 /** Returns the stricter of two settings. `"durable"` outranks any number of copies in memory. */
@@ -29,7 +29,7 @@ export function stricterAcks(one: Acks, other: Acks): Acks {
   return one === "durable" || other === "durable" ? "durable" : "all";
 }
 
-/** More than half of `count`. */
+/** The smallest integer that is more than half of `count`. */
 export function majority(count: number): number {
   return Math.floor(count / 2) + 1;
 }

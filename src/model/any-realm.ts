@@ -3,7 +3,7 @@
  * frames of a page and `vm` contexts have their own classes, for which `instanceof` fails.
  */
 
-/** An error, including the `DOMException` of browsers. */
+/** Whether `value` is an `Error` from any realm, or a `DOMException`. */
 export function isError(value: unknown): value is Error {
   if (value instanceof Error) return true;
   const tag = tagOf(value);
@@ -18,7 +18,9 @@ export function isSet(value: unknown): value is ReadonlySet<unknown> {
   return value instanceof Set || tagOf(value) === "Set";
 }
 
-/** A plain object: made by `{}` or without a prototype, not an array or an instance of a class. */
+/**
+ * Whether `value` is an object literal or has no prototype. False for arrays and class instances.
+ */
 export function isPlainObject(value: unknown): value is Readonly<Record<string, unknown>> {
   if (typeof value !== "object" || value === null) return false;
   const prototype: unknown = Object.getPrototypeOf(value);
@@ -28,7 +30,9 @@ export function isPlainObject(value: unknown): value is Readonly<Record<string, 
   );
 }
 
-/** Whether to await a value: a promise may also come from another library. */
+/**
+ * Whether `value` is an object with a `then` method: a native promise, or one from another library.
+ */
 export function isThenable(value: unknown): value is PromiseLike<unknown> {
   return (
     typeof value === "object" &&

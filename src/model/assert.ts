@@ -1,9 +1,9 @@
 import { LatticeError } from "./error.ts";
 
 /**
- * States an invariant at the border of a layer. A failure is a bug in this library, never the
- * caller's mistake: it throws `internal`, which drivers turn into a failed call and a log line, not
- * a dead node.
+ * Checks an invariant at a layer boundary. A failure is a bug in this library, never the user's
+ * mistake. It throws an `internal` error, which fails the call and is logged, but does not crash
+ * the node.
  */
 export function assert(condition: unknown, message: string): asserts condition {
   if (!condition) throw new LatticeError("internal", `assertion failed: ${message}`);

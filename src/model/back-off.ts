@@ -7,7 +7,7 @@
  */
 import type { Random } from "./random.ts";
 
-/** The shape of a back-off: its first ceiling and the highest one, in milliseconds. */
+/** The initial and the highest upper bound of an exponential back-off's delay, in milliseconds. */
 export interface BackOff {
   readonly baseMs: number;
   readonly maxMs: number;

@@ -29,9 +29,14 @@ export interface CallMetadata {
   readonly endsAt: number;
   /** The id of the principal on whose behalf the call is made; "" for none. */
   readonly principal: string;
-  /** Sent by an outbox: `caller` names the sending entity and its writer. */
+  /**
+   * Whether the call comes from an entity's outbox. If so, `caller` names that entity and its
+   * writer id.
+   */
   readonly outbox: boolean;
-  /** Copies to wait for; `undefined`: as set by the function. */
+  /**
+   * How many replicas must acknowledge the call's changes; `undefined` uses the function's setting.
+   */
   readonly acks: Acks | undefined;
   /** Whether to serve the call without a majority; `undefined` uses the function's setting. */
   readonly whenSplit: WhenSplit | undefined;
@@ -49,8 +54,8 @@ export interface CallMetadata {
   readonly ageTime: HybridTime;
   readonly ageId: string;
   /**
-   * Entities of the turns further up this chain of calls, outermost first; at most 16. They are
-   * locked, except those marked with `~`, whose functions have no state.
+   * The entities whose handlers led to this nested call, outermost first; at most 16. They are
+   * locked, except those of stateless functions, which are marked with `~`.
    */
   readonly chain: readonly EntityName[];
   /** The caller's span as a W3C traceparent; "" for a call without a trace. */
@@ -78,7 +83,7 @@ export const plainMetadata: CallMetadata = Object.freeze({
 /** The identity of a call, which lets it take effect once however often it is sent. */
 export type CallName = Pick<CallMetadata, "caller" | "number" | "path" | "endsAt">;
 
-/** Those options of `.with(…)` that go with the call. */
+/** The options of a handle's `.with(…)` that are sent along with each call. */
 interface Options {
   readonly acks?: Acks | undefined;
   readonly whenSplit?: WhenSplit | undefined;

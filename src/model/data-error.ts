@@ -1,8 +1,9 @@
 import { LatticeError, type ErrorCode } from "./error.ts";
 
 /**
- * Invalid data: a key, a value, or a change of state. The message begins with the path, which may
- * reveal stored data; `problem` quotes nothing, so anybody may see it.
+ * An error about an invalid key, value or state change. Its message begins with the path to the
+ * invalid part, which may reveal stored data; `problem` quotes no data, so it is safe to show to
+ * anyone.
  */
 export class DataError extends LatticeError {
   readonly #problem: string;
@@ -21,7 +22,7 @@ export class DataError extends LatticeError {
     return typeof thrown === "object" && thrown !== null && #problem in thrown;
   }
 
-  /** What is wrong, and what to do. */
+  /** What is wrong with the data and how to fix it, without quoting the data or its path. */
   get problem(): string {
     return this.#problem;
   }

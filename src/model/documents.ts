@@ -1,6 +1,6 @@
 /**
- * What editors and nodes say to each other, as inputs and results of `documentOperation`. Every request
- * can be repeated without harm. `features/documents/README.md` explains the exchange.
+ * The messages between document editors and nodes: the inputs and results of `documentOperation`.
+ * Every request is safe to repeat. `features/documents/README.md` explains the protocol.
  */
 import { LatticeError } from "./error.ts";
 
@@ -65,7 +65,10 @@ export interface EditRequest {
   readonly holdsSaved?: boolean;
 }
 
-/** The answer to a poll; `null` instead tells the editor to join again. */
+/**
+ * The document changes returned by an editor's poll. If the poll returns `null` instead, the editor
+ * must rejoin.
+ */
 export interface DocumentNews {
   readonly position: number;
   readonly updates: readonly Uint8Array[];
@@ -88,7 +91,7 @@ const rejections = {
   reserved: "the edit uses the reserved client id 0; let a handler write templates",
 };
 
-/** Why nothing of a request was applied. */
+/** The reason why a document editor's request was rejected as a whole. */
 export type Rejection = keyof typeof rejections;
 
 export function rejection(why: Rejection): LatticeError {

@@ -1,6 +1,6 @@
 /**
- * The one error class. Callers branch on `code`, never on `message`: the code determines what to do
- * next, the message gives details and advice for people.
+ * The codes of `LatticeError`. Callers branch on `code`, never on `message`: the code determines
+ * what to do next, and the message gives details and advice for people.
  */
 export const errorCodes = [
   "invalid_argument",
@@ -25,7 +25,7 @@ export const errorCodes = [
 export type ErrorCode = (typeof errorCodes)[number];
 
 export interface ErrorDetails {
-  /** The call may have taken effect. */
+  /** Whether the call may have taken effect despite the error. */
   readonly indeterminate?: boolean | undefined;
   /** Milliseconds to wait before a retry. */
   readonly retryAfterMs?: number | undefined;
@@ -34,7 +34,7 @@ export interface ErrorDetails {
   readonly key?: string | undefined;
   /** The id of the call in log lines. */
   readonly call?: string | undefined;
-  /** Typed data given to `ctx.fail`; a `Value`. */
+  /** The error details that a handler passed to `ctx.fail`; a `Value`. */
   readonly data?: unknown;
   readonly cause?: unknown;
 }
@@ -49,8 +49,9 @@ const retryableCodes: ReadonlySet<ErrorCode> = new Set([
 let observer: ((error: LatticeError) => void) | undefined;
 
 /**
- * Reports every `LatticeError` that is created until the result is called, which must happen before
- * the current synchronous code ends. A transaction learns this way of errors that its handler catches.
+ * Passes every new `LatticeError` to `observe` until the returned function is called, which must
+ * happen before the current synchronous code ends. This lets a transaction see errors that its
+ * handler catches.
  */
 export function observeErrors(observe: (error: LatticeError) => void): () => void {
   const outer = observer;
@@ -66,13 +67,16 @@ export class LatticeError extends Error {
   readonly code: ErrorCode;
   /** Sending the same call again may succeed. */
   readonly retryable: boolean;
-  /** The call may have taken effect; true when its outcome is unknown. */
+  /** Whether the call's outcome is unknown, so that it may have taken effect despite the error. */
   readonly indeterminate: boolean;
   readonly retryAfterMs: number | undefined;
   readonly node: string | undefined;
   readonly function: string | undefined;
   readonly key: string | undefined;
-  /** The id of the call, if it got one. Log lines of the nodes that it reached include it. */
+  /**
+   * The id of the failed call, if it has one. It appears in the logs of the nodes that the call
+   * reached.
+   */
   readonly call: string | undefined;
   readonly data: unknown;
 

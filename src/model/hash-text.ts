@@ -2,8 +2,9 @@ const fnvOffset = 0x811c9dc5;
 const fnvPrime = 0x01000193;
 
 /**
- * FNV-1a (Fowler, Noll, Vo), 32 bits. Sums of plain FNV hashes of similar texts are not independent,
- * so murmur3's finalizer mixes them. All nodes have to compute the same.
+ * Hashes a string with 32-bit FNV-1a (Fowler, Noll, Vo), followed by murmur3's finalizer, because
+ * sums of plain FNV hashes of similar strings are not independent. All nodes must compute the same
+ * hash.
  */
 export function hashText(text: string): number {
   let state = fnvOffset;

@@ -4,14 +4,13 @@
 export type NodeId = string;
 
 /**
- * One boot of a node. Rises with every start of the same node id: wall clock in milliseconds × 1024
- * + a random suffix, so it stays below 2^53 until the year 2248.
+ * Identifies one run of a node, and increases with every restart. It is the wall-clock time in
+ * milliseconds × 1024 + a random suffix, so it stays below 2^53 until the year 2248.
  */
 export type BootId = number;
 
 /**
- * One process: a boot of a node, written `node#boot`. Owners of a partition are processes, never
- * nodes.
+ * Identifies one run of a node, as `node#boot`. Partitions are owned by processes, never by nodes.
  */
 export type ProcessId = string;
 
@@ -43,9 +42,10 @@ export function entityName(functionName: string, key: string): EntityName {
 }
 
 /**
- * The id of a protected call in log lines and errors, the same for all its attempts on all nodes.
- * @param number 0 where `caller` is an idempotency key
- * @param path of a call made by that call: its first ask is `…:7/1`
+ * Formats the id of a deduplicated call for logs and errors. It is the same for all attempts on all
+ * nodes.
+ * @param number the caller's number for the call; 0 if `caller` is an idempotency key
+ * @param path locates a nested call: the first one made by `…:7` is `…:7/1`
  */
 export function callId(caller: string, number: number, path = ""): string {
   const root = `${caller}:${number}`;

@@ -1,6 +1,7 @@
 /**
- * All limits that users and operators can run into, in one place. Limits that concern only one layer
- * are defined there. Any flood must end in a refusal by one of these, never in exhausted memory.
+ * All limits that users and operators can run into. Limits that concern only one layer are defined
+ * in that layer. Any overload must hit one of these limits and be refused before it exhausts
+ * memory.
  */
 export const limits = {
   /** The maximum length of a key, in UTF-8 bytes. */
@@ -29,7 +30,10 @@ export const limits = {
   helloFrameBytesMax: 8 * 1024,
   /** The time allowed from accepting a connection to the end of its handshake. */
   helloDeadlineMs: 5_000,
-  /** Connections of a node that have not finished the handshake; beyond it the oldest are dropped. */
+  /**
+   * The maximum number of a node's connections with an unfinished handshake. Beyond it, the oldest
+   * are dropped.
+   */
   greetingConnectionsMax: 1_024,
   /** The maximum number of connections per node. */
   connectionsMax: 10_000,
@@ -53,22 +57,31 @@ export const limits = {
   tokenLengthMax: 1_048_576,
   /** The maximum nesting depth of `ctx.get` calls, and the maximum length of a pipe. */
   callDepthMax: 16,
-  /** Share of a node's heap for results that are remembered for retries. */
+  /** The fraction of a node's heap for call results that are kept to answer retries. */
   retryHeapShare: 0.25,
   deadlineMsDefault: 30_000,
   deadlineMsMax: 300_000,
-  /** How far the watermark of a partition stays behind the clock, to allow for clocks that differ. */
+  /**
+   * How far a partition's watermark trails the clock, to allow for clock skew. Calls whose deadline
+   * is before the watermark no longer run.
+   */
   watermarkLagMs: 10_000,
 
-  /** Bytes waiting for a slow client; beyond it, changes are replaced by one resync. */
+  /**
+   * The maximum number of bytes queued for a slow client before changes are replaced by a single
+   * resync.
+   */
   slowClientResyncBytes: 4 * 1024 * 1024,
   /**
-   * Bytes waiting for a client or node that has stopped reading; beyond it, the connection is
-   * closed.
+   * The maximum number of bytes queued for a client or node that has stopped reading. Beyond it,
+   * the connection is closed.
    */
   unreadBytesMax: 128 * 1024 * 1024,
 
-  /** Events that wait for one reader; beyond it the oldest are dropped and counted. */
+  /**
+   * The maximum number of node events queued for one reader. Beyond it, the oldest are dropped and
+   * counted.
+   */
   eventBacklogMax: 4_096,
   /** The maximum number of readers of one node's events. */
   eventReadersMax: 64,

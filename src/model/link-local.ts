@@ -1,9 +1,13 @@
 /**
- * Addresses that are valid on one network segment only. Nodes never dial them: no node can be
- * reached there by all others, but services that hand out a machine's credentials can.
+ * Detects link-local addresses, which are valid on one network segment only. Nodes never dial them:
+ * such an address is not reachable by all nodes, and may belong to a service that hands out the
+ * machine's credentials.
  */
 
-/** @param host an IP address, with or without brackets; names are never link-local */
+/**
+ * Whether `host` is in 169.254.0.0/16 or fe80::/10.
+ * @param host an IP address, with or without brackets; host names are not resolved
+ */
 export function isLinkLocal(host: string): boolean {
   const address = host.toLowerCase().replace(/^\[|\]$/g, "");
   if (address.startsWith("169.254.")) return true;

@@ -1,12 +1,13 @@
 /**
- * A position in the stream of a partition that a caller has seen: nothing older may be shown again.
+ * Positions in a partition's commit log. They record what a caller has seen, so that it is never
+ * shown older state.
  */
 import type { PartitionId } from "./ids.ts";
 import { compareTerms, type Term } from "./term.ts";
 
 export interface LogPosition {
   readonly term: Term;
-  /** Position of the newest commit that was seen; 0 is the snapshot that the term started from. */
+  /** The position within the term of the newest commit seen; 0 is the term's initial snapshot. */
   readonly position: number;
 }
 
@@ -16,7 +17,10 @@ export interface SeenPosition {
   readonly mark: LogPosition;
 }
 
-/** The newest position of each partition, in the order in which the partitions come first. */
+/**
+ * Returns the newest position of each partition, in order of the partitions' first appearance in
+ * `seen`.
+ */
 export function newestPositions(seen: readonly SeenPosition[]): SeenPosition[] {
   const newest = new Map<PartitionId, SeenPosition>();
   for (const one of seen) {
@@ -29,7 +33,7 @@ export function isSamePosition(one: LogPosition, other: LogPosition | undefined)
   return other !== undefined && !isNewerPosition(one, other) && !isNewerPosition(other, one);
 }
 
-/** Whether `one` is newer than `other`; everything is newer than nothing. */
+/** Whether `one` is newer than `other`. Always true if `other` is `undefined`. */
 export function isNewerPosition(one: LogPosition, other: LogPosition | undefined): boolean {
   const order = other === undefined ? 1 : compareTerms(one.term, other.term);
   return order > 0 || (order === 0 && one.position > other!.position);

@@ -1,7 +1,7 @@
 /**
- * The rules for names. Names are used as map keys, log fields, ring points, parts of URLs and
- * object properties, so everything ambiguous there is refused, once, at the edge, with a message
- * that says what is wrong.
+ * Validates names. They are used as map keys, log fields, hash ring points, parts of URLs and
+ * object properties, so a name that would be ambiguous in any of these is rejected on entry, with a
+ * message that says what is wrong.
  */
 import { DataError } from "./data-error.ts";
 import { limits } from "./limits.ts";
@@ -97,7 +97,10 @@ function refuse(what: string, name: unknown, advice: string): never {
   throw new DataError("invalid_argument", `${what} ${show(name)} is refused`, advice);
 }
 
-/** A name for a message: quoted, control characters escaped, cut at 64 characters. */
+/**
+ * Formats a name for an error message: quoted, with control characters escaped, and cut at 64
+ * characters.
+ */
 function show(name: unknown): string {
   if (typeof name !== "string") return `of type ${typeof name}`;
   return JSON.stringify(name.length > 64 ? `${name.slice(0, 64)}…` : name);

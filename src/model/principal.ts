@@ -1,6 +1,6 @@
 /**
- * Who a client is, and what it may do. Grants concern what a client itself asks for; what functions
- * ask of each other needs none.
+ * A client's identity and permissions. Grants apply only to the client's own requests; calls
+ * between functions need none.
  */
 import { LatticeError } from "./error.ts";
 import { shown } from "./shown.ts";
@@ -19,7 +19,7 @@ export interface Principal {
   readonly expiresAt?: number | undefined;
 }
 
-/** Permissions, for some functions and keys. */
+/** Gives a client permissions, optionally limited to certain functions and keys. */
 export interface Grant {
   readonly may: Permission | readonly Permission[];
   /**
@@ -50,7 +50,10 @@ export const permissions: readonly Permission[] = [
 
 const withoutGrants: readonly Permission[] = ["call", "query", "watch"];
 
-/** Whether a principal may do something, with one function and key if it concerns any. */
+/**
+ * Whether a principal has a permission for the given function and key. Cluster-wide permissions
+ * ignore both.
+ */
 export function isGranted(
   { grants }: Principal,
   permission: Permission,
@@ -106,7 +109,10 @@ function isBegun(key: string, beginning: string): boolean {
 
 const idLengthMax = 256;
 
-/** @throws LatticeError `invalid_argument` that names what is wrong */
+/**
+ * Validates a principal's id, expiry and grants.
+ * @throws LatticeError `invalid_argument`, saying what is wrong
+ */
 export function checkPrincipal(principal: unknown): asserts principal is Principal {
   const { id, grants, expiresAt } = record("a principal", principal);
   if (typeof id !== "string" || id === "" || id.length > idLengthMax) {

@@ -13,8 +13,8 @@ export function shown(value: unknown): string {
 }
 
 /**
- * Like `shown`, where a number is required. For a string, which environment variables and command
- * lines give, it adds how to convert it.
+ * Formats a value for an error message about a required number. For a numeric string, as from an
+ * environment variable or a command line, it adds how to convert it.
  */
 export function shownForNumber(value: unknown): string {
   const isNumeric =
@@ -22,7 +22,10 @@ export function shownForNumber(value: unknown): string {
   return isNumeric ? `${shown(value)}: make it a number with Number(…)` : shown(value);
 }
 
-/** What a refused value is, without quoting it: `a string`, `an object`, `undefined` … */
+/**
+ * Describes a value's type for an error message, without revealing the value: `a string`, `an
+ * object`, `undefined` …
+ */
 export function typeOf(value: unknown): string {
   if (value === undefined || value === null) return String(value);
   if (typeof value !== "object") return `a ${typeof value}`;

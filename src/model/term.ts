@@ -1,6 +1,9 @@
 import type { ProcessId } from "./ids.ts";
 
-/** The term of a primary of one partition. Totally ordered: by number, then by process. */
+/**
+ * Identifies a period in which one process is a partition's primary. Totally ordered: by number,
+ * then by process.
+ */
 export interface Term {
   readonly number: number;
   readonly process: ProcessId;

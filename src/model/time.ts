@@ -7,7 +7,7 @@ export type HybridTime = number;
 
 export const hybridTicksPerMs = 1024;
 
-/** The stamp of a new event: later than `last` and not before the physical time. */
+/** Returns the timestamp for a new event: later than `last`, and not before `physicalMs`. */
 export function nextHybridTime(last: HybridTime, physicalMs: number): HybridTime {
   return Math.max(last + 1, Math.floor(physicalMs) * hybridTicksPerMs);
 }

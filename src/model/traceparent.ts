@@ -1,11 +1,11 @@
 /**
- * A W3C trace context (https://www.w3.org/TR/trace-context/), version 00, as the one string that
- * travels:
+ * Matches a W3C `traceparent` (https://www.w3.org/TR/trace-context/) of version 00:
  *
  *     00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01
- *        trace: all that one cause led to  span: one of its parts  flags
+ *        trace id                         span id          flags
  *
- * Each part passes its own span to whatever it calls, as the parent.
+ * A trace covers all the work that one cause led to, and a span is one step of it.
+ * Each step passes its own span id to whatever it calls, as the parent.
  */
 const pattern = /^00-(?!0{32})[0-9a-f]{32}-(?!0{16})[0-9a-f]{16}-[0-9a-f]{2}$/;
 
@@ -15,7 +15,7 @@ const pattern = /^00-(?!0{32})[0-9a-f]{32}-(?!0{16})[0-9a-f]{16}-[0-9a-f]{2}$/;
  */
 const laterPattern =
   /^(?!00|ff)[0-9a-f]{2}-(?!0{32})[0-9a-f]{32}-(?!0{16})[0-9a-f]{16}-[0-9a-f]{2}(-|$)/;
-/** Flags that version 00 knows: the trace is recorded; its id was drawn at random. */
+/** The trace flags defined for `traceparent` version 00: sampled, and random trace id. */
 const knownFlags = 0x03;
 /** The "sampled" flag, the only one that is kept from a traceparent of a later version. */
 const sampled = 0x01;
@@ -43,7 +43,10 @@ export function readTraceparent(header: string): string | undefined {
   return traceparentOf(traceIdOf(header), spanIdOf(header), `0${flags}`);
 }
 
-/** The flags of a trace that starts here. @param share of these traces to mark as sampled, 0 … 1 */
+/**
+ * Returns the flags of a new trace: "01" if it is sampled, else "00".
+ * @param share the fraction of new traces to sample, 0 … 1
+ */
 export function firstFlags(traceId: string, share: number): string {
   if (share === 1) return "01";
   return parseInt(traceId.slice(-8), 16) < share * 2 ** 32 ? "01" : "00";
@@ -59,7 +62,10 @@ export function spanIdOf(traceparent: string): string {
   return traceparent.slice(spanIdAt, spanIdAt + spanIdDigits);
 }
 
-/** The last two digits: whether the trace is sampled, and flags of later versions. */
+/**
+ * Returns the last two hex digits of a `traceparent`: the sampled flag, and flags of later
+ * versions.
+ */
 export function traceFlagsOf(traceparent: string): string {
   return traceparent.slice(flagsAt);
 }

@@ -48,7 +48,10 @@ export function checkValue(value: unknown, path: string, bounds = valueBounds): 
   return checkAny({ path, bounds, keys: [], containers: [], nodes: 0 }, value);
 }
 
-/** Like `checkValue`, but a bare `undefined` passes: a call without input, a handler without result. */
+/**
+ * Validates and normalizes a value like `checkValue`, but also accepts `undefined`, for a call
+ * without input or a handler without a result.
+ */
 export function checkOptionalValue(value: unknown, path: string): Value | undefined {
   return value === undefined ? undefined : checkValue(value, path);
 }
@@ -58,7 +61,10 @@ export function checkOptionalValue(value: unknown, path: string): Value | undefi
  */
 export const liveState = Symbol("live state");
 
-/** One traversal of a value; `keys` and `containers` are the path from its root. */
+/**
+ * The state of a traversal that validates a value. `keys` and `containers` lead from the root to
+ * the current element.
+ */
 interface Walk {
   readonly path: string;
   readonly bounds: ValueBounds;
@@ -148,8 +154,9 @@ function firstKeys(
 }
 
 /**
- * True for `{}`; false for an object without a prototype or from another realm, which is plain too
- * but has to be copied. Everything else (Map, Date, class instances) is refused.
+ * Whether an object has this realm's `Object.prototype`. False for a plain object without a
+ * prototype or from another realm, which must be copied. Throws for anything else (Map, Date, class
+ * instances).
  */
 function isOrdinary(walk: Walk, record: object): boolean {
   const prototype: unknown = Object.getPrototypeOf(record);
@@ -179,7 +186,7 @@ function adviceFor(name: string): string {
 
 const anyTypedArray = Object.getPrototypeOf(Uint8Array.prototype) as object;
 
-/** Also accepts the `Uint8Array` of another realm, such as jsdom's. */
+/** Whether `value` is a `Uint8Array`, including one from another realm, such as jsdom's. */
 function isBytes(value: object): value is Uint8Array {
   if (!ArrayBuffer.isView(value)) return false;
   return Reflect.get(anyTypedArray, Symbol.toStringTag, value) === "Uint8Array";

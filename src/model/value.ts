@@ -1,6 +1,6 @@
 /**
- * What can be an argument, a result or a part of the state: plain data that is the same after
- * encoding and decoding. Nested at most 64 deep; strings must be well-formed UTF-16.
+ * Plain data that survives encoding and decoding unchanged, and so can be an argument, a result or
+ * part of the state. Nested at most 64 deep; strings must be well-formed UTF-16.
  */
 export type Value =
   | null
@@ -20,7 +20,7 @@ export const maxValueDepth = 64;
 export const maxStateDepth = maxValueDepth + 10;
 
 /**
- * Sets a property of a record, also `__proto__`, which plain assignment would treat as the
+ * Sets an own property, even one named `__proto__`, for which plain assignment would set the
  * prototype.
  */
 export function setProperty<T>(record: Record<string, T>, key: string, value: T): void {

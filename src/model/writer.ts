@@ -1,7 +1,7 @@
 /**
- * Writer ids, which number commits. They encode the kind of writer, because state treats the two
- * differently ("Retirement" in `state/README.md`): a term of a primary is even, a fork is odd.
- * Otherwise they are uniform in 1 … 2^53 − 1, so that no two writers ever share one.
+ * Writer ids, which identify the source of a sequence of commits. A primary's term has an even id
+ * and a fork an odd one, because state treats them differently ("Retirement" in `state/README.md`).
+ * Otherwise ids are uniformly distributed in 1 … 2^53 − 1, so that no two writers share one.
  */
 import type { WriterId } from "./ids.ts";
 import { randomBelow, type Random } from "./random.ts";

@@ -1,4 +1,7 @@
-/** What a node can do besides plain calls. Hooks run in this order; a feature comes after those it uses. */
+/**
+ * Lists the features that a node offers beyond plain calls. Their hooks run in list order, and each
+ * feature comes after those it uses.
+ */
 import { backupFeature } from "../features/backup/feature.ts";
 import { broadcastFeature } from "../features/broadcast/feature.ts";
 import { computeFeature } from "../features/compute/feature.ts";

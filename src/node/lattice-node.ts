@@ -104,7 +104,9 @@ export class LatticeNode {
     return this.#parts.foundation.identity;
   }
 
-  /** The parts of the node, for the gateway and the simulator's invariants. */
+  /**
+   * The node's internal components, exposed for the gateway and the simulator's invariant checks.
+   */
   get parts(): NodeParts {
     return this.#parts;
   }
@@ -127,7 +129,7 @@ export class LatticeNode {
     await this.#parts.beginDisk();
   }
 
-  /** Starts to look for other nodes. */
+  /** Starts the node, which begins to look for other cluster members. */
   start(): void {
     this.#parts.start();
   }
@@ -318,7 +320,10 @@ export class LatticeNode {
     }
   }
 
-  /** Writes a key, wherever it is led. @throws LatticeError as `writeState` does */
+  /**
+   * Writes a key's state on whichever node is its primary.
+   * @throws LatticeError as the standalone function `writeState` does
+   */
   writeState(entry: AnyEntry, options: WriteOptions = {}): Promise<Adoption> {
     return writeState(this.#transfer, entry, options);
   }
@@ -468,7 +473,10 @@ export class LatticeNode {
     }
   }
 
-  /** Stops at once: everything in flight ends, and other nodes will notice. */
+  /**
+   * Stops the node at once, without a graceful leave. Work in flight is aborted, and other nodes
+   * have to detect the loss.
+   */
   async stop(): Promise<void> {
     if (this.#isStopped) return this.#gone;
     this.#isStopped = true;

@@ -1,6 +1,6 @@
 /**
- * Starts a node in a given world: binds its port, determines its identity, and waits until it
- * serves. Used by both the real entry point and the simulator.
+ * Starts a node on a given platform and transport: binds its port, determines its identity, and
+ * waits until it is ready. Used by both the real entry point and the simulator.
  */
 import { LatticeError } from "../model/error.ts";
 import type { BootId } from "../model/ids.ts";
@@ -39,7 +39,10 @@ export interface NodeWorld {
   readonly featureOptions?: FeatureOptions | undefined;
   /** The folder for the node's disk log. Without one, the node keeps everything in memory. */
   readonly folder?: Folder | undefined;
-  /** Connects a client to the node at this address, for the watches of its own handles. */
+  /**
+   * Connects an in-process client to the node at `address`. The node runs its own watches and
+   * searches through it.
+   */
   readonly connectToWatch: (address: string, auth: string) => Promise<WatchingClient>;
   /** Called if the node needs connections from other nodes to become ready. */
   readonly awaitsPeers?: (() => void) | undefined;

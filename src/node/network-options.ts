@@ -61,7 +61,7 @@ export interface NetworkOptions {
   /**
    * Origins of other web pages and apps that may call this node: `https://app.example.org`,
    * `https://*.example.org`, `capacitor://localhost`.
-   * @default only pages of this machine, and of the host that they call
+   * @default only pages served from this machine, or from the host that they are calling
    */
   readonly allowedOrigins?: readonly string[] | undefined;
   /**

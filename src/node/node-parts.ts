@@ -1,7 +1,8 @@
 /**
- * The runtime of one node, put together. Nothing is decided here. Parts know each other only through
- * small interfaces; where two need each other, the first reaches the second through a function.
- * `wiring/` says which of them hears of what happens in which other.
+ * Constructs the runtime components of one node, and makes no decisions itself. Components know
+ * each
+ * other only through small interfaces; where two need each other, the first reaches the second
+ * through a function. `wiring/` routes events between them.
  *
  *   links ──▶ cluster (membership) ──▶ placement ──▶ partitions ──▶ primaries, routes ──▶ clients
  *     └─────▶ calls ──▶ turns ──▶ store ──▶ partitions ──▶ answers, and the hooks of features
@@ -80,7 +81,7 @@ export class NodeParts {
   readonly self: ProcessId;
   readonly registry: Registry;
   readonly hooks = new HookLists();
-  /** What each feature of this node has returned. */
+  /** The hooks of each feature installed on this node. */
   readonly features = new Map<Feature, Hooks>();
   readonly addresses: Addresses;
   readonly peers: PeerBook;
@@ -105,7 +106,7 @@ export class NodeParts {
   readonly outbox: OutboxDriver;
   readonly memory: MemoryWatch;
   readonly clients: ClientSessions;
-  /** Calls in flight that came over each link. */
+  /** The calls in flight from other nodes, by the node that sent them. */
   readonly callsByPeer = new Map<NodeId, ConnectionCalls>();
   readonly counts = {
     takeovers: 0,
@@ -298,7 +299,7 @@ export class NodeParts {
     await disk.begin({ ...owner, lives: [...lives, identity.boot] }, this.#wiring.diskEvents(this));
   }
 
-  /** Starts to look for other nodes. */
+  /** Starts the node's components, and begins to look for other cluster members. */
   start(): void {
     this.#isStarted = true;
     this.hooks.tellNode({ type: "started" });
@@ -345,7 +346,10 @@ export class NodeParts {
     if (hasChanged) this.clients.tableChanged();
   }
 
-  /** Ends everything in flight and drops all links; nothing of these parts runs afterwards. */
+  /**
+   * Stops the node's components, aborts all work in flight and drops all links. Nothing runs
+   * afterwards.
+   */
   stop(): void {
     if (this.#isStopped) return;
     this.#isStopped = true;
@@ -363,7 +367,7 @@ export class NodeParts {
     this.events.flush();
   }
 
-  /** All members that a client may have to dial. */
+  /** Returns the members that clients may route calls to: those that are alive or suspect. */
   #routable(): readonly RouteMember[] {
     return [...this.cluster.members.values()].filter(isLive);
   }
@@ -616,7 +620,7 @@ export class NodeParts {
     return { cluster: this.settings.cluster, node: this.foundation.identity, features };
   }
 
-  /** The parts that both the server and the caller of calls depend on. */
+  /** Returns the dependencies shared by the components that serve calls and that make them. */
   #around(): Omit<NodeCallerOptions, "turns" | "clusterClock" | "server" | "watch"> {
     return {
       self: this.foundation.identity.id,

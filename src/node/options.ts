@@ -35,7 +35,10 @@ import {
 
 export interface NodeOptions<F extends Functions = Functions>
   extends NetworkOptions, ServerlessOptions {
-  /** The functions this node runs, by name. All nodes of a cluster should have the same. */
+  /**
+   * The functions that this node runs, by name. All nodes of a cluster should have the same
+   * functions.
+   */
   readonly functions: F;
   /** Name of the cluster: nodes with different names never join each other. @default "default" */
   readonly cluster?: string | undefined;
@@ -58,10 +61,10 @@ export interface NodeOptions<F extends Functions = Functions>
   /** Copies of every partition, 1 … 7; must be the same on all nodes. @default 3 */
   readonly replicas?: number | undefined;
   /**
-   * Slices of the key space: a power of two, 16 … 4096, fixed for the life of a cluster and the same on
-   * all nodes. Fewer make replicated calls cheaper and starts faster; more spread the load more evenly.
-   * 128 suits up to 16 nodes.
-   * @default that of `dataDir`, else 1024
+   * The number of partitions that keys are spread over: a power of two, 16 … 4096, fixed for the
+   * life of a cluster and the same on all nodes. Fewer make replicated calls cheaper and startup
+   * faster; more spread the load more evenly. 128 suits up to 16 nodes.
+   * @default the number stored in `dataDir`, else 1024
    */
   readonly partitions?: number | undefined;
   /**
@@ -78,10 +81,10 @@ export interface NodeOptions<F extends Functions = Functions>
    */
   readonly dataDir?: string | undefined;
   /**
-   * Send callers the message of what a handler of this node threw, never the stack. Messages can
-   * contain state, file names and addresses, and callers are not trusted; the log has them either
-   * way.
-   * @default false: callers learn that it failed (`handler_error`), and the log says why
+   * Whether to send callers the message (never the stack) of an error thrown by a handler on this
+   * node. Messages can contain state, file names and addresses, and callers are not trusted. They
+   * are logged either way.
+   * @default false: callers get only `handler_error`, and the log has the cause
    */
   readonly exposeErrors?: boolean | undefined;
   /**
@@ -90,8 +93,8 @@ export interface NodeOptions<F extends Functions = Functions>
    */
   readonly computeThreads?: number | undefined;
   /**
-   * Share of the traces started on this node that are marked as sampled, 0 … 1. Tracers such as
-   * OpenTelemetry record only those. Traces started by callers keep their mark.
+   * The fraction of traces started on this node that are marked as sampled, 0 … 1. Tracers such as
+   * OpenTelemetry record only those. Traces started by callers keep their own sampled flag.
    * @default 1
    */
   readonly traceShare?: number | undefined;
@@ -116,7 +119,7 @@ export interface NodeOptions<F extends Functions = Functions>
   readonly signal?: AbortSignal | undefined;
 }
 
-/** The options with all defaults, except those that depend on the bound port. */
+/** A node's options with defaults filled in, except for defaults that depend on the bound port. */
 export interface NodeSettings extends NetworkSettings, ServerlessSettings {
   readonly functions: Functions;
   readonly cluster: string;

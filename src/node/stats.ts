@@ -1,6 +1,6 @@
 /**
- * How much the functions of a node are used: plain data, part of the public types. The counters are
- * per process: add up those of all nodes for the cluster.
+ * The public types of a node's function usage statistics, as plain data. Counters are per process:
+ * sum them over all nodes for cluster totals.
  */
 import { checkOptions, hidden, integer } from "../definition/checks/options.ts";
 import type { EventStats } from "../features/events/event-stats.ts";
@@ -15,7 +15,7 @@ export interface NodeStats {
   readonly functions: readonly FunctionStats[];
 }
 
-/** The usage of one function, and what it keeps on this node. */
+/** The usage and storage statistics of one function on this node. */
 export interface FunctionStats extends FunctionUsage {
   /**
    * The statistics of the function's index, if it has one, for the keys that this node leads now.
@@ -31,7 +31,10 @@ export interface FunctionStats extends FunctionUsage {
 export interface StatsOptions {
   /** The name of the only function to report. @default all */
   readonly function?: string | undefined;
-  /** How many keys to list per function, those with the most CPU time: 0 … 1,000. @default 0 */
+  /**
+   * How many of each function's top keys by CPU time to list: 0 … 1,000.
+   * @default 0
+   */
   readonly keys?: number | undefined;
 }
 

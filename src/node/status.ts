@@ -33,11 +33,11 @@ export interface NodeStatus {
   /** The number of partitions of which this node holds a copy. */
   readonly copies: number;
   /**
-   * Partitions led by this node that have too few owners, one that lags or is unreachable, or a
-   * change of owners under way.
+   * The partitions led by this node that have too few owners, have a lagging or unreachable owner,
+   * or are changing owners.
    */
   readonly underReplicated: readonly PartitionId[];
-  /** Partitions served without a majority. */
+  /** The partitions that this node serves without a majority of their owners. */
   readonly degraded: readonly PartitionId[];
   /**
    * The number of commits, in partitions led by this node, that too few copies have confirmed so
@@ -58,15 +58,20 @@ export interface NodeStatus {
   readonly usage?: UsageStatus;
   /** The number of commits that were made without a majority and wait to be merged. */
   readonly forkedCommits: number;
-  /** Calls in the outboxes of the entities that this node leads. */
+  /** The number of calls waiting in the outboxes of the entities whose primary is this node. */
   readonly outboxDepth: number;
-  /** Timers of the entities that this node leads. */
+  /** The number of timers set on the entities whose primary is this node. */
   readonly timers: number;
-  /** Calls that this node holds back, because they blocked a node's event loop. */
+  /**
+   * The number of calls that this node has quarantined because they blocked a node's event loop.
+   */
   readonly quarantinedCalls: number;
-  /** Sends and timers that keep missing their deadline on this node, and are retried. */
+  /**
+   * The number of sends and timers that keep missing their deadline on this node and are being
+   * retried.
+   */
   readonly overrunningCalls: number;
-  /** The share of its memory that the node uses, garbage included: 0 … 1. */
+  /** The fraction of its memory limit that the node uses, including uncollected garbage: 0 … 1. */
   readonly memory: number;
   /** Whether the node is short of memory and refuses new keys. */
   readonly full: boolean;
@@ -140,9 +145,12 @@ export interface NodeCounters {
   readonly retried: number;
   /** Calls forwarded to other nodes. */
   readonly forwarded: number;
-  /** Times this process became primary of a partition after the bootstrap of the cluster. */
+  /** How often this process became a partition's primary, not counting the cluster's bootstrap. */
   readonly takeovers: number;
-  /** Answers from the dedupe table: a call that came twice took effect once. */
+  /**
+   * The number of duplicate calls that were answered with the stored result instead of running
+   * again.
+   */
   readonly dedupeHits: number;
   /**
    * The number of sends that outboxes have delivered. `outboxRedelivered` counts repeated attempts.
@@ -152,18 +160,23 @@ export interface NodeCounters {
   /** The number of timers that took effect. `timersFailed` counts those that failed permanently. */
   readonly timersFired: number;
   readonly timersFailed: number;
-  /** Entities of functions with `cache` that this node deleted because memory was short. */
+  /**
+   * The number of entities that this node evicted because memory was low. Applies to functions with
+   * the `cache` option.
+   */
   readonly evicted: number;
   /**
    * The number of calls from handlers that were aborted in favor of an older chain of calls, to
    * avoid a deadlock.
    */
   readonly aborted: number;
-  /** Calls answered without a majority. */
+  /** The number of calls answered without a majority of the partition's owners. */
   readonly degradedReplies: number;
   readonly forksMerged: number;
   /** The number of internal failures. Each is a bug in Latticework, and the log has the details. */
   readonly defects: number;
-  /** Lines that could not be logged: the disk is full, or your own logger throws. */
+  /**
+   * The number of log lines lost, for example because the disk was full or a custom logger threw.
+   */
   readonly logLinesLost: number;
 }

@@ -5,8 +5,8 @@ import type { Routes } from "../runtime/cluster/routes.ts";
 import type { Partitions } from "../runtime/partitions/partitions.ts";
 
 /**
- * Partitions that currently have too few owners, one that lags or is unreachable, or a change of
- * owners under way.
+ * Yields the partitions led by this node that have too few owners, have a lagging or unreachable
+ * owner, or are changing owners.
  */
 export function* underReplicated(parts: {
   readonly partitions: Partitions;

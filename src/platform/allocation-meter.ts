@@ -3,8 +3,9 @@ export interface AllocationMeter {
   /** The size of the heap and of buffers, garbage included. */
   usedBytes(): number;
   /**
-   * Charges what each asynchronous callback allocates to its owner, if it has one. This slows down
-   * every promise of the process, until the returned function is called.
+   * Calls `charge` with the bytes that each asynchronous callback allocates, if `currentOwner`
+   * returns an owner for it. This slows down every promise in the process. Returns a function that
+   * stops measuring.
    */
   measure<T>(
     currentOwner: () => T | undefined,

@@ -16,6 +16,6 @@ export interface ComputeRun {
   /** The function's encoded argument. Empty if there is none. */
   readonly input: Uint8Array;
   readonly signal: AbortSignal;
-  /** Called when the run stops waiting and gets a thread. */
+  /** Called when the computation leaves the queue and gets a worker thread. */
   readonly onBegin?: () => void;
 }

@@ -25,7 +25,7 @@ export interface WheelEntry {
   wheelPrevious: WheelEntry | undefined;
 }
 
-/** The value of `wheelTick` while an entry is in no wheel. */
+/** The `wheelTick` of a deadline entry that is not scheduled in any timing wheel. */
 export const notInWheel = -1;
 /** The `wheelTick` of entries that are about to expire, which are listed in an extra slot. */
 const expiring = -2;
@@ -78,7 +78,7 @@ export class DeadlineWheel {
     this.#count -= 1;
   }
 
-  /** Forgets all deadlines without calling them and stops the timer. */
+  /** Cancels all deadlines without firing them, and stops the timer. */
   clear(): void {
     for (let slot = 0; slot <= slotCount; slot++) {
       for (let entry = this.#slots[slot]; entry !== undefined; entry = this.#slots[slot]) {

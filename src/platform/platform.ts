@@ -1,7 +1,10 @@
 import type { LatticeError } from "../model/error.ts";
 import type { Random } from "../model/random.ts";
 
-/** The outside world as small interfaces: all other layers use these and nothing else. */
+/**
+ * The host's services, such as time, randomness and logging. All other layers access them only
+ * through these interfaces.
+ */
 export interface Platform {
   readonly clock: Clock;
   readonly timers: Timers;
@@ -22,7 +25,9 @@ export interface NodePlatform extends Platform {
 }
 
 export interface MemoryGauge {
-  /** The share of its memory that the process uses now, garbage included: 0 … 1. */
+  /**
+   * The fraction of its memory limit that the process uses, including uncollected garbage: 0 … 1.
+   */
   share(): number;
 }
 
@@ -31,7 +36,10 @@ export interface Clock {
   now(): number;
   /** Milliseconds since the epoch. May jump, so use it only for dates. */
   wallNow(): number;
-  /** How long the event loop has had work so far, in milliseconds. Absent where that is unknown. */
+  /**
+   * The total time that the event loop has been busy, in milliseconds. Absent on platforms that
+   * cannot measure it.
+   */
   busyMs?(): number;
 }
 
@@ -59,7 +67,7 @@ export interface TraceIds {
   hex(digits: number): string;
 }
 
-/** Records how long the parts of a call take. */
+/** Creates tracing spans, which record how long each step of a call takes. */
 export interface Tracer {
   begin(span: SpanStart): Span;
 }
@@ -92,7 +100,7 @@ export interface Logger {
   child(fields: Readonly<Record<string, unknown>>): Logger;
 }
 
-/** Event-loop delay: how late callbacks run, the sampling resolution already subtracted. */
+/** Measures event-loop delay: how late callbacks run, minus the sampling resolution. */
 export interface LoopDelay {
   /** The 99th percentile of the event-loop delay since the last call, in milliseconds. */
   takeP99(): number;

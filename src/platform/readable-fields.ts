@@ -54,7 +54,7 @@ export function readableText(text: string): string {
 }
 
 class Reading {
-  /** The enclosing objects, to detect cycles. */
+  /** The objects that enclose the value being converted, used to detect cycles. */
   readonly #around = new Set<object>();
   #partCount = 0;
 

@@ -11,15 +11,17 @@ import type { Random } from "../model/random.ts";
 
 const two32 = 0x1_0000_0000;
 const goldenGamma = 0x9e3779b9;
-/** Numbers discarded at the start, so that similar seeds give unrelated sequences. */
+/**
+ * How many random numbers a new generator discards, so that similar seeds give unrelated sequences.
+ */
 const warmUpCount = 12;
 
 /** The initial state of the random number generator: four 32-bit words. */
 export type RandomState = readonly [number, number, number, number];
 
 /**
- * The same seed and label always give the same sequence; different labels give independent
- * sequences for one seed.
+ * Creates a deterministic random number generator. The same seed and label always give the same
+ * sequence; different labels give independent sequences.
  */
 export function seededRandom(seed: number, label = ""): Random {
   let word = mix((seed | 0) + mix(Math.floor(seed / two32) + goldenGamma));

@@ -1,4 +1,7 @@
-/** Ids of traces, from a separate random generator, real or simulated. They are not secret. */
+/**
+ * Generates ids for tracing from a dedicated random number generator, real or simulated. The ids
+ * are not secret.
+ */
 import type { Random } from "../model/random.ts";
 import type { TraceIds } from "./platform.ts";
 

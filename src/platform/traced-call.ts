@@ -1,4 +1,4 @@
-/** Calls that have a span of their own, from the moment they are made until they are answered. */
+/** Wraps a call in a tracing span that lasts from when it is made until it is answered. */
 import { LatticeError } from "../model/error.ts";
 import type { SpanStart, Tracer } from "./platform.ts";
 

@@ -1,4 +1,7 @@
-/** Real ids: nanoid's 21 characters carry 126 bits from the operating system's generator. */
+/**
+ * Generates unique ids outside simulations, with nanoid: 21 characters that carry 126 random bits
+ * from the operating system.
+ */
 import { nanoid } from "nanoid";
 import type { Ids } from "./platform.ts";
 

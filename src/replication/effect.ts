@@ -2,24 +2,30 @@ import type { EntityName, ProcessId } from "../model/ids.ts";
 import type { Term } from "../model/term.ts";
 import type { Owners, PartitionMessage } from "../wire/replication-messages.ts";
 
-/** What one partition asks its driver to do. */
+/** An action or notification that a partition's replica returns for the runtime to handle. */
 export type ReplicationEffect =
   | { readonly type: "send"; readonly to: ProcessId; readonly message: PartitionMessage }
-  /** The answer that waits under `token` can be sent, or its outcome will never be known. */
+  /**
+   * Ends the wait of the answer identified by `token`: either it is confirmed and can be sent, or
+   * its outcome will never be known.
+   */
   | { readonly type: "confirmation"; readonly token: unknown; readonly outcome: Confirmation }
   /**
    * These entities have new committed state (in degraded service, new fork state), which watchers,
    * replica reads and outboxes may now see.
    */
   | { readonly type: "committed"; readonly entities: readonly EntityName[] }
-  /** The copy was replaced as a whole: any entity may have changed or gone. */
+  /** The partition's whole copy was replaced, so any entity may have changed or disappeared. */
   | { readonly type: "replaced" }
   | RoleChange
   | { readonly type: "owners-changed"; readonly owners: Owners }
   | Divergence
   /** This primary is finally removing `count` entities that were deleted long ago. */
   | { readonly type: "reaped"; readonly count: number }
-  /** A fork changed entities that were deleted and reaped meanwhile: these changes are dropped. */
+  /**
+   * A fork's changes to these entities were dropped, because the entities have since been deleted
+   * and removed for good.
+   */
   | {
       readonly type: "fork-refused";
       readonly from: ProcessId;
@@ -39,7 +45,7 @@ export interface Divergence {
   readonly type: "diverged";
   readonly primary: ProcessId;
   readonly position: number;
-  /** Why a commit could not be applied here, if that is the cause. */
+  /** The error from applying a commit, if that caused the divergence. */
   readonly error?: unknown;
 }
 
@@ -58,7 +64,10 @@ export interface RoleChange {
  */
 export type Role = "absent" | "removed" | "follower" | "candidate" | "primary";
 
-/** How calls are run here: with authority, on a fork, or not at all. */
+/**
+ * How this process serves a partition's calls: as its primary, in degraded mode on a fork, or not
+ * at all.
+ */
 export type Serving = "primary" | "degraded" | undefined;
 
 export type Confirmation =

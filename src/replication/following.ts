@@ -232,7 +232,10 @@ export function awaitDismissal(s: PartitionState, now: number): void {
   }
 }
 
-/** A copy that receives no stream asks who leads: it may have missed its removal (rule 14). */
+/**
+ * Asks who the primary is if this copy has received nothing from it since the last check: this
+ * process may have missed its removal as an owner (rule 14).
+ */
 export function askWhetherFollowing(s: PartitionState): void {
   const silent = !s.isFollowing;
   s.isFollowing = false;
@@ -316,7 +319,10 @@ function follow(s: PartitionState, primary: ProcessId, now: number): void {
   s.endDegraded(now);
 }
 
-/** Asks for a snapshot, but not again for every delta that is already in flight. */
+/**
+ * Requests a snapshot from the primary. Rate-limited, so that deltas already in flight do not each
+ * cause a request.
+ */
 function need(
   s: PartitionState,
   from: ProcessId,

@@ -1,4 +1,7 @@
-/** Rules 17 and 18: how a fork gets into the stream of the next primary. */
+/**
+ * Merges a fork, the commits made in degraded service, into the next primary's stream (rules 17 and
+ * 18).
+ */
 import type { ProcessId } from "../model/ids.ts";
 import type { PartitionMessage } from "../wire/replication-messages.ts";
 import { commitId, type CommitId } from "./copy/fork.ts";

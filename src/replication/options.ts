@@ -35,7 +35,10 @@ export interface ReplicaOptions<E extends ReplicatedEntity<E>> {
   readonly shunsShortcut?: boolean;
 }
 
-/** How the driver paces snapshots, elections and handovers; nothing but the pace depends on its answers. */
+/**
+ * Flow control, by which the driver delays snapshots, elections and handovers. It affects only
+ * their timing.
+ */
 export interface Flow {
   /**
    * Whether data for the process is still queued. Its silence then means nothing, and another

@@ -171,8 +171,8 @@ function withPrevious(owners: Owners, previous: Owners["previous"]): Owners {
 }
 
 /**
- * Whether a follower may conclude by itself that what it and the primary hold is committed: the two
- * are a majority of the set and of each predecessor that counts.
+ * Whether a follower and the primary together are a majority of the owner set, and of each previous
+ * set still in force. The follower can then infer that whatever both hold is committed.
  */
 export function twoAreEnough(owners: Owners, follower: ProcessId, primary: ProcessId): boolean {
   const enough = (set: Set): boolean =>

@@ -1,7 +1,6 @@
 /**
- * What one process knows of one partition (`README.md`, "State"). The protocol has one file a topic
- * (following, taking over, leading, meeting, forking); this is the data they share. Private to this
- * layer.
+ * One process's replication state for one partition (`README.md`, "State"), shared by the
+ * protocol's files (following, taking over, leading, meeting, forking). Private to this layer.
  */
 import type { NodeId, ProcessId } from "../model/ids.ts";
 import type { Term } from "../model/term.ts";
@@ -26,7 +25,7 @@ export class PartitionState<E extends ReplicatedEntity<E> = AnyEntity> {
   readonly disk: OwnDisk;
   table: readonly NodeId[];
 
-  /** Identity of the bootstrap that this partition's history began with; "" while unknown. */
+  /** The id of the cluster bootstrap that began this partition's history; "" while unknown. */
   genesis = "";
   /**
    * The highest term that this process has promised or followed. It never decreases, unless the
@@ -80,7 +79,7 @@ export class PartitionState<E extends ReplicatedEntity<E> = AnyEntity> {
   readonly departed = new Map<ProcessId, number>();
 
   election: Election | undefined;
-  /** When to become a candidate; `Infinity` while there is a primary. */
+  /** When this process will next start an election; `Infinity` while there is a primary. */
   attemptAt = Infinity;
   /** Whether the next election is being delayed to let the disks of missing owners return. */
   awaitsDisks = false;
@@ -97,7 +96,7 @@ export class PartitionState<E extends ReplicatedEntity<E> = AnyEntity> {
   gaveAwayAt = -Infinity;
   /** The process that most recently refused this process's candidacy. */
   refusedBy: ProcessId = "";
-  /** When a snapshot may be asked for again. */
+  /** The earliest time at which this process may request another snapshot. */
   needAt = -Infinity;
   /**
    * The earliest time of the next request for a position that a caller has seen and this follower
@@ -106,10 +105,15 @@ export class PartitionState<E extends ReplicatedEntity<E> = AnyEntity> {
   catchUpAt = -Infinity;
 
   fork: Fork<E> | undefined;
-  /** Identity of the present degraded service; `undefined` when there is none (rule 15). */
+  /**
+   * A token that identifies the current period of degraded service; `undefined` outside one (rule
+   * 15).
+   */
   degraded: object | undefined;
   forkAt = Infinity;
-  /** When a removed process asks who may dismiss it; `Infinity` while it is not waiting for that. */
+  /**
+   * When this removed owner next asks to be dismissed; `Infinity` if it is not awaiting dismissal.
+   */
   askAt = Infinity;
   /** How often this removed owner has asked to be dismissed. The interval grows with the count. */
   asked = 0;

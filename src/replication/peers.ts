@@ -1,9 +1,9 @@
 import type { NodeId, ProcessId } from "../model/ids.ts";
 
 /**
- * What this node believes of other processes right now. The driver answers from links, membership
- * and operators; the answers may be wrong or late without harm (only `provenDead` must be true), and
- * `Replica.peersChanged` is called after any of them changed.
+ * This node's current view of other processes, based on links, membership and operator commands. It
+ * may safely be wrong or stale, except that `provenDead` must never report a live process. The
+ * driver calls `Replica.peersChanged` after any change.
  */
 export interface Peers {
   /** Whether the process is linked in both directions and not suspected. */

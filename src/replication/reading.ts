@@ -1,6 +1,6 @@
 /**
- * What calls can read here: the primary's state, a follower's copy, and linearizable reads under a
- * confirmed term.
+ * Reads from a partition's local replica: the primary's state, a follower's copy, and linearizable
+ * reads under a confirmed term.
  */
 import { majority } from "../model/acks.ts";
 import type { EntityName } from "../model/ids.ts";
@@ -12,8 +12,8 @@ import type { Slot } from "./copy/slot.ts";
 import type { Waiter } from "./primary/waiters.ts";
 
 /**
- * Whether what is served here (by a follower: the known-committed part) is as new as the given
- * position. A later term holds everything that was committed in earlier ones.
+ * Whether the state that this replica serves includes the given log position. A follower serves
+ * only what it knows to be committed. A later term includes everything committed in earlier ones.
  */
 function hasSeen({ copy, leadership }: PartitionState, { term, position }: LogPosition): boolean {
   if (copy === undefined) return false;
@@ -92,9 +92,7 @@ export class Reads {
     return copy && last && { term: copy.synced, position: last.position };
   }
 
-  /**
-   * The position up to which a query sees the stream here: everything up to it, and nothing after.
-   */
+  /** The last log position that is visible to a query on this replica. */
   get shown(): LogPosition | undefined {
     const { copy, leadership } = this.#state;
     if (copy === undefined) return undefined;

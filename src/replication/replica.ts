@@ -114,7 +114,10 @@ export class Replica<E extends ReplicatedEntity<E>> {
     if (degraded !== undefined) return fork?.isFull ?? false;
     return leadership?.isFull ?? false;
   }
-  /** A handover is under way: calls should wait a moment rather than fail. */
+  /**
+   * Whether the primary role is being handed over, in which case calls should wait briefly rather
+   * than fail.
+   */
   get isHandingOver(): boolean {
     return this.#state.handover?.isUnderWay ?? false;
   }
@@ -284,7 +287,10 @@ export class Replica<E extends ReplicatedEntity<E>> {
     return leadership?.tips.get(name, create);
   }
 
-  /** The slot of an entity that has a commit. Callers may keep it while it `isServed`. */
+  /**
+   * Returns an entity's slot if this process is serving as primary and the entity has a commit.
+   * Callers may cache the slot while its `isServed` is true.
+   */
   servedSlot(name: EntityName): Slot<E> | undefined {
     return reading.servedSlot(this.#state, name);
   }
@@ -451,7 +457,7 @@ export class Replica<E extends ReplicatedEntity<E>> {
     return s.isSteady ? s.outlet.take() : this.#effects();
   }
 
-  /** Writes the whole copy into the journal, so that what was written before is not needed. */
+  /** Writes a full image of the copy to the journal, which makes earlier entries obsolete. */
   writeImage(): void {
     this.#state.writeImage();
   }
@@ -507,8 +513,8 @@ export class Replica<E extends ReplicatedEntity<E>> {
   }
 
   /**
-   * This node leaves: gives the primary role to any other owner that stays, as soon as it can.
-   * Holds for this term only: call it again if this process wins another one meanwhile.
+   * Hands the primary role to a remaining owner as soon as possible, because this node is leaving.
+   * Applies to the current term only: call it again if this process wins another.
    */
   handOver(now: number): Effects {
     this.#state.handover?.leave(now);
@@ -529,7 +535,10 @@ export class Replica<E extends ReplicatedEntity<E>> {
     return this.#effects();
   }
 
-  /** A caller has seen this position: a follower that lacks it asks for it now. Rate-limited. */
+  /**
+   * Asks to be brought up to date if this follower is behind a position that a caller has seen.
+   * Rate-limited.
+   */
   catchUp(seen: LogPosition, now: number): Effects {
     following.catchUp(this.#state, seen, now);
     return this.#effects();

@@ -1,6 +1,6 @@
 /**
- * All that replication needs of an entity: commits go in, images come out. It does not know what
- * entities mean; tests replicate sets of commit ids.
+ * The interface that replication requires of an entity: applying commits and producing images. The
+ * contents are opaque to replication; tests use sets of commit ids.
  */
 import type { EntityName, WriterId } from "../model/ids.ts";
 import type { HybridTime } from "../model/time.ts";
@@ -20,7 +20,10 @@ export interface ReplicatedEntity<Self> {
    * constant.
    */
   readonly retryBytes: number;
-  /** Forgets calls that ended before this time: they cannot run any more. */
+  /**
+   * Drops the dedupe records of calls that expired before the time `watermark`, as they can no
+   * longer run.
+   */
   expireCalls(watermark: number): void;
   /**
    * Counts the entity's creations and deletions, and is odd while it is deleted. Commits of a lower

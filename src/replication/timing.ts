@@ -73,7 +73,10 @@ export const timing = {
   tellCommittedMs: 20,
 } as const;
 
-/** Bounds of what one partition keeps; beyond them it refuses work rather than forgetting. */
+/**
+ * Size limits for one partition's replication state. At a limit, the partition refuses work rather
+ * than losing data.
+ */
 export const limits = {
   /**
    * The maximum unacknowledged bytes per follower. Beyond it, deltas stop, and the follower later

@@ -33,7 +33,7 @@ export interface RingMember {
   readonly weight: number;
 }
 
-/** For each partition, members in the order in which they should own it. */
+/** Ranks the members as candidate owners of each partition, using a consistent-hashing ring. */
 export class Candidates {
   readonly #ring: HashRing;
   readonly #count: number;
@@ -59,7 +59,10 @@ export class Candidates {
   }
 }
 
-/** The library accepts any bytes; only its types require a `Buffer`. */
+/**
+ * Hashes a name with MD5 for `hashring`, which accepts any bytes although its types require a
+ * `Buffer`.
+ */
 function hash(name: string): Buffer {
   return md5(utf8ToBytes(name)) as Buffer;
 }

@@ -1,7 +1,6 @@
 /**
- * Which partition a key is in: the first half of placement, and the only one that clients need. It
- * is a plain hash, on which all nodes and clients must always agree; a change here is a change of
- * the protocol.
+ * Maps keys to partitions, the only part of placement that clients need. All nodes and clients must
+ * agree on this hash, so changing it changes the protocol.
  */
 import { murmur3, murmur3Pair } from "../codec/murmur3.ts";
 import { assert } from "../model/assert.ts";
@@ -38,9 +37,9 @@ export function partitionOf(
 }
 
 /**
- * What is hashed: the function and the key, or, when the key has a non-empty `{tag}`, the tag alone,
- * so that `cart/{alice}` and `orders/{alice}` have the same owners. The tag is between the first `{`
- * and the next `}`.
+ * Returns the string that is hashed to find a key's partition: the function name and the key, or
+ * only the key's non-empty `{tag}`, so that `cart/{alice}` and `orders/{alice}` have the same
+ * owners. The tag is between the first `{` and the next `}`.
  */
 export function routingKey(functionName: string, key: string): string {
   const open = key.indexOf("{");

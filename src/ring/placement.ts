@@ -31,7 +31,7 @@ const weightMax = 1000;
 
 export interface PlacementMember {
   readonly id: NodeId;
-  /** Share of the load relative to others: a multiple of 0.1, 0.1 … 1000. */
+  /** The member's relative share of the load, from 0.1 to 1000 in steps of 0.1. */
   readonly weight: number;
   /** The member's zone, or "" if unknown. Replicas are spread over different zones. */
   readonly zone: string;
@@ -51,7 +51,7 @@ export interface PlacementSettings {
 }
 
 export interface Placement {
-  /** 53-bit identity of the table: equal inputs give equal ids. */
+  /** The 53-bit id of the placement table. Equal inputs give equal ids. */
   readonly tableId: number;
   readonly partitionCount: number;
   readonly replicas: number;
@@ -132,7 +132,7 @@ function sortMembers(members: readonly PlacementMember[]): readonly PlacementMem
 
 type ResolvedSettings = Required<PlacementSettings>;
 
-/** The table under construction, with the load of each member so far. */
+/** A placement table under construction, with each member's load so far. */
 class Table {
   readonly owners: Uint16Array;
   readonly #members: readonly PlacementMember[];
@@ -216,8 +216,8 @@ class Table {
   }
 
   /**
-   * The member with the lowest share of its cap in use that does not own the partition yet; ties by
-   * id.
+   * Returns the least loaded member, relative to its cap, that does not own the partition yet. Ties
+   * are broken by id.
    */
   #leastLoaded(start: number, slot: number): number {
     const loads = slot === 0 ? this.#primaries : this.#held;

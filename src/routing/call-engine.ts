@@ -39,7 +39,7 @@ export interface Call<Self, Target> extends UnsettledCall<Self> {
 
   // Whether the call has ended. Only the call engine sets this.
   isOver: boolean;
-  /** Nodes asked since the last back-off. */
+  /** The nodes that this call has tried since its last back-off. */
   tried: readonly Target[];
   previous: Self | undefined;
   next: Self | undefined;
@@ -82,7 +82,7 @@ export class CallEngine<C extends Call<C, Target>, Target> {
     return this.#unsettled.received(call);
   }
 
-  /** The calls that are not over, oldest first. */
+  /** Returns the pending calls, oldest first. */
   open(): C[] {
     const calls: C[] = [];
     for (let call = this.#newest; call !== undefined; call = call.previous) calls.push(call);

@@ -9,16 +9,19 @@ import type { NodeId } from "../model/ids.ts";
 export const maxHops = 3;
 
 export interface ArrivedCall {
-  /** Hops so far, including the one to this node: 1 … 3. */
+  /** The number of network hops that the call has taken, including the one to this node: 1 … 3. */
   readonly hop: number;
   /** The node that the call came from; "" for a client. */
   readonly from: NodeId;
   readonly self: NodeId;
-  /** The role of this node for the partition. */
+  /** This node's role in the call's partition; `stranger` if it is not an owner. */
   readonly role: "primary" | "owner" | "stranger";
-  /** The primary as far as this node knows, or "". */
+  /** The partition's primary as far as this node knows; "" if unknown. */
   readonly primary: NodeId;
-  /** An owner that is known to reach the primary while this node cannot, or "". */
+  /**
+   * An owner through which to forward the call when this node cannot reach the primary; "" if none
+   * is known.
+   */
   readonly way: NodeId;
   /** The partition's owners, in the order of the placement table. */
   readonly owners: readonly NodeId[];

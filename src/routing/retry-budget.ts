@@ -19,7 +19,10 @@ export class RetryBudget {
     if (this.#tokens < reserveMax) this.#tokens += retryShare;
   }
 
-  /** Takes one retry; false if none is left and the call must fail. */
+  /**
+   * Takes one retry from the budget. Returns false if none is left, in which case the call must
+   * fail.
+   */
   spend(): boolean {
     if (this.#tokens < 1) return false;
     this.#tokens -= 1;

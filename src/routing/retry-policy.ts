@@ -38,7 +38,9 @@ export const maxAttemptsAtOnce = 4;
 
 /** The state that the retry policy keeps for one call. */
 export interface CallProgress {
-  /** A query changes nothing, so its outcome is never unknown. */
+  /**
+   * Whether the call is a query. Queries change nothing, so their failures are never indeterminate.
+   */
   readonly isQuery: boolean;
   /**
    * Whether the call is deduplicated by caller id and number, which makes retries safe. It is
@@ -51,15 +53,18 @@ export interface CallProgress {
    * from a handler or an outbox.
    */
   readonly isSole: boolean;
-  /** An attempt ended with an unknown outcome, so every later failure is indeterminate. */
+  /**
+   * Whether an earlier attempt had an unknown outcome, which makes every later failure
+   * indeterminate.
+   */
   mayHaveRun: boolean;
   /**
    * Whether the call's handler may have started in an earlier attempt, without committing anything.
    */
   mayHaveBegun: boolean;
   /**
-   * The caller has agreed to degraded service: every later answer is reported as degraded (rule
-   * 16).
+   * Whether the caller has agreed to degraded service. If so, every later answer is reported as
+   * degraded (rule 16).
    */
   degradedAllowed: boolean;
   /**
@@ -95,7 +100,7 @@ export function noProgress(
   };
 }
 
-/** How one attempt ended. */
+/** Describes a failed attempt of a call. */
 export interface AttemptEnd {
   readonly code: FailureCode | "not_sent" | "link_lost";
   /**
@@ -104,7 +109,7 @@ export interface AttemptEnd {
    */
   readonly indeterminate: boolean;
   readonly retryAfterMs: number;
-  /** Whether another owner can be asked now that was not asked since the last back-off. */
+  /** Whether an owner is available that the call has not tried since its last back-off. */
   readonly othersLeft: boolean;
   /** Milliseconds to the deadline of the call. */
   readonly remainingMs: number;
@@ -223,12 +228,15 @@ export class RetryPolicy {
   }
 }
 
-/** Whether the failure that ends a call must say that the call may have taken effect. */
+/**
+ * Whether a failed call must be reported as possibly having taken effect.
+ * @param saysSo whether the last failure is itself indeterminate
+ */
 export function isIndeterminate(call: CallProgress, saysSo: boolean): boolean {
   return !call.isQuery && (saysSo || call.mayHaveRun);
 }
 
-/** The error code for users, given a code of the wire or of this policy. */
+/** Maps the code of a failed attempt to the error code that users see. */
 export function errorCodeOf(code: AttemptEnd["code"]): ErrorCode {
   switch (code) {
     case "not_sent":

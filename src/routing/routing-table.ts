@@ -15,14 +15,20 @@ import { LatticeError } from "../model/error.ts";
 import type { NodeId, PartitionId } from "../model/ids.ts";
 import type { CatalogueEntry, TableMessage } from "../wire/messages.ts";
 
-/** Owners kept per partition: the highest `replicas` plus one that is being added. */
+/**
+ * The maximum number of owners stored per partition: the largest `replicas` setting, plus one that
+ * is being added.
+ */
 export const maxOwnersKept = 8;
 /** The maximum number of members in a routing table. An index must fit a signed 16-bit integer. */
 export const maxTableMembers = 8_192;
-/** Bounds the memory that a table message can make its receiver allocate. */
+/**
+ * The maximum number of partitions. It limits the memory that a routing table message can make its
+ * receiver allocate.
+ */
 export const maxPartitionCount = 65_536;
 
-/** A member as routing sees it. */
+/** A cluster member's entry in the routing table. */
 export interface TableMember {
   readonly id: NodeId;
   readonly address: string;
@@ -31,7 +37,7 @@ export interface TableMember {
 
 /** What changed in the routing table when a table message was applied. */
 export interface TableChange {
-  /** A member joined, left, changed its address or restarted. */
+  /** Whether any member joined, left, changed its address or restarted. */
   readonly members: boolean;
   /** Whether the primary of any partition has changed. */
   readonly primaries: boolean;
@@ -68,7 +74,10 @@ export class RoutingTable {
     return this.#functions;
   }
 
-  /** The slot of the owner of `rank` (0 = primary), or -1 if there is none. */
+  /**
+   * Returns the member slot (index) of the partition's owner at `rank`, where 0 is the primary; -1
+   * if there is none.
+   */
   ownerSlot(partition: PartitionId, rank: number): number {
     if (rank >= maxOwnersKept) return -1;
     return this.#owners[partition * maxOwnersKept + rank] ?? -1;
@@ -78,7 +87,10 @@ export class RoutingTable {
     return this.#members[slot];
   }
 
-  /** The slot of a member, or -1. Slots stay the same until `apply` reports changed members. */
+  /**
+   * Returns a member's slot (its index in this table), or -1 if it is unknown. Slots are stable
+   * until `apply` reports changed members.
+   */
   slotOf(id: NodeId): number {
     return this.#slots.get(id) ?? -1;
   }
@@ -88,8 +100,8 @@ export class RoutingTable {
   }
 
   /**
-   * Takes a full table or changed entries. Throws `incompatible` if the message contradicts the
-   * cluster's fixed settings or exceeds limits.
+   * Applies a full or incremental update to the routing table. Throws `incompatible` if the message
+   * contradicts the cluster's fixed settings or exceeds limits.
    */
   apply(message: TableMessage): TableChange {
     this.#check(message);
@@ -121,8 +133,8 @@ export class RoutingTable {
   }
 
   /**
-   * Makes a node named by `not_owner` the first owner of a partition. Returns false for an unknown
-   * member, which the next table will include.
+   * Records the primary that a `not_owner` answer named for a partition. Returns false for an
+   * unknown member, which the next table will include.
    */
   learnPrimary(partition: PartitionId, id: NodeId): boolean {
     const slot = this.slotOf(id);
@@ -166,7 +178,10 @@ export class RoutingTable {
     return primaries;
   }
 
-  /** Frees the slots of members that a full table no longer names. */
+  /**
+   * Removes the members that are not in `keep`, and frees their slots. Returns whether any were
+   * removed.
+   */
   #forget(keep: readonly TableMember[]): boolean {
     const kept = new Set(keep.map((member) => member.id));
     let changed = false;

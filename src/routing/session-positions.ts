@@ -1,7 +1,7 @@
 /**
- * What a session has been shown, by partition, so that it is never shown anything older. A read
- * from any owner states what the session has seen of that partition, and goes to the primary if the
- * owner is behind. Used by clients, and by nodes for their own calls.
+ * Tracks the latest log position that a session has seen in each partition, so that it never reads
+ * older state. A read from any owner carries that position, and goes to the primary if the owner is
+ * behind. Used by clients, and by nodes for their own calls.
  */
 import { LatticeError } from "../model/error.ts";
 import type { PartitionId } from "../model/ids.ts";
@@ -10,7 +10,7 @@ import { readToken, writeToken } from "../wire/session-token.ts";
 
 export class SessionPositions {
   readonly #positions: Map<PartitionId, LogPosition>;
-  /** Partition count of the cluster that the token is from; 0 for none. */
+  /** The partition count of the cluster that issued the session's token; 0 without a token. */
   readonly #partitionCount: number;
 
   /** @param token the token of a session to continue, or "" to start a new session */

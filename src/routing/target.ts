@@ -1,6 +1,6 @@
 /**
- * Chooses which owner to ask. The caller keeps one small number per slot of its table, so that in a
- * healthy cluster the choice takes two array reads.
+ * Chooses the owner to send a call to. The caller keeps each member's connection state in an array,
+ * so that in a healthy cluster the choice takes two array reads.
  */
 import type { PartitionId } from "../model/ids.ts";
 import { randomBelow, type Random } from "../model/random.ts";
@@ -8,7 +8,7 @@ import { maxOwnersKept, type RoutingTable } from "./routing-table.ts";
 
 /** The states of a caller's connection to a node, which decide whether calls are sent there. */
 export const standings = {
-  /** No link yet, and no known problem. */
+  /** The node is not connected yet, and has no known problem. */
   unknown: 0,
   linked: 1,
   /** The node is slow, leaving or slow to connect, so it is asked only if no other owner can be. */
@@ -20,7 +20,10 @@ export const standings = {
 /** The empty list of tried nodes, shared between calls to save an allocation. */
 export const noneTried: readonly never[] = Object.freeze([]);
 
-/** The slot of a random healthy owner; -1 if there is none. */
+/**
+ * Picks a random healthy owner to read from. Returns its slot in the routing table, or -1 if there
+ * is none.
+ */
 export function chooseReader(
   table: RoutingTable,
   partition: PartitionId,
@@ -41,8 +44,9 @@ export function chooseReader(
 }
 
 /**
- * The slot of the best owner that was not tried yet: healthy ones in table order, then demoted
- * ones. -1 if none is left: then any linked node can forward the call, or the caller waits.
+ * Returns the routing table slot of the best untried owner: healthy ones in table order, then
+ * demoted ones. Returns -1 if none is left; then any linked node can forward the call, or the
+ * caller waits.
  */
 export function chooseTarget(
   table: RoutingTable,

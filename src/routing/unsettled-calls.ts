@@ -43,7 +43,7 @@ const bucketCount = 4_096;
 export class UnsettledCalls<Call extends UnsettledCall<Call>> {
   readonly #buckets: (Call | undefined)[] = new Array<undefined>(bucketCount).fill(undefined);
 
-  /** Adds a call whose number is higher than all others. */
+  /** Starts tracking a call. Its number must be higher than those of all tracked calls. */
   begin(call: Call): void {
     // V8 stores a signed integer in the field itself, without allocating.
     call.keyHash = hashText(call.key) | 0;

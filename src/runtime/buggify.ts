@@ -27,7 +27,8 @@ export interface Buggify {
    */
   readonly watermarkLagMs?: number | undefined;
   /**
-   * How long after its commit a sent call may be delivered without a majority extending the time.
+   * Overrides how long after its commit an outbox call may be delivered, before a majority must
+   * extend the delivery deadline.
    */
   readonly deliveryWindowMs?: number | undefined;
   /** An entity retires its ended terms once it refers to this many terms. */
@@ -38,6 +39,8 @@ export interface Buggify {
   readonly settledMin?: number | undefined;
   /** The maximum number of event deliveries in an entity's outbox, per subscribing function. */
   readonly eventWindow?: number | undefined;
-  /** Whether to lose a batch of replication messages to one process although the link is up. */
+  /**
+   * Fault injection: returns true to drop a batch of replication messages although the link is up.
+   */
   readonly losesBatch?: ((batch: ReplicationMessage, to: ProcessId) => boolean) | undefined;
 }

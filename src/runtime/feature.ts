@@ -46,9 +46,12 @@ export interface Runtime extends TurnServices {
   readonly scheduler: Scheduler;
 
   readonly addresses: Addresses;
-  /** Runs handlers, and changes by the feature itself (`runInternal`), on keys that are led here. */
+  /**
+   * Runs handlers, and the feature's own changes (`runInternal`), on keys whose primary is this
+   * node.
+   */
   readonly turns: Turns;
-  /** Reads the copies that this node holds. */
+  /** Read access to the partition replicas on this node. */
   readonly partitions: Pick<
     Partitions,
     "replica" | "held" | "visible" | "isPrimary" | "isServing" | "partitionOf" | "confirmTerm"
@@ -56,9 +59,9 @@ export interface Runtime extends TurnServices {
   readonly memory: Pick<MemoryWatch, "fullOwner" | "isTight" | "level">;
   readonly compute: Compute;
 
-  /** Calls a key, wherever it is led. */
+  /** Makes calls to any key, whichever node is its primary. */
   readonly caller: Pick<NodeCaller, "id" | "change">;
-  /** Watches a key, wherever it is led. */
+  /** Watches any key for changes, whichever node is its primary. */
   readonly follow: HandleCallee["watch"];
   /** Sends requests to a particular node. */
   readonly requests: Pick<NodeRequests, "peers" | "ask">;

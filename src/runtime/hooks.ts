@@ -17,9 +17,11 @@ import type { OwnCall } from "./turns/turn-request.ts";
 import type { Turn } from "./turns/turn.ts";
 
 export interface Hooks extends Partial<Callbacks> {
-  /** Members of `ctx`, by name. Each is made when a handler reads it. */
+  /**
+   * The members that the feature adds to `ctx`, by name. Each is created when a handler reads it.
+   */
   readonly context?: Readonly<Record<string, ContextMember>>;
-  /** Internal operations, by name. */
+  /** The internal operations that the feature provides, by name. */
   readonly operations?: Readonly<Record<string, InternalOperation>>;
   /** The reports that other nodes can request for operators, by topic. Results are sent as JSON. */
   readonly reports?: Partial<FeatureReports>;
@@ -144,7 +146,7 @@ export interface Charge {
 
 export type Admission =
   | { readonly type: "refused"; readonly error: LatticeError }
-  /** The turn sees nothing of the entity, and replaces it if it writes. */
+  /** The turn runs as if the entity were empty. If it writes, it replaces the existing entity. */
   | { readonly type: "empty" }
   | Prelude;
 
@@ -176,11 +178,11 @@ type NodeChange =
    * any.
    */
   | { readonly type: "reloaded"; readonly releasedAt?: number | undefined }
-  /** The cluster's clock has jumped. The scheduler has taken care of its jobs. */
+  /** The cluster's clock has jumped. The scheduler has already adjusted its timer. */
   | { readonly type: "clock-set" }
   /** The node `node` uses `share` of its memory, and needs room in the partitions that it owns. */
   | { readonly type: "memory-short"; readonly node: NodeId; readonly share: number }
-  /** This node has collected its garbage, and has room. */
+  /** This node has enough free memory after a garbage collection. */
   | { readonly type: "memory-ample" };
 
 const callbackNames: readonly (keyof Callbacks)[] = [

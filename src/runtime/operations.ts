@@ -1,6 +1,7 @@
 /**
- * The operations that no definition names, such as `(end)`. They travel as calls do, so they need no
- * messages of their own. One table says where each of them runs, and whether clients may call it.
+ * Internal operations, such as `(end)`, which are not part of any function definition. They are
+ * sent as ordinary calls, so they need no message types of their own. One table says where each
+ * runs, and whether clients may call it.
  */
 import { assert } from "../model/assert.ts";
 import { LatticeError } from "../model/error.ts";

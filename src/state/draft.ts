@@ -189,7 +189,7 @@ export class Draft<S extends Shape = Shape> {
     return plain;
   }
 
-  /** What the handler has changed in values that it read, without writing them back. */
+  /** The values that the handler read from its state and mutated without writing them back. */
   get unsaved(): readonly UnsavedChange[] | undefined {
     return this.#scope.copies?.unsaved();
   }
@@ -337,7 +337,7 @@ export class Draft<S extends Shape = Shape> {
     return envelope !== undefined && (envelope.feed !== undefined || envelope.emitted.length > 0);
   }
 
-  /** Records in the dedupe table how the call ended. */
+  /** Records a call's outcome in the dedupe table. */
   recordResult(call: EndedCall): void {
     this.#scope.checkReadable();
     if (this.#record !== undefined || call.received > call.number) {
@@ -373,7 +373,7 @@ export class Draft<S extends Shape = Shape> {
     this.#openEnvelope().fail(id, error);
   }
 
-  /** Pending and refused calls at the start of the turn. */
+  /** The entity's pending and rejected outgoing calls, as of the start of the turn. */
   get outbox(): Entity["outbox"] {
     this.#scope.checkReadable();
     return this.#scope.entity.outbox;
@@ -435,7 +435,10 @@ export class Draft<S extends Shape = Shape> {
     return "written";
   }
 
-  /** Adds the call records, sends and feed of another cluster's entity to one that has none. */
+  /**
+   * Imports the dedupe records, outbox and event feed of an entity from another cluster. This
+   * entity must have none of its own.
+   */
   adoptEnvelope(envelope: WholeEnvelope): void {
     this.#openEnvelope().adopt(envelope);
   }

@@ -24,7 +24,9 @@ export function mergeParts(mine: EntityParts, theirs: EntityParts): void {
   if (mine.postponed !== undefined) applyPostponed(mine, mine.postponed);
 }
 
-/** Applies all postponed operations that can now be applied. */
+/**
+ * Applies an entity's postponed commits and operations whose causal predecessors have now arrived.
+ */
 export function applyPostponed(parts: EntityParts, postponed: Postponed): void {
   applyDeferred(parts, postponed);
   postponed.dropCovered(parts.context);

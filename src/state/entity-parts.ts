@@ -34,6 +34,6 @@ export interface StoredParts {
 
 export interface EntityParts extends StoredParts {
   readonly name: EntityName;
-  /** Makes the hybrid time at least `time`. */
+  /** Advances the entity's hybrid timestamp to `time`, unless it is already later. */
   raiseTime(time: HybridTime): void;
 }

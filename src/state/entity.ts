@@ -46,7 +46,7 @@ const packedBytesMax = 512;
 /** The largest state that counts as cheap to clone: a few fields, or a map with a few keys. */
 const cheapBytesMax = 256;
 
-/** The part of an entity that is kept as bytes, and parsed while it is in use. */
+/** Controls whether an entity's Yjs document stays parsed in memory or is kept only as bytes. */
 export type Parsed = Pick<DocumentSection, "keep" | "passivate">;
 
 export class Entity implements EntityParts {
@@ -116,7 +116,10 @@ export class Entity implements EntityParts {
     return parts + this.name.length + (this.#timeLow & 1);
   }
 
-  /** Whether `clone` and the next change cost less than applying a commit a second time. */
+  /**
+   * Whether cloning this entity, including the copy-on-write at its next change, is cheaper than
+   * applying a commit to a second copy.
+   */
   get isCheapToClone(): boolean {
     if (this.contents.bytes > cheapBytesMax || this.retryBytes > 0) return false;
     return this.feedIfAny === undefined && this.documentsIfAny === undefined;
@@ -199,7 +202,10 @@ export class Entity implements EntityParts {
     return this.context.includes(writer, sequence);
   }
 
-  /** The highest included sequence number of `writer`; 0 for none, and after its retirement. */
+  /**
+   * The sequence number of the latest commit by `writer` that this entity includes; 0 if there is
+   * none or the writer is retired.
+   */
   sequenceOf(writer: WriterId): number {
     return this.context.get(writer);
   }
@@ -249,7 +255,10 @@ export class Entity implements EntityParts {
     return envelope + this.contents.bytes + (this.documentsIfAny?.bytes ?? 0);
   }
 
-  /** Estimated encoded bytes of the fields, which is the users' state; 0 if it is deleted. */
+  /**
+   * The estimated encoded size of the entity's fields (its user state) in bytes; 0 if the entity is
+   * deleted.
+   */
   get stateBytes(): number {
     return this.contents.bytes + (this.documentsIfAny?.bytes ?? 0);
   }
@@ -342,7 +351,7 @@ export class Entity implements EntityParts {
     return cell && expiryTimerIn(cell, operation);
   }
 
-  /** Handlers scheduled for later, the next one first. Costs a pass over the timers. */
+  /** The entity's pending timers, earliest first. Each access iterates over all of them. */
   get timers(): readonly EntityTimer[] {
     return timersIn(this.contents.get(timersField));
   }

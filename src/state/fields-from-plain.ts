@@ -34,7 +34,7 @@ export function fieldsFromPlain(shape: Shape, state: Readonly<Record<string, Val
   return fields;
 }
 
-/** The keys of all fields that a definition has. */
+/** The storage keys of all fields in a state definition. */
 export function fieldKeysOf(shape: Shape): readonly string[] {
   return Object.entries(shape).map(([name, kind]) => keyOf(kind, name));
 }

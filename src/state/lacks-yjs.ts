@@ -1,4 +1,7 @@
-/** Documents need Yjs, which is loaded before the first turn because turns are synchronous. */
+/**
+ * Checks whether Yjs still has to be loaded for functions that use documents. It must be loaded
+ * before the first turn, because turns are synchronous.
+ */
 import type { Functions } from "../definition/function-definition.ts";
 import { hasDocument } from "../definition/checks/shape.ts";
 import { loadedYjs } from "./yjs.ts";

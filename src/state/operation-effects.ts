@@ -48,7 +48,10 @@ export function performCommit(parts: EntityParts, commit: StateCommit): void {
   }
 }
 
-/** Applies deferred operations that can now be applied. */
+/**
+ * Retries the removals that were deferred until other writers' commits arrive. Those still missing
+ * a commit stay deferred.
+ */
 export function applyDeferred(parts: EntityParts, postponed: Postponed): void {
   if (postponed.deferred.length === 0) return;
   for (const deferred of postponed.takeDeferred()) {

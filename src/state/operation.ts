@@ -1,9 +1,9 @@
 /**
- * What a commit does, as data. Operations are self-contained: each lists what it had seen, so that
+ * The operations that make up a commit, as plain data. Each lists the commits it had seen, so that
  * it can be applied to any later, earlier or diverged state (`README.md`, "Laws").
  *
- * A path starts with the field's key (`crdt/field-tag.ts`), followed by map keys; what an operation had
- * seen of its own writer is implied (`crdt/seen.ts`).
+ * A path starts with the field's key (`crdt/field-tag.ts`), followed by map keys. Earlier commits
+ * by the operation's own writer are implicitly seen (`crdt/seen.ts`).
  */
 import type { WriterId } from "../model/ids.ts";
 import type { Value } from "../model/value.ts";
@@ -77,8 +77,8 @@ export interface TextOperation {
 export interface EditsOperation {
   readonly type: "edits";
   /**
-   * The document that was edited, named by the (writer, sequence) that started it; empty for the
-   * first one.
+   * Identifies the edited document by the (writer, sequence) of the commit that created it; empty
+   * for the entity's first document.
    */
   readonly document: Seen;
   /** The edits, if the commit changed only unformatted texts. Otherwise empty. */

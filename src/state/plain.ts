@@ -1,4 +1,4 @@
-/** What watchers get: the whole state of an entity as plain values. */
+/** Converts an entity's whole state to the plain values that watchers receive. */
 import type { Plain, Shape } from "../definition/kinds.ts";
 import { isSharedKind, sharedTypes } from "../model/documents.ts";
 import type { Value } from "../model/value.ts";

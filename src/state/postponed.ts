@@ -69,7 +69,10 @@ export class Postponed {
     return true;
   }
 
-  /** Removes and returns a commit that directly follows what `vector` covers, if there is one. */
+  /**
+   * Removes and returns a buffered commit that is next in its writer's sequence according to
+   * `vector`, if there is one.
+   */
   takeNext(vector: CausalVector): StateCommit | undefined {
     const next = this.#held.find((held) => held.sequence === vector.get(held.writer) + 1);
     if (next !== undefined) this.#held = this.#held.filter((held) => held !== next);
@@ -108,7 +111,7 @@ export class Postponed {
     }
   }
 
-  /** Forgets held commits that have been included by a merge. */
+  /** Discards buffered commits that `vector` already includes, as happens after a merge. */
   dropCovered(vector: CausalVector): void {
     this.#held = this.#held.filter((held) => !vector.covers(held.writer, held.sequence));
   }

@@ -26,12 +26,18 @@ export function useYjs(module: typeof Yjs): void {
   loaded = module;
 }
 
-/** Loads Yjs in the background if it is installed, for an owner that did not need it until now. */
+/**
+ * Starts loading Yjs in the background, for a node that has not needed it so far. Does nothing if
+ * Yjs is not installed.
+ */
 export function preloadYjs(): void {
   loadYjs().catch(() => undefined);
 }
 
-/** Yjs, if it is loaded; owners that only store bytes can do without. */
+/**
+ * The Yjs module, or `undefined` if it is not loaded. Nodes that only store documents as bytes do
+ * not need it.
+ */
 export function loadedYjs(): typeof Yjs | undefined {
   return loaded;
 }

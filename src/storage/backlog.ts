@@ -50,7 +50,9 @@ export class Backlog {
     return this.#closedBytes + this.#openBytes;
   }
 
-  /** The number of the group that the next record becomes part of. */
+  /**
+   * The sequence number of the write group (a batch of log records) that is currently being filled.
+   */
   get openGroup(): number {
     return this.#openGroup;
   }
@@ -59,7 +61,9 @@ export class Backlog {
     return this.#piecesBytes + this.#writer.length;
   }
 
-  /** Copies a record, and returns how many bytes it takes. */
+  /**
+   * Copies a log record into the backlog of pending writes, and returns its encoded size in bytes.
+   */
   add(
     partition: number,
     bytes: Uint8Array | readonly Uint8Array[],

@@ -64,7 +64,10 @@ export class Cleaning {
   readonly #kept = new Map<number, Kept>();
   #segments: Segment[] = [];
   #unsynced: Unsynced[] = [];
-  /** How many partitions need records that this log does not have. */
+  /**
+   * The number of partitions that cannot yet be restored from this log, because the records they
+   * need are not on disk.
+   */
   #missing = 0;
   #isRestarting = false;
   /** The total size of all partitions' last complete images. */

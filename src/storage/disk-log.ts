@@ -87,7 +87,10 @@ export interface LogFigures {
   readonly syncMs: number;
 }
 
-/** What `restart` does to the old log when the new one is complete. */
+/**
+ * A pending replacement of the log, begun by `restart`: the folders to rename or delete once the
+ * new log is complete.
+ */
 interface Replacement {
   /** The folder name that the new log gets once it is complete. */
   readonly name: string;
@@ -204,17 +207,23 @@ export class DiskLog {
     return this.#mark;
   }
 
-  /** Fails the log, because too much is waiting for the disk. */
+  /**
+   * Marks the log as failed with `ETIMEDOUT`. Called when too much data is waiting to be written to
+   * disk.
+   */
   giveUp(): void {
     if (this.#writer !== undefined) this.#fail({ code: "ETIMEDOUT" });
   }
 
-  /** The mark of the newest record. */
+  /** The sequence number (mark) of the most recently appended record. */
   get lastMark(): number {
     return this.#mark;
   }
 
-  /** Whether the record with this mark still waits for its write to begin. */
+  /**
+   * Whether the record with sequence number `mark` is still queued, with its disk write not yet
+   * started.
+   */
   isWaiting(mark: number): boolean {
     return mark > this.#takenMark && this.#backlog.bytes > 0;
   }

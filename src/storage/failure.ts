@@ -37,7 +37,10 @@ const sameAs: Readonly<Record<string, string>> = {
 
 const fullCodes: ReadonlySet<unknown> = new Set(["ENOSPC", "EDQUOT", "EFBIG"]);
 
-/** Whether the disk works and only lacks room. Unlike a wrong permission, that may pass by itself. */
+/**
+ * Whether a storage failure means that the disk is full. Unlike a permission error, that may
+ * resolve itself.
+ */
 export function isFull(failure: LatticeError): boolean {
   return fullCodes.has((failure.cause as { code?: unknown } | undefined)?.code);
 }

@@ -1,4 +1,4 @@
-/** The part of a file that is in memory while it is read from one end to the other. */
+/** A sliding in-memory window over a file that is read sequentially. */
 import type { Folder } from "../platform/folder.ts";
 
 const windowBytes = 1024 * 1024;

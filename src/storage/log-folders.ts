@@ -53,7 +53,7 @@ export async function removeLeftovers(folder: Folder, { leftovers }: LogFolders)
   for (const leftover of leftovers) await folder.remove(leftover);
 }
 
-/** Removes segments that a process had begun when it was killed. */
+/** Deletes the partly created segment files that a killed process left in the log's folder. */
 export async function removeUnnamed(folder: Folder, log: string): Promise<void> {
   for (const { name } of await folder.list(log)) {
     if (name.endsWith(partEnding)) await folder.remove(`${log}/${name}`);

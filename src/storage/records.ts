@@ -23,7 +23,7 @@ export type RecordVisitor = (partition: number, bytes: Uint8Array, kind: RecordK
 
 /** How reading a log ended. Except for `newer`, all records before any damage have been visited. */
 export type ReadOutcome =
-  /** There is no log: a new disk, or one that was lost. */
+  /** No log was found: the disk is new, or its data was lost. */
   | { readonly type: "blank" }
   | { readonly type: "whole" }
   /**

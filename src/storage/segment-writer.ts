@@ -1,4 +1,4 @@
-/** Writes the groups of a log to its segments, one at a time. */
+/** Writes groups of log records to the log's segment files, one group at a time. */
 import type { AppendedFile, Folder } from "../platform/folder.ts";
 import type { Clock } from "../platform/platform.ts";
 import type { Group } from "./backlog.ts";
@@ -50,7 +50,10 @@ export class SegmentWriter {
     this.#lookedAt = options.clock.now();
   }
 
-  /** Resolves when the group is on the disk. After a failure nothing more may be written. */
+  /**
+   * Writes a group of records, and resolves once it is synced to disk. Must not be called again
+   * after a failure.
+   */
   async write({ number, records }: Group): Promise<void> {
     const { marker, segmentBytes, clock } = this.#options;
     const startedAt = clock.now();

@@ -11,19 +11,22 @@ import { checkKey } from "../model/names.ts";
 import { asyncDisposable } from "../platform/async-disposable.ts";
 import type { VirtualTime } from "../platform/virtual/virtual-time.ts";
 
-/** A handle whose members are only known at run time. */
+/** An untyped entity handle, whose operations are known only at run time. */
 interface AnyHandle {
   with(options: CallOptions): AnyHandle;
   watch(query: string | undefined, input: unknown): AsyncIterable<unknown>;
   readonly [operation: string]: unknown;
 }
 
-/** Anything that makes handles: a client, or a node. */
+/** A source of entity handles: a client or a node. */
 export interface HandleMaker {
   get(functionName: string, key: string): unknown;
 }
 
-/** `handles.get`, but its calls and watches let virtual time pass while they are awaited. */
+/**
+ * Returns an entity handle like `handles.get`, except that awaiting its calls and watches advances
+ * virtual time.
+ */
 export function drivenHandle(
   time: VirtualTime,
   handles: HandleMaker,

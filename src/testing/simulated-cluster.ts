@@ -32,14 +32,14 @@ export interface SimulatedClusterOptions {
   /** The number of partitions, a power of two. @default 32 */
   readonly partitionCount?: number;
   readonly replicas?: number;
-  /** A logger for one boot of a node. @default silent */
+  /** Creates a node's logger each time the node starts. @default silent */
   readonly logger?: (node: NodeId) => Logger;
   /**
    * Whether the network checks that senders leave frames unchanged after sending them.
    * @default true
    */
   readonly verifyFrames?: boolean;
-  /** The usual delay between any two hosts. @default a local network */
+  /** The normal delay and bandwidth between any two hosts. @default a local network */
   readonly link?: LinkModel;
   readonly buggify?: Buggify;
   /** Gives each node a virtual disk that survives its restarts. @default false */
@@ -48,16 +48,19 @@ export interface SimulatedClusterOptions {
   readonly acks?: Acks;
 }
 
-/** How a node finds other nodes. */
+/** Options for starting a simulated node, including how it finds the others. */
 export interface StartOptions {
-  /** Nodes to join through; if there are none, it creates a cluster. */
+  /** The seed nodes to join through. If empty, the starting node creates a new cluster. */
   readonly join: readonly NodeId[];
   /**
    * If given, a cluster is created once this many nodes see each other and none belongs to one.
    * Otherwise a joining node waits for ever, so that it never creates a second cluster.
    */
   readonly createWith?: number;
-  /** Another version of the code, for this process. @default those of the cluster */
+  /**
+   * The functions that this node runs, to simulate a different code version.
+   * @default the cluster's functions
+   */
   readonly functions?: Functions | undefined;
 }
 
@@ -67,7 +70,7 @@ export interface StartOptions {
  */
 export type LifeState = "up" | "paused" | "crashed" | "left" | "fatal";
 
-/** One process of a node. */
+/** One run of a simulated node, from its start until it crashes or stops. */
 export interface Life {
   readonly id: NodeId;
   /** The virtual time at which the process started. */
@@ -108,7 +111,10 @@ export class SimulatedCluster {
     });
   }
 
-  /** Creates an empty cluster, after loading everything that needs real time. */
+  /**
+   * Creates a cluster with no nodes. Loads Yjs first if it is needed, because loading takes real
+   * time.
+   */
   static async create(options: SimulatedClusterOptions): Promise<SimulatedCluster> {
     const shapes = Object.values(options.functions).map(({ state }) => Object.values(state));
     if (shapes.flat().some(({ kind }) => isSharedKind(kind))) await loadYjs();

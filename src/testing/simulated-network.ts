@@ -11,10 +11,10 @@ import { MemoryNetwork } from "../transport/memory-network.ts";
 import { fastLink, type LinkModel } from "../transport/memory-pipe.ts";
 import type { ConnectionHandlers, Transport } from "../transport/transport.ts";
 
-/** Called for every arriving frame, in order, before its receiver. */
+/** Observes every arriving frame, in order, before the receiver handles it. */
 export type FrameTap = (from: string, to: string, frame: Uint8Array, connection: number) => void;
 
-/** Longest delay of one frame. */
+/** The maximum delay of a frame on a jittery link. */
 const linkDelayMsMax = 2_000;
 
 export class SimulatedNetwork {
@@ -43,7 +43,7 @@ export class SimulatedNetwork {
     });
   }
 
-  /** Listens to every frame from now on. */
+  /** Passes every arriving frame to `tap`, replacing any earlier tap. */
   listen(tap: FrameTap): void {
     this.#tap = tap;
   }
@@ -83,7 +83,7 @@ export class SimulatedNetwork {
     return this.paths.reset(a, b);
   }
 
-  /** Restores every path, at its usual speed. */
+  /** Restores all network paths and resets them to their normal delay and bandwidth. */
   heal(): void {
     this.paths.healAll();
     this.paths.setAllLinks(this.#usualLink);
@@ -105,7 +105,10 @@ export class SimulatedNetwork {
   }
 }
 
-/** Log-normal delays around a median, as in real networks (σ of the logarithm). */
+/**
+ * Creates a link model with log-normally distributed delays, as in real networks. `sigma` is the
+ * standard deviation of the delay's logarithm.
+ */
 export function jitteryLink(medianMs: number, sigma: number, bytesPerMs = 1_000_000): LinkModel {
   return {
     delayMs: (random) => Math.min(linkDelayMsMax, medianMs * Math.exp(sigma * normal(random))),

@@ -34,7 +34,7 @@ export interface TestClusterOptions<F extends Functions> {
   readonly functions: F;
   /** How many nodes to start, 1 … 15. They are named `node-1`, `node-2` … @default 3 */
   readonly nodes?: number | undefined;
-  /** The number that makes a run repeatable. @default 1 */
+  /** The random seed. The same seed reproduces the same run. @default 1 */
   readonly seed?: number | undefined;
   /** Copies of every partition, 1 … 7. @default 3 */
   readonly replicas?: number | undefined;
@@ -42,13 +42,13 @@ export interface TestClusterOptions<F extends Functions> {
   readonly partitions?: number | undefined;
 }
 
-/** One node of a test cluster, including its restarts. */
+/** A node of a test cluster. The object stays valid across restarts of the node. */
 export interface TestNode<F extends Functions> extends Searcher<F> {
   readonly id: string;
   /** The node's address on the simulated network. */
   readonly address: string;
   readonly isRunning: boolean;
-  /** A handle for calls from inside this node. */
+  /** Returns a handle to a function's key whose calls originate on this node. */
   get<N extends keyof F & string>(name: N, key: string): HandleOf<F, N, true>;
   /**
    * Makes calls from inside this node in one session.
@@ -97,7 +97,10 @@ export interface TestNode<F extends Functions> extends Searcher<F> {
 }
 
 export interface RestartOptions {
-  /** Another version of the functions, as a deploy brings it. @default those of the cluster */
+  /**
+   * The functions that the node runs after the restart, to simulate a deploy.
+   * @default the cluster's functions
+   */
   readonly functions?: Functions | undefined;
 }
 
@@ -152,7 +155,7 @@ export interface TestCluster<F extends Functions> extends AsyncDisposable {
   split(...groups: readonly (readonly string[])[]): void;
   /** Restores the network. */
   heal(): void;
-  /** Lets this much virtual time pass. */
+  /** Advances virtual time by `ms` milliseconds. */
   advance(ms: number): Promise<void>;
   /**
    * Advances virtual time by hours or days. It jumps over the time in which the cluster is idle,
@@ -166,7 +169,7 @@ export interface TestCluster<F extends Functions> extends AsyncDisposable {
    * @throws LatticeError `failed_precondition` with the reason after two virtual minutes
    */
   settled(): Promise<void>;
-  /** Stops everything. The object cannot be used afterwards. */
+  /** Shuts down the test cluster, which cannot be used afterwards. */
   close(): Promise<void>;
 }
 

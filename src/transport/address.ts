@@ -2,7 +2,7 @@
 
 export interface Address {
   readonly scheme: "ws" | "wss" | undefined;
-  /** A name, an IPv4 address, or an IPv6 address in brackets. */
+  /** A host name, an IPv4 address, or an IPv6 address in brackets. */
   readonly host: string;
   readonly port: number | undefined;
 }

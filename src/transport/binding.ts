@@ -1,4 +1,4 @@
-/** Checks that every transport makes before it listens. */
+/** The validation that every transport performs before it listens on a port. */
 import { LatticeError } from "../model/error.ts";
 import { isLoopbackHost } from "./loopback.ts";
 

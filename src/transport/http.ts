@@ -1,7 +1,7 @@
 /**
- * An HTTP request and its answer, as plain as they can be. One piece of code then serves the node's
- * own port, the servers of applications, and `node.fetch`, and no call pays for the objects of the
- * web's Fetch API unless it came by them.
+ * Minimal HTTP request and response types. They let the same code serve the node's own port,
+ * application servers and `node.fetch`, without the cost of Fetch API objects unless the request
+ * arrived through that API.
  */
 
 /** HTTP headers by lower-case name, as in Node.js. */

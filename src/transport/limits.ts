@@ -16,13 +16,15 @@ export const stuckMsDefault = 10_000;
  * `keepAliveMs`.
  */
 export const streamSilenceMsMax = 45_000;
-/** How long a request may take to arrive whole. */
+/** The time limit for receiving a complete HTTP request. */
 export const requestTimeoutMs = 30_000;
 /** A peer that has sent nothing for this long is pinged. */
 export const silentMsDefault = 15_000;
 /** A peer that does not answer the ping within this time is dropped. */
 export const pongTimeoutMsDefault = 10_000;
-/** How long a close handshake may take, and a connection may outlive its node. */
+/**
+ * The time limit for a close handshake, and for connections to end after their node has stopped.
+ */
 export const closeTimeoutMs = 3000;
 /**
  * The maximum number of sockets that have not finished the HTTP handshake. Beyond it, the oldest

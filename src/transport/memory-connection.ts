@@ -15,7 +15,7 @@ import {
   type ConnectionHandlers,
 } from "./transport.ts";
 
-/** Limits for the first frame and for later ones, in bytes. */
+/** The maximum size in bytes of a connection's first frame and of its later frames. */
 export interface FrameBytesMax {
   readonly first: number;
   readonly later: number;
@@ -45,7 +45,7 @@ export class MemoryConnection implements Connection {
   #heardAt = 0;
   #aliveTimer: Timer | undefined;
   #stuckTimer: Timer | undefined;
-  /** Ends a dial or a close handshake that takes too long. */
+  /** The timer that aborts a connection attempt or a close handshake that takes too long. */
   #limitTimer: Timer | undefined;
 
   constructor(options: MemoryEndOptions) {

@@ -56,7 +56,7 @@ interface Host {
   state: "up" | "crashed" | "off";
 }
 
-/** What the network knows about one end of a connection. */
+/** One end of an in-memory connection, with its host, its peer and its outgoing pipe. */
 interface End {
   readonly host: Host;
   readonly peerHost: Host;
@@ -127,12 +127,12 @@ export class MemoryNetwork {
     return this.#paths.get(pathName(from, to))?.isCut ?? false;
   }
 
-  /** Delay and bandwidth from one host to another; `undefined` for the default. */
+  /** Sets the delay and bandwidth from one host to another. `undefined` restores the default. */
   setLink(from: string, to: string, model: LinkModel | undefined): void {
     this.#path(from, to).model = model ?? this.#defaultLink;
   }
 
-  /** Sets delay and bandwidth of all directions, including those that were set individually. */
+  /** Sets the delay and bandwidth between all hosts, overriding any set with `setLink`. */
   setAllLinks(model: LinkModel): void {
     this.#defaultLink = model;
     for (const path of this.#paths.values()) path.model = model;

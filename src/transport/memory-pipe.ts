@@ -71,7 +71,10 @@ export interface PipeOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly path: MemoryPath;
-  /** Timers of the receiving host; fetched for every item, because a host may die. */
+  /**
+   * Returns the receiving host's timers. Called for every delivery, because they change if the host
+   * dies.
+   */
   readonly timers: () => Timers;
   readonly deliver: (item: PipeItem) => void;
 }
@@ -88,7 +91,7 @@ export class MemoryPipe {
   #undeliveredBytes = 0;
   #lineFreeAt = 0;
   #arrivesAt = 0;
-  /** Number of frames that arrived; shows whether the peer makes progress. */
+  /** The number of frames delivered so far, used to detect a stuck peer. */
   deliveredCount = 0;
 
   constructor(options: PipeOptions) {
@@ -153,8 +156,8 @@ export class MemoryPipe {
   }
 
   /**
-   * Whichever timer fires, the oldest item arrives, because timers with equal times may fire in any
-   * order.
+   * Delivers the oldest item in flight, regardless of which timer fired, because timers due at the
+   * same time may fire in any order.
    */
   readonly #arrive = (): void => {
     const flight = this.#flying.shift();
@@ -170,8 +173,8 @@ export class MemoryPipe {
 }
 
 /**
- * Real connections send the original buffer without a copy, so writing to it would corrupt the
- * frame.
+ * Throws if `frame` was modified after it was sent. Real connections do not copy the buffer, so
+ * such a write would corrupt the frame.
  */
 function checkUnchanged(frame: Uint8Array, sent: Uint8Array | undefined): void {
   if (sent === undefined) return;

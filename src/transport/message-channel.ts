@@ -52,7 +52,7 @@ export interface MessageHandlers {
   readonly calls?: ((calls: readonly CallMessage[]) => void) | undefined;
   /** Called exactly once, when the channel has closed or failed to open. */
   closed(code: number, reason: CloseReason): void;
-  /** The peer has caught up after `bufferedBytes` had been above the high-water mark. */
+  /** Called when the send buffer has drained after `bufferedBytes` exceeded the high-water mark. */
   drain?(): void;
 }
 
@@ -70,7 +70,7 @@ export class MessageChannel {
   readonly #agreed = newestProtocol();
   readonly #encoder: LinkEncoder;
   readonly #decoder: LinkDecoder;
-  /** Calls of the frame that is being read, to be passed on together. */
+  /** Call messages decoded from the current frame, collected to be handled as a batch. */
   #calls: CallMessage[] = [];
   readonly #receive = (message: Message): void => {
     if (message.type === "call" && this.#handlers.calls !== undefined) {
@@ -84,7 +84,7 @@ export class MessageChannel {
   readonly #flush = (): void => {
     this.flush();
   };
-  /** The handlers for the transport. */
+  /** The callbacks through which the transport reports this connection's events. */
   readonly #events: ConnectionHandlers = {
     open: () => this.#handlers.open?.(),
     frame: (frame) => {
@@ -127,7 +127,10 @@ export class MessageChannel {
     return channel;
   }
 
-  /** Takes over an accepted connection; `events` goes back to the transport. */
+  /**
+   * Wraps an accepted connection in a channel. The caller must pass the returned `events` to the
+   * transport as the connection's handlers.
+   */
   static accept(
     connection: Connection,
     options: ChannelOptions,
@@ -165,12 +168,15 @@ export class MessageChannel {
     return this.#agreed.protocol;
   }
 
-  /** Number of messages that wait for the end of this turn. */
+  /** The number of messages queued to be sent at the end of this event loop turn. */
   get batchedCount(): number {
     return this.#batched;
   }
 
-  /** Bytes not yet passed to the operating system, including this turn's batch. */
+  /**
+   * The number of outgoing bytes not yet passed to the operating system, including batched
+   * messages.
+   */
   get bufferedBytes(): number {
     return this.#encoder.pendingBytes + (this.#connection?.bufferedBytes ?? 0);
   }
@@ -184,8 +190,9 @@ export class MessageChannel {
   }
 
   /**
-   * Sets the kind of this channel after the handshake, for both directions. The codec follows hello
-   * and welcome automatically, but a welcome does not state which channel it is for.
+   * Sets each direction's link kind, which determines the messages allowed after the handshake. The
+   * codec switches automatically on `hello` and `welcome`, but a `welcome` does not state which
+   * channel it is for.
    */
   become(kinds: { readonly incoming: LinkKind; readonly outgoing: LinkKind }): void {
     this.#decoder.become(kinds.incoming);
@@ -198,9 +205,10 @@ export class MessageChannel {
   }
 
   /**
-   * Adds a message to this turn's frame. Dropped when the connection is not open.
-   * @throws LatticeError `too_large`, `invalid_argument` for a message that is not allowed on this
-   *   channel; nothing is sent, and the channel stays usable
+   * Queues a message to be sent at the end of this event loop turn, or drops it if the connection
+   * is not open.
+   * @throws LatticeError `too_large`, or `invalid_argument` for a message that is not allowed on
+   *   this channel; nothing is sent, and the channel stays usable
    */
   send(message: Message): void {
     if (this.#connection?.state !== "open") return;
@@ -226,7 +234,7 @@ export class MessageChannel {
     this.#timers.defer(this.#flush);
   }
 
-  /** Sends waiting messages now instead of at the end of this turn. */
+  /** Sends queued messages now instead of at the end of this event loop turn. */
   flush(): void {
     this.#flushDue = false;
     this.#sendBatch();

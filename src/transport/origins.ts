@@ -1,11 +1,12 @@
 /**
- * Which web pages may call, judged by the `Origin` header. Browsers send cookies along whichever page
- * asks, so the node's own port, `attach` and `fetch` all go by these rules.
+ * Decides from the `Origin` header which web pages may call a node. Browsers attach cookies
+ * whichever page makes the request, so the node's own port, `attach` and `fetch` all apply these
+ * rules.
  */
 import type { HttpHeaders } from "./http.ts";
 import { isLoopbackHostHeader, isLoopbackOrigin } from "./loopback.ts";
 
-/** The option `allowedOrigins`, compared the way browsers write origins. */
+/** Matches origins against the `allowedOrigins` option, in the form in which browsers send them. */
 export class AllowedOrigins {
   /** The entries of `allowedOrigins` that no origin can match. */
   readonly unusable: readonly string[];
@@ -27,7 +28,10 @@ export class AllowedOrigins {
  */
 const originLengthMax = 512;
 
-/** Whether the request comes from a page of the host that it was sent to. */
+/**
+ * Whether the request comes from a web page served by the same host that the request is addressed
+ * to.
+ */
 export function isOwnPage(headers: HttpHeaders): boolean {
   if (headers["sec-fetch-site"] === "same-origin") return true;
   const origin = String(headers["origin"]);

@@ -47,7 +47,7 @@ export type Accept = (connection: Connection) => ConnectionHandlers;
 export interface Listener {
   /** The address that the listener is bound to, as `ws://host:port`. */
   readonly address: string;
-  /** Stops accepting; open connections stay. */
+  /** Stops accepting connections. Existing ones stay open. */
   close(): Promise<void>;
 }
 
@@ -65,7 +65,9 @@ export interface ConnectionHandlers {
    * buffered. Without this handler, a peer counts as identified after its first frame.
    */
   isKnown?(): boolean;
-  /** `bufferedBytes` fell below the low-water mark after having been above the high one. */
+  /**
+   * Called when `bufferedBytes` falls below the low-water mark after exceeding the high-water mark.
+   */
   drain?(): void;
 }
 

@@ -10,7 +10,7 @@ export interface Change {
 /** The maximum number of state differences that are listed. */
 export const changesMax = 100;
 
-/** The first `changesMax` places in which two values of JSON differ. */
+/** Lists the differences between two JSON values, up to `changesMax` of them. */
 export function changesOf(before: unknown, after: unknown): readonly Change[] {
   const changes: Change[] = [];
   for (const change of walk([], before, after)) {

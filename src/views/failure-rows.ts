@@ -99,7 +99,7 @@ export function taskRow(task: PendingTaskView, timeText: TimeText): Row {
   };
 }
 
-/** What an operator confirms before a task is canceled. */
+/** The warning that an operator must confirm before a task is canceled. */
 export function cancelWarning(id: string, key: string): string {
   return printable(`Task ${id} of ${key} will stop. Steps that it has run are not undone.`);
 }
@@ -133,7 +133,7 @@ export function notReportedNotes(nodes: readonly string[]): readonly string[] {
   return [`${nodes.join(", ")}: not reported (no answer, or an older version).`];
 }
 
-/** Why the pending work of a key is missing. */
+/** The message that explains why a key's pending work could not be reported. */
 export function notInspectedText({ node }: InspectionView): string {
   return node === "" ? "Not reported: this key has no primary." : notReportedNotes([node])[0]!;
 }

@@ -1,4 +1,7 @@
-/** How many nodes a load calls for. The gauge and `start --scale` share this rule. */
+/**
+ * Computes how many nodes the cluster's load needs, for both the `nodes_wanted` metric and `start
+ * --scale`.
+ */
 import { sum } from "./sum.ts";
 
 /** One node's load, as an input to autoscaling. */

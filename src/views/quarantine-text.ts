@@ -1,4 +1,6 @@
-/** Quarantined calls and missed deadlines in the words of `status`, `doctor` and the console. */
+/**
+ * The text that `status`, `doctor` and the console show for quarantined calls and missed deadlines.
+ */
 import type { OverrunView, QuarantinedCallView, QuarantineView, Remark } from "./views.ts";
 import { counted, printable } from "./wording.ts";
 
@@ -14,7 +16,7 @@ export function quarantineRemarks({ calls, overruns }: QuarantineView): readonly
   ];
 }
 
-/** What `latticework release` takes to let this call run again. */
+/** The argument to pass to `latticework release` to let a quarantined call run again. */
 export function releaseTarget({ function: name, key }: Call): string {
   return key === undefined ? name : `${name}/${key}`;
 }

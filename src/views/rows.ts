@@ -1,4 +1,7 @@
-/** The views as tables: a command prints the same rows that a page shows. */
+/**
+ * Formats cluster reports as table rows, so that the command line and the console show the same
+ * tables.
+ */
 import type { Change } from "./changes.ts";
 import { sum } from "./sum.ts";
 import type {

@@ -1,4 +1,4 @@
-/** The sum of one figure over all items. */
+/** Sums `figureOf(item)` over all items. */
 export function sum<T>(items: readonly T[], figureOf: (item: T) => number): number {
   return items.reduce((total, item) => total + figureOf(item), 0);
 }

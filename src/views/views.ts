@@ -1,6 +1,7 @@
 /**
- * What a node answers about the whole cluster, as JSON. The gateway computes these views; the command
- * line and the console only show them. Times are milliseconds since the epoch.
+ * The types of the JSON reports (views) that a node serves about the whole cluster. The gateway
+ * computes them; the command line and the console only display them. Times are milliseconds since
+ * the epoch.
  */
 import type { Change } from "./changes.ts";
 
@@ -80,7 +81,7 @@ export interface ReleaseView {
 export interface UsageView {
   /** Usage by function and principal since the nodes started, highest CPU time first. */
   readonly rows: readonly UsageRow[];
-  /** Nodes that did not answer, or do not count usage. */
+  /** The nodes missing from this report because they did not answer or do not track usage. */
   readonly notReported: readonly string[];
 }
 
@@ -331,7 +332,7 @@ export interface OverrunView {
   readonly deadlineMs: number;
 }
 
-/** The largest `limit` of one page of refused sends. */
+/** The maximum page size (`limit`) when listing refused sends. */
 export const refusedPageMax = 500;
 
 export interface RefusedView {

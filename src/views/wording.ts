@@ -1,4 +1,4 @@
-/** Figures and events in the words that the command line and the console both use. */
+/** Formats numbers and events as text for both the command line and the console. */
 import type { Moment, UndefinedFunctionView } from "./views.ts";
 
 /** Formats a count with its noun, such as "1 node" or "1,024 partitions". */
@@ -31,7 +31,7 @@ export function quoted(word: string): string {
   return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
 }
 
-/** Control characters, line separators, and the marks that reverse the direction of what follows. */
+/** Matches control characters, line separators and bidirectional text controls. */
 const unprintable = /[\p{Cc}\u2028-\u202E\u2066-\u2069]/gu;
 
 /** Escapes a user's text into one line that cannot control a terminal or reorder adjacent text. */
@@ -41,7 +41,7 @@ export function printable(text: string): string {
   );
 }
 
-/** Whether the command with these words after `latticework` takes `--node`. */
+/** Whether a `latticework` command with these arguments takes the `--node` option. */
 export function asksCluster([verb]: readonly string[]): boolean {
   return verb !== "start" && verb !== "secret";
 }

@@ -1,7 +1,7 @@
 /**
- * What two ends must agree on before they talk: protocol, cluster and the settings that make their
- * tables equal. A disagreement is refused with a message that names the setting and both values,
- * because the reader has to change one of them.
+ * Checks during the handshake that both peers agree on the protocol version, the cluster and the
+ * settings that determine their routing tables. A mismatch is refused with a message that names the
+ * setting and both values, because the operator has to change one of them.
  */
 import type { ClusterSettings, NodeIdentity, RefusalCode, RefusedMessage } from "./messages.ts";
 
@@ -11,7 +11,10 @@ import type { ClusterSettings, NodeIdentity, RefusalCode, RefusedMessage } from 
  */
 export const protocolMin = 7;
 export const protocolMax = 10;
-/** The oldest version between nodes: that of the last release. Older ones are only spoken with clients. */
+/**
+ * The oldest protocol version allowed between nodes, which is that of the last release. Older
+ * versions are supported only for clients.
+ */
 export const nodeProtocolMin = 9;
 
 /** The advice for operators whose nodes speak only versions before `nodeProtocolMin`. */
@@ -24,7 +27,9 @@ export interface ProtocolRange {
   readonly protocolMax: number;
 }
 
-/** The highest version that both ends speak, or `undefined` if there is none. */
+/**
+ * Returns the highest protocol version that both peers support, or `undefined` if there is none.
+ */
 export function negotiate(
   theirs: ProtocolRange,
   mine: ProtocolRange = { protocolMin, protocolMax },
@@ -40,8 +45,8 @@ export interface LocalSide {
 }
 
 /**
- * The other end, as stated in its hello. For a welcome, pass its `protocol` as both ends of the
- * range.
+ * The peer's description of itself, from its `hello` message. For a `welcome`, use its `protocol`
+ * as both the minimum and the maximum version.
  */
 export interface RemoteSide extends ProtocolRange {
   /** The peer's cluster name. A client may send "" to accept any cluster. */
@@ -51,7 +56,8 @@ export interface RemoteSide extends ProtocolRange {
 }
 
 /**
- * The refusal to send, or `undefined` if the two ends agree. Pure: does not look at existing links.
+ * Checks that a peer is compatible with this node. Returns the refusal to send, or `undefined` if
+ * it is compatible. Pure: it ignores existing links.
  */
 export function agree(mine: LocalSide, theirs: RemoteSide): RefusedMessage | undefined {
   const spoken = {

@@ -4,11 +4,11 @@
  */
 export const closeCodes = {
   normal: 1000,
-  /** This node is leaving or restarting: go to another one. */
+  /** The node is leaving or restarting, so the peer should connect to another one. */
   goingAway: 1001,
-  /** The peer reads too slowly; come back later. */
+  /** The peer reads too slowly, and should reconnect later. */
   tryLater: 1013,
-  /** Invalid bytes, or a message that its sender must not send here. */
+  /** The peer sent invalid bytes, or a message that is not allowed on this connection. */
   malformed: 4400,
   unauthenticated: 4401,
   permissionDenied: 4403,
@@ -18,12 +18,15 @@ export const closeCodes = {
   handshake: 4408,
   /** Refused; the preceding `refused` message gives the reason. */
   refused: 4412,
-  /** A frame or message above the limit of its link. */
+  /** A frame or message exceeded the connection's size limit. */
   tooLarge: 4413,
   overloaded: 4429,
 } as const;
 
-/** What the receiver of a bad frame should do with its connection. `reason` has ≤ 123 bytes. */
+/**
+ * The code and reason with which to close a connection after an invalid frame. `reason` is at most
+ * 123 bytes.
+ */
 export interface CloseAdvice {
   readonly code: number;
   readonly reason: string;

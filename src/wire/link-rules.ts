@@ -15,7 +15,7 @@ export interface LinkRules extends NameLimits {
   /** The maximum size of one message, excluding its type and length. */
   readonly messageBytesMax: number;
   readonly frameBytesMax: number;
-  /** A sender completes its frame once it is longer than this. */
+  /** The size in bytes at which a sender ends the current frame and starts a new one. */
   readonly sealBytes: number;
   /**
    * The first protocol version that accepts each message, indexed by message number; 255 means
@@ -25,7 +25,7 @@ export interface LinkRules extends NameLimits {
 }
 
 const kibibyte = 1024;
-/** How much longer than its payload a message can be. */
+/** The maximum overhead of a message beyond its payload, in bytes. */
 const envelopeBytesMax = 128 * kibibyte;
 /**
  * The size at which a sender ends a frame. Longer frames would be no more efficient, and shorter

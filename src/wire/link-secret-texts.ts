@@ -1,6 +1,6 @@
 /**
- * What two nodes tell each other when they close with `unauthenticated`: reasons of close frames,
- * which have at most 123 bytes.
+ * The close reasons that nodes send with the code `unauthenticated` when they do not share a
+ * cluster secret. A close reason is limited to 123 bytes.
  */
 import { closeCodes } from "./close-codes.ts";
 

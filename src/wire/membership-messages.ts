@@ -1,14 +1,20 @@
-/** What members tell each other on the control channel. SWIM (Das et al. 2002) and Lifeguard (Dadgar et al. 2018). */
+/**
+ * The membership messages that nodes exchange on the control channel, based on SWIM (Das et al.
+ * 2002) and Lifeguard (Dadgar et al. 2018).
+ */
 import type { BootId, NodeId } from "../model/ids.ts";
 import type { HybridTime } from "../model/time.ts";
 
 /**
- * `dead`: a belief, which the member can refute. `left`: announced by the member itself. `gone`: an
- * operator has declared that this process will not return, and it must not.
+ * A cluster member's status. `dead`: presumed to have failed, which the member can refute. `left`:
+ * announced by the member itself. `gone`: an operator has declared that this process will not
+ * return, and it must not.
  */
 export type MemberStatus = "alive" | "suspect" | "dead" | "left" | "gone";
 
-/** What a node says of itself in its hello; constant for one boot. */
+/**
+ * The identity that a node sends in its `hello` message. It is constant until the node restarts.
+ */
 export interface MemberIdentity {
   readonly id: NodeId;
   readonly boot: BootId;
@@ -19,7 +25,7 @@ export interface MemberIdentity {
   readonly weight: number;
 }
 
-/** One statement about one member; the unit of gossip. */
+/** A report of one member's status, spread by gossip. */
 export interface MemberUpdate extends MemberIdentity {
   /**
    * A counter that the member raises to refute a suspicion or announce a change. With `boot`, it
@@ -47,7 +53,7 @@ export type MembershipMessage =
   | {
       readonly type: "ack";
       readonly sequence: number;
-      /** The sender's clock when it answered; 0: a relayed answer. */
+      /** The sender's clock time when it answered the probe, or 0 if the answer was relayed. */
       readonly clock: HybridTime;
       /** Whether the sender's clock shows a cluster's time, rather than just its own wall clock. */
       readonly clockSynchronized: boolean;
@@ -66,7 +72,7 @@ export type MembershipMessage =
   /** A part of the sender's member table, with at most 512 members, in a push/pull comparison. */
   | { readonly type: "state"; readonly members: readonly MemberUpdate[]; readonly reply: boolean }
   /**
-   * Hard evidence: the sender lost its link to this boot of `node`, and a re-dial was refused or
-   * answered by another process.
+   * Reports hard evidence of a crash: the sender lost its link to this boot of `node`, and
+   * reconnecting was refused or reached a different process.
    */
   | { readonly type: "link-lost"; readonly node: NodeId; readonly boot: BootId };

@@ -2,7 +2,7 @@ import type { Message } from "./messages.ts";
 
 export type MessageType = Message["type"];
 
-/** The number of every message. Numbers are never reused. */
+/** The numeric code that identifies each message type on the wire. Codes are never reused. */
 export const messageCodes: Readonly<Record<MessageType, number>> = {
   hello: 1,
   welcome: 2,

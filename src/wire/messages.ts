@@ -61,7 +61,10 @@ export interface DiskMessage {
  */
 export type DiskState = "none" | "works" | "fails";
 
-/** The stages of a step from one cluster format to the next, in rising order (`runtime/cluster/format-stage.ts`). */
+/**
+ * The stages of an upgrade from one cluster format to the next, in order
+ * (`runtime/cluster/format-stage.ts`).
+ */
 export const formatStages = ["fresh", "upgrading", "promised", "native", "finished"] as const;
 export type FormatStage = (typeof formatStages)[number];
 
@@ -187,7 +190,7 @@ export interface RefusedMessage {
   readonly type: "refused";
   readonly code: RefusalCode;
   readonly message: string;
-  /** With `boot_too_low`: the highest boot id known for this node id. */
+  /** The highest boot id known for the refused node. Set when the code is `boot_too_low`. */
   readonly rememberedBoot?: BootId;
 }
 
@@ -199,15 +202,16 @@ export interface GoodbyeMessage {
 }
 
 /**
- * Asks whether a connection still works, or answers that. Nodes ask suspects, which do not count as
- * lost if they answer; clients ask silent nodes, because browsers cannot ping.
+ * A ping that tests a connection, or the reply to one. Nodes send it to suspected members, which do
+ * not count as lost if they reply. Clients send it to silent nodes, because browsers cannot send
+ * WebSocket pings.
  */
 export interface EchoMessage {
   readonly type: "echo";
   readonly reply: boolean;
 }
 
-/** One attempt of a call of one handler or query. */
+/** One attempt to call a handler or query. */
 export interface CallMessage {
   readonly type: "call";
   /**
@@ -240,7 +244,7 @@ export interface CallMessage {
   readonly settled: number;
   /** Whether the call was sent before, so that an earlier attempt may have run. */
   readonly retry: boolean;
-  /** The caller agreed to degraded service. */
+  /** Whether the caller allows the call to be served without a majority of replicas. */
   readonly degradedAllowed: boolean;
   /**
    * Whether this call starts a chain. `input` is then a map of its own input and the remaining
@@ -253,7 +257,7 @@ export interface CallMessage {
    * position.
    */
   readonly seen: LogPosition | undefined;
-  /** The encoded `Value`; empty when there is no input. */
+  /** The call's input as an encoded `Value`; empty if there is none. */
   readonly input: Uint8Array;
 }
 
@@ -263,7 +267,7 @@ export interface ReplyMessage {
   /** A combination of the bits in `replyFlags`. */
   readonly flags: number;
   readonly copies: number;
-  /** Network hops of the call. */
+  /** The number of network hops that the call took. */
   readonly hops: number;
   /** The node that ran the call. */
   readonly node: NodeId;
@@ -293,7 +297,10 @@ export interface FailureMessage {
   readonly indeterminate: boolean;
   readonly retryAfterMs: number;
   readonly node: NodeId;
-  /** With `not_owner` and `unavailable`: the primary as far as the sender knows, or "". */
+  /**
+   * For `not_owner` and `unavailable` failures, the node that the sender believes to be the
+   * primary, or "".
+   */
   readonly primary: NodeId;
   /** The id of the call in log lines, or "" if it has none. */
   readonly call: string;
@@ -335,8 +342,8 @@ export interface TableMessage {
 }
 
 /**
- * Partitions whose primary the sender has become (or, on a new link, is). Only a hint for routing:
- * a higher term number replaces a lower one.
+ * Announces the partitions for which the sender has become primary or, on a new link, already is.
+ * It is only a routing hint: a higher term number replaces a lower one.
  */
 export interface PrimariesMessage {
   readonly type: "primaries";
@@ -360,7 +367,7 @@ export interface MemoryMessage {
   readonly percent: number;
 }
 
-/** What a caller needs to know about a function of which it only has the name. */
+/** Describes a function to callers that know its name but do not have its definition. */
 export interface CatalogueEntry {
   readonly name: string;
   readonly handlers: readonly string[];

@@ -5,7 +5,10 @@
 import type { EntityName, PartitionId, ProcessId, WriterId } from "../model/ids.ts";
 import type { Term } from "../model/term.ts";
 
-/** The owner set, and the position of the stream at which it was set. */
+/**
+ * The processes that own a partition, and the position in its replication stream at which they were
+ * set.
+ */
 export interface Owners {
   readonly processes: readonly ProcessId[];
   /**
@@ -21,7 +24,7 @@ export interface Owners {
   readonly previous: readonly PreviousOwners[];
 }
 
-/** An owner set that a change at `position` replaced. */
+/** A partition's former set of owners, which was replaced at stream position `position`. */
 export interface PreviousOwners {
   readonly processes: readonly ProcessId[];
   readonly position: number;
@@ -33,25 +36,29 @@ export interface PreviousOwners {
 }
 
 /**
- * A position in the stream of a term. In every message, `committed` is a count: positions below it
- * are known to be committed; 0 means that not even the snapshot (position 0) is.
+ * A position in a partition's replication stream during the term `synced`. In every message,
+ * `committed` is a count: positions below it are known to be committed; 0 means that not even the
+ * snapshot (position 0) is.
  */
 export interface StreamPosition {
   readonly synced: Term;
   readonly position: number;
 }
 
-/** What a process tells others about its state in one partition. */
+/** A process's replication state for one partition, as reported to its peers. */
 export interface Standing {
   readonly promised: Term | undefined;
-  /** The term that the copy belongs to; `undefined` if there is no copy. */
+  /** The term of the sender's copy of the partition; `undefined` if it has no copy. */
   readonly synced: Term | undefined;
   /** The last position that the sender's copy holds in the term `synced`. */
   readonly position: number;
   readonly owners: readonly ProcessId[];
   /** The process that the sender believes to be the primary, possibly itself; "" if unknown. */
   readonly primary: ProcessId;
-  /** Identity of the bootstrap of this partition's history; the smaller wins when two meet (rule 20). */
+  /**
+   * The id of the bootstrap that started this partition's history. When two separate histories
+   * meet, the smaller id wins (rule 20).
+   */
   readonly genesis: string;
 }
 
@@ -83,7 +90,7 @@ export interface Commit {
  */
 export type CommitKind = "begin" | "whole" | "reap" | "transaction";
 
-/** A commit with a position in the stream that is not known to be committed. */
+/** A change in a partition's replication log that is not yet known to be committed. */
 export interface LogEntry {
   /** The commit's position in the current term; 0 if it was inherited from an earlier term. */
   readonly position: number;
@@ -121,8 +128,8 @@ export type PartitionMessage =
   | { readonly type: "refuse"; readonly term: Term; readonly standing: Standing }
   | { readonly type: "stale"; readonly standing: Standing }
   /**
-   * A candidate fetches the best promised copy; `have`: the position of its own copy, if it can
-   * build on that.
+   * An election candidate requests the best copy of the partition among its voters. `have` is the
+   * position of its own copy, if that can serve as a base.
    */
   | { readonly type: "fetch"; readonly term: Term; readonly have: StreamPosition | undefined }
   | { readonly type: "copy"; readonly term: Term; readonly copy: CopyImage }
@@ -133,9 +140,9 @@ export type PartitionMessage =
       readonly position: number;
       readonly committed: number;
       readonly commit: Commit | undefined;
-      /** Present when this position changes the owner set. */
+      /** The partition's new owner set, if this delta changes it. */
       readonly owners: Owners | undefined;
-      /** Present when this position moves the watermark. */
+      /** The partition's new deduplication watermark, if this delta advances it. */
       readonly watermark: Watermark | undefined;
       /** Whether the follower should send `synced` once this position is on its disk. */
       readonly sync: boolean;
@@ -148,8 +155,8 @@ export type PartitionMessage =
   /** The owner sets that were replaced up to this position no longer count in quorums (rule 27). */
   | { readonly type: "sets-dropped"; readonly term: Term; readonly position: number }
   /**
-   * Asks for a snapshot. `have`: the position of the copy that it can build on; `undefined` asks
-   * for a full one.
+   * A follower requests a snapshot. `have` is the position of its own copy, as the base for a
+   * partial snapshot; `undefined` requests a full one.
    */
   | { readonly type: "need"; readonly term: Term; readonly have: StreamPosition | undefined }
   /**
@@ -182,8 +189,8 @@ export type PartitionMessage =
   | { readonly type: "hello"; readonly standing: Standing };
 
 /**
- * How long calls are remembered (`replication/primary/call-memory.ts`), in milliseconds of the cluster's
- * time. Neither ever decreases.
+ * Two cluster times, in milliseconds, that determine how long calls are remembered for
+ * deduplication (`replication/primary/call-memory.ts`). Neither ever decreases.
  */
 export interface Watermark {
   /**
@@ -203,7 +210,10 @@ export interface WatermarkEntry extends Watermark {
   readonly position: number;
 }
 
-/** The copy that a partial image builds on. */
+/**
+ * The stream position that a partial snapshot builds on, which the receiver's copy must have
+ * reached.
+ */
 export interface ImageBasis extends StreamPosition {
   /** How many positions of the term `synced` the image's sender knows to be committed. */
   readonly committed: number;
@@ -216,7 +226,10 @@ export interface CopyImage {
   readonly position: number;
   readonly committed: number;
   readonly owners: Owners;
-  /** The incarnation that new entities start with: above that of every reaped one. */
+  /**
+   * The incarnation number for new entities, which is higher than that of any permanently removed
+   * entity.
+   */
   readonly newIncarnation: number;
   readonly watermark: WatermarkEntry;
   /** The known-committed state of the entities, each encoded whole. */
@@ -233,12 +246,12 @@ export interface CopyImage {
 /** A message that carries a copy of a partition. */
 export type ImageMessage = Extract<PartitionMessage, { readonly type: "snapshot" | "copy" }>;
 
-/** A part of a copy that is too large for one message. */
+/** One chunk of a partition snapshot that is too large for a single message. */
 export interface ImagePiece {
   readonly type: "piece";
   /** The id of the image that this piece belongs to, unique for its sender. */
   readonly image: number;
-  /** Counts the pieces of one image, from 0. */
+  /** The zero-based index of this piece within its snapshot. */
   readonly index: number;
   readonly entities: CopyImage["entities"];
   readonly log: CopyImage["log"];
@@ -260,7 +273,10 @@ export interface ReplicationMessage {
   readonly receipt?: Receipt;
 }
 
-/** Stands for an `ack` of each `delta` in a batch, with that delta's term and position. */
+/**
+ * Acknowledges a batch of replication messages at once. Equivalent to an `ack` with the term and
+ * position of each `delta` not listed in `except`.
+ */
 export interface Receipt {
   readonly batch: number;
   /**

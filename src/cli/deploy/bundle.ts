@@ -1,6 +1,6 @@
 /**
- * Packs a file of functions with all that it imports. The result has no `import` or `export` left: it is
- * the body of an async function, which gets the rest from `latticeworkHost`
+ * Bundles a functions file with its imports. The result has no `import` or `export`: it is the body
+ * of an async function, which gets unbundled modules from `latticeworkHost`
  * (`features/deploy/load-bundle.ts`).
  */
 import { existsSync } from "node:fs";
@@ -100,8 +100,8 @@ async function build(file: string, external: readonly string[], mayAwait = true)
 }
 
 /**
- * For `require("./locales/" + name)`, esbuild bundles all files that match, but its helper finds them
- * only by their full names. This lets the helper try the endings that `require` tries.
+ * Patches esbuild's output so that `require("./locales/" + name)` works without a file extension.
+ * esbuild bundles all matching files, but looks them up only by their full names.
  */
 function withOptionalExtensions(output: string): string {
   const lookup = /^(var __glob\d* = .*\n +var \w+ = )(\w+)\[(\w+)\];/m;

@@ -23,10 +23,13 @@ const spellings = {
 };
 
 export interface FileUse {
-  /** The path from the working directory. */
+  /** The path of the source file, relative to the working directory. */
   readonly file: string;
   readonly what: string;
-  /** False if the code may do without its own files: it tests with `typeof`, or may load a package. */
+  /**
+   * Whether the code needs its files to exist on the node. False if it guards the use with
+   * `typeof`, or may just be loading a package.
+   */
   readonly needsFiles: boolean;
 }
 
@@ -40,13 +43,17 @@ export const fileDefines = {
   "require.resolve": `${placeholder}.resolve`,
 };
 
-/** The messages by which esbuild reports a computed name. */
+/** Log levels that make esbuild warn about `require()` or `import()` of a computed module name. */
 export const computedNameMessages = {
   "unsupported-require-call": "warning",
   "unsupported-dynamic-import": "warning",
 } as const;
 
-/** Puts the placeholder before each `require` or `import` that an earlier build has reported. */
+/**
+ * An esbuild plugin that prefixes `placeholder` to each `require()` or `import()` of a computed
+ * name.
+ * @param places their locations, as reported by an earlier build
+ */
 export function markComputedNames(places: readonly Location[]): Plugin {
   return {
     name: "computed-names",
@@ -68,7 +75,11 @@ export function markComputedNames(places: readonly Location[]): Plugin {
   };
 }
 
-/** Replaces the placeholders in esbuild's output, where a comment names the file of each part. */
+/**
+ * Replaces each `placeholder` in esbuild's output with a reference to its source file's location,
+ * and lists these uses. The source file is taken from the comment that esbuild puts before each
+ * module.
+ */
 export function bindFileUses(
   output: string,
   { inputs }: Metafile,
@@ -97,5 +108,8 @@ export function bindFileUses(
   return { code: bound.replace(filesDeclaration, (line) => line.replace("[]", () => files)), uses };
 }
 
-/** The line after the prelude, whose list `bindFileUses` fills in. */
+/**
+ * The line of a bundle that declares the source files whose locations the code uses. It follows the
+ * prelude, and `bindFileUses` fills in the array.
+ */
 export const filesDeclaration = "const latticeworkFiles = [].map(latticeworkFileAt);";

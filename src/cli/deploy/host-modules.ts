@@ -4,12 +4,13 @@ import { isBuiltin } from "node:module";
 import path from "node:path";
 import type { Plugin } from "esbuild";
 
-/** Nodes have these packages, and there must be only one copy of each. */
+/** Packages that the node provides to bundles, because only one copy of each may be loaded. */
 const shared = ["latticework", "yjs"];
 
 /**
+ * An esbuild plugin that keeps the modules provided by the node out of the bundle.
  * @param external packages that are installed on the nodes
- * @param mayAwait whether they are loaded with `await import()`, or else with `require()`
+ * @param mayAwait whether to load them with `await import()` instead of `require()`
  */
 export function hostModules(external: readonly string[], mayAwait: boolean): Plugin {
   return {
@@ -35,9 +36,9 @@ export function hostModules(external: readonly string[], mayAwait: boolean): Plu
 }
 
 /**
- * The modules that stand in for one of the node's, by esbuild namespace. An import takes three: only an
- * ES module can await and choose its default export, and only CommonJS can export names that are not
- * known yet.
+ * Generators of the stub modules that replace a module provided by the node, by esbuild namespace.
+ * An import needs three stubs: only an ES module can await and choose its default export, and only
+ * CommonJS can export names that are unknown at build time.
  */
 function standIns(mayAwait: boolean): Record<string, (quotedName: string) => string> {
   const root = 'latticeworkFileAt("package.json")';
@@ -58,7 +59,7 @@ function isIn(packages: readonly string[], name: string): boolean {
   return packages.some((each) => name === each || name.startsWith(`${each}/`));
 }
 
-/** Decides by the extension, or else by the nearest `package.json`. */
+/** Whether a file is an ES module, judging by its extension or else the nearest `package.json`. */
 function isEsModule(file: string): boolean {
   if (/\.[cm][jt]s$/.test(file)) return /\.m[jt]s$/.test(file);
   const folder = path.dirname(file);

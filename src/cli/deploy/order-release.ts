@@ -105,7 +105,9 @@ function isUnknown({ code }: LatticeError): boolean {
   return code === "indeterminate" || code === "deadline_exceeded";
 }
 
-/** A node that knows the release, if it was made. */
+/**
+ * Polls the nodes until one lists the release `id`, and returns that node; `undefined` on timeout.
+ */
 async function whoKnows(id: string, cluster: Cluster): Promise<Operator | undefined> {
   for (const until = performance.now() + inquireMs; performance.now() < until;) {
     const operator = cluster.next();

@@ -12,7 +12,10 @@ const levels: readonly (LogLevel | "silent")[] = ["debug", "info", "warn", "erro
 /** The prefix of a log line: the node's port, followed by the running call, if any. */
 type Source = readonly string[];
 
-/** @param settings may be changed while the node runs */
+/**
+ * Creates the logger of a `dev` node, which writes human-readable lines to standard error.
+ * @param settings may be changed while the node runs
+ */
 export function devLogger(
   settings: { readonly level: LogLevel | "silent" },
   source: Source,

@@ -140,7 +140,7 @@ function tell(message: FromNode): Promise<void> {
   });
 }
 
-/** One sentence for each function that has lost a field; none if all state is still in use. */
+/** Returns a warning for each function that lost state fields between `before` and `after`. */
 function stateChanges(before: Functions, after: Functions): readonly string[] {
   return Object.entries(before).flatMap(([name, { state }]) => {
     const next = Object.hasOwn(after, name) ? after[name] : undefined;

@@ -1,4 +1,4 @@
-/** The options of `dev`, checked and turned into what each of its nodes is started with. */
+/** Validates the options of `latticework dev` and derives the start settings of its nodes. */
 import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { createServer, type AddressInfo } from "node:net";

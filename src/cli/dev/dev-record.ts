@@ -38,7 +38,10 @@ export function removeDevRecord(own: readonly string[]): void {
   }
 }
 
-/** The nodes of the `dev` that has this address; none if no such `dev` runs. */
+/**
+ * The addresses of all nodes of the `latticework dev` process that owns `address`; empty if there
+ * is none.
+ */
 export function devAddressesOf(address: string): readonly string[] {
   return recordOf(address)?.addresses ?? [];
 }

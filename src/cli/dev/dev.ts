@@ -22,7 +22,9 @@ const usualAddress = "ws://127.0.0.1:7400";
 export const run: RunVerb = async (invocation, terminal) =>
   new Dev(await planOf(invocation), terminal).run();
 
-/** Connects the nodes to the user's files, signals and terminal. */
+/**
+ * A running `latticework dev`: ties its nodes to file changes, process signals and the terminal.
+ */
 class Dev implements SupervisorEvents {
   readonly #plan: DevPlan;
   readonly #terminal: Terminal;
@@ -179,7 +181,7 @@ class Dev implements SupervisorEvents {
     });
   }
 
-  /** The first signal lets the nodes hand over, the second ends them at once. */
+  /** Handles a termination signal: the first stops the nodes gracefully, the second kills them. */
   #signalled(): void {
     this.#signalCount += 1;
     if (this.#signalCount > 1) {

@@ -6,7 +6,7 @@ import { UsageError } from "../usage-error.ts";
 export class EnvFile {
   readonly path: string;
   readonly #environment: NodeJS.ProcessEnv;
-  /** The variables that came from the file. */
+  /** The names of the environment variables that were set from the `.env` file. */
   #names: readonly string[] = [];
 
   constructor(path: string, environment = process.env) {

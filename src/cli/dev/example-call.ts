@@ -1,4 +1,4 @@
-/** The words of a command that works with these functions when pasted. */
+/** Builds an example command for the user's functions, ready to paste into a shell. */
 import type { AnyFunction, Functions } from "latticework";
 import { connectorKindOf } from "../../definition/connector.ts";
 import { schemaOf } from "../../definition/handler.ts";
@@ -6,7 +6,10 @@ import { isMarkedInternal } from "../../definition/internal.ts";
 
 const key = "alice";
 
-/** A call without input if there is an operation that takes none, else a list of all operations. */
+/**
+ * Returns the arguments of an example command: a `call` of an operation that needs no input, or
+ * `functions` if there is no such operation.
+ */
 export function exampleCall(functions: Functions): readonly string[] {
   for (const [name, definition] of Object.entries(functions)) {
     // A connector's keys are not the user's to choose.

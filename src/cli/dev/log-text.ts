@@ -1,4 +1,7 @@
-/** A log entry as a person reads it: one line, followed by its own stack and that of each error in it. */
+/**
+ * Formats a log entry for people: one line, followed by the stack traces of the entry and of any
+ * errors in it.
+ */
 import { isRecord } from "../../definition/checks/options.ts";
 import { printable } from "../../views/wording.ts";
 
@@ -7,7 +10,10 @@ type Fields = Readonly<Record<string, unknown>>;
 const ownFolder = new URL("../..", import.meta.url).href;
 const frameOfNode = /[( ]node:|\(<anonymous>\)$/;
 
-/** @param fields as `readableFields` returns them */
+/**
+ * Formats a log entry as a line of `words` and fields, followed by any errors and stack traces.
+ * @param fields the result of `readableFields`
+ */
 export function logText(words: readonly string[], fields: Fields): string {
   const frames = Array.isArray(fields["stack"]) ? fields["stack"] : [];
   const entries = Object.entries(fields).filter(([, value]) => value !== frames);

@@ -1,4 +1,4 @@
-/** What `dev` and its nodes, which are processes of their own, say to each other by IPC. */
+/** The IPC messages between `latticework dev` and its node processes. */
 import type { NodeStatus, Stall } from "latticework/node";
 
 export type ToNode =
@@ -20,15 +20,15 @@ export interface Ready {
 }
 
 export type News =
-  /** The user's files from which the functions came. */
+  /** Lists the user's source files that the functions were loaded from. */
   | { readonly type: "sources"; readonly files: readonly string[] }
   /** An import that the last reload could not find now exists. */
   | { readonly type: "found" }
-  /** A call blocks the node, or has stopped doing so. */
+  /** Reports that a call has started or stopped blocking the node. */
   | { readonly type: "stall"; readonly stall: Stall };
 
 export interface Reloaded {
-  /** Why the node keeps its present functions; left out if it has taken the new ones. */
+  /** Why the reload failed, leaving the old functions in place; absent on success. */
   readonly problem?: string;
   /** Warnings about state or settings that the reload did not carry over. */
   readonly warnings: readonly string[];

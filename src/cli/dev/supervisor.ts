@@ -56,7 +56,10 @@ export class Supervisor implements WatchedNodes {
   #failure: Ending | undefined;
   #started!: (ready: Ready | undefined) => void;
   #finished!: (failure: Ending | undefined) => void;
-  /** Resolves when no process is left, with the ending of a node that could not start. */
+  /**
+   * Resolves when all node processes have exited. If a node failed to start, the value says how it
+   * exited.
+   */
   readonly finished = new Promise<Ending | undefined>((resolve) => (this.#finished = resolve));
 
   constructor(plan: DevPlan, events: SupervisorEvents) {
@@ -90,7 +93,9 @@ export class Supervisor implements WatchedNodes {
     return this.#slots.some((slot) => addressOf(slot) === address);
   }
 
-  /** Resolves when all nodes serve; with `undefined` if they are ended before. */
+  /**
+   * Starts the nodes. Resolves when all are serving, or with `undefined` if they are stopped first.
+   */
   start(): Promise<Ready | undefined> {
     return new Promise((resolve) => {
       this.#started = resolve;
@@ -116,7 +121,7 @@ export class Supervisor implements WatchedNodes {
     return answer;
   }
 
-  /** Lets the nodes hand over, and kills those that take too long. */
+  /** Stops all nodes gracefully, and kills those that take too long. */
   leave(): void {
     const graceMs = this.#plan.join.length === 0 ? leaveMsMax.alone : leaveMsMax.joined;
     setTimeout(() => {

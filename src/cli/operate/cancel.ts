@@ -1,4 +1,7 @@
-/** `latticework cancel chat/alice --task ID`. The id is an option's value because it may begin with a dash. */
+/**
+ * `latticework cancel chat/alice --task ID`: cancels a task. The id is passed as an option because
+ * it may begin with a dash.
+ */
 import { cancelWarning } from "../../views/failure-rows.ts";
 import { printable } from "../../views/wording.ts";
 import { givenNode } from "../given-node.ts";

@@ -1,4 +1,4 @@
-/** `latticework drain 127.0.0.1:7401`: a node hands over all that it has, and stops. */
+/** `latticework drain 127.0.0.1:7401`: makes a node hand over its partitions and stop. */
 import { setTimeout as pause } from "node:timers/promises";
 import { LatticeError } from "latticework";
 import { givenNode } from "../given-node.ts";

@@ -1,4 +1,4 @@
-/** `latticework events`: what happens, as one node sees it, until Ctrl-C. */
+/** `latticework events`: streams the cluster events that one node sees, until Ctrl-C. */
 import type { NodeEvent } from "latticework/node";
 import type { RunVerb } from "../verb.ts";
 import { printable } from "../../views/wording.ts";

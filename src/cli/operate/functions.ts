@@ -1,4 +1,4 @@
-/** `latticework functions`: what can be called. */
+/** `latticework functions`: lists the cluster's functions and their operations. */
 import type { FunctionSummary } from "latticework/node";
 import { givenNode } from "../given-node.ts";
 import { tableOf } from "../table.ts";

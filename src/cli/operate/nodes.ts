@@ -1,4 +1,4 @@
-/** `latticework nodes`: the figures of each node, and the round trips between them. */
+/** `latticework nodes`: shows each node's metrics, and the round-trip times between nodes. */
 import { nodeRow, roundTripRows } from "../../views/rows.ts";
 import { givenNode } from "../given-node.ts";
 import { tablesOf } from "../table.ts";

@@ -1,4 +1,4 @@
-/** Asks nodes what operators want to know, over HTTP on their own port (`/admin/…`). */
+/** An HTTP client for the admin API (`/admin/…`) that each node serves on its port. */
 import { setTimeout as pause } from "node:timers/promises";
 import { LatticeError, type ErrorCode } from "latticework";
 import type { MemberState, NodeStatus } from "latticework/node";
@@ -54,7 +54,10 @@ export class Operator {
     return operator;
   }
 
-  /** @param page what comes after `/admin/` */
+  /**
+   * Sends a GET request to the node's admin API and returns the parsed response.
+   * @param page the path after `/admin/`
+   */
   get<T>(page: string): Promise<T> {
     return this.#ask(page, answerTimeoutMs);
   }
@@ -73,8 +76,9 @@ export class Operator {
   }
 
   /**
-   * The objects of an event stream, until `signal` aborts it or the node ends it and no other is left.
-   * @throws LatticeError `unavailable` if it breaks off and no other node answers
+   * Yields the objects of the event stream at `/admin/<page>`, until `signal` aborts, or the stream
+   * ends and there is no other node to switch to.
+   * @throws LatticeError `unavailable` if the stream breaks and no other node answers
    */
   async *stream<T>(page: string, signal: AbortSignal): AsyncIterable<T> {
     for (;;) {
@@ -242,7 +246,7 @@ export interface ReachedNode {
 export interface AllNodes {
   /** The status of the node that was asked. */
   readonly status: NodeStatus;
-  /** The members that have not left. */
+  /** The cluster members that have not left. `reached` is `undefined` for unreachable ones. */
   readonly nodes: readonly {
     readonly member: MemberState;
     readonly reached: ReachedNode | undefined;

@@ -1,4 +1,7 @@
-/** `latticework redeliver` and `latticework discard`: the two ways out for a refused send. */
+/**
+ * `latticework redeliver` and `latticework discard`: retry or drop `ctx.send` calls that their
+ * targets refused.
+ */
 import { LatticeError } from "latticework";
 import { refusedNotes } from "../../views/failure-rows.ts";
 import { counted, printable } from "../../views/wording.ts";
@@ -74,7 +77,10 @@ async function resolveOne(task: Task, sender: string, id: string): Promise<void>
   terminal.result({ sender, [done[order]]: id }, () => text);
 }
 
-/** @throws UsageError if sends would be dropped without consent */
+/**
+ * Asks the user to confirm before sends are discarded, unless `--yes` was given.
+ * @throws UsageError if the user does not confirm
+ */
 async function confirmLoss(task: Task, count: number, sender: string): Promise<void> {
   if (task.order !== "discard" || task.invocation.options["yes"] === true) return;
   const question = `${counted(count, "send")} of ${printable(sender)} will never be delivered.`;

@@ -1,4 +1,6 @@
-/** `latticework status`: the nodes, and what is wrong. Exit code 5 if anything is. */
+/**
+ * `latticework status`: lists the nodes and any problems. Exits with code 5 if there are problems.
+ */
 import { briefNodeRows, connectorRow, releaseRow } from "../../views/rows.ts";
 import type { Overview, Remark } from "../../views/views.ts";
 import { counted, undefinedFunctionText } from "../../views/wording.ts";

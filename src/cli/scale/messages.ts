@@ -1,4 +1,4 @@
-/** What `start --scale` and its nodes tell each other. */
+/** The messages between `latticework start --scale` and its node processes. */
 import type { Demand } from "latticework/node";
 import type { Started } from "../start/announce.ts";
 

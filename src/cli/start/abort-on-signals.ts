@@ -7,8 +7,8 @@ import { exitCodes } from "../exit-codes.ts";
 const patienceMs = 35_000;
 
 /**
- * A signal for `startNode` that Ctrl-C and SIGTERM abort, so that the node hands over before its process
- * ends. A second one ends the process at once.
+ * Returns an abort signal for `startNode` that fires on Ctrl-C or SIGTERM, so that the node stops
+ * gracefully. A second Ctrl-C or SIGTERM exits immediately.
  */
 export function abortOnSignals(): AbortSignal {
   const ending = new AbortController();

@@ -1,4 +1,4 @@
-/** What `start` says when it serves. */
+/** The message that `latticework start` prints once it is serving. */
 import { consoleAddress } from "../console-address.ts";
 import type { Terminal } from "../terminal.ts";
 

@@ -1,4 +1,4 @@
-/** One node as a process of its own. */
+/** Runs one node in its own process. */
 import { once } from "node:events";
 import path from "node:path";
 import { pathToFileURL } from "node:url";

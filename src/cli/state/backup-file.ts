@@ -40,7 +40,10 @@ export interface Manifest {
   readonly begunAt: string;
   readonly endedAt: string;
   readonly keys: number;
-  /** Calls that were still to be sent. Format 1 does not restore them. */
+  /**
+   * The number of `ctx.send` calls still undelivered at backup time. Backups of format 1 do not
+   * restore them.
+   */
   readonly pendingSends: number;
   /** The size of the backup's lines, without the manifest. */
   readonly bytes: number;

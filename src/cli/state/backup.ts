@@ -58,7 +58,10 @@ async function copyToFolder(
   }
 }
 
-/** Writes all lines, and returns their manifest. @throws CutLost */
+/**
+ * Writes a backup line for each key in the cluster, and returns the backup's manifest.
+ * @throws CutLost if a node loses its part of the snapshot
+ */
 async function copy({ cluster, terminal, write }: Omit<Copying, "wanted">): Promise<Manifest> {
   const begunAt = new Date().toISOString();
   const cut = await takeCut(cluster);

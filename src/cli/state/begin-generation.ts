@@ -1,4 +1,7 @@
-/** Before a new cluster is filled from a copy, it shuts out the cluster that the copy came from. */
+/**
+ * Starts a new cluster generation before copied data is loaded, which keeps out the nodes of the
+ * original cluster.
+ */
 import { isNotFound } from "../operate/older-node.ts";
 import { Patience, type Cluster } from "./cluster.ts";
 

@@ -37,7 +37,10 @@ export class Cluster {
     this.#note(all);
   }
 
-  /** @throws LatticeError `unavailable` if no node of `--node` answers */
+  /**
+   * Connects to a node given in `--node` and discovers the rest of its cluster.
+   * @throws LatticeError `unavailable` if none of the given nodes answers
+   */
   static async reach(invocation: Invocation): Promise<Cluster> {
     const entry = await Operator.reach(invocation);
     return new Cluster(entry, await allNodes(entry));
@@ -51,7 +54,10 @@ export class Cluster {
     return nodes.every(({ keys = 0 }) => keys === 0);
   }
 
-  /** @throws LatticeError `unavailable` if the partition is out of reach */
+  /**
+   * Returns the node to read a partition from: its primary, or else a node that forwards to it.
+   * @throws LatticeError `unavailable` if neither is reachable
+   */
   sourceOf(partition: number): Source {
     const leader = this.#leaders.get(partition);
     if (leader !== undefined) return { operator: leader, forwards: false };

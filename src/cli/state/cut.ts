@@ -1,4 +1,7 @@
-/** A cut that a cluster holds while this command reads it (`features/backup/README.md`). */
+/**
+ * Takes a cut, a consistent snapshot of the cluster, and keeps it alive while a backup reads it
+ * (`features/backup/README.md`).
+ */
 import { LatticeError } from "latticework";
 import { Patience, type Cluster } from "./cluster.ts";
 
@@ -33,13 +36,16 @@ export async function takeCut(cluster: Cluster): Promise<Cut | undefined> {
   }
 }
 
-/** Whether a node refused a request of format 9, or is too old to know it. */
+/**
+ * Whether an error means that the cluster needs an upgrade: a node refused a request that requires
+ * cluster format 9, or is too old to know it.
+ */
 export function needsUpgrade(error: unknown): boolean {
   if (!(error instanceof LatticeError)) return false;
   return error.code === "failed_precondition" || error.code === "not_found";
 }
 
-/** Has the nodes hold a cut for as long as `read` takes. */
+/** Runs `read` while periodically renewing a cut (cluster snapshot), so that it does not expire. */
 export async function holding<T>(
   cluster: Cluster,
   { id }: Cut,
@@ -60,7 +66,7 @@ export async function holding<T>(
   }
 }
 
-/** A node has lost its part of the cut, so only a new cut can help. */
+/** Thrown when a node has lost its part of a backup's snapshot, so the backup must start over. */
 export class CutLost extends LatticeError {
   constructor(cause: LatticeError) {
     super("unavailable", `the backup was interrupted: ${cause.message}`, { cause });

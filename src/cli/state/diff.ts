@@ -1,4 +1,6 @@
-/** `latticework state diff cart/alice`: whether the copies of a key agree, and where not. */
+/**
+ * `latticework state diff cart/alice`: compares the replicas of a key and shows any differences.
+ */
 import { copyDifferenceRows, copyRow } from "../../views/rows.ts";
 import { givenNode } from "../given-node.ts";
 import { Operator } from "../operate/operator.ts";

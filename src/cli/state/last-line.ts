@@ -1,4 +1,4 @@
-/** The last line of a large file, without reading the rest. */
+/** Reads the last line of a large file without reading the rest. */
 import type { FileHandle } from "node:fs/promises";
 
 const windowBytes = 64 * 1024;

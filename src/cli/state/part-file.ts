@@ -38,7 +38,10 @@ export class PartFile {
     return this.#bytes;
   }
 
-  /** @throws UsageError if another process is writing to the same file */
+  /**
+   * Appends lines to the partly written file.
+   * @throws UsageError if another process is writing to the same file
+   */
   async append(lines: Buffer): Promise<void> {
     const { size } = await this.#file.stat();
     if (size !== this.#bytes) throw this.#taken();

@@ -1,4 +1,4 @@
-/** The lines that an import did not write, and why: thousands may have the same cause. */
+/** Collects the lines that an import rejected, by cause, since thousands may share one. */
 import type { Terminal } from "../terminal.ts";
 import { keysOf } from "./copy-out.ts";
 import type { Line, Problem } from "./write-lines.ts";

@@ -17,18 +17,23 @@ export interface Restoring {
   readonly terminal: Terminal;
   readonly refusals: Refusals;
   readonly withCode: boolean;
-  /** The command that imports the backup's keys instead. */
+  /**
+   * The arguments of the import command to suggest if the cluster is too old to restore this
+   * backup.
+   */
   readonly importing: readonly string[];
 }
 
 export interface Restored {
   readonly written: number;
   readonly leftOut: number;
-  /** False if keys are waiting for `--resume`. */
+  /** Whether the restore completed. If not, the remaining keys need a run with `--resume`. */
   readonly isFinished: boolean;
 }
 
-/** With these codes the line itself is at fault, so resuming would not help it. */
+/**
+ * Error codes that mean a backup line itself is at fault, so resuming the restore would not help.
+ */
 const badLineCodes = new Set(["invalid_argument", "incompatible", "internal"]);
 
 /**
@@ -51,7 +56,10 @@ class Passes {
   isStopped = false;
   readonly #restoring: Restoring;
   readonly #plan: RestorePlan;
-  /** The numbers of the refused lines. Each is reported once, although every pass may meet it. */
+  /**
+   * The numbers of the rejected backup lines, so that each is reported once rather than in every
+   * pass.
+   */
   readonly #refused = new Set<number>();
 
   constructor(restoring: Restoring, plan: RestorePlan) {

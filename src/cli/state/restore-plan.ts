@@ -1,4 +1,4 @@
-/** What a restore has to know of a whole cut before it writes any of its lines. */
+/** Gathers what a restore must know about the whole backup before it writes any key. */
 
 /** The fields of a backup line that name the callers of its pending and received sends. */
 interface Notes {
@@ -7,11 +7,14 @@ interface Notes {
 }
 
 export class RestorePlan {
-  /** The number of the first line whose key is active, if there is any. */
+  /**
+   * The number of the first backup line marked `active`, if any. Such keys are restored in two
+   * passes.
+   */
   firstActive: number | undefined;
   /** The number of lines that hold deployed code. */
   codeCount = 0;
-  /** The callers under whose names sends will be delivered. */
+  /** The caller ids of the backup's pending sends. */
   readonly #sends = new Set<unknown>();
 
   /** Adds a line of the backup to the plan. Lines must be passed in order. */

@@ -1,6 +1,6 @@
 /**
- * `latticework state restore /backups/monday`: fills a new cluster with what another one held. The backup is
- * checked whole before anything is written.
+ * `latticework state restore /backups/monday`: restores a backup into a new cluster. The whole
+ * backup is verified before anything is written.
  */
 import { exitCodes } from "../exit-codes.ts";
 import { givenNode } from "../given-node.ts";

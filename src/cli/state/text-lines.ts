@@ -1,6 +1,6 @@
 /**
- * The lines of a file that people may have edited and saved again on any system: with a byte-order mark, in
- * UTF-16, with the line ends of Windows or of old Macs, or compressed.
+ * Reads the lines of a text file saved on any system. Handles byte-order marks, UTF-16, Windows and
+ * classic Mac line endings, and compression.
  */
 import { createReadStream } from "node:fs";
 import { Readable } from "node:stream";

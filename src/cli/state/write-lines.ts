@@ -36,9 +36,12 @@ export interface LineWriterOptions {
 }
 
 const batchesAtOnce = 4;
-/** A line with more characters waits for the batches before it, to spare the nodes' memory. */
+/**
+ * The line length, in characters, above which a batch waits for all earlier batches to finish, to
+ * limit memory use on the nodes.
+ */
 const longLineLength = 16 * 1024 * 1024;
-/** A batch gets a minute, and a second more for each million characters. */
+/** The request timeout for a batch: one minute, plus a second per million characters. */
 const timeoutMsOf = (body: string): number => 60_000 + Math.ceil(body.length / 1_000);
 
 export class LineWriter {

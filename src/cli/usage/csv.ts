@@ -1,4 +1,7 @@
-/** Rows as CSV (RFC 4180) that a spreadsheet opens without running or converting users' names. */
+/**
+ * Formats rows as CSV (RFC 4180), escaped so that spreadsheets neither run user names as formulas
+ * nor convert them.
+ */
 import type { Row } from "../../views/rows.ts";
 
 /** Matches text that a spreadsheet might take for a formula, number, boolean or date. */

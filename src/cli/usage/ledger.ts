@@ -1,4 +1,4 @@
-/** Adds up usage events, each once. */
+/** Adds up usage events, ignoring duplicates. */
 import type { UsageEvent } from "latticework/node";
 import { isRecord } from "../../definition/checks/options.ts";
 

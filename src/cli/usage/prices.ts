@@ -1,4 +1,4 @@
-/** The user's price list. Nodes know no prices. */
+/** Reads the price list for `latticework usage`. Nodes know nothing about prices. */
 import { checkOptions } from "../../definition/checks/options.ts";
 import { readTextFile } from "../text-file.ts";
 import { UsageError } from "../usage-error.ts";
@@ -26,7 +26,10 @@ const hoursPerMonth = 730;
 
 export type Prices = ReturnType<typeof checkOptions<typeof rules>>;
 
-/** @throws UsageError that says what is wrong with the file */
+/**
+ * Reads and validates a JSON price list.
+ * @throws UsageError that says what is wrong with the file
+ */
 export function readPrices(file: string): Prices {
   try {
     const list: unknown = JSON.parse(readTextFile(file), normalized);
@@ -36,7 +39,7 @@ export function readPrices(file: string): Prices {
   }
 }
 
-/** Reads `"eur"` as `"EUR"` and `"0.2"` as `0.2`. */
+/** A JSON reviver for price lists that turns `"eur"` into `"EUR"` and `"0.2"` into `0.2`. */
 function normalized(name: string, value: unknown): unknown {
   if (typeof value !== "string") return value;
   if (name === "currency") return value.toUpperCase();

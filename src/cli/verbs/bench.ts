@@ -21,7 +21,7 @@ interface Load {
 
 interface Tally {
   readonly latencies: Latencies;
-  /** Failed calls by their code. */
+  /** The number of failed calls, by error code. */
   readonly failures: Map<string, number>;
 }
 

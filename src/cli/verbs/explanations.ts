@@ -1,6 +1,6 @@
 /**
- * What the codes of errors mean, as `latticework explain` tells it and `docs/errors.md` lists it; a
- * test compares the two.
+ * The explanations of error codes that `latticework explain` prints. A test checks them against
+ * `docs/errors.md`.
  */
 import type { ErrorCode } from "latticework";
 

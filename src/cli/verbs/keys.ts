@@ -1,4 +1,4 @@
-/** `latticework keys cart`: the keys that have state, one a line. */
+/** `latticework keys cart`: lists a function's keys that have state, one per line. */
 import { connected } from "../connected.ts";
 import { givenNode } from "../given-node.ts";
 import type { RunVerb } from "../verb.ts";

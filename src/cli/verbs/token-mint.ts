@@ -1,4 +1,7 @@
-/** `latticework token mint ann`: a token for a client, and what nodes keep of it. */
+/**
+ * `latticework token mint ann`: generates a client token, and the hashed entry that nodes verify it
+ * with.
+ */
 import { createHash, randomBytes } from "node:crypto";
 import type { Grant, KnownToken } from "latticework/node";
 import { checkPrincipal } from "../../model/principal.ts";

@@ -1,4 +1,7 @@
-/** `latticework watch cart/alice`: a state, or the result of a query, and each new one until Ctrl-C. */
+/**
+ * `latticework watch cart/alice`: prints a key's state or a query result, then every update until
+ * Ctrl-C.
+ */
 import { connectedToAll } from "../connected.ts";
 import { targetOf } from "../target.ts";
 import type { RunVerb } from "../verb.ts";

@@ -1,7 +1,7 @@
 /**
- * One editor's side of the exchange with whichever node serves a document: it joins, polls for news and
- * sends updates in order, through lost connections and nodes. It passes bytes on and holds no document, so
- * `client.open` and the nodes' `y-websocket` endpoint both use it.
+ * Syncs one editor with the node that serves a document: joins, polls for changes and sends updates
+ * in order, surviving lost connections and nodes. It only relays bytes and holds no document, so
+ * both `client.open` and the nodes' `y-websocket` endpoint use it.
  */
 import { fullJitterMs, type BackOff } from "../../model/back-off.ts";
 import {
@@ -18,7 +18,10 @@ import { maxValueDepth } from "../../model/value.ts";
 import type { Platform } from "../../platform/platform.ts";
 import { pause } from "../../platform/pause.ts";
 
-/** Calls `documentOperation`; rejects with a `LatticeError`. */
+/**
+ * Sends an editor's request to the node that serves a document, as a call of `documentOperation`.
+ * Rejects with a `LatticeError`.
+ */
 export type AskDocument = (
   request: DocumentRequest & { readonly editor: string },
   options: { readonly timeoutMs: number; readonly signal: AbortSignal },
@@ -71,7 +74,7 @@ const finalCodes = [
 ];
 
 export class DocumentLink {
-  /** Bytes that wait to be committed. */
+  /** The total size of the document updates waiting to be committed. */
   queuedBytes = 0;
   readonly #platform: Platform;
   readonly #askDocument: AskDocument;

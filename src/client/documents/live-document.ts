@@ -33,7 +33,7 @@ export type SharedState<F> = F extends { readonly state: infer S }
 export interface DocumentEvents {
   /** `isSaved` or `canWrite` has changed. */
   status: [];
-  /** An edit of yours is being undone, for this reason. */
+  /** Emitted with the reason when one of your edits was refused and is being undone. */
   refused: [reason: string];
   /**
    * The document was reloaded because it had been compacted or deleted, and your unsaved edits were
@@ -45,7 +45,10 @@ export interface DocumentEvents {
   closed: [error: LatticeError | undefined];
 }
 
-/** The document of one key of the function `F`. It takes edits at once, also without a connection. */
+/**
+ * The collaborative document of one key of the function `F`. Edits apply locally at once, even
+ * while offline.
+ */
 export interface LiveDocument<F> extends AsyncDisposable {
   readonly state: SharedState<F>;
   readonly doc: Y.Doc;

@@ -65,7 +65,10 @@ class OpenDocument {
   readonly #copy: LocalCopy;
   readonly #listeners = new Set<{ event: string; listener: (...told: never) => void }>();
   #link: DocumentLink | undefined;
-  /** The link has joined, and been given all unsaved updates. */
+  /**
+   * Whether local edits are sent immediately. True once the link has joined the document and been
+   * given all unsaved updates.
+   */
   #isSending = false;
   /** Collects local updates while the document is being replaced; otherwise `undefined`. */
   #merged: Uint8Array[] | undefined;

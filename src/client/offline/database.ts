@@ -1,4 +1,4 @@
-/** What a client keeps in the browser, and the locks by which its tabs share it. */
+/** An offline client's storage in the browser, and the locks through which tabs share it. */
 import { openDB, type DBSchema, type IDBPDatabase } from "idb";
 import type { HandleCall } from "../../definition/calling/handle.ts";
 import { LatticeError } from "../../model/error.ts";
@@ -12,7 +12,7 @@ export interface KeptCall {
   readonly call: HandleCall;
   /** The wall-clock time of the first attempt that may have run, stored before it is sent. */
   readonly sentAt?: number | undefined;
-  /** The time of all attempts that were refused, with the pauses after them. */
+  /** The total time spent on refused attempts of this call, including the pauses after them. */
   readonly refusedMs?: number;
 }
 

@@ -1,4 +1,7 @@
-/** `connect({ offline })`: a client that starts without a node, and keeps calls and documents until there is one. */
+/**
+ * `connect({ offline })`: lets a client start without a connection, and stores calls and documents
+ * until a node is reachable.
+ */
 import type { HandleCall } from "../../definition/calling/handle.ts";
 import { LatticeError } from "../../model/error.ts";
 import { pause } from "../../platform/pause.ts";

@@ -1,4 +1,7 @@
-/** A source's place in a JetStream stream, and whether the stream still continues from there. */
+/**
+ * Represents a source's read position in a JetStream stream, and detects whether unread messages
+ * were lost.
+ */
 import type { StreamInfo } from "@nats-io/jetstream";
 import type { Loss } from "../adapter.ts";
 import { detailsMark } from "../position.ts";
@@ -11,7 +14,10 @@ export interface Position {
   readonly created: string;
   /** The time of the stream's newest message when it was last read; "" if unknown. */
   readonly newestTime: string;
-  /** Gaps up to this sequence are no loss, because the stream had gaps at the `start` or `seek`. */
+  /**
+   * Gaps up to this sequence number do not count as lost messages, because the stream already had
+   * gaps when `start` or `seek` was called.
+   */
   readonly gapsUpTo: number;
 }
 
@@ -83,7 +89,10 @@ export function positionFrom(text: string): Position {
   return { sequence: Number(sequence), created, newestTime, gapsUpTo: Number(gapsUpTo) };
 }
 
-/** The server's times are in UTC, with up to nine decimals. Without the "Z" they sort as text. */
+/**
+ * Strips the trailing "Z" from a server timestamp (UTC, up to nine decimals), so that timestamps
+ * sort correctly as strings.
+ */
 function sortable(time: string): string {
   return time.slice(0, -1);
 }

@@ -46,7 +46,7 @@ const unusedNanoseconds = 30e9;
  * client as a slow consumer.
  */
 const fetchBytesMax = 32 * 1024 * 1024;
-/** A batch takes no further fetch once it is this large. */
+/** The batch size in bytes at which the reader stops fetching more messages. */
 const batchBytes = 4 * 1024 * 1024;
 
 export class JetStreamReader {
@@ -154,9 +154,10 @@ export class JetStreamReader {
   }
 
   /**
-   * Whether the limit per subject may have removed unread messages that match the filter. The server does
-   * not say which subject a removed message had. But such a loss leaves both a gap ahead of the source,
-   * and as many unread messages as the limit allows.
+   * Whether the stream's `max_msgs_per_subject` limit may have removed unread messages that match
+   * the subject filter. The server does not report the subjects of removed messages, so this looks
+   * for two signs together: a gap after the read position, and an unread count that has reached the
+   * limit.
    */
   async #mayHaveOverflowed(
     from: Position,
@@ -229,7 +230,10 @@ export class JetStreamReader {
   }
 }
 
-/** Whether the filter is known to match every message, so that each skipped sequence is a gap. */
+/**
+ * Whether the subject filter is known to match every message in the stream. If so, a skipped
+ * sequence number means a missing message.
+ */
 function coversStream(filter: string | undefined, { config }: StreamInfo): boolean {
   if (filter === undefined || filter === ">") return true;
   // Mirrors have no subjects, and a stream with sources also holds theirs.
@@ -237,7 +241,10 @@ function coversStream(filter: string | undefined, { config }: StreamInfo): boole
   return sources.length === 0 && subjects.length === 1 && subjects[0] === filter;
 }
 
-/** The messages up to the first gap, whether it arose in the stream or on the way here. */
+/**
+ * Returns the messages before the first missing one, whether it was removed from the stream or lost
+ * in delivery.
+ */
 function withoutGaps(
   messages: readonly JsMsg[],
   { sequence, deliveredCount, gapsUpTo }: Cursor,

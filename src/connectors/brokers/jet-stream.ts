@@ -1,4 +1,4 @@
-/** NATS JetStream. `jet-stream-reader.ts` has the reading. */
+/** The connector adapter for NATS JetStream. Reading is implemented in `jet-stream-reader.ts`. */
 import { unescape } from "node:querystring";
 import type * as JetStream from "@nats-io/jetstream";
 import { checkOptions, hidden, invalid, isRecord } from "../../definition/checks/options.ts";
@@ -22,7 +22,7 @@ export interface JetStreamOptions {
    * `user:password@` or `token@` logs in.
    */
   readonly servers: string | readonly string[];
-  /** The name of the stream. It must exist, and a source needs the retention `limits`. */
+  /** The name of an existing stream. For a source, its retention policy must be `limits`. */
   readonly stream: string;
   /** The subject that a source reads, which may have wildcards, or that a sink publishes to. */
   readonly subject?: NameByKey | undefined;

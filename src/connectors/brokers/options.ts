@@ -1,4 +1,4 @@
-/** What the adapters' options have in common. */
+/** Helpers that broker adapters share for validating options and loading client libraries. */
 import { hidden, invalid } from "../../definition/checks/options.ts";
 
 /** A stream or subject name: either fixed, or computed from the connector's key. */
@@ -54,8 +54,9 @@ export function missing(where: string, packages: string): (cause: unknown) => ne
 }
 
 /**
- * Loads a broker's client when its adapter is defined. Loading blocks the process for a moment, which
- * must not count against a handler. A failure is reported when the adapter connects.
+ * Starts loading a broker's client library as soon as its adapter is defined. Loading briefly
+ * blocks the process, which must not be blamed on a handler. A failure is reported later, when the
+ * adapter connects.
  */
 export function preload(load: () => Promise<unknown>): void {
   load().catch(() => undefined);

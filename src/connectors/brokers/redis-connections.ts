@@ -89,7 +89,10 @@ function redirectOf(error: unknown, from: string): string | undefined {
   return url.href;
 }
 
-/** Replaces the reply to an unknown command, which quotes the arguments: data, or a password. */
+/**
+ * Replaces Redis's "unknown command" error with advice, because the original quotes arguments that
+ * may hold data or a password. Returns other errors unchanged.
+ */
 function explained(error: unknown): unknown {
   const [, command] = /ERR unknown command .(\w+)/.exec(String(error)) ?? [];
   if (command === undefined) return error;

@@ -1,6 +1,7 @@
 /**
- * Redis Streams, without consumer groups. Redis does not mark what it has trimmed, so a position also
- * counts the entries that were added up to it.
+ * The connector adapter for Redis Streams. It does not use consumer groups. Redis does not record
+ * what it has trimmed, so to detect losses a read position includes the number of entries added up
+ * to that point.
  */
 import { isUtf8 } from "node:buffer";
 import {
@@ -15,9 +16,12 @@ import { checkPartition, nameByKey, nameFor, urlRule, type NameByKey } from "./o
 import { RedisConnections, type Client } from "./redis-connections.ts";
 
 export interface RedisStreamOptions {
-  /** `redis://user:password@host:6379`, or `rediss://…` for TLS. For Redis Cluster, any of its nodes. */
+  /**
+   * The server's URL: `redis://user:password@host:6379`, or `rediss://…` for TLS. For Redis
+   * Cluster, use any of its nodes.
+   */
   readonly url: string;
-  /** The name of the stream. */
+  /** The name of the Redis stream, or a function that computes it from the connector's key. */
   readonly stream: NameByKey;
   /** Makes a sink trim the stream to about this many entries. @default no trimming */
   readonly maxLength?: number | undefined;
@@ -28,7 +32,7 @@ export interface RedisStreamOptions {
 export interface RedisMessage {
   readonly id: string;
   readonly stream: string;
-  /** The fields as text. Reading one that is not valid UTF-8 throws. */
+  /** The stream entry's fields as strings. Accessing one that is not valid UTF-8 throws. */
   readonly fields: Readonly<Record<string, string>>;
   /** The entry's fields as raw bytes. */
   readonly bytes: Readonly<Record<string, Uint8Array>>;
@@ -42,7 +46,7 @@ interface Position {
   readonly count: number;
 }
 
-/** A stream at one moment. */
+/** The metadata of a Redis stream and the entries read from it, as of the same moment. */
 interface Snapshot {
   /** The position of the newest entry that was ever added to the stream. */
   readonly end: Position;

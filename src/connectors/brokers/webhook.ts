@@ -1,4 +1,7 @@
-/** Posts CloudEvents to a URL, signed as https://www.standardwebhooks.com says. */
+/**
+ * A sink adapter that posts CloudEvents to a URL, signed according to
+ * https://www.standardwebhooks.com.
+ */
 import { createHmac } from "node:crypto";
 import { checkOptions, hidden, invalid, isRecord } from "../../definition/checks/options.ts";
 import { isoTime } from "../../platform/iso-time.ts";
@@ -17,7 +20,10 @@ export interface WebhookOptions {
   readonly type?: string | undefined;
   /** The `source` attribute of the posted CloudEvents. @default "/latticework" */
   readonly source?: string | undefined;
-  /** Further headers, such as `authorization`. A `content-type` replaces that of CloudEvents. */
+  /**
+   * Extra HTTP headers, such as `authorization`. A `content-type` overrides the CloudEvents
+   * default.
+   */
   readonly headers?: Readonly<Record<string, string>> | undefined;
 }
 

@@ -2,7 +2,7 @@
 
 const hueCount = 8;
 
-/** The class that gives a series or a node its colour. */
+/** Returns the CSS colour class for the chart series or node with this index. */
 export function hueOf(index: number): string {
   return `hue${index % hueCount}`;
 }

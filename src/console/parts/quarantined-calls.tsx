@@ -1,4 +1,7 @@
-/** The calls that have blocked a node, each with its stack and a button to release it. */
+/**
+ * Lists the calls that were quarantined for blocking a node, each with its stack trace and a button
+ * to release it.
+ */
 import { useState } from "preact/hooks";
 import { quarantineText, releaseTarget } from "../../views/quarantine-text.ts";
 import type { QuarantinedCallView } from "../../views/views.ts";

@@ -1,4 +1,4 @@
-/** Refused sends, each with the buttons to send it again or drop it. */
+/** Lists the sent calls that their target refused, each with buttons to redeliver or discard it. */
 import { useState } from "preact/hooks";
 import { refusalText } from "../../views/failure-rows.ts";
 import type { RefusedSendView } from "../../views/views.ts";

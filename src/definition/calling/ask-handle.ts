@@ -1,6 +1,6 @@
 /**
- * What `ctx.get(definition, key)` returns inside a turn: a handle without `watch`, because a turn
- * ends, and with the options that make sense there.
+ * The handle that `ctx.get(definition, key)` returns inside a handler or query. It takes fewer
+ * options than a client's handle, and has no `watch`, which would outlive the run.
  */
 import { mergeAskOptions, noCallOptions, type AskOptions } from "./call-options.ts";
 import type { AnyFunction, FunctionDefinition } from "../function-definition.ts";
@@ -19,7 +19,7 @@ type AskCalls<M> = {
 };
 
 interface AskMembers<F> {
-  /** A handle for the same function and key whose calls have these options too. */
+  /** Returns a handle for the same function and key that adds these options to its calls. */
   with(options: AskOptions): AskHandle<F>;
 }
 

@@ -20,9 +20,15 @@ export interface CallOptions {
    * @default the function's `deadlineMs`
    */
   readonly timeoutMs?: number | undefined;
-  /** Overrides the function's `acks`. */
+  /**
+   * How many copies must hold a change before the call is answered. Overrides the function's
+   * `acks`.
+   */
   readonly acks?: Acks | undefined;
-  /** Overrides the function's `whenSplit`. */
+  /**
+   * What the call does when no majority of the key's owners is reachable. Overrides the function's
+   * `whenSplit`.
+   */
   readonly whenSplit?: WhenSplit | undefined;
   /**
    * Where queries run; handlers always run on the primary. `"any"` asks the nearest owner, which
@@ -66,7 +72,7 @@ export interface CallOptions {
   readonly maxUpdatesPerSecond?: number | undefined;
 }
 
-/** The options of calls from inside a turn. */
+/** The options of calls that a handler or query makes through `ctx.get`. */
 export type AskOptions = Pick<CallOptions, "timeoutMs" | "signal">;
 
 export const idempotencyKeyLengthMax = 256;
@@ -103,14 +109,14 @@ export const callRules = {
 };
 
 /**
- * Adds `added` to `options`; an option given as `undefined` keeps what was there.
- * @throws LatticeError `invalid_argument` for an unknown option or an unusable value.
+ * Returns `options` overridden by `added`, whose `undefined` values are ignored.
+ * @throws LatticeError `invalid_argument` for an unknown option or an invalid value.
  */
 export function mergeCallOptions(options: CallOptions, added: CallOptions): CallOptions {
   return merge(options, added, callRules);
 }
 
-/** As `mergeCallOptions`, for calls from inside a turn, which take fewer options. */
+/** Like `mergeCallOptions`, but for calls made through `ctx.get`, which take fewer options. */
 export function mergeAskOptions(options: AskOptions, added: AskOptions): AskOptions {
   return merge(options, added, askRules);
 }

@@ -23,8 +23,9 @@ import type { Arguments, Result } from "./operation-types.ts";
 import type { Reply } from "./reply.ts";
 
 /**
- * A handle for a function of type `F`. With `D` its calls return `Reply<T>`. With `I` it has the
- * internal operations too, as in the process of a node.
+ * A typed reference for calling one key of the function `F`. If `D` is true, calls return a full
+ * `Reply<T>`. If `I` is true, internal operations are included, as they are for callers in a node's
+ * process.
  */
 export type Handle<F, D = false, I = false> =
   F extends FunctionDefinition<infer S, infer H, infer Q>
@@ -47,7 +48,7 @@ type HandleCalls<M, D, I> = {
   ) => Promise<D extends true ? Reply<Result<M[K]>> : Result<M[K]>>;
 };
 
-/** Members of handles for functions with state. */
+/** The members for watching a key, which a handle has only if its function has state. */
 type HandleWatching<S, Q> =
   IsStateless<S> extends true
     ? unknown
@@ -73,8 +74,9 @@ type HandleWatching<S, Q> =
          */
         watch(): AsyncIterable<Plain<S>>;
         /**
-         * Yields the result of a query, and again whenever a change of this key's state has changed
-         * it. Only the results cross the network. Ends with the error of a query that fails.
+         * Yields the result of a query, and then a new result whenever a change to this key's state
+         * alters it. Only the results cross the network. If the query fails, the iteration throws
+         * its error.
          */
         watch<K extends PublicName<Q>>(
           query: K,
@@ -82,7 +84,7 @@ type HandleWatching<S, Q> =
         ): AsyncIterable<Result<Q[K]>>;
       };
 
-/** Members of handles for functions with events. */
+/** The members for reading events, which a handle has only if its function declares any. */
 type HandleEvents<E> = [E] extends [never]
   ? unknown
   : {
@@ -146,7 +148,9 @@ interface HandleMembers<F, D, I> {
 
 /** The client or node that performs the calls and watches of handles. */
 export interface HandleCallee {
-  /** Resolves with the result, or with a `Reply` when `options.reply` is "full". */
+  /**
+   * Performs a call. Resolves with its result, or with a `Reply` when `options.reply` is "full".
+   */
   readonly call: (call: HandleCall) => Promise<unknown>;
   readonly watch: (watch: HandleWatch) => AsyncIterable<unknown>;
   /**
@@ -154,7 +158,7 @@ export interface HandleCallee {
    * node.
    */
   readonly operations?: OperationNames | undefined;
-  /** Whether a function has no handler or query of this name. @default as `operations` say */
+  /** Whether a function has no handler or query of this name. @default a lookup in `operations` */
   readonly lacks?: (functionName: string, operation: string) => boolean;
 }
 
@@ -202,19 +206,23 @@ export interface OperationNames {
 }
 
 /**
- * A handle over `source`. It is not thenable, and printing, comparing or serialising it makes no
- * call. An unknown operation throws `not_found` when called, if the operations are known.
+ * Creates a handle that makes its calls through `source`. It is not thenable, and printing,
+ * comparing or serialising it makes no call. If `source` lists its operations, calling any other
+ * throws `not_found`.
  */
 export function createHandle<F>(source: HandleSource): Handle<F> {
   return handleOf(source, source.functionName, source.key) as Handle<F>;
 }
 
-/** A handle for a function and key on a shared callee. */
+/**
+ * Creates a handle for a function and key. Its calls go through `source`, which many handles can
+ * share.
+ */
 export function handleOf(source: HandleCallee, functionName: string, key: string): object {
   return makeHandle({ source, functionName, key, options: noCallOptions });
 }
 
-/** A handler of a handle, as `pipe` takes it. */
+/** One stage of a `pipe`: a handle's target and options, and the name of the handler to call. */
 export interface HandleStage extends HandleState {
   readonly operation: string;
 }
@@ -232,8 +240,9 @@ function asMethod(run: Method): LazyMethod {
 }
 
 /**
- * What a method of a handle would call; `undefined` for other functions, which are not run.
- * @throws LatticeError `not_found` for a method that is known to call nothing
+ * Returns the target of a handle's method as a `pipe` stage, without making the call. Returns
+ * `undefined` for any other function, without running it.
+ * @throws LatticeError `not_found` if the method's operation is known not to exist
  */
 export function stageOf(method: (...args: never) => unknown): HandleStage | undefined {
   const { [isMethod]: isAskable } = method as Method;

@@ -9,20 +9,26 @@ import { isLanguageName } from "../checks/names.ts";
 
 export type LazyMethod = (input?: unknown, ...extra: unknown[]) => unknown;
 
-/** What the objects of a kind have in common. `S` is the state that distinguishes them. */
+/**
+ * Defines a kind of object whose methods are created on demand, such as handles. `S` is each
+ * object's own state.
+ */
 export interface LazyKind<S> {
-  /** What `String(object)` and inspection show. */
+  /** Returns the text shown when the object is converted to a string or inspected. */
   label(state: S): string;
-  /** Fixed members; each is created when it is read. */
+  /**
+   * Factories for the object's built-in members, by name. Each is called when its member is
+   * accessed.
+   */
   readonly own: Readonly<Record<string, (state: S) => unknown>>;
   /** Creates the method for a name that is not a fixed member. Called once per object and name. */
   method(state: S, name: string): LazyMethod;
 }
 
 /**
- * A function that makes objects of `kind`. They are read-only, have no enumerable members and are
- * not thenable: `then` and names that the language itself reads are not methods. Methods also work
- * detached from their object.
+ * Returns a factory for objects of `kind`, whose methods are created on demand. The objects are
+ * read-only, have no enumerable members and are not thenable: `then` and other names that
+ * JavaScript reads implicitly never become methods. Methods also work detached from their object.
  */
 export function lazyObjects<S>(kind: LazyKind<S>): (state: S) => object {
   class Lazy {

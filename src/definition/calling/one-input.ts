@@ -1,9 +1,13 @@
-/** A call carries one input. Further arguments would be dropped, so they are refused. */
+/**
+ * Rejects calls with more than one argument. A call carries a single input, so the rest would be
+ * silently dropped.
+ */
 import { DataError } from "../../model/data-error.ts";
 
 /**
- * Whether anything would be lost with the arguments after the input. Nothing is lost if they are
- * `undefined`, or are what `map` and `forEach` pass to a callback: `items.map(cart.add)`.
+ * Whether a call has extra arguments that would be silently dropped. They do not count if they are
+ * `undefined`, or are the ones that `map` and `forEach` pass to a callback, as in
+ * `items.map(cart.add)`.
  */
 export function losesArguments(input: unknown, extra: readonly unknown[]): boolean {
   return extra.length > 0 && extra.some((one) => one !== undefined) && !isCallback(input, extra);

@@ -1,6 +1,9 @@
 /** Derives the arguments and the result of a call from the type of a handler or query. */
 
-/** The arguments of a call. An operation made by `handler` takes what its schema takes. */
+/**
+ * The arguments that callers pass to the handler or query `F`. If `F` is wrapped in `handler`, they
+ * follow its schema's input type.
+ */
 export type Arguments<F> = F extends { readonly "~input"?: infer In }
   ? "~input" extends keyof F
     ? // `internal` leaves it without a type where there is no schema.
@@ -18,5 +21,5 @@ type CheckedArguments<In> = In extends { readonly type: infer Type }
 
 type Declared<F> = F extends (ctx: never, ...rest: infer A) => unknown ? A : never;
 
-/** The result of a call, awaited. */
+/** The awaited return type of the handler or query `F`. */
 export type Result<F> = F extends (...a: never) => infer R ? Awaited<R> : never;

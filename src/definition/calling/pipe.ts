@@ -1,6 +1,7 @@
 /**
- * `pipe(cart.checkOut, stock.reserve)`: a chain of calls that runs from primary to primary. What a stage
- * returns is the input of the next, and only the last result comes back.
+ * `pipe(cart.checkOut, stock.reserve)`: a chain of calls, forwarded directly from one key's primary
+ * node to the next. Each stage's result is the next one's input, and only the last result returns
+ * to the caller.
  */
 import { LatticeError } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";

@@ -1,14 +1,20 @@
-/** What calls return with `.with({ reply: "full" })`. */
+/**
+ * A call's result with details of how it was served. Returned by calls made with `.with({ reply:
+ * "full" })`.
+ */
 export interface Reply<T> {
   readonly value: T;
   /**
-   * Served without a majority of the owners: the change may be lost with one process, or count
-   * twice.
+   * Whether the call was served without a majority of the key's owners. If so, its change may be
+   * lost when a single process fails, or be applied twice.
    */
   readonly degraded: boolean;
-  /** Copies known to hold the change when the call was answered. */
+  /** The number of copies known to hold the call's change when the call was answered. */
   readonly copies: number;
-  /** A majority of the owners has the change on disk: it outlasts the crash of all nodes. */
+  /**
+   * Whether a majority of the key's owners has the call's change on disk, so that it survives a
+   * crash of all nodes.
+   */
   readonly synced: boolean;
   /** The id of the node that ran the call. */
   readonly node: string;

@@ -21,7 +21,10 @@ export interface SenderSource {
   readonly send: (operation: string, input: unknown) => void;
 }
 
-/** A sender over `source`; any name but that of a handler throws `not_found` when called. */
+/**
+ * Creates the object that `ctx.send` returns, backed by `source`. Calling a method that is not one
+ * of the target's handlers throws `not_found`.
+ */
 export function createSender<F>(source: SenderSource): Sender<F> {
   return makeSender(source) as Sender<F>;
 }

@@ -6,7 +6,10 @@ import { LatticeError } from "../../model/error.ts";
 /** Names longer than this get no spelling suggestion, since no valid name is that long. */
 const suggestionLengthMax = 128;
 
-/** @throws LatticeError `invalid_argument` naming the first of `given` that is not in `known`. */
+/**
+ * Checks that every name in `given` is in `known`.
+ * @throws LatticeError `invalid_argument` for the first unknown name
+ */
 export function checkKnownNames(
   where: string,
   what: string,

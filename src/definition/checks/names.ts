@@ -1,17 +1,23 @@
 /**
- * Names that handles and the language itself reserve. Operations and state fields become members of
- * objects that users hold, so a name that such an object already has would be hidden, or called by
- * `await` or `JSON.stringify`.
+ * Checks names against those reserved by handles and by JavaScript. Operations and state fields
+ * become object members, so one with a reserved name would be shadowed, or be called by `await` or
+ * `JSON.stringify`.
  */
 import { LatticeError } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
 import { checkOperationName } from "../../model/names.ts";
 import { quote } from "./known-names.ts";
 
-/** Members of every handle; `then` because `await` would call it. */
+/**
+ * Names that operations cannot have: the built-in members of handles, and `then`, which `await`
+ * would call.
+ */
 export const reservedNames = ["then", "with", "watch", "open", "delete"] as const;
 
-/** Control characters break logs; lone surrogates have no UTF-8, so two names would become one. */
+/**
+ * Matches characters forbidden in names: control characters, which break logs, and lone surrogates,
+ * which UTF-8 cannot encode, so that different names could collide.
+ */
 const unprintable = /[\p{Cc}\p{Cs}]/u;
 const languageNames: ReadonlySet<string> = new Set([
   ...Object.getOwnPropertyNames(Object.prototype),
@@ -19,7 +25,7 @@ const languageNames: ReadonlySet<string> = new Set([
   "toJSON",
 ]);
 
-/** Whether the language reads a property of this name from objects by itself. */
+/** Whether JavaScript implicitly reads a property of this name from objects. */
 export function isLanguageName(name: string): boolean {
   return languageNames.has(name);
 }

@@ -9,9 +9,12 @@ import { checkKnownNames } from "./known-names.ts";
 export interface OptionRule {
   /** Describes the accepted values, completing an error message such as "zone must be …". */
   readonly wanted: string;
-  /** A type guard, which gives the option its type. */
+  /**
+   * Whether a value is valid for the option. If this is a type guard, it also determines the
+   * option's type.
+   */
   readonly accepts: (value: unknown) => boolean;
-  /** How the error shows a refused value. @default `shown` */
+  /** Formats an invalid value for the error message. @default the function `shown` */
   readonly got?: (value: unknown) => string;
   /**
    * The value used in place of `undefined` or `null`. An option without a default refuses `null`.
@@ -26,7 +29,9 @@ type Accepted<R> = R extends { readonly accepts: (value: unknown) => value is in
   ? V | (R extends { readonly default: unknown } ? never : undefined)
   : unknown;
 
-/** The options that a table checks, with its defaults. */
+/**
+ * The type of an options object after validation against the rules `T`, with defaults filled in.
+ */
 export type Checked<T extends OptionRules> = {
   readonly [N in keyof T as T[N] extends OptionRule ? N : never]: Accepted<T[N]>;
 };
@@ -52,7 +57,10 @@ export function checkOptions<const T extends OptionRules>(
   return checked as Checked<T>;
 }
 
-/** Checks one value as `checkOptions` does. */
+/**
+ * Validates one option against its rule, and returns its value or the default. Throws
+ * `invalid_argument` if it is invalid.
+ */
 export function checkOption<const R extends OptionRule>(
   where: string,
   name: string,

@@ -1,6 +1,6 @@
 /**
- * Checks the `state` of a definition. Kinds are recognised by structure: they may have been made
- * by another copy of this package.
+ * Validates the `state` of a function definition. The fields' CRDT descriptors are recognised by
+ * structure, because they may come from another copy of this package.
  */
 import { isSharedKind, type SharedKindName } from "../../model/documents.ts";
 import { LatticeError } from "../../model/error.ts";

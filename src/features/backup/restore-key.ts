@@ -1,6 +1,7 @@
 /**
- * Restores one key of a cut, with its envelope, at its primary. A restore passes over the backup twice, so
- * that no call reaches a key before that key is whole (`README.md`). Every step can be repeated.
+ * Restores one key from a backup, including its envelope, at the key's primary. A restore makes two
+ * passes over the backup, so that no call reaches a key before it is fully restored (`README.md`).
+ * Every step is safe to repeat.
  */
 import { LatticeError } from "../../model/error.ts";
 import { entityName } from "../../model/ids.ts";
@@ -24,10 +25,12 @@ import type { ImageEntry } from "./state-entry.ts";
 export const restoreOperation = "(restore)";
 
 /**
- * - `reserve`, the first pass: writes a key, or only reserves it if it is active.
- * - `begin`: fills the first active key, and notes on it that the first pass is complete.
- * - `fill`, the second pass: writes a key that is reserved.
- * - `ask`: changes nothing, and answers `same` if the key has the note of `begin`.
+ * The steps of a restore:
+ * - `reserve`, the first pass: writes a key, or only a placeholder if the key is active, meaning
+ *   that it may call other keys by itself.
+ * - `begin`: writes the first active key, with a marker that the first pass is complete.
+ * - `fill`, the second pass: writes a key over its placeholder.
+ * - `ask`: changes nothing, and returns `same` if the key has the marker from `begin`.
  */
 export const restoreSteps = ["reserve", "begin", "fill", "ask"] as const;
 
@@ -49,7 +52,9 @@ interface RestoreInput extends RestoreOptions {
   readonly receipts: readonly string[];
 }
 
-/** How long an interrupted restore can be resumed: until then its records are kept. */
+/**
+ * How long an interrupted restore can be resumed. Its deduplication records are kept for this long.
+ */
 const resumableMs = 30 * 24 * 3_600_000;
 
 /**

@@ -112,7 +112,7 @@ export class Listeners {
     }
   }
 
-  /** Sends encoded values to those who listen to a key that is served here. */
+  /** Sends encoded broadcasts to the listeners of a key that this node serves. */
   send(name: EntityName, broadcasts: readonly Uint8Array[]): void {
     const audience = this.#served.get(name);
     if (audience !== undefined) for (const value of broadcasts) this.#sendAll(audience, value);

@@ -74,7 +74,10 @@ async function perform(
   }
 }
 
-/** Bills the time for which the run holds a thread, even if it fails or is terminated. */
+/**
+ * Runs a computation in the thread pool, and bills the time that it occupies a thread, even if it
+ * fails or is terminated.
+ */
 async function runBilled(
   { request: { address, metadata } }: Turn,
   services: ComputeServices,

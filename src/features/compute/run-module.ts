@@ -18,9 +18,12 @@ export interface ModuleRun {
 export type ModuleEnd =
   /** The function returned. `value` is the encoded result, or empty for `undefined`. */
   | { readonly type: "ok"; readonly value: Uint8Array }
-  /** There is no such function, or its return value cannot be a result. */
+  /**
+   * The module cannot be loaded or has no default function, or the result is too large or cannot be
+   * encoded.
+   */
   | { readonly type: "refused"; readonly code: ErrorCode; readonly message: string }
-  /** The function threw. */
+  /** The module's function threw an error. */
   | {
       readonly type: "threw";
       readonly name: string;

@@ -85,7 +85,7 @@ export class ThreadPool implements Compute {
     });
   }
 
-  /** Passes the thread on to the run that has waited longest. */
+  /** Releases a slot in the pool, handing it to the longest-waiting computation if there is one. */
   #leave(): void {
     const [next] = this.#waiting;
     if (next === undefined) {
@@ -123,8 +123,9 @@ export class ThreadPool implements Compute {
 type Pool = Piscina<ModuleRun, ModuleEnd>;
 
 /**
- * The URL of the file that threads load, next to this one.
- * @throws LatticeError `failed_precondition` in a bundle, which holds no files for threads
+ * Returns the URL of `run-module`, the sibling file that worker threads load.
+ * @throws LatticeError `failed_precondition` if this package is bundled, so that the file is
+ *   missing
  */
 function runModuleFile(): string {
   // Undefined in bundles that are written as CommonJS.

@@ -11,7 +11,7 @@ import type { EntityName, PartitionId } from "../../model/ids.ts";
 import type { Registry } from "../../runtime/registry/registry.ts";
 import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
 
-/** The kinds of problem, the most urgent first. */
+/** The kinds of problem that a connector can have, most urgent first. */
 export const problemKinds = ["stopped", "retrying", "setAside"] as const;
 
 /** The number of keys that have one kind of problem, with one of them as an example. */
@@ -23,11 +23,11 @@ export interface ConnectorProblem {
   readonly remedy: readonly string[];
 }
 
-/** One connector on one node. Counters are since the node started. */
+/** The statistics of one connector on one node. Counters start at zero when the node starts. */
 export interface ConnectorFigures {
   readonly name: string;
   readonly kind: ConnectorKind;
-  /** How many of the keys that are led here are in each state. */
+  /** The number of connector keys in each state, among those whose primary is this node. */
   readonly states: Readonly<Partial<Record<ConnectorNews["state"], number>>>;
   readonly lag: number;
   /** The connector's problems, most urgent first. Nodes of version 0.2.0 do not report them. */
@@ -43,7 +43,7 @@ export interface ConnectorFigures {
   readonly passed: number;
   readonly rejected: number;
   readonly lastRejection: string;
-  /** Events that were dropped at their source before this sink had room for them. */
+  /** The number of events that their source dropped before this sink had room for them. */
   readonly dropped: number;
 }
 

@@ -1,4 +1,7 @@
-/** The node's part of sources and sinks, which are otherwise ordinary functions (`src/connectors`). */
+/**
+ * Node-side support for source and sink connectors, which are otherwise ordinary functions
+ * (`src/connectors`).
+ */
 import { portMember, type ConnectorPort } from "../../definition/connector.ts";
 import { checkKey } from "../../model/names.ts";
 import { sendRequestOf } from "../../runtime/context/send-request.ts";

@@ -24,7 +24,10 @@ export const historyName = `${prefix}history`;
 const shape = { history: crdt.register("[]"), piece: crdt.register<Uint8Array | null>(null) };
 type CodeDraft = Draft<typeof shape>;
 
-/** The id of the release that is to be replaced, and the new history. */
+/**
+ * A compare-and-set of the release history: the expected id of the newest release, and the new
+ * history as JSON.
+ */
 type Move = readonly [head: string, history: string];
 
 /** The operations that read stored code. Like those that change it, they are safe to repeat. */

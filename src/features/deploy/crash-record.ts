@@ -45,7 +45,10 @@ export class CrashRecord {
     return this.#scoreOf(release) >= scoreMax;
   }
 
-  /** Whether the release must not be loaded yet. The hold begins with the first call. */
+  /**
+   * Whether loading the release must wait because it keeps crashing the node. The wait lasts
+   * `holdMs` from the first call that finds this.
+   */
   holds(release: Release): boolean {
     if (!this.keepsDyingOf(release)) return false;
     const now = this.#platform.clock.now();

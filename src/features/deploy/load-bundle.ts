@@ -1,6 +1,6 @@
 /**
- * Runs a bundle in this process. It is the body of an async function rather than a module, because
- * Node.js never frees a module. `cli/deploy/bundle.ts` makes it.
+ * Loads a bundle of deployed code, built by `cli/deploy/bundle.ts`, into this process. A bundle is
+ * the body of an async function rather than a module, because Node.js never frees a module.
  */
 import { createRequire } from "node:module";
 import path from "node:path";
@@ -16,7 +16,7 @@ import { codeFunction } from "./code-store.ts";
 import type { Bundle } from "./releases.ts";
 import { deployedFrameOf, mapStackTraces, traceNameOf, type LazyMap } from "./stack-traces.ts";
 
-/** The entries of this package, by the names under which they are imported. */
+/** This package's entry-point modules, keyed by import specifier. */
 export type OwnModules = Readonly<Record<string, unknown>>;
 
 type Exports = Readonly<Record<string, unknown>>;
@@ -31,7 +31,7 @@ interface Host {
   exports?: Exports;
 }
 
-/** The time that a bundle's top level may take. */
+/** The time limit for running a bundle's top-level code. */
 export const loadMsMax = 20_000;
 
 /**
@@ -84,7 +84,7 @@ function inTime(run: () => Promise<void>, timers: Timers): Promise<void> {
   });
 }
 
-/** The message and the place in deployed code that threw, redacted as in the log. */
+/** Returns an error's message and its location in deployed code, redacted as in the log. */
 export function describeError(error: unknown): string {
   const { message, code } = Object(error) as Partial<NodeJS.ErrnoException>;
   // A connection that fails at several addresses has a code, but an empty message.

@@ -1,6 +1,7 @@
 /**
- * A deploy runs the same top level on all nodes at once, so a late exception or `process.exit` would end
- * them all at once. For some time after a deploy, the process survives both, and reports them as faults.
+ * For some time after a deploy, keeps the process alive through uncaught exceptions and
+ * `process.exit`, and reports them as faults. All nodes run the same top-level code at once, so a
+ * delayed exception or exit would otherwise kill them all together.
  */
 import { LatticeError } from "../../model/error.ts";
 import { guardExit } from "../../platform/node/exit-guard.ts";
@@ -9,7 +10,7 @@ import { describeError } from "./load-bundle.ts";
 import type { Bundle } from "./releases.ts";
 import { traceNameIn, traceNameOf } from "./stack-traces.ts";
 
-/** How long a release counts as new after it was loaded. */
+/** How long a newly loaded release is watched for crashes. */
 export const probationMs = 600_000;
 const faultsKept = 100;
 
@@ -82,7 +83,10 @@ export class Probation {
   }
 }
 
-/** Describes an error without what varies between its repeats: paths, addresses and numbers. */
+/**
+ * Describes an error without the details that vary between occurrences: paths, addresses and
+ * numbers.
+ */
 function kindOf(error: unknown): string {
   const { syscall, code } = Object(error) as Partial<NodeJS.ErrnoException>;
   if (syscall !== undefined && code !== undefined) return `${syscall} ${code}`;

@@ -1,7 +1,7 @@
 /**
- * What deploys need of a real process. The data folder keeps the code that ran last in the file
- * `deployed-code`: its history as one line of JSON, then its bundle. That is only a cache, for a start at
- * which the cluster's own copy is out of reach.
+ * Deploy support for a real (not simulated) process. The file `deployed-code` in the data folder
+ * holds the code that ran last: the release history as one line of JSON, then the bundle. It is
+ * only a cache, used at startup if the cluster's copy is unreachable.
  */
 import { readFile, rename, writeFile } from "node:fs/promises";
 import path from "node:path";

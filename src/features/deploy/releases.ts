@@ -1,4 +1,7 @@
-/** The history of deploys, as plain data. Its first release says which code the cluster runs. */
+/**
+ * The history of deploys, as plain data. The newest release comes first, and determines which code
+ * the cluster runs.
+ */
 import { LatticeError } from "../../model/error.ts";
 
 /** Describes one uploaded bundle of code. */
@@ -85,7 +88,10 @@ export function withRollback(
   return extended(history, { ...order, bundle, previous, rollbackTo }, now);
 }
 
-/** Whether a bundle is in no release, and can never get into one. */
+/**
+ * Whether a bundle is unused for good: no release refers to it, and the release number that it was
+ * uploaded for is taken.
+ */
 export function isObsolete(bundleId: string, history: History): boolean {
   const isOver = parseInt(bundleId) <= numberOf(history);
   return isOver && !history.some(({ bundle }) => bundle?.id === bundleId);

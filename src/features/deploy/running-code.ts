@@ -18,7 +18,10 @@ export interface CodeWorld {
    */
   readonly remembered: Running | undefined;
   readonly sha256: (source: Uint8Array) => string;
-  /** Runs a bundle. @throws Error that says why it does not load */
+  /**
+   * Loads a bundle and returns the functions that it defines.
+   * @throws Error that explains why loading failed
+   */
   readonly load: (bundle: Bundle, source: Uint8Array) => Promise<Functions>;
   /** Caches the running release in the data folder. Never rejects. */
   readonly remember: (running: Running) => Promise<void>;
@@ -26,7 +29,9 @@ export interface CodeWorld {
   readonly probation: Pick<Probation, "begin" | "faultOf">;
   /** Tracks the crashes that a release causes. Absent without a data folder. */
   readonly crashes?: Pick<CrashRecord, "holds" | "watch"> | undefined;
-  /** Stops watching the process, when the node has stopped or could not start. */
+  /**
+   * Stops monitoring the process for crashes. Called when the node has stopped or failed to start.
+   */
   readonly close: () => void;
 }
 

@@ -5,7 +5,7 @@
 import { SourceMap, type SourceMapPayload } from "node:module";
 import type { Bundle } from "./releases.ts";
 
-/** Parses the map when it is first needed. */
+/** Returns a bundle's source map, parsing it on first use. */
 export type LazyMap = () => SourceMap | undefined;
 
 const mapComment = "\n//# sourceMappingURL=data:application/json;base64,";
@@ -17,7 +17,9 @@ export function traceNameOf({ sha256 }: Bundle): string {
   return `deployed-${sha256.slice(0, 8)}`;
 }
 
-/** The trace name of the innermost bundle in an error's stack, if there is one. */
+/**
+ * Returns the name (`deployed-<hash>`) of the innermost bundle in an error's stack trace, if any.
+ */
 export function traceNameIn(error: unknown): string | undefined {
   return /deployed-[\da-f]{8}/.exec(deployedFrameOf(error) ?? "")?.[0];
 }
@@ -28,7 +30,10 @@ export function deployedFrameOf(error: unknown): string | undefined {
   return /^ +(at .*deployed-[\da-f]{8}[./].*)$/m.exec(String(stack))?.[1];
 }
 
-/** Applies the source map at the end of a bundle's text for as long as the result is kept. */
+/**
+ * Applies a bundle's inline source map to stack traces, for as long as the caller holds a reference
+ * to the returned value.
+ */
 export function mapStackTraces(bundle: Bundle, text: string): LazyMap | undefined {
   const start = text.lastIndexOf(mapComment);
   if (start < 0) return undefined;

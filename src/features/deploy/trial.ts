@@ -1,4 +1,7 @@
-/** Watches the one node that has loaded a new bundle, before any other node loads it. */
+/**
+ * The canary stage of a deploy: monitors the first node that loads a new bundle, before any other
+ * node loads it.
+ */
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Bundle } from "./releases.ts";
 import type { CodeWorld } from "./running-code.ts";

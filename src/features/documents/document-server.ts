@@ -248,7 +248,10 @@ export class DocumentServer {
     if (this.#hasRounds) scheduler.after(roundMs, this.#makeRound);
   };
 
-  /** Whether there may be editors on the other side of a split. */
+  /**
+   * Whether any member is unreachable, so that there may be editors on the other side of a network
+   * split.
+   */
   #missesNodes(): boolean {
     const members = [...this.#runtime.cluster.members.values()];
     return members.some((member) => !isLive(member) && !isFinal(member.status));

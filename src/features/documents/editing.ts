@@ -1,4 +1,6 @@
-/** The rules of a function for its editors, and the turn in which their edits take effect. */
+/**
+ * Enforces a function's rules for the editors of its documents, and applies their edits in a turn.
+ */
 import type { Caller, Log } from "../../definition/contexts.ts";
 import type { DocumentRule, DocumentSettings } from "../../definition/documents.ts";
 import type { Plain, Shape, View } from "../../definition/kinds.ts";

@@ -1,4 +1,4 @@
-/** Editors of documents: `client.open` and `y-websocket` clients. */
+/** Collaborative document editing, for `client.open` and `y-websocket` clients. */
 import { denial, isGranted, type Principal } from "../../model/principal.ts";
 import { documentOperation } from "../../model/readings.ts";
 import type { Feature } from "../../runtime/feature.ts";

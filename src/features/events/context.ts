@@ -126,7 +126,7 @@ function unfollow(turn: Turn, services: TurnServices, source: EntityName): boole
   return true;
 }
 
-/** Tells a source that a subscription is over. */
+/** Tells an event source that the turn's entity has unsubscribed. */
 export function leave(turn: Turn, services: TurnServices, source: EntityName, token: string): void {
   send(turn, services, source, followOf(turn.request.address, token, false));
 }

@@ -3,7 +3,7 @@ import type { StandardSchema } from "../../definition/checks/standard-schema.ts"
 import type { Subscription } from "../../definition/events.ts";
 import type { RegisteredFunction, Registry } from "../../runtime/registry/registry.ts";
 
-/** Subscriptions by the name of the function that follows. */
+/** Event subscriptions, keyed by the name of the subscribing function. */
 export type Followers = ReadonlyMap<string, readonly Subscription[]>;
 
 /**

@@ -1,4 +1,4 @@
-/** The events of one function on one node: plain data, part of the public types. */
+/** Event statistics for one function on one node. Plain data, and part of the public types. */
 export interface EventStats {
   readonly kept: number;
   /** The estimated encoded size of the retained events and of the subscription lists. */

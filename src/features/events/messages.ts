@@ -84,7 +84,7 @@ export function relayKeyOf(follower: string, feedId: string, relay: number): str
   return `${follower} ${feedId} ${relay}`;
 }
 
-/** The function whose keys a relay serves. */
+/** Extracts the name of the subscribing function from the key of an event relay. */
 export function followerOfRelay(relayKey: string): string {
   return relayKey.slice(0, relayKey.indexOf(" "));
 }

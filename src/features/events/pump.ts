@@ -1,6 +1,6 @@
 /**
- * What a commit does to the feed of its entity: appends the turn's events, moves events into the outbox
- * as far as each follower's window allows, and drops those that nobody needs.
+ * Updates an entity's event feed on each commit: appends the turn's events, moves events into the
+ * outbox up to each follower's flow-control limit, and drops those that are no longer needed.
  */
 import { gapEvent } from "../../definition/events.ts";
 import { LatticeError } from "../../model/error.ts";
@@ -147,7 +147,10 @@ function windowToSources({ outbox }: Pick<Entity, "outbox">, services: EventServ
   return new Window(outbox.entries, followOperation, 2, services);
 }
 
-/** One follower's share of the half of an outbox that events may take. */
+/**
+ * Limits the event deliveries that one follower may have in an outbox. Events may use half of the
+ * outbox, divided equally among the followers.
+ */
 class Window {
   readonly #countMax: number;
   readonly #bytesMax: number;

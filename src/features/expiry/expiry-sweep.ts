@@ -27,7 +27,7 @@ const atOnce = 256;
 /** The sweep visits one partition at a time, with a pause in between. */
 const pace: Pace = { sliceSize: 1, pauseMs: 2 };
 
-/** A pass over the entities of a partition. */
+/** One scan of a partition for expired entities. */
 interface Pass {
   readonly entities: Iterator<Entity>;
   /** The number of changes in the current batch that are not committed yet. */

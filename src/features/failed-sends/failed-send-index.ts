@@ -1,12 +1,13 @@
 /**
- * The refused sends of the entities that this node leads. It follows their commits, so counting
- * costs nothing and listing looks only at the entities that keep some.
+ * An index of the permanently refused `ctx.send` calls of the entities that this node leads. It is
+ * updated on each commit, so counting is free and listing visits only entities that have such
+ * calls.
  */
 import type { EntityName, PartitionId } from "../../model/ids.ts";
 import type { Entity } from "../../state/entity.ts";
 import type { FailedSend, FailedSends } from "../../state/envelope/failed-sends.ts";
 
-/** An entity with refused sends. */
+/** An entity that has permanently refused `ctx.send` calls on record. */
 export interface RefusedSender {
   readonly name: EntityName;
   /** The entity's refused sends, oldest first. Never empty. */

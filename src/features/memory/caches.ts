@@ -19,7 +19,7 @@ import {
 } from "../../model/ids.ts";
 import type { Draft } from "../../state/draft.ts";
 
-/** How much of its memory a node should use once caches have made room. */
+/** The fraction of a node's memory that should be in use after cache eviction. */
 const targetShare = 0.6;
 /**
  * The factor by which a cache's capacity grows after each garbage collection that finds enough free

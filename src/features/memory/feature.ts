@@ -1,4 +1,7 @@
-/** When an owner is short of memory: refuses new keys, and evicts those of functions with `cache`. */
+/**
+ * Handles memory pressure. When a node that owns a partition is low on memory, new keys are refused
+ * and the keys of functions with `cache` are evicted.
+ */
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Admission, Hooks } from "../../runtime/hooks.ts";
 import { nothing, turnError } from "../../runtime/turns/turn-failures.ts";

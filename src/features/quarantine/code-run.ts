@@ -1,4 +1,7 @@
-/** One run of user code, and the name under which it is blamed and held back. */
+/**
+ * Describes one execution of user code, and the name under which it is quarantined if it blocks the
+ * node.
+ */
 import { webhookOf } from "../../definition/webhook.ts";
 import { splitEntityName } from "../../model/ids.ts";
 import type { CodeSite } from "../../runtime/registry/user-code.ts";

@@ -10,9 +10,9 @@ import type { CallName } from "./quarantine-table.ts";
 const known = new WeakMap<RegisteredFunction, Record<"ofTurns" | "ofSites", string>>();
 
 /**
- * A hash of the function's `version` and source text, but not of what that text calls. For turns it
- * covers handlers, queries and `migrate`, and must stay as older nodes compute it.
- * @returns "" if this node lacks the function
+ * Returns a hash of a function's `version` and source text, excluding any code that it calls. For
+ * turns, the hash covers handlers, queries and `migrate`, and must match what older nodes compute.
+ * @returns "" if the function is not defined on this node
  */
 export function fingerprintOf(registry: Registry, { functionName, operation }: CallName): string {
   if (!registry.has(functionName)) return "";

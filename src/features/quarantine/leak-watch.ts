@@ -1,7 +1,8 @@
 /**
- * Finds the call that fills the memory between awaits, and so never blocks the event loop. A process
- * that runs out of memory cannot warn anybody, so the call is named beforehand, in a forecast. It may
- * be an honest call that makes much garbage, so a forecast holds nothing back while this node is up.
+ * Detects a call that fills memory between awaits, and so never blocks the event loop. A process
+ * that runs out of memory cannot warn other nodes, so the suspect is reported in advance, as a
+ * forecast. The call may just be producing a lot of garbage, so a forecast quarantines nothing
+ * while this node is up.
  */
 import { entityName } from "../../model/ids.ts";
 import type { AllocationMeter } from "../../platform/allocation-meter.ts";
@@ -14,10 +15,16 @@ import type { Quarantine } from "./quarantine.ts";
 import type { RunningCode } from "./running-code.ts";
 
 const lookEveryMs = 100;
-/** Memory counts as growing while it exceeds its peak by this share at least once in `quietMs`. */
+/**
+ * Memory use counts as growing while it tops its previous peak by this fraction of the limit at
+ * least once every `quietMs`.
+ */
 const riseShare = 0.01;
 const quietMs = 300_000;
-/** No call is suspected until the use of memory has grown by this share during the measurement. */
+/**
+ * How much memory use must grow during a measurement, as a fraction of the limit, before a call is
+ * suspected of leaking.
+ */
 const grownShareMin = 0.05;
 
 interface LeakWatchOptions {

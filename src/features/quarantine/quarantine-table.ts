@@ -1,7 +1,7 @@
 /**
- * The calls that have blocked a node, as every node knows them. Pure. Tables merge in any order: a
- * record is added, may be confirmed, and ends once. Its end is remembered, so that a late warning or a
- * node that was cut off does not bring it back.
+ * The table of calls that have blocked a node, replicated to every node. Pure. Tables can be merged
+ * in any order: a record is added, may be confirmed, and ends once. Ended records are remembered,
+ * so that a late warning or a reconnecting node does not bring them back.
  */
 import { isRecord } from "../../definition/checks/options.ts";
 import type { NodeId } from "../../model/ids.ts";
@@ -20,7 +20,7 @@ const pauseMsMax = 3_600_000;
 /** How long after its pause a strike still counts against a call. */
 const strikeKeptMs = 600_000;
 
-/** One run of user code that blocked or ended its node. */
+/** The record of one run of user code that blocked or crashed its node. */
 export interface StallRecord {
   readonly id: string;
   readonly node: NodeId;
@@ -29,7 +29,10 @@ export interface StallRecord {
   readonly functionName: string;
   readonly key: string;
   readonly operation: string;
-  /** The fingerprint of the function's code. Other code is not held back. */
+  /**
+   * The fingerprint of the function's code. The quarantine applies only to code with this
+   * fingerprint.
+   */
   readonly code: string;
   /** The stack frames of the blocking code, innermost first. */
   readonly stack: readonly string[];
@@ -42,11 +45,17 @@ export interface StallRecord {
    * ended the process.
    */
   readonly isTentative?: boolean;
-  /** The run ended the process, by `process.exit`, an uncaught exception or a leak. */
+  /**
+   * Whether the user code ended the process, by `process.exit`, an uncaught exception or a memory
+   * leak.
+   */
   readonly hasExited?: boolean;
-  /** The run seems to be filling the memory. The record applies only once its process is gone. */
+  /**
+   * Whether this is an advance warning that the code seems to be exhausting memory. It takes effect
+   * only once the process has gone.
+   */
   readonly isForecast?: boolean;
-  /** The run is not lost when its key moves to another node. This is true of tasks. */
+  /** Whether the stalled run continues when another node takes over its key, as a task does. */
   readonly survivesTakeover?: boolean;
   /**
    * If set, the record is a strike: its run was lost to a takeover and is over, and its call is
@@ -144,7 +153,10 @@ export function strikeIdOf({ id }: StallRecord): string {
   return `${id}/strike`;
 }
 
-/** The latest strike of the same call, if it still counted when this run began. */
+/**
+ * Returns the latest strike (penalty record) against the same call that had not expired when `run`
+ * began.
+ */
 export function strikeBefore(
   stalls: readonly StallRecord[],
   run: StallRecord,

@@ -32,7 +32,10 @@ import { quarantineOperation } from "./warning.ts";
 
 const retryMs = 250;
 const tellTimeoutMs = 2_000;
-/** Time for a restarted node to get its copies back, before another node risks the same call. */
+/**
+ * How long a restarted node gets to recover its replicas before the call that blocked it may run
+ * again, and perhaps block another node.
+ */
 const rejoinMs = 5_000;
 /**
  * The handlers of a source connector that run its `route`, and are therefore quarantined together.
@@ -59,7 +62,10 @@ export class Quarantine {
    * calls back yet.
    */
   #forecasts: readonly StallRecord[] = [];
-  /** The ids of records whose node was replaced while it was blocked, so that the run is lost. */
+  /**
+   * The ids of the stall records whose run is lost, because another node took over from the blocked
+   * one.
+   */
   readonly #lost = new Set<string>();
   readonly #pauseEnd = newJob(() => this.#update());
   #file: QuarantineFile | undefined;
@@ -133,7 +139,10 @@ export class Quarantine {
     }
   }
 
-  /** Gives one more try to the runs that were cut short when this node was killed or lost power. */
+  /**
+   * Releases from quarantine, for one more try, the calls that were interrupted when this node was
+   * killed or lost power.
+   */
   pardon(): void {
     const { stalls } = this.#table;
     const runs = stalls.filter((run) => this.#wasCutShort(run) && !strikeBefore(stalls, run));

@@ -1,4 +1,7 @@
-/** What the quarantine needs of a real process: the watchdog's thread, and a file in the data folder. */
+/**
+ * Quarantine support for a real (not simulated) process: the watchdog thread, and the quarantine
+ * file in the data folder.
+ */
 import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { nodeAllocationMeter } from "../../platform/node/node-allocation-meter.ts";

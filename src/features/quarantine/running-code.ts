@@ -1,7 +1,7 @@
 /**
- * Knows whose code is running. Until its first `await`, that is the code that was started last. After
- * that, only `AsyncLocalStorage` knows, which before Node.js 24 slows down every promise of the process.
- * So it is used only for code that is known to be asynchronous.
+ * Tracks which user code is executing. Up to its first `await`, that is the code that was started
+ * last. After that, tracking needs `AsyncLocalStorage`, which before Node.js 24 slows down every
+ * promise in the process. It is therefore used only for code that is known to be asynchronous.
  */
 import { AsyncLocalStorage } from "node:async_hooks";
 import { unwrapped } from "../../definition/handler.ts";
@@ -29,7 +29,7 @@ export class RunningCode {
     this.learn();
   }
 
-  /** The innermost run that the present code is known to belong to. */
+  /** The innermost run of user code that is executing now, if known. */
   get current(): CodeRun | undefined {
     if (this.#synchronous !== undefined) return this.#synchronous;
     const run = this.#context.getStore();
@@ -37,12 +37,18 @@ export class RunningCode {
     return run !== undefined && mayBeRunning(run) ? run : undefined;
   }
 
-  /** A turn that the present code may belong to, if there is no `current` run. */
+  /**
+   * A best guess at the executing turn when `current` is unknown: the latest untracked turn that is
+   * still running.
+   */
   get guess(): Turn | undefined {
     return this.#untracked.findLast(({ phase }) => phase === "running");
   }
 
-  /** Finds the `async` operations. Call it when the definitions are replaced. */
+  /**
+   * Records which registered operations are `async` functions. Call it whenever the function
+   * definitions are replaced.
+   */
   learn(): void {
     const { registry } = this.#runtime;
     for (const name of registry.names) {

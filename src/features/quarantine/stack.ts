@@ -1,4 +1,4 @@
-/** The part of a stack that tells a user where the loop is. */
+/** Trims a stack trace to the frames that show where user code blocks the event loop. */
 
 const framesMax = 10;
 const frameLengthMax = 300;
@@ -9,7 +9,10 @@ const ownFolder = /^.*\/(?=features\/quarantine\/[^/]*$)/.exec(import.meta.url)?
 const ownLibraries =
   /node_modules[\\/](?:ws|yjs|lib0|jose|pino|piscina|redis|@redis|cluster-key-slot|@nats-io|tweetnacl|@noble)[\\/]/;
 
-/** Whether only Node.js and Latticework are at work. Other libraries, such as Zod, are the user's. */
+/**
+ * Whether a stack has only frames of Node.js, Latticework and its dependencies. Other libraries,
+ * such as Zod, count as user code.
+ */
 export function isOwnCode(stack: readonly string[]): boolean {
   return stack.every(
     (frame) => isOwnFrame(frame) || ownLibraries.test(frame) || !/:\d+\)?$/.test(frame),

@@ -16,7 +16,7 @@ export const watchdogModes = ["off", "warn", "exit", "always-exit"] as const;
  */
 export type WatchdogMode = (typeof watchdogModes)[number];
 
-/** User code that blocks the event loop. */
+/** A report of user code blocking the event loop. */
 export interface Stall {
   /**
    * The stage of the stall: `began` after half a second, then `ended` if the node recovers, or

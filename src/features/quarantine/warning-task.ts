@@ -1,4 +1,7 @@
-/** The module that the watchdog's thread loads: sends warnings over the real network. */
+/**
+ * The module that the watchdog thread loads to warn other nodes, over the real network, that this
+ * node is blocked.
+ */
 import { ClusterSecret } from "../../platform/node/cluster-secret.ts";
 import { nodeTimers } from "../../platform/node/node-timers.ts";
 import { nodeClock } from "../../platform/node/node-clock.ts";

@@ -62,12 +62,12 @@ interface WatchdogOptions {
   readonly monitor: Pick<StallMonitor, "exit">;
 }
 
-/** A run that was seen in the present stall. */
+/** A run of user code that the watchdog has sampled during the current event loop stall. */
 interface Suspect {
   readonly firstMs: number;
   sampleCount: number;
   missCount: number;
-  /** The latest stack that showed user code. */
+  /** The most recently sampled stack trace that contained user code. */
   stack: readonly string[] | undefined;
   /** The run's stall record, once the run has been blamed. */
   record: StallRecord | undefined;
@@ -217,7 +217,7 @@ export class Watchdog implements StallWatcher {
     this.#tell("began", record);
   }
 
-  /** Stores the record, and has the next warning sent at once. */
+  /** Saves a suspect's stall record, and makes the next warning to other nodes due immediately. */
   #publish(suspect: Suspect, record: StallRecord): void {
     suspect.record = record;
     this.#warnAtMs = 0;

@@ -1,4 +1,6 @@
-/** The index of one function on one node: plain data, part of the public types. */
+/**
+ * Search index statistics for one function on one node. Plain data, and part of the public types.
+ */
 export interface IndexStats {
   readonly keys: number;
   /** The index's estimated memory, including its cached totals. */

@@ -1,4 +1,4 @@
-/** Runs the `index` of a definition on committed state. */
+/** Computes a key's indexed values by running its function's `index` on the committed state. */
 import type { IndexValue } from "../../definition/search.ts";
 import { DataError } from "../../model/data-error.ts";
 import { limits } from "../../model/limits.ts";

@@ -133,7 +133,10 @@ export class Indexes {
     return query.type === "find" ? table.find(query, most) : table.total(query).subtotals();
   }
 
-  /** Whether a key that is led here has an indexed value of this type under the name. */
+  /**
+   * Whether the function's index field `name` has a value of this type for any key that this node
+   * leads.
+   */
   holds(registered: RegisteredFunction, name: string, type: ValueType): boolean {
     const indexed = this.#indexed.get(registered.name);
     if (indexed?.registered !== registered) return false;

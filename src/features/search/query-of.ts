@@ -3,7 +3,10 @@ import { LatticeError } from "../../model/error.ts";
 import { indexNamesOf } from "./indexed-values.ts";
 import { parseQuery, type Query } from "./query/query.ts";
 
-/** A search, checked against the code that this node runs. @throws LatticeError `invalid_argument` */
+/**
+ * Parses a search request and validates it against this node's definition of the function.
+ * @throws LatticeError `invalid_argument`
+ */
 export function queryOf(registered: RegisteredFunction, input: unknown): Query {
   const { name, isStateless } = registered;
   if (isStateless)

@@ -1,6 +1,7 @@
 /**
- * Answers searches: asks the primary of every partition for its part, asks again where one has moved
- * or is not ready, and merges. Each partition counts once, whoever answers for it.
+ * Runs searches across the cluster: queries each partition's primary, retries partitions that have
+ * moved or are not ready, and merges the results. Each partition is counted once, whichever node
+ * answers for it.
  */
 import type { IndexValue, Total } from "../../definition/search.ts";
 import { LatticeError } from "../../model/error.ts";
@@ -41,7 +42,10 @@ export interface Scanned {
   readonly left: readonly PartitionId[];
   readonly isBuilding: boolean;
   readonly version: number;
-  /** The `heldType` for each type that the search expects. Older nodes leave it out. */
+  /**
+   * For each value type that the search expects, the type that the node's index actually holds (see
+   * `heldType`). Older nodes omit it.
+   */
   readonly types?: readonly (ValueType | null)[];
 }
 
@@ -146,7 +150,7 @@ export class Searches {
     }
   }
 
-  /** This node's part of a search. */
+  /** Runs a search on the requested partitions of this node, and returns the partial result. */
   async scan({ functionName, input, isWanted }: NodeRequest<Scan>): Promise<Scanned> {
     const { registry, platform, clusterNow } = this.#runtime;
     const { clock, timers } = platform;

@@ -1,4 +1,4 @@
-/** The members of `ctx` for the tasks of the entity that a turn runs on. */
+/** Implements the `ctx` members with which a handler manages its entity's tasks. */
 import { operationNotFound } from "../../definition/calling/handle.ts";
 import { checkKnownNames, didYouMean, quote } from "../../definition/checks/known-names.ts";
 import { isRecord } from "../../definition/checks/options.ts";
@@ -64,7 +64,7 @@ export function cancellation({ registry, clusterNow }: Runtime): TurnOperation {
   });
 }
 
-/** The code of a task, if this version has it. */
+/** Returns the implementation of the named task, if this version of the function defines it. */
 export function codeOf(
   { definition }: RegisteredFunction,
   name: string,

@@ -14,7 +14,10 @@ export interface RunName {
   readonly claim: string;
 }
 
-/** What a run has done since its last report. It has one report in flight at most. */
+/**
+ * A running task's report to the primary, with the changes since its last report. Each run has at
+ * most one report in flight.
+ */
 export interface Report extends RunName {
   /**
    * The report's sequence number, from 1, so that a report that arrives twice takes effect once.

@@ -1,7 +1,7 @@
 /**
- * One run of a task under one claim: sends what its code does to the primary, in order, and suspends it
- * when it only waits. A run that is over leaves its promises unsettled, because user code could catch an
- * exception.
+ * One execution of a task by the node that has claimed it. Sends the task's changes to the primary
+ * in order, and suspends the task when it is only waiting. A run that has ended leaves its promises
+ * pending, because user code could catch a rejection.
  */
 import { LatticeError } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
@@ -88,9 +88,10 @@ export class Run {
   }
 
   /**
-   * Records a change without waiting for it. That is safe because every later effect waits for `flush`,
-   * and it lets the end of one step share a commit with the beginning of the next.
-   * @throws LatticeError `overloaded` for an event, if too much is waiting
+   * Queues a change for the primary without waiting for its commit. This is safe because every
+   * later side effect waits for `flush`, and it lets the end of one step share a commit with the
+   * start of the next.
+   * @throws LatticeError `overloaded` if the change is an event and the queue is full
    */
   add(change: Change): void {
     if (this.isOver) return;
@@ -112,7 +113,7 @@ export class Run {
     });
   }
 
-  /** Resolves when `notes` has this notification, if it has been committed. */
+  /** Fetches the named notification from the primary into `notes`, if it has been committed. */
   async fetchNote(name: string): Promise<void> {
     const report = { ...this.name, number: 0, changes: [], awaited: [name] };
     for (const [, data] of await this.request(reportOperation, report)) this.notes.set(name, data);
@@ -154,7 +155,10 @@ export class Run {
     });
   }
 
-  /** Asks the primary until it answers. If the claim is lost, the run is dropped. */
+  /**
+   * Sends a request to the primary, retrying until it answers. If this run has lost its claim on
+   * the task, the run is dropped.
+   */
   request<Input, Answer>(
     operation: RequestName<Input, Answer | null>,
     input: NoInfer<Input>,

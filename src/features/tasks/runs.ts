@@ -1,4 +1,7 @@
-/** The tasks that run on this node, wherever their keys are led, and their heartbeats. */
+/**
+ * Manages the tasks running on this node, whichever node is their key's primary, and sends their
+ * heartbeats.
+ */
 import { LatticeError } from "../../model/error.ts";
 import { splitEntityName, type NodeId } from "../../model/ids.ts";
 import type { Runtime } from "../../runtime/feature.ts";
@@ -69,7 +72,9 @@ export class Runs {
     };
   }
 
-  /** Lets a run find out whether it still has its claim. */
+  /**
+   * Makes a running task report to the primary, so that it learns whether its claim is still valid.
+   */
   nudge(claim: string): void {
     void this.#runs.get(claim)?.flush();
   }

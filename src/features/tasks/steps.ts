@@ -1,4 +1,7 @@
-/** Runs the code of a task: its `task` object, whose members replay what is recorded and record the rest. */
+/**
+ * Runs a task's code and implements its `task` object, whose methods replay recorded results and
+ * record new ones.
+ */
 import { checkOptions, integer, milliseconds } from "../../definition/checks/options.ts";
 import type { Fail } from "../../definition/contexts.ts";
 import type { TaskError } from "../../definition/task-view.ts";
@@ -65,7 +68,10 @@ class Execution {
   readonly #names = new Set<string>();
   /** The errors thrown by `task.fail`, which are neither retried nor logged as bugs. */
   readonly #refusals = new WeakSet<object>();
-  /** The step whose body is on the stack. */
+  /**
+   * The name of the task step whose body is executing synchronously, if any. Used to detect nested
+   * steps.
+   */
   #inside: string | undefined;
 
   constructor(runtime: Runtime, run: Run, replay: Replay) {

@@ -59,7 +59,10 @@ class EntityWithTasks implements Job {
 interface Watched {
   readonly claim: Claim;
   silentCount: number;
-  /** The claim is not replaced before this time, because its task was in quarantine. */
+  /**
+   * The cluster time, in milliseconds, before which the task is not reassigned, because it was
+   * quarantined.
+   */
   keptUntil?: number;
 }
 

@@ -28,8 +28,9 @@ export class TaskMeter {
   }
 
   /**
-   * Times the code that awaits the promise which `settle` settles. Microtasks run in the order in which
-   * they were queued, so exactly that code runs between the two that read the clock.
+   * Calls `settle` to settle a promise, and times the code that resumes as a result. Microtasks run
+   * in the order in which they were queued, so exactly that code runs between the two microtasks
+   * that read the clock.
    */
   timeContinuation(settle: () => void): void {
     let beganAt = 0;

@@ -51,7 +51,10 @@ export class TaskTrigger implements Trigger {
   }
 }
 
-/** A turn without a handler: its trigger does the work. */
+/**
+ * Creates the operation for turns that only update task records. It has no handler: the turn's
+ * `TaskTrigger` makes the changes.
+ */
 export function taskRecordsTurn({ registry }: Runtime): TurnOperation {
   return draftOperation(registry, () => undefined);
 }
@@ -147,7 +150,10 @@ export class TaskTurns {
     return kept;
   }
 
-  /** Runs `onEnd`, whose commit removes the task: so it takes effect once. */
+  /**
+   * Runs an ended task's `onEnd` handler. The same commit removes the task, so the handler takes
+   * effect only once.
+   */
   async runOnEnd(entity: EntityName, ending: StoredTask): Promise<void> {
     const { token, start } = ending;
     const end = endOf(ending);

@@ -13,7 +13,7 @@ import { isSameTimer, type EntityTimer } from "../../state/envelope/timers.ts";
 const leaseRoundMs = 1_000;
 export const presentOperation: RequestName<readonly Holder[], readonly boolean[]> = "(present)";
 
-/** The id of a client, and that of its principal. */
+/** The holder of a `ctx.whileConnected` lease: a client id and the id of the client's principal. */
 type Holder = readonly [client: string, principal: string];
 
 interface Lease {
@@ -46,7 +46,10 @@ export class Leases {
     return this.#entities.size === 0;
   }
 
-  /** Takes the committed timers of an entity, and returns those that no client holds back. */
+  /**
+   * Updates an entity's leases from its committed timers, and returns the timers that may fire:
+   * those with no client lease, or an expired one.
+   */
   free(name: EntityName, timers: readonly EntityTimer[]): readonly EntityTimer[] {
     const known = this.#entities.get(name);
     if (known?.timers === timers && known.free !== undefined) return known.free;

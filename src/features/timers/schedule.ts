@@ -1,4 +1,4 @@
-/** The members of `ctx` for the timers of the entity that a turn runs on. */
+/** Implements the `ctx` members with which a handler manages its entity's timers. */
 import { operationNotFound } from "../../definition/calling/handle.ts";
 import {
   checkTimerId,
@@ -128,7 +128,7 @@ function set(turn: Turn, setting: TimerSetting): string {
   return setting.id;
 }
 
-/** The timers as users see them, the next one first. */
+/** Lists the timers of the turn's entity in their public form, earliest first. */
 function timersOf(turn: Turn, values: ValueCodec): readonly TimerView[] {
   return turn.draft!.timers.list().map((timer) => viewOf(timer, values));
 }

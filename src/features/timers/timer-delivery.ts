@@ -82,8 +82,9 @@ export class TimerDelivery {
   }
 
   /**
-   * Updates the committed timers of an entity that this node leads. Call it when the node starts to
-   * lead the entity, whenever they may have changed, and with none when it leads the entity no longer.
+   * Updates the committed timers of an entity that this node leads. Call it when the node becomes
+   * the entity's primary, whenever the timers may have changed, and with an empty list when it
+   * stops being the primary.
    */
   update(name: EntityName, timers: readonly EntityTimer[]): void {
     const all = this.#entities.get(name) ?? this.#newEntity(name, timers.length);
@@ -191,7 +192,7 @@ interface EntityTimers {
   readonly name: EntityName;
   /** The entity's timers, by id. */
   readonly pending: Map<string, Pending>;
-  /** Due timers that wait for another one of this entity, in order. */
+  /** The queue of due timers that are waiting for another timer of the same entity to finish. */
   readonly held: Pending[];
   isBusy: boolean;
   readonly due: (pending: Pending) => void;

@@ -1,4 +1,4 @@
-/** The turn that a due timer starts. */
+/** The turn that runs a timer's handler when the timer fires. */
 import { operationNotFound } from "../../definition/calling/handle.ts";
 import type { Caller } from "../../definition/contexts.ts";
 import { plainMetadata } from "../../model/call-metadata.ts";
@@ -39,11 +39,10 @@ export function callOfTimer(timer: EntityTimer): OwnCall {
 }
 
 /**
- * Takes the timer that started the turn out of the state, or moves it to its next period, before the
- * handler runs: the same commit then holds both. So after a crash before that commit the timer fires
- * again, and after it, it does not. Nothing has to be remembered about timers that have fired.
- *
- * @throws LatticeError `aborted` when the timer is gone or not due; `not_found` when its handler no
+ * Removes the timer that started the turn, or advances it to its next period, before the handler
+ * runs. This is committed together with the handler's changes, so the timer fires again only after
+ * a crash before that commit, and fired timers need not be remembered.
+ * @throws LatticeError `aborted` if the timer is gone or not due; `not_found` if its handler no
  *   longer exists
  */
 export function takeTimer(turn: Turn, services: TurnServices): void {

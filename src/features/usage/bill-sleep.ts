@@ -1,6 +1,6 @@
 /**
- * Bills the storage of a single node for the time between two of its processes. In a cluster there is no
- * such gap: the others take over the keys of a node that leaves, and bill them.
+ * Bills a standalone node's storage for the downtime between a stop and the next start. A cluster
+ * has no such gap: the other nodes take over a departing node's keys and bill them.
  */
 import { isFinal } from "../../membership/member.ts";
 import type { Runtime } from "../../runtime/feature.ts";

@@ -1,4 +1,4 @@
-/** Counters by function and principal. */
+/** Usage counters, per function and principal. */
 import type { UsageData } from "./usage-event.ts";
 
 export type Counters = {

@@ -1,4 +1,4 @@
-/** Hands events to their receiver, in order and at least once. */
+/** Delivers usage events to their receiver, in order and at least once. */
 import { fullJitterMs } from "../../model/back-off.ts";
 import type { Platform, Timer } from "../../platform/platform.ts";
 import type { UsageEvent } from "./usage-event.ts";

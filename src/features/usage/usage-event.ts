@@ -13,7 +13,9 @@ export interface UsageOptions {
   readonly everyMs?: number | undefined;
 }
 
-/** A CloudEvent: what one principal used of one function, on one node, in one window. */
+/**
+ * A CloudEvent that reports one principal's usage of one function, on one node, in one time window.
+ */
 export interface UsageEvent {
   readonly specversion: "1.0";
   readonly type: "latticework.usage";

@@ -1,4 +1,4 @@
-/** Appends events to a file, which several nodes of a machine may share. */
+/** Appends usage events to a file, which several nodes on one machine may share. */
 import { open } from "node:fs/promises";
 import path from "node:path";
 import { LatticeError } from "../../model/error.ts";

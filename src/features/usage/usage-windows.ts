@@ -68,8 +68,8 @@ export class UsageWindows {
   }
 
   /**
-   * Reports what was stored from `since` until this node started. Each day (UTC) gets a window of its
-   * own, so that a long sleep is divided between the periods of bills.
+   * Reports storage usage for the downtime from `since` until this node started. Each UTC day gets
+   * its own window, so that a long downtime is split between billing periods.
    */
   slept(since: number, stored: ReadonlyMap<string, number>): void {
     const tally = new Tally();

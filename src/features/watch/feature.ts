@@ -1,4 +1,6 @@
-/** Watches: the state of a key, or the result of a query, and then every change of it. */
+/**
+ * Watches: sends a subscriber a key's state or a query's result, followed by updates as it changes.
+ */
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Hooks } from "../../runtime/hooks.ts";
 import { WatchServer } from "./watch-server.ts";

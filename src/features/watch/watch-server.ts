@@ -1,7 +1,7 @@
 /**
- * Serves watches: keeps their table, reads what they watch from the store, runs watched queries as
- * ordinary query turns, and once per tick sends each watcher what it lacks. A client that reads too
- * slowly skips intermediate values.
+ * Serves watches: tracks subscriptions, reads watched state from the store, runs watched queries as
+ * ordinary query turns, and updates each watcher once per tick. A client that reads too slowly
+ * skips intermediate values.
  */
 import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
 import { noBytes } from "../../model/empty.ts";
@@ -46,7 +46,7 @@ const messagesAtOnce = 128;
 /** How many watch requests are processed before yielding to calls. */
 const arrivalsAtOnce = 64;
 
-/** Answers a watched query in place of a turn. */
+/** A function that computes a watched query's result directly, instead of running a query turn. */
 export type QueryRunner = (selection: Selection) => Promise<QueryOutcome>;
 
 type WatchNews = SnapshotMessage | ChangeMessage | WatchEndMessage;

@@ -1,6 +1,6 @@
 /**
- * Deletes a key of a function that was removed, which no handler can reach. It imports an empty state
- * over the key, so primaries of every version can do it.
+ * Deletes a key whose function has been removed, so that no handler can delete it. It overwrites
+ * the key by importing an empty state, which primaries of every version support.
  */
 import { isRecord } from "../../definition/checks/options.ts";
 import { adoptOperation, type AdoptInput } from "../../features/backup/adopt-operation.ts";

@@ -1,4 +1,4 @@
-/** The keys of a partition that this node leads, as lines of JSON. */
+/** Exports the keys of a partition that this node leads, as JSON Lines. */
 import type { PartitionId } from "../../model/ids.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
 import type { ReadOptions } from "../../features/backup/read-partition.ts";

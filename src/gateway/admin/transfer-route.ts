@@ -131,7 +131,7 @@ export function importLines(node: LatticeNode, request: AdmittedRequest): Promis
 /** Imports one line and returns the outcome, or `undefined` if the line is not to be counted. */
 type Apply = (text: string) => Promise<Adoption | undefined>;
 
-/** Applies each line of a request's body. */
+/** Imports each line of a request's body with `apply`, and returns a summary of the outcomes. */
 export async function writeLines(
   node: LatticeNode,
   { http }: AdmittedRequest,

@@ -116,7 +116,11 @@ function verifier(key: JwtKey, rules: JWTVerifyOptions, library: typeof jose): V
   return (token) => keys.verify(token, rules);
 }
 
-/** @throws LatticeError `unavailable` if a token will be accepted soon */
+/**
+ * Throws a retryable error if a token that is not yet valid will become valid soon.
+ * @param acceptedFromS when the token becomes valid, in seconds since the epoch
+ * @throws LatticeError `unavailable`
+ */
 function checkNotEarly(acceptedFromS: number): void {
   const waitS = Math.max(1, Math.ceil(acceptedFromS - wallNow() / 1_000));
   if (!(waitS <= earlyRetrySMax)) return;

@@ -2,7 +2,10 @@
 import { invalid } from "../../definition/checks/options.ts";
 import { publicKeyOf } from "../../platform/node/public-key.ts";
 
-/** The address of a key set, a key object, or the bytes of a shared secret. */
+/**
+ * The key for verifying JWTs: the URL of a key set (JWKS), a key object, or the bytes of a shared
+ * secret.
+ */
 export type JwtKey = URL | { readonly type: "private" | "public" | "secret" } | Uint8Array;
 
 /**

@@ -25,7 +25,10 @@ export async function survey<T extends Topic>(
   return new Map((await Promise.all(asked)).flat());
 }
 
-/** The members that are missing from a survey. A dead one has nothing left to report. */
+/**
+ * Returns the ids of the members that did not answer a request for reports. Dead members are
+ * excluded, since they have nothing to report.
+ */
 export function notReported(node: LatticeNode, answers: ReadonlyMap<string, unknown>): string[] {
   return membersOf(node)
     .filter(({ id, status }) => status !== "dead" && !answers.has(id))

@@ -1,4 +1,7 @@
-/** Which versions run, and what is left of an upgrade. */
+/**
+ * Reports which Latticework versions the nodes run, and what remains to be done to finish an
+ * upgrade.
+ */
 import type { NodeStatus } from "../../node/status.ts";
 import { unlockedBy } from "../../runtime/cluster/cluster-format.ts";
 import { formatAt, newestFormat } from "../../runtime/cluster/format-stage.ts";
@@ -9,7 +12,7 @@ import type { Survey } from "./survey.ts";
 
 const command = ["upgrade", "finish"];
 
-/** Version 0.1.0 does not report its version. */
+/** Returns a node's Latticework version. The default is 0.1.0, which did not report its version. */
 export function versionOf({ version = "0.1.0" }: NodeStatus): string {
   return version;
 }

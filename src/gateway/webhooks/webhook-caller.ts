@@ -68,8 +68,8 @@ export class WebhookCaller {
   };
 
   /**
-   * Waits for the calls that `handle` did not await, and fails if one of them does: a provider that
-   * gets a 200 never sends the event again.
+   * Waits for the calls that the webhook's `handle` did not await, and rejects if any of them
+   * fails, because a provider that gets a 200 never resends the event.
    */
   async finish(): Promise<void> {
     for (const call of this.#calls) if (!call.isAwaited || !this.#ended.has(call)) await call;

@@ -1,4 +1,4 @@
-/** A webhook in the OpenAPI document. */
+/** Builds a webhook's entry in the OpenAPI document. */
 import type { Json } from "../openapi-schemas.ts";
 
 /** Returns the OpenAPI paths of one webhook. @param problem the response for failures */

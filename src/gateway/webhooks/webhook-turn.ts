@@ -1,4 +1,7 @@
-/** One request to a webhook, as a turn without state: `verify`, then `handle`, then the answer. */
+/**
+ * Processes one webhook request as a stateless turn: runs `verify`, then `handle`, then builds the
+ * response.
+ */
 import { webhookOf, type Webhook, type WebhookRequest } from "../../definition/webhook.ts";
 import { DataError } from "../../model/data-error.ts";
 import { LatticeError } from "../../model/error.ts";
@@ -110,7 +113,10 @@ async function reasonToRefuse(
   }
 }
 
-/** Allows the sender to deliver: "HTTP 1.1 Web Hooks for Event Delivery" of CloudEvents, 4.2. */
+/**
+ * Builds the handshake response that permits a CloudEvents sender to deliver events ("HTTP 1.1 Web
+ * Hooks for Event Delivery", section 4.2).
+ */
 function consentTo(request: WebhookRequest): HttpAnswer {
   const headers = {
     allow: "GET, POST",

@@ -1,6 +1,7 @@
 /**
- * The messages of `y-websocket` (https://github.com/yjs/y-protocols/blob/master/PROTOCOL.md). The package
- * y-protocols reads them only into a document, which a node that passes them on does not have.
+ * Encodes and decodes `y-websocket` messages
+ * (https://github.com/yjs/y-protocols/blob/master/PROTOCOL.md). The y-protocols package can only
+ * read them into a Yjs document, which a forwarding node does not have.
  */
 import { ByteReader } from "../../codec/byte-reader.ts";
 import { ByteWriter } from "../../codec/byte-writer.ts";
@@ -60,8 +61,8 @@ export function denialOf(reason: string): Uint8Array {
 }
 
 /**
- * An update by which a client's document remembers its id, wherever it is stored: one collected item of a
- * client with that id.
+ * Builds a Yjs update that embeds the document's id in a client's copy, wherever that is stored. It
+ * holds one garbage-collected item whose Yjs client id is `documentId`.
  *
  *     clients (1) · items (1) · client · from (0) · type (0: collected) · length (1) · deletes (0)
  */

@@ -1,4 +1,7 @@
-/** `/yjs/{function}/{key}`: lets `y-websocket` clients in, on any node. */
+/**
+ * The route `/yjs/{function}/{key}`, which accepts connections from `y-websocket` clients on any
+ * node.
+ */
 import type { AskDocument } from "../../client/documents/document-link.ts";
 import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
 import { documentsOf } from "../../features/documents/editing.ts";

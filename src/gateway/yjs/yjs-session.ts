@@ -1,4 +1,7 @@
-/** One `y-websocket` client: its messages become those of a `DocumentLink`, and back. */
+/**
+ * The session of one `y-websocket` client: translates between its messages and those of a
+ * `DocumentLink`.
+ */
 import {
   DocumentLink,
   type AskDocument,

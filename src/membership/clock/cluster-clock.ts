@@ -21,9 +21,15 @@ import {
   type HybridTime,
 } from "../../model/time.ts";
 
-/** Clocks further apart than this are wrong, not merely inexact. */
+/**
+ * The maximum tolerated clock skew between nodes. Beyond it, a clock counts as wrong rather than
+ * just imprecise.
+ */
 export const clockSkewMsMax = 5_000;
-/** How much faster or slower than real time the clock runs while it is corrected. */
+/**
+ * The rate at which the cluster clock is gradually corrected, in milliseconds per millisecond of
+ * real time.
+ */
 export const slewMsPerMs = 0.001;
 /**
  * Clock readings with a longer round trip are ignored: a reading may be off by half its round trip.
@@ -153,9 +159,9 @@ interface Sample {
 }
 
 /**
- * The offsets of other members' clocks from the monotonic clock of this process, and their median. A
- * reading was taken somewhere between question and answer, so half the round trip is both the
- * correction and the possible error (Cristian 1989).
+ * Tracks the offsets of other members' clocks from this process's monotonic clock, and their
+ * median. A remote clock is read at some point between ping and reply, so half the round trip is
+ * both the correction and the error bound (Cristian 1989).
  */
 class ClockSamples {
   /** The most accurate clock sample of each other member. */

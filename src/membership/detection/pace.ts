@@ -11,7 +11,7 @@
  * because the suspicion timeout is a multiple of it.
  */
 export const probeIntervalMs = 1000;
-/** The least time that a probe waits for the direct answer. */
+/** The minimum time that a probe waits for its target to answer a direct ping. */
 const timeoutMsMin = 500;
 /**
  * The cap on a healthy node's probe timeout. Without it, late answers from one stalled member would
@@ -60,7 +60,7 @@ export class Pace {
     return probeIntervalMs * (this.#health + 1);
   }
 
-  /** How long to wait for the direct answer before helpers are asked. */
+  /** How long a probe waits for its target's ack before asking other members to ping the target. */
   get timeoutMs(): number {
     return this.#healthyTimeoutMs * (this.#health + 1);
   }

@@ -59,7 +59,10 @@ interface ProberParts {
 
 export class Prober {
   readonly #parts: ProberParts;
-  /** Members whose link was lost: probed before their turn. Bounded by the table. */
+  /**
+   * The members to probe out of turn because their connection was lost. Bounded by the size of the
+   * member table.
+   */
   readonly #urgent = new Set<NodeId>();
   #current: Probe | undefined;
   #nextAt: number;
@@ -74,7 +77,9 @@ export class Prober {
     this.#nextAt = firstAt;
   }
 
-  /** When the running probe needs a decision; Infinity without one. */
+  /**
+   * When the current probe's direct or indirect ping times out; `Infinity` if no probe is running.
+   */
   get verdictDueAt(): number {
     const probe = this.#current;
     if (probe === undefined) return Infinity;
@@ -120,7 +125,10 @@ export class Prober {
     });
   }
 
-  /** An ack that may belong to the running probe, from its target or through a helper. */
+  /**
+   * Handles an ack, sent directly or relayed by another member. If it matches the current probe,
+   * the probe succeeds.
+   */
   ack(from: NodeId, sequence: number, now: number): void {
     const probe = this.#current;
     if (probe?.sequence !== sequence) return;

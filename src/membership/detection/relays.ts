@@ -1,6 +1,6 @@
 /**
- * Probes made for others. The helper passes an answer on; without one it sends a nack, which shows
- * the asker that its own connections work.
+ * Indirect probes, in which this node pings a member on another node's behalf. It forwards the ack,
+ * or sends a nack if there is none, which shows the requester that its own connections work.
  */
 import type { NodeId } from "../../model/ids.ts";
 import type { EffectSink } from "../effects.ts";

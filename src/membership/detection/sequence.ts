@@ -1,6 +1,6 @@
 /**
- * Numbers pings, so that an ack finds its probe or relay. Starts at 1: 0 marks pings whose ack
- * nobody waits for.
+ * Generates sequence numbers for pings, so that an ack can be matched to its direct or indirect
+ * probe. Starts at 1, because 0 marks a ping whose ack is not awaited.
  */
 export class Sequence {
   #last = 0;

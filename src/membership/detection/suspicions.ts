@@ -27,7 +27,10 @@ interface Suspicion {
    * small to give them.
    */
   readonly needed: number;
-  /** The first accuser, then those who confirmed; at most `needed + 1`. */
+  /**
+   * The nodes that suspect the member: the original accuser, then up to `needed` that confirmed the
+   * suspicion.
+   */
   readonly accusers: NodeId[];
   dueAt: number;
 }

@@ -1,8 +1,9 @@
 /**
- * Decides what is due: failed probes, ended suspicions, hard evidence. After a stall of this
- * process, Node runs expired timers before it reads sockets, so the answer that clears a member may
- * have arrived but not been read. A late verdict is therefore postponed once, until sockets have
- * been read ("drain first"). Without this, healthy nodes are declared dead.
+ * Makes the failure detector's decisions when they fall due: on failed probes, expired suspicions
+ * and hard evidence of a death. After this process stalls, Node.js runs expired timers before it
+ * reads sockets, so a reply that proves a member alive may still be unread. An overdue decision is
+ * therefore postponed once, until sockets have been read ("drain first"). Otherwise healthy nodes
+ * would be declared dead.
  */
 import type { EffectSink } from "../effects.ts";
 import type { HardEvidence } from "./hard-evidence.ts";
@@ -12,8 +13,8 @@ import type { Statements } from "../statements.ts";
 import type { Suspicions } from "./suspicions.ts";
 
 /**
- * A verdict that comes later than this shows that this process itself stalled. Raising it lets short
- * stalls cause false verdicts.
+ * How late a failure detector timeout may fire before this process assumes that it stalled itself,
+ * and reads its sockets before deciding. A higher value lets short stalls cause false accusations.
  */
 const latenessMsMax = 50;
 

@@ -1,8 +1,8 @@
 /**
- * Finds other members: dials the join addresses while this node knows nobody, and from then on, now
- * and then, a join address or a dead member. Without that, the two sides of a partition would
- * declare each other dead and never meet again (ringpop's healer). The number of dials does not
- * grow with the cluster.
+ * Finds other members. While this node knows none, it dials the join addresses; afterwards it
+ * occasionally dials a join address or a dead member. Otherwise the two sides of a network
+ * partition would declare each other dead and never reconnect (ringpop's healer). The number of
+ * dials does not grow with the cluster.
  */
 import { randomBelow, type Random } from "../../model/random.ts";
 import type { EffectSink } from "../effects.ts";

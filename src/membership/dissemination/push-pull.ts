@@ -81,7 +81,7 @@ export class PushPull {
     sink.send(partner, { type: "digest", digest: table.digest, reply: true });
   }
 
-  /** Whether a comparison with the member began a moment ago. */
+  /** Whether a comparison of member tables with `partner` began less than `comparePauseMs` ago. */
   isRecent(partner: NodeId, now: number): boolean {
     const open = this.#open.get(partner);
     return open !== undefined && now - open.startedAt < comparePauseMs;

@@ -1,12 +1,15 @@
 /**
- * How many statements fit into one message, by upper estimates of their size on the wire: this layer
- * does not encode, but must keep its messages within one control frame.
+ * Works out how many membership updates fit into one message, from upper bounds on their encoded
+ * size. This layer does not encode messages, but must keep each within one control frame.
  */
 import { utf8Length } from "../../codec/utf8.ts";
 import { limits } from "../../model/limits.ts";
 import type { MemberUpdate } from "../../wire/membership-messages.ts";
 
-/** What a message needs besides its statements: type, sequence, target, frame header. */
+/**
+ * The bytes reserved in a message for everything but its membership updates: type, sequence number,
+ * target and frame header.
+ */
 const overheadBytes = 384;
 /** An upper bound on the size of one member statement without its strings. */
 const fixedBytes = 50;
@@ -27,7 +30,10 @@ export class MessageRoom {
   }
 }
 
-/** Cuts a list into messages; one empty message for an empty list. */
+/**
+ * Splits membership updates into batches that each fit into one message. An empty list gives one
+ * empty batch.
+ */
 export function splitStatements(
   statements: readonly MemberUpdate[],
 ): readonly (readonly MemberUpdate[])[] {

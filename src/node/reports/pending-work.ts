@@ -1,4 +1,7 @@
-/** What a key has yet to do, as its primary reports it: tasks, timers, expiry and sends. */
+/**
+ * Reports a key's pending work, as seen by its primary: tasks, timers, expiry and undelivered
+ * sends.
+ */
 import type { TaskView } from "../../definition/task-view.ts";
 import { tasksOf } from "../../features/tasks/stored-task.ts";
 import { LatticeError } from "../../model/error.ts";

@@ -1,4 +1,6 @@
-/** One page of the refused sends that a node keeps, oldest first. */
+/**
+ * Lists the refused sends (failed outbox calls) stored on a node, a page at a time, oldest first.
+ */
 import { failedSendsFeature } from "../../features/failed-sends/feature.ts";
 import type { EntityName } from "../../model/ids.ts";
 import type { Principal } from "../../model/principal.ts";

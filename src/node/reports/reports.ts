@@ -1,6 +1,6 @@
 /**
- * What nodes ask each other on behalf of operators, so that one of them can show the whole cluster.
- * The node that asks has checked the grants.
+ * The reports that one node collects from the others to show an operator the whole cluster. The
+ * requesting node has already checked the operator's permissions.
  */
 import { valueToJson } from "../../codec/value-json.ts";
 import type { FailingHandler } from "../../runtime/metering/handler-failures.ts";

@@ -49,7 +49,10 @@ export function refusedSendOf(
   return { sender, ...sendOf(send, withInput), code: send.code, message: send.message };
 }
 
-/** The beginning of an encoded input as JSON; "" for none. */
+/**
+ * Formats a call's encoded input for display: truncated JSON, only its size if it is large, or ""
+ * if there is none.
+ */
 export function inputText(input: Uint8Array): string {
   if (input.length === 0) return "";
   if (input.length > inputBytesMax) return `(${input.length.toLocaleString("en-US")} bytes)`;

@@ -7,7 +7,10 @@ import { randomFrom } from "../seeded-random.ts";
 import { uniqueIds } from "../unique-ids.ts";
 import { consoleLogger } from "./console-logger.ts";
 
-/** Browsers run a `setTimeout` above 2^31 − 1 ms at once; longer delays are slept in pieces. */
+/**
+ * The longest delay passed to one `setTimeout`. Longer delays are split, because browsers fire a
+ * timeout above 2^31 − 1 ms at once.
+ */
 const longestSleepMs = 2 ** 20 * 1000;
 
 export function browserPlatform(): Platform {

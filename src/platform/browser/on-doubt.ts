@@ -6,10 +6,13 @@
  */
 import type { Timer, Timers } from "../platform.ts";
 
-/** Interval between checks of connections that seem to work. */
+/** The interval between liveness checks of a page's apparently healthy connections. */
 export const lookEveryMs = 15_000;
 
-/** The part of `window` and `document` that is used here; the types of Node.js have neither. */
+/**
+ * The event listener methods of `window` and `document`, declared here because the Node.js types
+ * have neither global.
+ */
 interface EventSource {
   addEventListener?(type: string, run: () => void): void;
   removeEventListener?(type: string, run: () => void): void;
@@ -19,7 +22,10 @@ export interface Page extends EventSource {
   readonly document?: EventSource & { readonly visibilityState?: string };
 }
 
-/** Calls `look` whenever connections may have died unnoticed; returns a function that stops it. */
+/**
+ * Calls `look` whenever connections may have died unnoticed: periodically, and when the page
+ * becomes visible or comes back online. Returns a function that stops the calls.
+ */
 export function onDoubt(
   look: () => void,
   timers: Pick<Timers, "after">,

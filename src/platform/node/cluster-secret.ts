@@ -20,7 +20,7 @@ export interface ProofFacts {
   /** The nonce of the side that opened the connection. */
   readonly dialling: string;
   readonly accepting: string;
-  /** Key material of the TLS session (RFC 9266); empty without TLS. */
+  /** The TLS channel binding (RFC 9266), which ties a proof to one session; empty without TLS. */
   readonly channel: Uint8Array;
 }
 
@@ -43,12 +43,18 @@ export class ClusterSecret {
     return randomBytes(nonceBytes).toString("base64url");
   }
 
-  /** One proof for each secret, because this side does not know which of them the other has. */
+  /**
+   * Returns HMACs that prove knowledge of the cluster secret: one for each configured secret,
+   * because the peer may have any of them.
+   */
   prove(role: LinkRole, facts: ProofFacts): readonly string[] {
     return this.#keys.map((key) => digest(key, role, facts).toString("base64url"));
   }
 
-  /** Whether the other side, in its `role`, knows one of the secrets. */
+  /**
+   * Whether the peer's `proofs` show that it knows one of the cluster secrets. `role` is the peer's
+   * side of the connection.
+   */
   isProven(role: LinkRole, facts: ProofFacts, proofs: readonly string[]): boolean {
     if (!noncePattern.test(facts.dialling) || !noncePattern.test(facts.accepting)) return false;
     const given = proofs.map((proof) => Buffer.from(proof, "base64url"));

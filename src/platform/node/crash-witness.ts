@@ -1,4 +1,7 @@
-/** Leaves evidence in a file that tells a crash of this process from a power cut or a plain kill. */
+/**
+ * Records evidence in a file, so that a crash of this process can later be distinguished from a
+ * power cut or a plain kill.
+ */
 import { writeFileSync } from "node:fs";
 import { getHeapStatistics } from "node:v8";
 import { Worker } from "node:worker_threads";
@@ -34,7 +37,7 @@ const threadCode = `
     if (text !== written) process.getBuiltinModule("fs").writeFileSync(file, (written = text));
   }, ${beatMs});`;
 
-/** The memory that this process occupies. */
+/** The resident set size of this process, in bytes. */
 export function residentBytes(): number {
   return process.memoryUsage.rss();
 }

@@ -5,7 +5,7 @@ export interface ExitGuard {
    * Decides whether `process.exit` throws `call` instead of exiting. Its stack shows the caller.
    */
   readonly refuses: (call: Error) => boolean;
-  /** Gets each error that would have ended the process. */
+  /** Called with each error that would otherwise have ended the process. */
   readonly survived: (error: unknown) => void;
 }
 

@@ -1,4 +1,6 @@
-/** Reads the size of the heap before and after asynchronous callbacks. */
+/**
+ * Measures what asynchronous callbacks allocate, by reading the heap size before and after each.
+ */
 import { createHook } from "node:async_hooks";
 import { getHeapStatistics } from "node:v8";
 import type { AllocationMeter } from "../allocation-meter.ts";

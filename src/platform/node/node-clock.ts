@@ -2,7 +2,10 @@
 import { performance } from "node:perf_hooks";
 import type { Clock } from "../platform.ts";
 
-/** The clocks of this thread. */
+/**
+ * The real clock in Node.js: monotonic time, wall time, and the busy time of this thread's event
+ * loop.
+ */
 export const nodeClock: Clock = {
   now: () => performance.now(),
   wallNow: () => Date.now(),

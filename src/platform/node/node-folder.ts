@@ -1,6 +1,6 @@
 /**
- * A folder of the file system. The calls of `node:fs` run in the threads of libuv, so no disk ever
- * blocks the event loop.
+ * Implements `Folder` on the real file system. The `node:fs` calls run in libuv's thread pool, so
+ * disk I/O never blocks the event loop.
  */
 import { mkdir, open, readdir, rename, rm, stat, statfs, type FileHandle } from "node:fs/promises";
 import { constants } from "node:fs";

@@ -9,7 +9,7 @@ const resolutionMs = 10;
 const nanosecondsPerMs = 1e6;
 
 export interface NodeLoopDelay extends LoopDelay {
-  /** Stops sampling. */
+  /** Stops sampling the event-loop delay. */
   close(): void;
 }
 

@@ -1,4 +1,4 @@
-/** How much of its memory the process uses. */
+/** Measures the process's memory usage as a fraction of its heap or container limit. */
 import { getHeapSpaceStatistics, getHeapStatistics } from "node:v8";
 import type { MemoryGauge } from "../platform.ts";
 import { containerBytesMax } from "./heap-limit.ts";

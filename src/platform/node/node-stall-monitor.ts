@@ -1,9 +1,11 @@
 /**
- * A worker thread watches a counter that a timer of the main thread raises. While the counter stands
- * still, the thread calls into the main thread through V8's inspector, which interrupts loops and
- * regular expressions, though not native code such as `pbkdf2Sync`. No port is opened.
+ * Detects a blocked event loop. A worker thread watches a counter that a timer on the main thread
+ * increments. When the counter stops, the worker calls into the main thread through V8's inspector,
+ * which interrupts loops and regular expressions, though not native code such as `pbkdf2Sync`. No
+ * port is opened.
  *
- * The thread counts its own ticks and reads no clock, so a suspended process has no stall.
+ * The worker counts its own ticks instead of reading a clock, so suspending the process does not
+ * count as a stall.
  */
 import { createRequire } from "node:module";
 import { clearInterval, setInterval } from "node:timers";

@@ -13,7 +13,10 @@ const stderrDescriptor = 2;
 export interface PinoLoggerOptions {
   /** The lowest level that is logged. @default "info" */
   readonly level?: LogLevel | "silent";
-  /** Where lines go, for tests. @default stderr, written synchronously */
+  /**
+   * The destination of log lines, which tests can override.
+   * @default stderr, written synchronously
+   */
   readonly stream?: DestinationStream;
 }
 
@@ -38,13 +41,13 @@ function wrap(root: Pino): Logger {
   };
 }
 
-/** How long to wait for a slow reader of a pipe. */
+/** How long to wait before retrying a log write to a full pipe. */
 const pipeWaitMs = 10;
 const pipeWaits = 5;
 
 /**
- * Writes whole lines, or throws. pino's own stream buffers everything that it could not write,
- * without a limit.
+ * A log destination that writes each line in full, or throws. It replaces pino's own stream, which
+ * buffers unwritten output without limit.
  */
 class LineWriter implements DestinationStream {
   readonly #descriptor: number;

@@ -16,7 +16,10 @@ import path from "node:path";
 export interface ProcessorSources {
   /** The number of processors before quotas apply. @default os.availableParallelism() */
   readonly available?: number;
-  /** Names the control groups of this process. @default "/proc/self/cgroup" */
+  /**
+   * The path of the file that lists this process's control groups.
+   * @default "/proc/self/cgroup"
+   */
   readonly groupsFile?: string;
   /** Where control groups are mounted. @default "/sys/fs/cgroup" */
   readonly mount?: string;

@@ -1,6 +1,9 @@
 import { createPublicKey, type KeyObject } from "node:crypto";
 
-/** The public key of a PEM text with a key or a certificate. @throws Error for anything else */
+/**
+ * Extracts the public key from a PEM-encoded key or certificate.
+ * @throws Error if `pem` is neither
+ */
 export function publicKeyOf(pem: string): KeyObject {
   return createPublicKey(pem);
 }

@@ -1,4 +1,7 @@
-/** Time for helpers such as `jwtAuth`, which users create before there is a node with a platform. */
+/**
+ * Access to real time for helpers such as `jwtAuth`, which users create before a node and its clock
+ * exist.
+ */
 import { setTimeout } from "node:timers/promises";
 
 /** Milliseconds since the epoch. */

@@ -1,6 +1,6 @@
 /**
- * The real functions of Node's event loop, even if a test runner has replaced the globals or has
- * none.
+ * Node's real scheduling functions, which work even if a test runner has faked or removed the
+ * globals.
  */
 export { nextTick } from "node:process";
 export { setImmediate } from "node:timers";

@@ -17,7 +17,7 @@ export class VirtualDisk {
   readonly root = new StoredFolder();
   /** The current holder of the disk's lock, if any. */
   holder: { readonly process: VirtualNode } | undefined;
-  /** How long a write or sync takes at most. */
+  /** The maximum duration of a simulated disk write or sync, in milliseconds. */
   callMsMax = 2;
   bytesMax = Infinity;
   /** An error code to inject, such as `EROFS`. While set, every operation that it affects fails. */

@@ -4,7 +4,10 @@
  */
 import type { Timer } from "../platform.ts";
 
-/** The owner of an event decides when it runs: a paused node holds it back. */
+/**
+ * The simulated node that an event belongs to. It runs the event when due, or holds it back while
+ * paused.
+ */
 export interface EventOwner {
   dispatch(event: VirtualEvent): void;
 }
@@ -44,7 +47,10 @@ export class VirtualEvent implements Timer {
 /** Cancelled events are swept only from heaps of at least this length. */
 const sweepLengthMin = 256;
 
-/** A binary heap. Cancelled events stay until they reach the top or make up half of it. */
+/**
+ * A binary heap of simulated events, earliest first. Cancelled events stay until they reach the top
+ * or make up half of the heap.
+ */
 export class VirtualEventHeap {
   #events: VirtualEvent[] = [];
   #cancelledCount = 0;

@@ -28,7 +28,7 @@ import type { VirtualEvent } from "./virtual-event.ts";
 /** A simulated node slowed by a factor f spends (f − 1) times this duration on every callback. */
 export const slowCallbackMs = 0.125;
 
-/** What a node needs from virtual time. */
+/** The simulator's clock and scheduler, as used by a simulated node. */
 export interface NodeSchedule {
   readonly now: number;
   readonly wallNow: number;
@@ -40,7 +40,10 @@ export interface NodeSchedule {
 
 export interface VirtualNodeOptions {
   readonly random: Random;
-  /** Separate random numbers for ids of traces, so that tracing a call changes nothing else. */
+  /**
+   * A separate random number generator for trace ids, so that tracing a call does not change the
+   * rest of the simulation.
+   */
   readonly traceRandom: Random;
   readonly logger: Logger;
   /** What the monotonic clock shows at virtual time 0. */
@@ -62,8 +65,8 @@ export class VirtualNode implements NodePlatform {
   readonly clock: Clock;
   readonly timers: Timers;
   /**
-   * Timers whose callbacks count as arriving input: networks deliver through them. After a pause
-   * they run after all ordinary timers.
+   * The timers through which simulated I/O, such as network messages, reaches the node. After a
+   * pause, their callbacks run after those of all ordinary timers.
    */
   readonly input: Timers;
   readonly random: Random;
@@ -147,17 +150,23 @@ export class VirtualNode implements NodePlatform {
     this.#pass = [];
   }
 
-  /** From now on every callback takes (factor − 1) × `slowCallbackMs`. 1 is full speed. */
+  /**
+   * Slows the simulated node down: every callback now takes (factor − 1) × `slowCallbackMs`. A
+   * factor of 1 restores full speed.
+   */
   slow(factor: number): void {
     this.#callbackMs = (Math.max(1, factor) - 1) * slowCallbackMs;
   }
 
-  /** The wall clock steps by `byMs`, which may be negative; the monotonic clock does not notice. */
+  /** Shifts the wall clock by `byMs`, which may be negative. The monotonic clock is unaffected. */
   jumpWallClock(byMs: number): void {
     this.#wallOffsetMs += byMs;
   }
 
-  /** @internal Called by virtual time when an event of this node is due. */
+  /**
+   * @internal Runs a due event of this simulated node, or queues it while the node is paused or
+   *   busy.
+   */
   dispatch(event: VirtualEvent): void {
     if (this.#state === "stopped") return;
     if (this.#state === "paused" || this.#isWakeScheduled) {
@@ -183,7 +192,10 @@ export class VirtualNode implements NodePlatform {
     });
   }
 
-  /** Runs one held event; the next one gets its own wake-up, so that promises settle in between. */
+  /**
+   * Runs one event that was queued while the node was paused or busy. The next is scheduled
+   * separately, so that promises settle in between.
+   */
   #wake(): void {
     this.#isWakeScheduled = false;
     if (this.#state !== "running") return;

@@ -20,8 +20,8 @@ import { VirtualEvent, VirtualEventHeap } from "./virtual-event.ts";
 import { VirtualNode } from "./virtual-node.ts";
 
 /**
- * Times are multiples of 1/1024 ms, so that sums and differences of them are exact: a timer for
- * `dueAt − now()` finds the clock at `dueAt`, not a rounding error before it.
+ * The resolution of virtual time. Multiples of 1/1024 ms add and subtract exactly, so a timer set
+ * for `dueAt − now()` fires at `dueAt`, not a rounding error earlier.
  */
 const ticksPerMs = 1024;
 /**
@@ -31,7 +31,10 @@ const ticksPerMs = 1024;
 const eventsPerTurn = 1024;
 /** The number of real event-loop turns for which an idle simulation waits for outside work. */
 const idleTurnsMax = 64;
-/** Monotonic clocks of nodes start up to this far apart, so that comparing them fails visibly. */
+/**
+ * The maximum random offset of a simulated node's monotonic clock. Offsets expose code that wrongly
+ * compares the clocks of different nodes.
+ */
 const originMsMax = 1_000_000;
 /** A simulation counts as stuck after this many callbacks without virtual time advancing. */
 const stepsPerInstantMax = 1_000_000;
@@ -39,7 +42,7 @@ const settledLimitMs = 600_000;
 const noLimit = Number.POSITIVE_INFINITY;
 
 export interface VirtualTimeOptions {
-  /** The number that makes the run repeatable. */
+  /** The simulation's random seed. The same seed reproduces the same run. */
   readonly seed: number;
   /** What wall clocks show at virtual time 0. @default 2026-01-01T00:00:00Z */
   readonly startWallMs?: number | undefined;
@@ -52,7 +55,10 @@ export interface RunOptions {
   readonly condition?: (() => boolean) | undefined;
 }
 
-/** Why a run ended: `idle` means that no event is left. */
+/**
+ * Why a simulation run ended: its condition was met, its time limit was reached, or no event was
+ * left (`idle`).
+ */
 export type RunOutcome = "condition" | "time" | "idle";
 
 interface Goal {
@@ -126,8 +132,9 @@ export class VirtualTime {
   }
 
   /**
-   * A new process with its own platform. Names may repeat (a restarted node): its random numbers
-   * depend on the seed, the name and the number of earlier nodes.
+   * Creates a simulated process with its own platform. A name may be reused, as for a restarted
+   * node. The process's random numbers depend on the seed, the name and the number of earlier
+   * nodes.
    */
   node(name: string, logger: Logger = silentLogger): VirtualNode {
     const label = `${name}#${this.#nodeCount++}`;
@@ -138,9 +145,10 @@ export class VirtualTime {
   }
 
   /**
-   * Runs events, and lets promises settle after each, until a condition holds, a time is reached or
-   * no event is left (`idle`, even before a time limit, if there is a condition). Rejects with
-   * whatever an event throws. Several runs can be active at once.
+   * Runs simulated events, letting promises settle after each, until the condition is met,
+   * `untilAt` is reached or no event is left. If events run out, a run with a condition ends as
+   * `idle` without advancing to `untilAt`. Rejects with whatever an event throws. Several runs can
+   * be active at once.
    */
   run(options: RunOptions = {}): Promise<RunOutcome> {
     return new Promise((resolve, reject) => {
@@ -153,7 +161,7 @@ export class VirtualTime {
     });
   }
 
-  /** Runs for `ms` of virtual time. */
+  /** Runs the simulation for `ms` milliseconds of virtual time. */
   async sleep(ms: number): Promise<void> {
     await this.run({ untilAt: this.#now + ms });
   }
@@ -164,9 +172,9 @@ export class VirtualTime {
   }
 
   /**
-   * Runs until `promise` has settled and returns its result.
-   * @throws `failed_precondition` if no event is left, or `limitMs` (default ten minutes) of
-   *   virtual time have passed: then it waits for something outside the simulation.
+   * Runs the simulation until `promise` settles, and returns its result.
+   * @throws `failed_precondition` if events run out, or `limitMs` (default ten minutes) of virtual
+   *   time pass first, which suggests that the promise depends on something outside the simulation
    */
   async settled<T>(promise: Promise<T>, limitMs: number = settledLimitMs): Promise<T> {
     let isSettled = false;
@@ -360,7 +368,10 @@ export class VirtualTime {
     );
   }
 
-  /** Runs deferred callbacks at the same instant, in order, before promises settle. */
+  /**
+   * Runs the deferred callbacks in order, without advancing virtual time or letting promises
+   * settle.
+   */
   #runDeferred(): void {
     const queue = this.#deferred;
     if (queue.length === 0) return;

@@ -1,4 +1,6 @@
-/** Sums by which copies are compared: equal for equal entities, in whatever order they are held. */
+/**
+ * Checksums for comparing copies of a partition. Equal entities give equal checksums, in any order.
+ */
 import { hashText } from "../../model/hash-text.ts";
 import type { EntityName } from "../../model/ids.ts";
 
@@ -9,7 +11,10 @@ export function digestPart(name: EntityName, digest: number): number {
   return sum < Number.MAX_SAFE_INTEGER ? sum : sum - Number.MAX_SAFE_INTEGER;
 }
 
-/** Sum modulo 2^53 − 1 that never leaves the exact integers: rounding would depend on the order. */
+/**
+ * Adds modulo 2^53 − 1 without exceeding the safe integers, because rounding would make a sum
+ * depend on the order of its terms.
+ */
 export function addModulo(a: number, b: number): number {
   const room = Number.MAX_SAFE_INTEGER - a;
   return b < room ? a + b : b - room;

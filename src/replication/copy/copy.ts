@@ -110,7 +110,10 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   get synced(): Term {
     return this.#synced;
   }
-  /** Last stream position applied; 0 is the snapshot that the term started from. */
+  /**
+   * The last position of the replication stream that this copy has applied. Position 0 is the
+   * term's initial snapshot.
+   */
   get position(): number {
     return this.#position;
   }
@@ -196,7 +199,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     this.readPacked();
     return this.#slots;
   }
-  /** The known-committed form of every entity that is not packed. */
+  /** Yields the committed state of every entity, except those that are packed into bytes. */
   *awake(): IterableIterator<E> {
     for (const [, { committed }] of this.slots()) if (committed !== undefined) yield committed;
   }
@@ -485,7 +488,10 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     this.#journal?.write({ type: "begin", committed, term, owners });
   }
 
-  /** The image that brings a copy at `have` up to date; a full one when `have` is not known. */
+  /**
+   * Returns an image that brings another copy from position `have` up to date; a full image if that
+   * position is unknown.
+   */
   image(have: StreamPosition | undefined): CopyImage {
     const from = have && this.#lineage.sharedWith(have, this.#committed);
     const latest = this.#latest;
@@ -494,7 +500,10 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     return this.#imageWith(hasNews ? this.#slots.images(from) : [], from);
   }
 
-  /** A whole image for the journal, which can be read while this copy moves on. */
+  /**
+   * Returns a full image of this copy for the journal. It can be read gradually while the copy
+   * keeps changing.
+   */
   lazyImage(promised: Term | undefined): LazyImage {
     const frozen = this.#freezeCommitted(() => undefined);
     return {
@@ -683,8 +692,8 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   }
 
   /**
-   * Forgets an entity. A partial image names what was touched, not what is gone, so it cannot be
-   * applied to a copy that may still hold this entity.
+   * Removes a deleted entity for good, and restarts the lineage: partial images do not list
+   * removals, so they cannot update a copy that may still hold the entity.
    */
   #reap(name: EntityName, slot: Slot<E>, position: number): void {
     this.#preserve(name);
@@ -696,14 +705,14 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   }
 }
 
-/** Adds a commit, whichever kind it is, to an entity; false when it brought nothing new. */
+/** Applies a commit of any kind to an entity. Returns false if it added nothing new. */
 export function addCommit<E extends ReplicatedEntity<E>>(entity: E, commit: Commit): boolean {
   return commit.kind === "whole" ? entity.join(commit.delta) : entity.apply(commit);
 }
 
 /**
- * A fork's commit, adapted to the present state of `entity`: the state that it was made on may be
- * gone (`ReplicatedEntity.refit`).
+ * Adapts a fork's commit to the current state of `entity`, because the state that it was based on
+ * may be gone (`ReplicatedEntity.refit`).
  */
 export function refitCommit<E extends ReplicatedEntity<E>>(
   entity: E | undefined,

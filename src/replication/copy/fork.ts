@@ -1,6 +1,7 @@
 /**
- * Commits of degraded service (rules 15–18): made without authority on top of the known-committed
- * part, kept until a primary has made them part of its stream. A fork dies with its process.
+ * A fork holds the commits made in degraded service (rules 15–18), without a primary's authority,
+ * on top of the committed state. It keeps them until a primary has merged them into its stream, and
+ * is lost if its process dies.
  */
 import type { EntityName, WriterId } from "../../model/ids.ts";
 import type { Commit } from "../../wire/replication-messages.ts";

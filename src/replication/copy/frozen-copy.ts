@@ -1,7 +1,7 @@
 /**
- * A copy as it was at one position, to be read while it moves on. It is copy-on-write: the copy says
- * which entity it is about to change, and that entity's image is set aside. It takes no part in the
- * protocol, and stays readable whatever becomes of the copy.
+ * A snapshot of a partition's copy at one position, readable while the copy keeps changing. It is
+ * copy-on-write: an entity's image is saved just before the entity changes. It takes no part in the
+ * protocol, and stays readable whatever happens to the copy.
  */
 import type { EntityName } from "../../model/ids.ts";
 import type { EntityFactory, ReplicatedEntity } from "../replicated-entity.ts";

@@ -54,16 +54,22 @@ export type JournalEntry =
 
 export type ImageEntry = Extract<JournalEntry, { readonly type: "image" }>;
 
-/** A whole image whose entities are encoded on demand, as they were when it was taken. */
+/**
+ * A full image of a partition's copy. Its entities are encoded on demand, as they were when the
+ * image was taken.
+ */
 export interface LazyImage {
   /** The image without its entities. */
   readonly head: ImageEntry;
   readonly entities: IterableIterator<CopyImage["entities"][number]>;
-  /** Until this is called, the copy keeps the old form of each unread entity that changes. */
+  /**
+   * Releases the image. Until then, the copy keeps the old state of each entity that changes before
+   * it is read.
+   */
   readonly release: () => void;
 }
 
-/** The driver's side: one partition's part of the log on disk. */
+/** Writes one partition's entries to the log on disk. The driver implements it. */
 export interface Journal {
   write(entry: JournalEntry): void;
   /**
@@ -72,8 +78,8 @@ export interface Journal {
    */
   writeLazily?(image: LazyImage, isNews: boolean): void;
   /**
-   * Marks what has been written until now. `Replica.onDisk` is called with the mark, or a later one,
-   * when all of that is on disk.
+   * Returns a marker for all entries written so far. Once they are on disk, `Replica.onDisk` is
+   * called with this marker or a later one.
    */
   mark(): number;
 }

@@ -1,6 +1,6 @@
 /**
- * The streams through which a copy's history ran, newest last, so that a process whose copy ends in
- * an older one can be sent the difference instead of everything.
+ * Records the terms in a copy's history, newest last, so that a process whose copy ends in an
+ * earlier term can be sent only the difference.
  */
 import { sameTerm, type Term } from "../../model/term.ts";
 import type { ImageBasis, StreamPosition } from "../../wire/replication-messages.ts";
@@ -23,7 +23,7 @@ export class Lineage {
     this.#stretches = [{ synced, since, end: 0, committed: 0 }];
   }
 
-  /** Forgets the history before this point. */
+  /** Forgets the history before position `since` of term `synced`. */
   restart(synced: Term, since: number): void {
     this.#stretches = [{ synced, since, end: 0, committed: 0 }];
   }
@@ -49,9 +49,9 @@ export class Lineage {
   }
 
   /**
-   * The last point that this history shares with that of a copy at `at`, and how much of that
-   * stream is committed; `undefined` if only a full image will do. The other copy may hold commits
-   * of that stream which the next term did not inherit.
+   * Returns the last position that this copy shares with a copy at `at`, and how much of that term
+   * is committed; `undefined` if a full image is needed. The other copy may hold commits that the
+   * next term did not inherit.
    */
   sharedWith(at: StreamPosition, newestCommitted: number): ImageBasis | undefined {
     const index = this.#stretches.findIndex(({ synced }) => sameTerm(synced, at.synced));

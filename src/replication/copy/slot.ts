@@ -1,8 +1,8 @@
 /**
- * Where a copy keeps an entity that is in use. The object stays the same until the entity is packed
- * or the copy replaced, and knows who serves it, so that calls can look it up once and keep it.
- * With ten thousand keys in a thousand partitions, most of the cost of a call is memory access, so
- * the path from a key to its state is kept short.
+ * A slot holds an entity that is in use, and records who serves it. It stays valid until the entity
+ * is packed or the partition's copy is replaced, so calls can cache it. With ten thousand keys in a
+ * thousand partitions, most of the cost of a call is memory access, so the path from a key to its
+ * state is kept short.
  */
 import type { WriterId } from "../../model/ids.ts";
 import { compareTerms, type Term } from "../../model/term.ts";

@@ -199,7 +199,7 @@ export class Slots<E extends ReplicatedEntity<E>> {
     return entity.digest;
   }
 
-  /** Gives back memory that the store does not need. */
+  /** Frees unused memory in the store of packed entities, compacting it if it is sparse. */
   tidy(): void {
     const old = this.#store;
     if (old?.isSparse === true && !this.#isUnread) {

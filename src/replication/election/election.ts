@@ -1,4 +1,7 @@
-/** One election (rules 6–8, and 28 for a leap): whom the candidate asked, and what they promised. */
+/**
+ * A candidate's record of one election: whom it asked, and what they promised (rules 6–8, and 28
+ * for a leap, in which the disks of dead owners vote).
+ */
 import type { ProcessId } from "../../model/ids.ts";
 import { compareTerms, type Term } from "../../model/term.ts";
 import type { Owners, PartitionMessage, StreamPosition } from "../../wire/replication-messages.ts";
@@ -7,7 +10,10 @@ import type { Peers } from "../peers.ts";
 
 type PromiseMessage = Extract<PartitionMessage, { type: "promise" }>;
 
-/** A copy that a candidate may take: its own or a promised one. */
+/**
+ * Describes a copy from which a candidate may start its term: its own, or that of a process that
+ * promised.
+ */
 export interface Offer extends StreamPosition {
   readonly process: ProcessId;
   readonly owners: Owners;
@@ -62,7 +68,10 @@ export class Election {
     this.endsAt = endsAt;
   }
 
-  /** True the first time for each process, which must then be sent `prepare`. */
+  /**
+   * Records that a process is being asked for its promise. Returns true if it must be sent
+   * `prepare`: it is not the candidate, and was not asked before.
+   */
   ask(process: ProcessId): boolean {
     if (process === this.term.process || this.#asked.has(process)) return false;
     this.#asked.add(process);

@@ -1,4 +1,7 @@
-/** What processes tell each other when they meet: rules 12 and 20. */
+/**
+ * Handles `hello` messages, in which processes compare a partition's term, owners, primary and
+ * genesis (rules 12 and 20).
+ */
 import { compareTerms } from "../../model/term.ts";
 import type { ProcessId } from "../../model/ids.ts";
 import { forkWriter } from "../../model/writer.ts";
@@ -56,7 +59,7 @@ export function learnOwners(s: PartitionState, standing: Standing, now: number):
   if (standing.primary !== "" && standing.primary !== s.self) s.primary = standing.primary;
 }
 
-/** Learns who leads from another process, unless its knowledge is older. */
+/** Updates the known primary from another process's report, unless that report is outdated. */
 export function learnPrimary(s: PartitionState, from: ProcessId, standing: Standing): void {
   const { primary } = standing;
   if (s.leadership !== undefined) return;

@@ -386,7 +386,10 @@ function turnDelay(s: PartitionState): number {
   return before === 0 ? waitMs : waitMs + timing.rankDelayMs * (before + random() * 0.5);
 }
 
-/** Starts an election with a number above the highest seen, without raising `promised`. */
+/**
+ * Starts an election for a term above the highest seen, without raising this process's promised
+ * term.
+ */
 function startElection(s: PartitionState, handover: boolean, now: number): void {
   const { copy } = s;
   if (copy === undefined) return;
@@ -413,7 +416,8 @@ function startElection(s: PartitionState, handover: boolean, now: number): void 
 }
 
 /**
- * Asks owners that were not asked yet, and takes over once enough have promised (rules 7 and 8).
+ * Requests promises from owners that were not asked yet, and becomes primary once enough have
+ * promised (rules 7 and 8).
  */
 function countPromises(s: PartitionState, now: number): void {
   const { election, copy } = s;
@@ -479,9 +483,9 @@ function ask(s: PartitionState, election: Election, process: ProcessId): void {
 }
 
 /**
- * Where dead members make up the majority (rule 8), those who promised may not know that this
- * process was removed while it was cut off, and that others lead. So everybody reachable who may
- * know is asked too: the nodes of the dead members, and the table's owners.
+ * Extends an election to the reachable processes on the nodes of the owner sets and the placement
+ * table. If dead members complete the majority (rule 8), those who promised may not know that this
+ * process was removed while cut off, and that another one leads.
  * @returns whether all reachable ones have answered
  */
 function askWitnesses(s: PartitionState, election: Election, owners: Owners): boolean {

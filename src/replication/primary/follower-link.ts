@@ -1,7 +1,7 @@
 /**
- * What a primary knows of one process that follows its stream: an owner, a future owner, or one
- * that an uncommitted change has just removed. The window bounds the bytes in flight; a follower
- * that falls out of it gets a snapshot once it has acknowledged what it was sent.
+ * A primary's state for one follower: an owner, a future owner, or one that an uncommitted change
+ * has just removed. A window limits the bytes in flight; a follower that exceeds it gets a snapshot
+ * once it has acknowledged what it was sent.
  */
 import type { ProcessId } from "../../model/ids.ts";
 import type { StreamPosition } from "../../wire/replication-messages.ts";

@@ -21,7 +21,7 @@ export interface HandoverSurroundings {
   readonly flow: Flow | undefined;
 }
 
-/** How the leadership began. */
+/** When this process became primary, and the handovers that preceded it. */
 interface Beginning {
   readonly now: number;
   /** The previous primary, if it handed the role to this process. */

@@ -113,7 +113,7 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
   /** When the committed position last advanced. */
   committedAt = -Infinity;
   durableAt = -Infinity;
-  /** When to tell followers what is committed, if they cannot conclude it themselves. */
+  /** When to next send the commit position to followers that cannot infer it. */
   tellAt = Infinity;
   #told = 0;
   /**
@@ -255,8 +255,8 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
   }
 
   /**
-   * Keeps a link to every owner of the present sets, and drops those to processes that are neither
-   * owners nor `wanted`.
+   * Keeps a follower link to every member of the owner sets in force, and drops links to processes
+   * that are neither owners nor `wanted`.
    */
   alignLinks(wanted: readonly ProcessId[] = this.#links.map(({ process }) => process)): void {
     const self = this.term.process;
@@ -298,7 +298,8 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
   }
 
   /**
-   * A snapshot on top of what the follower has acknowledged, or of where it stood before this term.
+   * Sends a follower a snapshot based on its last acknowledged position or, without one, its
+   * position before this term.
    */
   sendSnapshotByAck(link: FollowerLink, now: number): void {
     const { acked, before } = link;
@@ -469,7 +470,10 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
     return done;
   }
 
-  /** Rule 4: commits what enough owners hold; true when something became committed. */
+  /**
+   * Commits the log entries that enough owners hold (rule 4). Returns whether any were newly
+   * committed.
+   */
   advance(now: number): boolean {
     const count = this.#committedCount();
     const before = this.#copy.committed;

@@ -7,7 +7,7 @@ import { majority, type Acks } from "../../model/acks.ts";
 import type { Outlet } from "../outlet.ts";
 import { timing } from "../timing.ts";
 
-/** An answer that is sent once enough copies hold its position. */
+/** A pending answer to a call, which is sent once enough copies have reached its log position. */
 export interface Waiter {
   /**
    * How many copies the answer waits for. 1 answers before replication; any other number means at
@@ -80,7 +80,10 @@ export class Waiters {
     return this.#earliestDeadlineAt;
   }
 
-  /** Sends the answer at once where enough owners hold its position already, else lets it wait. */
+  /**
+   * Confirms a pending answer at once if enough owners have already reached `position`; otherwise
+   * queues it.
+   */
   waitFor(position: number, waiter: Waiter, progress: Progress, outlet: Outlet): void {
     const isFirst = this.#front.length === 0 && position < countFor(waiter, progress);
     if (!isFirst || !confirmOne(waiter, position, progress, outlet)) this.add(position, waiter);

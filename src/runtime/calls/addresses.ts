@@ -1,7 +1,8 @@
 /**
- * The addresses of recently called entities, in two generations. One found in the older generation
- * moves to the younger; when the younger is full, the older is dropped. So memory is bounded
- * however many keys are called. Lookups go by function, then by key, which avoids building a name.
+ * A two-generation cache of the addresses of recently called entities. A hit in the older
+ * generation moves to the younger; when the younger is full, the older is dropped. So memory is
+ * bounded however many keys are called. Lookups go by function, then by key, which avoids building
+ * a name.
  */
 import { KeyTable, noSlot } from "../../codec/key-table.ts";
 import { EntityAddress } from "../turns/entity-address.ts";

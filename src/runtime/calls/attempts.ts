@@ -14,7 +14,7 @@ import { failureOf } from "./served-call.ts";
 /** Receives the outcome of one attempt to call another node. Only one method is called, once. */
 export interface Attempt {
   answered(message: ReplyMessage | FailureMessage): void;
-  /** The link broke after the call was sent. */
+  /** Called when the link to `node` breaks after the call was sent. */
   linkLost(node: NodeId): void;
 }
 
@@ -70,7 +70,7 @@ export class Attempts {
     return undefined;
   }
 
-  /** Tells the other node that nobody waits for the answer, and forgets the call. */
+  /** Cancels a sent call: notifies the node that received it, and stops tracking it. */
   cancel(id: number): void {
     const pending = this.#pending.get(id);
     if (pending === undefined) return;

@@ -28,7 +28,10 @@ import { checkStagesForClients, Pipes, stagesOf, type StageCaller } from "./pipe
 import { Prefetch } from "./prefetch.ts";
 import { WaitingCalls, type WaitingCall } from "./waiting-calls.ts";
 
-/** The node's role for a partition, as far as calls depend on it. */
+/**
+ * Tells the call server whether this node owns, leads or can serve a partition, and gives access to
+ * its replica.
+ */
 export interface Serving extends Copies {
   /** Whether this node can run the partition's calls, as its primary or in degraded mode. */
   isServing(partition: PartitionId): boolean;
@@ -112,7 +115,9 @@ export class CallServer {
     return this.#waiting.isAwaited(partition);
   }
 
-  /** This node's role in a partition changed, or its primary did: waiting calls are tried again. */
+  /**
+   * Retries a partition's waiting calls after its primary, or this node's role in it, has changed.
+   */
   partitionChanged(partition: PartitionId): void {
     this.#waiting.changed(partition);
   }
@@ -262,9 +267,9 @@ export class CallServer {
   }
 
   /**
-   * Answers with everything that this copy held when the query came, uncommitted entries included:
-   * then some member of any majority shows whatever a majority had acknowledged by then. The answer
-   * waits until that is committed.
+   * Answers one owner's part of a multi-owner query from the local copy. It waits until every entry
+   * that the copy held on arrival is committed, so that any majority includes an answer with all
+   * writes that a majority had acknowledged by then.
    */
   #readHere(
     call: CallMessage,

@@ -45,7 +45,7 @@ const spareAfterMs = 100;
  */
 const patienceShare = 0.9;
 
-/** What this node knows of the copies of its partitions. */
+/** Gives access to this node's partition replicas, and performs their effects. */
 export interface Copies {
   replica(
     partition: PartitionId,
@@ -77,8 +77,8 @@ export class NewestReads {
   }
 
   /**
-   * Asks the owners and reports the end to `origin`, once. Returns the call if it has not ended
-   * yet.
+   * Starts a query of several owners, and reports its outcome to `origin` once. Returns the call if
+   * it is still pending.
    */
   begin(call: CallMessage, address: EntityAddress, origin: Origin): CallUnderWay | undefined {
     this.count += 1;
@@ -161,7 +161,7 @@ class NewestRead implements CallUnderWay {
     this.#origin.done(this.#call.id);
   }
 
-  /** Asks further owners, up to `count` in all. */
+  /** Sends the query to more owners, until `count` have been asked in total. */
   #ask(count: number): void {
     while (!this.isOver && this.#askedCount < count) {
       const node = this.#owners[this.#askedCount]!;
@@ -298,7 +298,10 @@ class NewestRead implements CallUnderWay {
     }
   }
 
-  /** The answer for the caller, with the number of hops to this node. */
+  /**
+   * Converts an owner's reply into the reply for the original caller, with the hop count to this
+   * node.
+   */
   #passedOn({ reply }: OwnerAnswer): ReplyMessage {
     const { id, hop, metadata } = this.#call;
     const { inSession } = metadata;

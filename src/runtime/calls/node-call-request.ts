@@ -1,4 +1,4 @@
-/** A call that this node itself makes, and how it ends. */
+/** The request and result types of calls that this node itself makes. */
 import type { LatticeError } from "../../model/error.ts";
 import type { CallName, CallMetadata } from "../../model/call-metadata.ts";
 import type { NodeId, PartitionId } from "../../model/ids.ts";

@@ -1,7 +1,6 @@
 /**
- * One call that this node makes: for a handle of its own, for a handler that asks, for an outbox.
- * It goes to the primary of the key, over a link or directly into the turns of this node, and is
- * retried as the call engine says.
+ * One call that this node makes on behalf of its own handles, a handler or an outbox. It goes to
+ * the key's primary, over a link or locally, and the call engine decides on retries.
  */
 import type { WhenSplit } from "../../model/acks.ts";
 import type { CallMetadata } from "../../model/call-metadata.ts";
@@ -61,8 +60,8 @@ export interface NodeCallOwner {
   isTurn(call: NodeCall): boolean;
   submit(call: TurnRequest): SubmittedTurn;
   /**
-   * Serves a call that takes more than one turn, as if it had come from another node; reports its
-   * end to `call`.
+   * Serves a local call that is not a single ordinary turn, as if it came from another node.
+   * Reports the outcome to `call`.
    */
   serve(message: CallMessage, call: NodeCall): CallUnderWay | undefined;
   /**

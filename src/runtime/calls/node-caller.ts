@@ -1,6 +1,6 @@
 /**
- * Drives the call engine for the calls of this node itself. Each attempt goes into this node's own
- * turns if it leads the key, otherwise over the link to the primary.
+ * Drives the call engine for this node's own calls. Each attempt runs locally if this node is the
+ * key's primary, and is otherwise sent to the primary.
  */
 import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
 import { checkStatelessCall } from "../../definition/calling/call-options.ts";
@@ -97,7 +97,7 @@ export class NodeCaller implements Calls, NodeCallOwner {
     return this.#options.routes.tableId >>> 0;
   }
 
-  /** Whether this node knows the cluster's time, and not just what its own clock shows. */
+  /** Whether this node has synchronized with the cluster's clock. */
   get knowsTime(): boolean {
     return this.#options.clusterClock.isSynchronized;
   }

@@ -40,12 +40,15 @@ export class NodeRequests {
     this.#options = options;
   }
 
-  /** The other nodes that can be asked now. */
+  /** The other nodes to which a link is currently up. */
   get peers(): NodeId[] {
     return [...this.#options.links.upLinks()].map(({ identity }) => identity.id);
   }
 
-  /** Asks a node once, which may be this one. Rejects with a `LatticeError` only. */
+  /**
+   * Sends a request to a node, possibly this one, without retrying. Rejects only with a
+   * `LatticeError`.
+   */
   ask<Input, Answer>(
     node: NodeId,
     operation: RequestName<Input, Answer>,
@@ -60,7 +63,7 @@ export class NodeRequests {
     return answer as Promise<Answer>;
   }
 
-  /** Answers a request that has arrived. */
+  /** Handles an incoming node-level request, and sends the answer to `origin`. */
   serve(call: CallMessage, origin: Origin): CallUnderWay {
     const { self: node, defects } = this.#options;
     const { id, operation, functionName, timeoutMs, hop: hops } = call;

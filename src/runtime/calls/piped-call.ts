@@ -48,7 +48,7 @@ interface PipesOptions {
   readonly registry: Registry;
   readonly addresses: Addresses;
   readonly caller: StageCaller;
-  /** Runs a stage as a call of its own. */
+  /** Runs one stage of a pipe as a separate call. */
   readonly run: (call: CallMessage, origin: Origin) => CallUnderWay | undefined;
 }
 
@@ -111,7 +111,7 @@ interface PipedCallParts {
   readonly at: number;
   readonly here: KnownStage;
   readonly next: KnownStage;
-  /** The stages after the next one. */
+  /** The pipe's remaining stages after the next one. */
   readonly rest: readonly KnownStage[];
 }
 
@@ -235,8 +235,8 @@ class PipedCall implements CallUnderWay {
 const unseenSession = { seenOf: (): undefined => undefined, note: noop };
 
 /**
- * Checks the later stages of a client's chain before it is passed on: the node that runs it trusts
- * the one that sent it.
+ * Checks that a client may call the later stages of its pipe. This must precede forwarding, because
+ * the node that runs a stage trusts the sending node.
  * @throws LatticeError `not_found` for an internal operation, `invalid_argument`
  */
 export function checkStagesForClients(call: CallMessage, registry: Registry): void {
@@ -245,7 +245,11 @@ export function checkStagesForClients(call: CallMessage, registry: Registry): vo
   }
 }
 
-/** The stages that `pipe` encoded. @throws LatticeError `invalid_argument` */
+/**
+ * Decodes a piped call into the current stage's input, its number `at` (from 1), and the later
+ * stages.
+ * @throws LatticeError `invalid_argument`
+ */
 export function stagesOf(call: CallMessage): {
   readonly input: Value | undefined;
   readonly stages: readonly Stage[];
@@ -280,7 +284,7 @@ function pipedInput(value: Uint8Array, rest: readonly KnownStage[], at: number):
   return encodeValue(value.length === 0 ? { then, at } : { input: decodeValue(value), then, at });
 }
 
-/** A failure's message, with the stage that failed. */
+/** Prefixes an error message with the number and name of the pipe stage that failed. */
 function titled(stage: KnownStage, at: number, count: number, message: string): string {
   const name = `${stage.functionName}/${stage.key} ${stage.operation.name}`;
   return `stage ${at} of ${count} (${name}): ${message}`;

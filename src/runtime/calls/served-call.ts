@@ -1,6 +1,6 @@
 /**
- * A call that arrived over a connection, as turns see it. One class for all senders, so that
- * the hot path stays monomorphic.
+ * Adapts a call that arrived over a connection into a request for a turn. One class serves all
+ * senders, so that the hot path stays monomorphic.
  */
 import { noBytes } from "../../model/empty.ts";
 import type { CallMetadata } from "../../model/call-metadata.ts";
@@ -24,7 +24,7 @@ export interface Origin {
   /** The node that the call came from, or "" for a client. */
   readonly node: NodeId;
   answer(message: ReplyMessage | FailureMessage): void;
-  /** The call is over: it no longer counts as in flight here. */
+  /** Marks a call as finished, so that it no longer counts as in flight. */
   done(id: number): void;
 }
 
@@ -89,7 +89,7 @@ export class ServedCall implements TurnRequest {
     return this.arrivedAt + this.#call.timeoutMs;
   }
 
-  /** Ends the call for a caller that no longer waits. */
+  /** Cancels the call because its caller has stopped waiting. */
   cancel(): void {
     this.turn?.cancel();
   }

@@ -33,7 +33,7 @@ export interface ClientLoginOptions {
   renewed(principal: Principal): void;
 }
 
-/** Finds out who a client is, once and whenever its credentials expire. */
+/** Authenticates a client when it connects, and again whenever its credentials expire. */
 export class ClientLogin implements MessageHandlers {
   readonly #options: ClientLoginOptions;
   #next: MessageHandlers | undefined;

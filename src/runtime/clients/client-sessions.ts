@@ -222,7 +222,8 @@ export class ClientSessions {
   }
 
   /**
-   * This node is leaving: clients make their next calls elsewhere, and new clients are turned away.
+   * Tells clients that this node is leaving, so that they send further calls elsewhere, and refuses
+   * new clients.
    */
   announceLeaving(): void {
     this.#isLeaving = true;

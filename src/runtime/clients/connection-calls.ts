@@ -26,7 +26,7 @@ const retryAfterMs = 20;
 const bytesBetweenLooks = 64 * 1024;
 const answerBytes = 32;
 
-/** A call that waits until its caller has read more of its answers. */
+/** A call held back by backpressure until its caller has read more of the earlier answers. */
 interface HeldCall {
   readonly call: CallMessage;
   readonly arrivedAt: number;
@@ -61,7 +61,7 @@ export class ConnectionCalls implements Origin {
     readonly server: CallServer;
     /** Sends an answer, or returns the error that prevents it. */
     readonly send: (message: ReplyMessage | FailureMessage) => LatticeError | undefined;
-    /** Whether the connection takes more answers; if not, `drained` is called when it does. */
+    /** Whether the connection can accept more answers. If not, `drained` is called once it can. */
     readonly hasRoom: () => boolean;
   }) {
     this.node = options.node;
@@ -158,7 +158,7 @@ export class ConnectionCalls implements Origin {
     return this.#isHolding;
   }
 
-  /** The caller has read its answers: serves the calls that waited for that. */
+  /** Serves the calls held back by backpressure, now that the caller has read its answers. */
   drained(): void {
     if (!this.#isHolding) return;
     this.#isHolding = false;
@@ -177,7 +177,7 @@ export class ConnectionCalls implements Origin {
     if (this.#isHolding) this.#held = this.#held.filter(({ call }) => call.id !== id);
   }
 
-  /** The connection is gone: waiting calls are dropped, running ones are aborted. */
+  /** Drops waiting calls and aborts running ones, because the connection has closed. */
   close(): void {
     for (const call of this.#underWay.values()) call.cancel();
     this.#underWay = new TransientMap();
@@ -216,7 +216,8 @@ function idInUse(id: number): LatticeError {
 }
 
 /**
- * Tells a caller that its answer is too large to send. If there was a result, the call took effect.
+ * Builds the failure that replaces an answer too large to send. If the answer was a result, the
+ * failure says that the call took effect.
  */
 function unsendable(
   message: ReplyMessage | FailureMessage,

@@ -43,20 +43,22 @@ export interface BootstrapOptions {
    * to an existing cluster.
    */
   isBeingJudged(): boolean;
-  /** Called once, if this node is the one to create the cluster. */
+  /**
+   * Creates the cluster with the id `genesis`. Called once, and only if this node is the founder.
+   */
   create(genesis: string): void;
   /** Called once, if this node was refused for a mismatch and has no cluster to join. */
   giveUp(error: LatticeError): void;
 }
 
-/** The wall time at which a cluster was created. Its genesis id begins with that time. */
+/** Extracts a cluster's creation time from its genesis id, in milliseconds since the epoch. */
 export function createdAtOf(genesis: string): number {
   return Number.parseInt(genesis, 36);
 }
 
 export class Bootstrap {
   readonly #options: BootstrapOptions;
-  /** Join addresses that did not turn out to be other names of this node. */
+  /** The join addresses, except those found to point to this node itself. */
   readonly #elsewhere: Set<string>;
   /** The join addresses that refused this node for a mismatch, each with its error. */
   readonly #misfits = new Map<string, LatticeError>();
@@ -94,8 +96,8 @@ export class Bootstrap {
   }
 
   /**
-   * A join address turned out to be this node itself under another name, such as `localhost`. If no
-   * other address is left, there is nobody to wait for.
+   * Records that a join address, such as `localhost`, points to this node itself. If no other
+   * address is left and one node is enough, creates the cluster without waiting.
    */
   isSelf(address: string): void {
     if (!this.#elsewhere.delete(address) || this.#elsewhere.size > 0) return;

@@ -1,6 +1,6 @@
 /**
- * Drives membership: keeps its time, performs its effects over the links, and computes a placement
- * from its members. It decides nothing itself.
+ * Drives the membership protocol: runs its timers, performs its effects over the links, and
+ * computes the placement from its members. It decides nothing itself.
  */
 import type { BootId, NodeId } from "../../model/ids.ts";
 import type { ClusterClock } from "../../membership/clock/cluster-clock.ts";
@@ -17,7 +17,10 @@ import type { NodeIdentity } from "../../wire/messages.ts";
 import type { Defects } from "../diagnostics/defects.ts";
 import type { Links } from "../links/links.ts";
 
-/** Changes of the members within this time lead to one new placement. */
+/**
+ * The delay before the placement is recomputed after a membership change, so that changes are
+ * batched.
+ */
 const placementDebounceMs = 200;
 /** How often the event-loop delay is reported to membership, and the wall clock is checked. */
 const lookIntervalMs = 1_000;
@@ -39,9 +42,9 @@ export interface ClusterEvents {
   clockSet(aheadMs: number): void;
   /** Called about once per second. */
   secondPassed(): void;
-  /** A later boot of this node id is running: this process has to stop. */
+  /** Called when a newer process with this node's id is running, so this process must stop. */
   outdated(boot: BootId): void;
-  /** An operator has declared this process gone, on node `by`. */
+  /** Called when an operator, on node `by`, has declared this process gone. */
   forgotten(by: NodeId): void;
 }
 
@@ -49,7 +52,7 @@ export interface ClusterDriverOptions {
   readonly platform: NodePlatform;
   readonly self: NodeIdentity;
   readonly join: readonly string[];
-  /** Members that an earlier process of this node knew. */
+  /** The cluster members that this node knew before it restarted. */
   readonly known: readonly MemberIdentity[];
   readonly damping: DampingRules | undefined;
   readonly clock: ClusterClock;
@@ -92,7 +95,7 @@ export class ClusterDriver {
     return this.#membership.members;
   }
 
-  /** Members that an earlier process of this node knew, and of which this one has heard nothing. */
+  /** The members that this node knew before it restarted, and has not heard of since. */
   get unheard(): ReadonlySet<NodeId> {
     return this.#unheard;
   }

@@ -67,9 +67,9 @@ export class ClusterFormat {
   }
 
   /**
-   * Call this before anything is written or begun that needs a format. From then on the cluster never
-   * falls below that format.
-   * @param what the subject of the error's sentence, such as "a consistent backup"
+   * Checks that the cluster has at least the given format, and keeps it from ever falling below it.
+   * Call this before writing or starting anything that needs the format.
+   * @param what the subject of the error message, such as "a consistent backup"
    * @throws LatticeError `failed_precondition` until the upgrade is finished
    */
   require(format: 9 | 10, what: string): void {
@@ -83,7 +83,10 @@ export class ClusterFormat {
     this.advance(format === 9 ? { stage: "native" } : { stage: "native", stage10: "native" });
   }
 
-  /** Whether another node is linked and reads the messages of a protocol, whatever the format. */
+  /**
+   * Whether another node is linked with at least this protocol version, regardless of the cluster
+   * format.
+   */
   speaks(node: NodeId, protocol: number): boolean {
     return (this.#options.links.link(node)?.data?.protocol ?? 0) >= protocol;
   }

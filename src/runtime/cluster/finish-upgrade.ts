@@ -1,7 +1,7 @@
 /**
- * Raises the cluster to the newest format, in two rounds that can be repeated. First every member promises, on
- * its disk, to keep the last release out; then all switch. So by the time anything is written in the new
- * format, no member can go back to a version that cannot read it.
+ * Raises the cluster to the newest format, in two idempotent rounds. First every member durably
+ * promises to refuse the previous release; then all switch. So by the time anything is written in
+ * the new format, no member can go back to a version that cannot read it.
  */
 import { isFinal } from "../../membership/member.ts";
 import { LatticeError } from "../../model/error.ts";
@@ -36,16 +36,16 @@ export interface Upgrading {
 
 export interface FinishedUpgrade {
   readonly format: number;
-  /** False if the cluster had this format already. */
+  /** Whether the cluster's format was raised; false if it was already the newest. */
   readonly changed: boolean;
   /** The members that did not confirm the new format. They adopt it when they reconnect. */
   readonly unconfirmed: readonly NodeId[];
 }
 
 /**
- * Finishes the upgrade from this node.
- * @throws LatticeError `failed_precondition` if a member is down, runs the last release or cannot write
- *   to its disk, and then nothing has changed; `unavailable` if one failed halfway
+ * Raises the cluster to the newest format, with this node as coordinator.
+ * @throws LatticeError `failed_precondition`, with nothing changed, if a member is down, runs the
+ *   previous release or cannot write to its disk; `unavailable` if one failed halfway
  */
 export async function finishUpgrade(node: Upgrading): Promise<FinishedUpgrade> {
   const changed = node.format.current < newestFormat;

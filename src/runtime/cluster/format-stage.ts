@@ -16,26 +16,35 @@ import { formatStages, type FormatStage, type FormatStages } from "../../wire/me
 export type Format = 8 | 9 | 10;
 export const newestFormat = 10;
 
-/** The stages that two nodes have once they are linked; `undefined` if they must not link. */
+/**
+ * Returns the upgrade stages that two nodes both adopt when they link; `undefined` if they must not
+ * link.
+ */
 export function commonStages(a: FormatStages, b: Partial<FormatStages>): FormatStages | undefined {
   const stage = commonStage(a.stage, b.stage ?? a.stage);
   const stage10 = commonStage(a.stage10, b.stage10 ?? a.stage10);
   return stage && stage10 && { stage, stage10 };
 }
 
-/** The newest format that a node may use at these stages. */
+/** The newest cluster format that a node may use at these upgrade stages. */
 export function formatAt({ stage, stage10 }: FormatStages): Format {
   if (isUnfinished(stage)) return 8;
   return isUnfinished(stage10) ? 9 : 10;
 }
 
-/** The format that a version must know to link with a node at these stages, or to open its data folder. */
+/**
+ * The cluster format that a release must support to link with a node at these upgrade stages, or to
+ * open its data folder.
+ */
 export function formatDemandedAt({ stage, stage10 }: FormatStages): Format {
   if (!isReversible(stage10)) return 10;
   return isReversible(stage) ? 8 : 9;
 }
 
-/** Completes the stages that a release has stored or sent: a step that it does not know is `upgrading`. */
+/**
+ * Fills in stored or received upgrade stages. A step that is missing, because an older release did
+ * not know it, defaults to `upgrading`.
+ */
 export function stagesOf(stated: {
   readonly [Step in keyof FormatStages]?: FormatStage | undefined;
 }): FormatStages {

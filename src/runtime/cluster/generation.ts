@@ -78,7 +78,10 @@ export class GenerationFence {
     this.#adopt({ genesis, restoredAt: Math.floor(platform.clock.wallNow()) });
   }
 
-  /** Returns the refusal for a node that must not be linked, and logs it. */
+  /**
+   * Logs and returns a refusal if the peer belongs to an incompatible generation of the cluster;
+   * otherwise returns `undefined`.
+   */
   refuse({ id, address }: NodeIdentity, features: readonly string[]): RefusedMessage | undefined {
     if (mayLink(this.#origin, originIn(features))) return undefined;
     const fields = { peer: id, address, message: refusalText };

@@ -1,4 +1,4 @@
-/** Who is alive, as this node sees the cluster. */
+/** Helpers that tell which cluster members this node considers alive. */
 import type { Member } from "../../membership/member.ts";
 import type { NodeId } from "../../model/ids.ts";
 

@@ -53,7 +53,10 @@ export class MinCopies {
     this.#lookLater();
   }
 
-  /** Whether calls and handovers of this partition have to wait. */
+  /**
+   * Whether a new partition's calls and handovers are held back until it has the minimum number of
+   * copies.
+   */
   holds(partition: PartitionId): boolean {
     return this.#held.size > 0 && this.#held.has(partition);
   }

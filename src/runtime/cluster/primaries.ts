@@ -60,7 +60,10 @@ export class Primaries {
     this.#options.broadcast({ type: "primaries", entries });
   }
 
-  /** This process no longer leads the partition, if it did. The new primary announces itself. */
+  /**
+   * Stops announcing this process as the partition's primary. Nothing is sent, because the new
+   * primary announces itself.
+   */
   resign(partition: PartitionId): void {
     this.#untold.delete(partition);
     this.#led.delete(partition);
@@ -75,7 +78,9 @@ export class Primaries {
     for (const { partition, term } of message.entries) this.#learn(partition, from, term);
   }
 
-  /** All partitions that this process leads, for a new link. */
+  /**
+   * Returns a message for a newly linked node that lists all partitions that this process leads.
+   */
   all(): PrimariesMessage {
     return { type: "primaries", entries: this.#entries(this.#led.keys()) };
   }

@@ -1,7 +1,7 @@
 /**
- * Where calls go, as far as this node knows: the placement says who should own a partition, the
- * primaries say who leads it now. Both are only hints: a wrong one costs a forward. Clients get the
- * whole table first, and then only changes.
+ * This node's routing table. It combines the placement (who should own a partition) with the
+ * announced primaries (who leads it now). Both are only hints: a wrong one costs an extra hop.
+ * Clients get the whole table first, and then only changes.
  */
 import { isLive, type Member } from "../../membership/member.ts";
 import type { BootId, NodeId, PartitionId } from "../../model/ids.ts";
@@ -75,8 +75,8 @@ export class Routes {
   }
 
   /**
-   * A member changed. Returns whether clients need a new table: only if it joined, left or was
-   * restarted, not for a mere suspicion.
+   * Handles a membership change. Returns whether clients need a new routing table: only if the
+   * member joined, left or restarted, not if it is merely suspected.
    */
   memberChanged(member: Member, previous: Member | undefined): boolean {
     if (liveBoot(member) === liveBoot(previous)) return false;
@@ -133,7 +133,7 @@ export class Routes {
     return this.#placement?.ownersOf(partition) ?? noOwners;
   }
 
-  /** The whole table, for a new client: the same object until something changes. */
+  /** Returns the full routing table for a new client. It is cached until something changes. */
   full(): TableMessage {
     this.#whole ??= this.#message(true, this.#allPartitions());
     return this.#whole;

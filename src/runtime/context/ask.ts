@@ -1,7 +1,7 @@
 /**
- * `await ctx.get(…).operation(input)`: a call from inside a turn. It goes out through the port
- * `Calls` with the turn's age and its chain of held entities, by which the other side detects
- * possible deadlocks. It ends when this turn is aborted.
+ * Implements `await ctx.get(…).operation(input)`, a call from inside a turn. It goes through the
+ * `Calls` interface and carries the turn's age and its chain of locked entities, so that the
+ * receiver can detect possible deadlocks. Aborting the turn ends the call.
  */
 import type { AskOptions } from "../../definition/calling/call-options.ts";
 import { noBytes } from "../../model/empty.ts";
@@ -138,7 +138,7 @@ function checkChain(turn: Turn, call: TurnAsk, chain: readonly string[]): void {
   if (chain.length > limits.callDepthMax) throw tooDeep(turn.label);
 }
 
-/** The error for a chain of calls that comes back to an entity it holds. */
+/** The error for a chain of calls that re-enters an entity that it has already locked. */
 export function reentry(name: string, chain: readonly string[]): LatticeError {
   return new LatticeError(
     "invalid_argument",

@@ -1,7 +1,7 @@
 /**
- * The chain of a call: the turns around it, outermost first, by the names of their entities. A
- * function without state holds no entity, so nobody waits for it: its link is marked, and only
- * counts towards the depth of the chain.
+ * A call chain lists the entities of the turns that led to a call, outermost first. A stateless
+ * function locks no entity, so nobody waits for it: its entry is marked, and only counts towards
+ * the chain's depth.
  */
 import type { CallMetadata } from "../../model/call-metadata.ts";
 import type { EntityName } from "../../model/ids.ts";

@@ -1,4 +1,4 @@
-/** `ctx.sleep`: a wait that ends with the turn. */
+/** Implements `ctx.sleep`, a delay that is cancelled when the handler's turn ends. */
 import { DataError } from "../../model/data-error.ts";
 import { limits } from "../../model/limits.ts";
 import { shown } from "../../model/shown.ts";

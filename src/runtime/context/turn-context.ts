@@ -35,7 +35,7 @@ import type { Turn } from "../turns/turn.ts";
 import { turnLogger } from "../turns/turn-log.ts";
 import type { TurnServices } from "../turns/turn-services.ts";
 
-/** Makes a member of `ctx` for the turn whose handler reads it. */
+/** Returns the value of a `ctx` property when the given turn's handler reads it. */
 export type ContextMember = (turn: Turn) => unknown;
 
 /** Creates the `ctx` objects of one node, and lets features add members to them. */

@@ -1,6 +1,7 @@
 /**
- * The promises that `ctx` returns. One that fails and is never awaited must not end the process, as an
- * unhandled rejection would, nor go unnoticed: it is logged once the handler has had its chance.
+ * The promises that `ctx` returns. If one rejects and is never awaited, it must neither crash the
+ * process as an unhandled rejection nor go unnoticed. So it is logged, once the handler has had a
+ * chance to await it.
  */
 import type { Turn } from "../turns/turn.ts";
 import { logThrown } from "../turns/turn-failures.ts";

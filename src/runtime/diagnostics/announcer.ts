@@ -9,7 +9,7 @@ import type { NodeEvent } from "./node-event.ts";
 
 type Untimed<Event> = Event extends unknown ? Omit<Event, "at"> : never;
 
-/** An event without its time. */
+/** A node event without its timestamp. */
 export type Happening = Untimed<NodeEvent>;
 
 export class Announcer {

@@ -28,19 +28,22 @@ export class ClockWatch {
   /** The wall clock's skew in the last report, or 0 if the clock was correct. */
   #wallToldMs = 0;
   #wallToldAt = 0;
-  /** When a stamp from the future was last reported, by sender. */
+  /** When each node was last reported for sending a timestamp from the future. */
   readonly #stampsToldAt = new Map<NodeId, number>();
 
   constructor(options: ClockWatchOptions) {
     this.#options = options;
   }
 
-  /** How far the wall clock is ahead of the cluster's, as last reported; 0 while it is right. */
+  /**
+   * The last reported lead of the wall clock over cluster time, in milliseconds; 0 while the skew
+   * is within tolerance.
+   */
   get wallSkewMs(): number {
     return this.#wallToldMs;
   }
 
-  /** Compares the wall clock with the time of the cluster. */
+  /** Compares the wall clock with cluster time, and reports excessive skew or its end. */
   look(): void {
     const { clock, clusterClock } = this.#options;
     const now = clock.now();

@@ -61,7 +61,10 @@ export class Defects {
     }
   }
 
-  /** Reports an exception. */
+  /**
+   * Counts an unexpected exception and reports it as a defect, at most once a minute per code
+   * location.
+   */
   note(error: unknown): void {
     this.#count += 1;
     const name = placeOf(error);

@@ -1,6 +1,6 @@
 /**
- * All readers of one node's events. It survives when a node has to raise its boot id and rebuild
- * its parts.
+ * Distributes a node's events to all readers. The feed survives when the node has to raise its boot
+ * id and rebuild its components.
  */
 import { LatticeError } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";

@@ -94,7 +94,7 @@ export class EventLog {
     this.#writeSoon();
   }
 
-  /** Writes events that an operator has to act on or look into. */
+  /** Immediately logs an event that needs an operator's attention. */
   #writeAtOnce(event: NodeEvent): void {
     const { type, at: _, ...fields } = event;
     if (type === "node.accused") this.#logger.info("refuted a suspicion", fields);

@@ -13,7 +13,7 @@ export class EventReader implements AsyncIterableIterator<NodeEvent> {
   #backlog: NodeEvent[] = [];
   #droppedCount = 0;
   #droppedAt = 0;
-  /** Calls of `next()` that wait for an event. */
+  /** The resolvers of `next()` calls that are waiting for an event. */
   readonly #steps: ((result: Result) => void)[] = [];
   #isOver = false;
 

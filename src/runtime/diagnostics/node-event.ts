@@ -1,7 +1,7 @@
 /**
- * The events of a node: plain data that can be printed, sent and compared. Part of the public
- * types, so it mentions no internal type. `status.ts` has what can be asked at any time; an event
- * says when it changed.
+ * The events of a node: plain data that can be printed, sent and compared. These types are public,
+ * so they use no internal type. `status.ts` describes the node's current state; events report
+ * changes to it.
  */
 import type { ErrorCode } from "../../model/error.ts";
 
@@ -131,8 +131,8 @@ export type NodeEvent =
       readonly commitCount: number;
     }
   /**
-   * Without a majority, `node` changed entities that had been deleted on the other side so long ago
-   * that they are forgotten: these changes are dropped. Sent by the partition's primary.
+   * While it had no majority, `node` changed entities that the rest of the cluster had deleted and
+   * since forgotten. These changes are dropped. Emitted by the partition's primary.
    */
   | {
       readonly type: "fork.refused";
@@ -142,7 +142,10 @@ export type NodeEvent =
       /** The `function/key` of each dropped change, in order. */
       readonly entities: readonly string[];
     }
-  /** A defect: the copy here differed from its primary's at one position, and is being replaced. */
+  /**
+   * This node's copy of a partition differed from the primary's at the same log position, and is
+   * being replaced. This indicates a bug.
+   */
   | {
       readonly type: "diverged";
       readonly at: number;
@@ -150,8 +153,9 @@ export type NodeEvent =
       readonly primary: string;
     }
   /**
-   * A defect: internal work of the node failed and was abandoned. The log has details. Each place
-   * in the code is reported at most once a minute, with the number of failures since.
+   * Internal work of the node failed because of a bug, and was abandoned. The log has details. Each
+   * code location is reported at most once a minute, with the number of failures since its last
+   * report.
    */
   | {
       readonly type: "defect";

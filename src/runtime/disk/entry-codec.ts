@@ -1,7 +1,7 @@
 /**
- * What a partition's journal writes, as bytes. The fields are those of replication messages, so that
- * a commit is encoded the same way wherever it goes. A change of their layout is a new format: old
- * logs have to open.
+ * The binary encoding of a partition's journal entries. It reuses the fields of replication
+ * messages, so a commit is encoded the same way on disk and on the wire. Changing their layout
+ * requires a new format version, because old logs must stay readable.
  */
 import { ByteReader } from "../../codec/byte-reader.ts";
 import { ByteWriter } from "../../codec/byte-writer.ts";
@@ -28,7 +28,7 @@ const partFormat = 2;
 
 /** One log record of a partition image that is too large for a single record. */
 export type ImagePart =
-  /** The image without its entities and its log. */
+  /** The first part of a partition image: everything but its entities and its log. */
   | { readonly type: "first"; readonly head: ImageEntry }
   | ({ readonly type: "middle" } & Pick<CopyImage, "entities" | "log">)
   | { readonly type: "last" };

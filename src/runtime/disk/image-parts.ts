@@ -1,4 +1,7 @@
-/** Cuts the image of a partition into records of the log, and joins them again. Needs format 10. */
+/**
+ * Splits a partition image into several records of the disk log, and reassembles them. Requires
+ * format version 10.
+ */
 import type { ImageEntry } from "../../replication/copy/journal.ts";
 import type { RecordKind } from "../../storage/records.ts";
 import {

@@ -92,7 +92,7 @@ export class NodeDisk {
   #firstMark = 0;
   /** The log mark of the latest `DiskIdentity` record. */
   #ownerMark = 0;
-  /** The last failure, until a new log has replaced the one that failed. */
+  /** The latest disk failure. It is cleared once a new log has replaced the failed one. */
   #failure: LatticeError | undefined;
   #isTelling = false;
   #restartTimer: Timer | undefined;
@@ -230,7 +230,10 @@ export class NodeDisk {
     return lives.filter((boot, index) => named.has(boot) || index >= lives.length - livesMin);
   }
 
-  /** Records what the node's next process must know of the cluster, ahead of all later entries. */
+  /**
+   * Updates the cluster identity stored on disk, which the node needs after a restart. It is
+   * written before any later log entry.
+   */
   note(changes: Partial<DiskIdentity>): void {
     if (this.#owner === undefined) return;
     this.#owner = { ...this.#owner, ...changes };

@@ -1,6 +1,7 @@
 /**
- * Appends what journals have queued, in rounds. A round begins when the disk has taken the previous one,
- * so a durable call waits behind at most two rounds, however large an image is.
+ * Appends the journals' queued records to the disk log, in rounds. A round begins once the previous
+ * one is written, so a durable call waits for at most two rounds, however large a partition image
+ * is.
  */
 import type { Timers } from "../../platform/platform.ts";
 import type { DiskLog } from "../../storage/disk-log.ts";

@@ -1,13 +1,14 @@
 /**
- * One partition's part of the log. Most entries are appended at once. A large image is appended in
- * parts, at the pace of the disk, so that the records of other partitions pass in between.
+ * Writes one partition's entries to the disk log. Most are appended immediately. A large image is
+ * appended in parts, at the pace of the disk, so that records of other partitions can be
+ * interleaved.
  *
- * After a crash, an image without its last part does not count. What that means for later entries
+ * After a crash, an image without its last part is ignored. What that means for later entries
  * depends on the image:
  *
- * - One that only shortens the log repeats what the log has. Later entries are valid with or without
+ * - One that only compacts the log repeats existing data. Later entries are valid with or without
  *   it, so they go between its parts, and durable calls do not wait for it.
- * - One from another node is news, on which later entries build. They queue behind it.
+ * - One from another node holds new data, on which later entries depend. They queue behind it.
  */
 import type { PartitionId } from "../../model/ids.ts";
 import type { Journal, JournalEntry, LazyImage } from "../../replication/copy/journal.ts";
@@ -16,13 +17,19 @@ import { bytesOfEntity, imageBytes, type ImageEntity } from "../partitions/image
 import { encodeEntry } from "./entry-codec.ts";
 import { cutIntoParts, partBytes, type LogRecord } from "./image-parts.ts";
 
-/** Images up to this size are one record, which every release can read. */
+/**
+ * Partition images of up to this many bytes are written as a single log record, which every release
+ * can read.
+ */
 const singleRecordBytesMax = 8 * 1024 * 1024;
 
-/** What the journals of one node share. */
+/** The disk log and the services shared by all partition journals of a node. */
 export interface JournalHost {
   readonly log: DiskLog;
-  /** Whether images may be written in parts. Asked only when one is about to be. */
+  /**
+   * Whether a large image may be split over several log records. Called only when one is about to
+   * be split.
+   */
   allowParts(): boolean;
   /** Requests a notification for the journal when `mark` is on disk. */
   ask(journal: PartitionJournal, mark: number): void;
@@ -30,7 +37,7 @@ export interface JournalHost {
   queued(journal: PartitionJournal): void;
 }
 
-/** An entry that is not completely in the log yet. */
+/** A journal entry that has not been fully appended to the disk log yet. */
 interface Queued {
   readonly records: Iterator<LogRecord, void>;
   /** The bytes that this entry counts toward the size of the journal's queue. */
@@ -43,7 +50,7 @@ export class PartitionJournal implements Journal {
   readonly #host: JournalHost;
   #written: number;
   readonly #queue: Queued[] = [];
-  /** The size of the queue, by which a disk that does not keep up is recognized. */
+  /** The bytes queued for writing, used to detect a disk that cannot keep up. */
   #waitingBytes = 0;
   /**
    * No sync is reported to the replica until the log is synced up to this mark, because earlier
@@ -68,7 +75,10 @@ export class PartitionJournal implements Journal {
     return this.#queue.length === 0;
   }
 
-  /** Whether the queue has something that the log lacks. */
+  /**
+   * Whether the write queue holds new data, rather than just a compacted image of what is already
+   * in the log.
+   */
   get hasQueuedNews(): boolean {
     return this.#barrier === undefined;
   }
@@ -165,7 +175,7 @@ export class PartitionJournal implements Journal {
   }
 }
 
-/** Whether an entry replaces all that was written of the partition before. */
+/** Whether a journal entry supersedes all earlier entries of its partition. */
 function isWhole(entry: JournalEntry): boolean {
   return entry.type === "dropped" || (entry.type === "image" && entry.image.from === undefined);
 }

@@ -22,9 +22,12 @@ const pieceBytes = 2 * 1024;
 /** The log records of one partition, starting with its last full image. */
 export class PartitionRecords {
   readonly #writer = new ByteWriter();
-  /** Encoded entries, and images that were joined from their parts. */
+  /**
+   * The partition's data read from the log so far: encoded entries, and images reassembled from
+   * their parts.
+   */
   #pieces: (Uint8Array | ImageEntry)[] = [];
-  /** The image whose last part has not come yet, and its place in `#pieces`. */
+  /** The multi-part image being reassembled: the parts read so far, and its index in `#pieces`. */
   #begun: { readonly parts: ImagePart[]; readonly at: number } | undefined;
 
   add(bytes: Uint8Array, kind: RecordKind): void {

@@ -40,11 +40,12 @@ export interface AcceptorOptions {
   readonly hasSecret: boolean;
   local(): LocalIdentity;
   /**
-   * Returns the refusal for a node of another generation. This comes before the id is judged, because
-   * two clusters may use the same ids, and a node that is refused for its id exits.
+   * Returns a refusal if the peer belongs to another generation of the cluster. This is checked
+   * before its node id, because two clusters may use the same ids, and a node that is refused for
+   * its id exits.
    */
   refuseOrigin(peer: NodeIdentity, features: readonly string[]): RefusedMessage | undefined;
-  /** Whether a node that says hello may use its node id. */
+  /** Decides whether a connecting node may use the node id in its hello. */
   judgeHello(peer: NodeIdentity): HelloJudgement;
   /**
    * Makes the final check of a node's hello. Returns a refusal if its cluster format is
@@ -138,7 +139,10 @@ export class Acceptor {
     return events;
   }
 
-  /** A link to this node id broke, so a newcomer that waits for the id may now be admitted. */
+  /**
+   * Rechecks the connecting peers that are waiting for this node id. Call it when the link to the
+   * id's holder breaks, since the id may now be free.
+   */
   judgeAgain(node: NodeId): void {
     for (const waiting of [...this.#waiting]) if (waiting.peer.id === node) waiting.judge();
   }
@@ -199,7 +203,8 @@ export class Acceptor {
   }
 
   /**
-   * Welcomes a node, or waits until it is clear that no earlier process with its id is still there.
+   * Welcomes or refuses a connecting node. If an earlier process with its id may still be running,
+   * waits until that is clear.
    */
   #admit(
     channel: MessageChannel,

@@ -25,11 +25,11 @@ export type DialOutcome =
       readonly peer: NodeIdentity;
       readonly features: readonly string[];
       readonly channel: MessageChannel;
-      /** Sets who receives the channel's messages from now on. */
+      /** Sets the handlers that receive the channel's messages from now on. */
       adopt(handlers: MessageHandlers): void;
     }
   | { readonly type: "refused-hello"; readonly refused: RefusedMessage }
-  /** The two nodes do not share a secret. */
+  /** Authentication failed: the two nodes do not share a cluster secret. */
   | { readonly type: "unproven"; readonly message: string }
   /** The host answers, but nobody listens on the port. */
   | { readonly type: "nobody" }
@@ -127,7 +127,7 @@ interface AttemptReport {
   done(outcome: DialOutcome): void;
 }
 
-/** One attempt: connect, hello, then exactly one outcome. */
+/** One attempt to dial a node: connects, sends the hello, and reports exactly one outcome. */
 class DialAttempt {
   readonly #options: DiallerOptions;
   readonly #address: string;

@@ -1,6 +1,6 @@
 /**
- * Who may link with whom. The dialling side says hello, the accepting side agrees or refuses with a
- * code that names what does not fit. The decision is pure; the channels are elsewhere.
+ * Decides whether two nodes may link. The dialling side sends a hello; the accepting side agrees,
+ * or refuses with a code that names the mismatch. This module is pure and does no I/O.
  */
 import type { HelloJudgement } from "../../membership/id-holders.ts";
 import type { BootId } from "../../model/ids.ts";
@@ -24,7 +24,7 @@ export interface LocalIdentity {
   readonly features: readonly string[];
 }
 
-/** What another node said in its hello or its welcome. */
+/** The information that a peer sent in its handshake message (hello or welcome). */
 export interface Greeting {
   readonly node: NodeIdentity;
   /** The protocol version that the link would use. */

@@ -11,24 +11,27 @@ export interface DuplicateNode {
   readonly message: string;
 }
 
-/** Events for the node that owns the links. */
+/** The callbacks that tell a node about its links to peers. */
 export interface LinkEvents {
   /** Called when both the control and the data channel to a peer are open. */
   linkUp(peer: NodeIdentity): void;
-  /** The link broke; evidence about the peer follows once a re-dial has been answered. */
+  /**
+   * Called when the link to a peer breaks. Evidence of whether the peer is alive follows once a
+   * redial has a result.
+   */
   linkDown(peer: NodeIdentity): void;
   evidence(node: NodeId, boot: BootId, evidence: LinkEvidence): void;
   message(peer: NodeIdentity, message: Message): void;
-  /** The data channel to this node can take more again. */
+  /** Called when the data channel to `node` has room for messages again. */
   drained(node: NodeId): void;
   /** Called when a peer refuses this node because it remembers a higher boot id for it. */
   bootTooLow(remembered: BootId): void;
-  /** A second process tried to join with the id of a running node, and was refused. */
+  /** Called when a second process is refused for trying to join with the id of a running node. */
   duplicateNode(refused: DuplicateNode): void;
-  /** A dialled node does not share this one's secret. */
+  /** Called when a dialled node does not share this node's cluster secret. */
   unproven(address: string, message: string): void;
   /** Called when a peer that claimed to be a node was refused for lacking the cluster's secret. */
   strangerRefused(remoteAddress: string, message: string): void;
-  /** A dialled node refused the handshake. */
+  /** Called when a dialled node refuses the handshake. */
   refused(address: string, code: string, message: string): void;
 }

@@ -34,7 +34,7 @@ import type { WantedPeer } from "./wanted-peer.ts";
  * How long the node with the higher id waits for the other node to dial, before it dials itself.
  */
 const politeWaitMs = 2_000;
-/** How long a superseded channel is still read. */
+/** How long messages are still read from a channel after another has replaced it. */
 const lingerMs = 2_000;
 /** A link that still has only one of its two channels after this long is dropped. */
 const halfLinkMs = 10_000;
@@ -43,7 +43,10 @@ const halfLinkMs = 10_000;
  * time.
  */
 const judgedMs = 2_000;
-/** A link that broke sooner than this is redialled after a back-off, to avoid a tight loop. */
+/**
+ * A link that breaks within this time of opening is redialled only after a back-off, to avoid a
+ * tight loop.
+ */
 const soundLinkMs = 1_000;
 
 export interface LinksOptions extends Pick<
@@ -142,7 +145,8 @@ export class Links {
   }
 
   /**
-   * Whether the data channel to a node takes more now; if not, `drained` is called when it does.
+   * Whether the data channel to a node has room for messages, is full or is gone. If it is full,
+   * `drained` is called once it has room.
    */
   roomFor(node: NodeId): LinkRoom {
     const channel = this.link(node)?.data;
@@ -388,7 +392,10 @@ export class Links {
     this.#attach(peer, kind, channel, true);
   }
 
-  /** Reports what a dial says about the processes last seen at an address. */
+  /**
+   * Reports the result of a dial as evidence that the processes last seen at that address may be
+   * gone.
+   */
   #tellAbout(address: string, evidence: LinkEvidence, answered?: NodeIdentity): void {
     const about = new Map<NodeId, WantedPeer>();
     for (const peer of this.#wanted.values())
@@ -408,7 +415,8 @@ export class Links {
   }
 
   /**
-   * Dials a wanted member: at once if this node has the lower id, otherwise after `politeWaitMs`.
+   * Dials a member that this node should be linked to: immediately if this node has the lower id,
+   * otherwise after `politeWaitMs`.
    */
   #seek(id: NodeId): void {
     const peer = this.#wanted.get(id);

@@ -32,7 +32,7 @@ export class PeerLink {
   doubtedAt: number | undefined;
   /** The peer has announced that it will leave. */
   goodbye = false;
-  /** Whether `linkUp` was reported, and `linkDown` not yet. */
+  /** Whether the link has been reported as up (`linkUp`), and not yet as down. */
   announced = false;
   readonly #slots = new Map<LinkChannel, ChannelSlot>();
   readonly #lingering = new Set<MessageChannel>();
@@ -74,12 +74,15 @@ export class PeerLink {
     return "current";
   }
 
-  /** `channel` is superseded: it is read until it is closed, but no longer written to. */
+  /** Marks a channel as superseded: it is read until it closes, but no longer written to. */
   linger(channel: MessageChannel): void {
     this.#lingering.add(channel);
   }
 
-  /** Whether messages on this channel count as the peer's. */
+  /**
+   * Whether the link accepts messages from this channel: it is either the current one, or
+   * superseded but still being read.
+   */
   reads(kind: LinkChannel, channel: MessageChannel): boolean {
     return this.#slots.get(kind)?.channel === channel || this.#lingering.has(channel);
   }

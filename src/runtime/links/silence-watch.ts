@@ -1,11 +1,12 @@
 /**
- * Detects links that have gone silent without breaking: calls would wait on them until the
- * keep-alive notices, after half a minute, and a restarted node would not be admitted.
+ * Detects links that have gone silent without breaking. Otherwise calls would wait on them until
+ * the keep-alive notices, after half a minute, and a restarted node would not be admitted.
  *
- * A member that is suspected, or that answered a probe only through others, is sent an echo over
- * its data channel. If nothing at all arrives on it for two seconds, the link is given up: the
- * re-dial then provides evidence, and calls go through a third node. A member that is held dead but
- * answers is left alone, because it has been asked to refute (rule 6 of `replication/README.md`).
+ * A member that is suspected, or that answered a probe only indirectly, is sent an echo request
+ * over its data channel. If nothing arrives on it for two seconds, the link is closed: redialling
+ * then shows what happened to the peer, and calls go through a third node. A member that is
+ * considered dead but answers is left alone, because it has been asked to refute its death (rule 6
+ * of `replication/README.md`).
  */
 import type { Member } from "../../membership/member.ts";
 import { processId, type NodeId, type ProcessId } from "../../model/ids.ts";

@@ -1,6 +1,6 @@
 import type { BootId, NodeId } from "../../model/ids.ts";
 
-/** One boot of a node, and where it can be dialled. */
+/** A peer process to link to: its node id, boot id and address. */
 export interface WantedPeer {
   readonly id: NodeId;
   readonly boot: BootId;

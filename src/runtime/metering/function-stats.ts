@@ -37,7 +37,10 @@ export interface FunctionUsage extends Usage {
    * The number of this function's keys that are metered individually. `otherKeys` sums up the rest.
    */
   readonly keys: number;
-  /** The keys with the most CPU time, highest first, if `keys` asked for them. */
+  /**
+   * The keys with the most CPU time, highest first. Present only if requested with the `keys`
+   * option.
+   */
   readonly top?: readonly KeyStats[];
   /**
    * The total usage of keys that are no longer metered individually; present together with `top`. A

@@ -26,7 +26,9 @@ export interface Failure {
   readonly thrown: string | undefined;
 }
 
-/** The failures of one kind since the node started. */
+/**
+ * The count and latest examples of a handler's refusals, or of its errors, since the node started.
+ */
 interface Tally {
   count: number;
   /** The most recent failures, newest first. */

@@ -1,6 +1,7 @@
 /**
- * Picks the least used of many items in linear time, without sorting. Uses are compared to 1 %: by
- * the upper half of a 32-bit float, whose bits sort like the positive numbers they stand for.
+ * The number of histogram buckets for picking the least used items in linear time, without sorting.
+ * An item's bucket is the upper 16 bits of its usage as a 32-bit float. These bits sort like the
+ * positive numbers they encode, with a precision of 1 %.
  */
 const bucketCount = 0x8000;
 

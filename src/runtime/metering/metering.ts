@@ -1,12 +1,12 @@
 /**
- * Counts what calls use, by function and key. The numbers of a key are one row, so that a call
- * touches one cache line; the entity's address remembers which.
+ * Meters the resource usage of calls, by function and key. A key's counters form one row, so that a
+ * call touches one cache line; the entity's address caches the row's position.
  *
  *     row   calls · CPU ms · bytes in · bytes out · failures · function
  *
- * The number of rows is bounded. When all are taken, the least used half is added to the "other
- * keys" of their functions and freed. That costs one pass for as many new keys as it frees, and
- * changes no function's sums. Addresses then look up their rows again.
+ * The number of rows is bounded. When all are taken, the least used half is merged into the "other
+ * keys" totals of their functions and freed. This takes one pass, amortized over the freed rows,
+ * and changes no function's totals. Addresses then look up their rows again.
  */
 import { splitEntityName, type EntityName, type PartitionId } from "../../model/ids.ts";
 import type { EntityAddress } from "../turns/entity-address.ts";
@@ -31,7 +31,7 @@ const firstRows = 64;
 /** The nominal cost per call when keys are ranked by usage, because measured CPU time can be 0. */
 const callMs = 0.001;
 
-/** The size of an entity's state now, 0 for one that is not served here. */
+/** Returns the current size of an entity's state in bytes, or 0 if this node does not serve it. */
 export type SizeOf = (partition: PartitionId, name: EntityName) => number;
 
 export class Metering {
@@ -80,7 +80,8 @@ export class Metering {
   }
 
   /**
-   * Reads the row of the entity, if it has one, into the cache; the returned number has no meaning.
+   * Warms the CPU cache with the entity's usage counters, if it has any. The return value is
+   * meaningless.
    */
   prefetch({ meterGeneration, meterPlace }: EntityAddress): number {
     return meterGeneration === this.#generation ? this.#rows[meterPlace]! : 0;
@@ -132,7 +133,7 @@ export class Metering {
     return { key: splitEntityName(name).key, ...usageOf(this.#rows, row * width, size) };
   }
 
-  /** Inserts a row into a list that is sorted by use and has at most `count` places. */
+  /** Inserts a row into `top`, a list sorted by usage, and keeps at most `count` entries. */
   #offer(top: number[], row: number, count: number): void {
     if (top.length === count && this.#compare(row, top[count - 1]!) > 0) return;
     let low = 0;

@@ -32,7 +32,7 @@ export class TurnMeter {
   readonly metering: Metering;
   readonly failures: HandlerFailures;
   readonly #clock: Clock;
-  /** When the running turn, or the first of its group, started. */
+  /** The start time of the running turn, or of the first turn if several are timed together. */
   #beganAt = 0;
   /** When the last turn ended. */
   #freeAt = 0;
@@ -127,7 +127,7 @@ export class TurnMeter {
     }
   }
 
-  /** Adds work outside turns to the bill. */
+  /** Reports the usage of code that ran outside a turn to the `onCharge` hooks. */
   bill(charge: Charge): void {
     for (const onCharge of this.#onCharge) onCharge(charge);
   }

@@ -1,4 +1,6 @@
-/** An internal operation that tells an entity how long it has to remember calls. */
+/**
+ * An internal operation that tells an entity when it may drop finished calls from its dedupe table.
+ */
 import type { Value } from "../../model/value.ts";
 import { draftOperation, type TurnOperation } from "../operations.ts";
 import type { TurnServices } from "../turns/turn-services.ts";
@@ -9,7 +11,10 @@ import type { TurnServices } from "../turns/turn-services.ts";
  */
 export const endOperation = "(end)";
 
-/** The calls of a caller below a number cannot be repeated after `until`. */
+/**
+ * A notice that the calls of `caller` with numbers less than `below` will not be retried after
+ * `until`.
+ */
 export interface EndedCalls {
   readonly caller: string;
   readonly below: number;

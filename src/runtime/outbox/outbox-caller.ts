@@ -24,7 +24,10 @@ export function outboxCaller(entity: EntityName, writer: WriterId): string {
   return prefix + entity;
 }
 
-/** The sending entity, or `undefined` when `caller` is a client's. */
+/**
+ * Extracts the sending entity from the caller id of an outbox call. Returns `undefined` for a
+ * client's caller id.
+ */
 export function outboxSender(caller: string): EntityName | undefined {
   if (!caller.startsWith(mark)) return undefined;
   const colon = caller.indexOf(":");

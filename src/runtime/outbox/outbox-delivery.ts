@@ -25,7 +25,10 @@ export interface SendingEntity {
 
 /** The actions that outbox delivery needs: making a sent call, and removing it from its outbox. */
 export interface OutboxPort {
-  /** Makes the call once; `done` is called once. `attempt` counts from 1. */
+  /**
+   * Makes one attempt to deliver an outbox entry, and calls `done` once with the outcome. `attempt`
+   * counts from 1.
+   */
   deliver(
     sender: SendingEntity,
     entry: OutboxEntry,
@@ -33,9 +36,9 @@ export interface OutboxPort {
     done: (end: DeliveryEnd) => void,
   ): void;
   /**
-   * Commits on the sender that these calls are over. `done` gets the number of copies that hold
-   * this, or `undefined` if it is not known to be committed. `refused` are those among `over` that
-   * have to be kept for inspection.
+   * Commits on the sending entity that the outbox calls in `over` have finished. `refused` lists
+   * those that must be kept for inspection. `done` gets the number of copies that hold the commit,
+   * or `undefined` if it is not known to have succeeded.
    */
   confirm(
     sender: SendingEntity,
@@ -55,7 +58,10 @@ export interface OutboxPort {
 /** The outcome of one delivery attempt. `undefined` means that the call has taken effect. */
 export type DeliveryEnd = LatticeError | NotMade | undefined;
 
-/** The call could not be made yet, which says nothing about its target. */
+/**
+ * The delivery outcome of a call that could not be sent yet. It does not imply a problem with the
+ * target.
+ */
 export interface NotMade {
   readonly retryInMs: number;
 }
@@ -292,7 +298,7 @@ interface Sent {
 class Sender implements SendingEntity {
   readonly name: EntityName;
   readonly partition: PartitionId;
-  /** The committed outbox as last updated, in order. */
+  /** The calls in the entity's committed outbox as of the last update, in order. */
   told: readonly Sent[] = [];
   readonly lanes = new TransientMap<EntityName, Lane>();
   /** The calls that have been answered but are still in the outbox. */

@@ -1,6 +1,6 @@
 /**
- * Delivers the outboxes of the entities that this node leads: tells `OutboxDelivery` what is
- * committed, makes its calls, and commits on the sender that they have arrived.
+ * Delivers the outboxes of the entities that this node leads: passes committed entries to
+ * `OutboxDelivery`, makes the calls it requests, and records their delivery on the sending entity.
  */
 import type { Hooks } from "../hooks.ts";
 import { isInternalName } from "../registry/internal-name.ts";

@@ -1,7 +1,7 @@
 /**
- * Tells the hooks what has changed in the partitions that this node serves. A new primary inherits
- * pending work, such as sends, with the entities. So it replays each of them once, a few partitions at
- * a time: after a crash it takes over hundreds, for which calls are waiting.
+ * Notifies the hooks of changes in the partitions that this node serves. A new primary inherits the
+ * entities' pending work, such as sends, so it reports each entity to the hooks once. It does so a
+ * few partitions at a time, because after a crash it takes over hundreds while calls are waiting.
  */
 import type { EntityName, PartitionId } from "../../model/ids.ts";
 import type { Timers } from "../../platform/platform.ts";

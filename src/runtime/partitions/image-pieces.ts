@@ -92,7 +92,7 @@ export class ImageAssembly {
     return message;
   }
 
-  /** The link to this process is gone, and with it all unfinished images. */
+  /** Discards the partly received images from a process whose link has closed. */
   drop(from: ProcessId): void {
     this.#begun.delete(from);
   }
@@ -157,7 +157,10 @@ function joinParts(name: string, parts: readonly ImageEntity[]): ImageEntity {
   return { name, image: concatBytes(parts.map(({ image }) => image)) };
 }
 
-/** Groups items into runs of at most `most` bytes. A larger item is a run by itself. */
+/**
+ * Groups consecutive items into batches of at most `most` bytes. A larger item gets a batch of its
+ * own.
+ */
 export function* cutList<T>(
   items: Iterable<T>,
   bytesOf: (item: T) => number,

@@ -29,7 +29,10 @@ type Entries = ReplicationMessage["entries"];
 export interface IncomingOptions {
   readonly replicas: readonly (Replica<Entity> | undefined)[];
   readonly batches: Pick<OpenBatches, "close">;
-  /** Gives a message to its replica, which may not exist yet, and performs the effects. */
+  /**
+   * Delivers a message to the partition's replica, which may not exist yet, and performs the
+   * resulting effects.
+   */
   deliver(from: ProcessId, partition: PartitionId, message: PartitionMessage, now: number): void;
   perform(partition: PartitionId, effects: readonly ReplicationEffect[]): void;
   /** Called when this node, as a follower, has accepted a delta for the partition. */

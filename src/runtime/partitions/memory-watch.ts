@@ -44,9 +44,9 @@ export interface MemoryWatchOptions {
   readonly self: NodeId;
   readonly memory: MemoryGauge;
   readonly events: Pick<Announcer, "tell">;
-  /** The owners of a partition that this node leads, itself among them. */
+  /** Returns the owners of a partition that this node leads, including this node. */
   readonly ownersOf: (partition: PartitionId) => readonly NodeId[];
-  /** Sends to all linked nodes. */
+  /** Sends a memory report to all linked nodes. */
   readonly broadcast: (message: MemoryMessage) => void;
   readonly roomMaker: RoomMaker;
 }

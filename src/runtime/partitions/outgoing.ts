@@ -30,7 +30,10 @@ import {
 
 /** The approximate size of one batch of replication messages. */
 export const messageBytes = 64 * 1024;
-/** A message longer than this is overtaken by shorter ones of other partitions. */
+/**
+ * The size in bytes above which a message has low priority: smaller messages of other partitions
+ * may overtake it.
+ */
 const bulkBytes = 16 * 1024;
 /** The estimated overhead of one entry in a batch, in addition to the state that it carries. */
 const entryBytes = 128;
@@ -41,7 +44,10 @@ export interface OutgoingOptions {
   readonly imagePieceBytes?: number | undefined;
   /** The protocol version of the link to this process. @default the newest */
   protocolOf?(to: ProcessId): number;
-  /** Whether the link to this process takes more now. When it is full, `flush` is called later. */
+  /**
+   * Whether the link to process `to` has room for messages. If it is full, `flush` is called once
+   * it drains.
+   */
   roomFor(to: ProcessId): LinkRoom;
   /** Sends a message to a process, or returns the error that prevents it. */
   send(to: ProcessId, message: ReplicationMessage): LatticeError | undefined;
@@ -116,7 +122,7 @@ export class Outgoing {
     });
   }
 
-  /** Sends what waits for this process, as much as the link takes. */
+  /** Sends the messages queued for process `to`, until the link is full. */
   flush(to: ProcessId): void {
     const line = this.#lines.get(to);
     if (line === undefined || this.#isClosed) return;
@@ -194,7 +200,10 @@ function pushOne(line: Line, entry: OutgoingEntry, isBulk: boolean): void {
   line.held.set(entry.partition, held + 1);
 }
 
-/** Drops the queued stream of a partition, because the snapshot that comes next includes it. */
+/**
+ * Drops a partition's queued replication stream messages, which the snapshot about to be sent
+ * supersedes.
+ */
 function dropStream(line: Line, partition: PartitionId): void {
   let left = 0;
   line.bulk = line.bulk.filter((entry) => {

@@ -8,25 +8,31 @@ import type { ReplicationMessage } from "../../wire/replication-messages.ts";
 import type { LinkRoom } from "./outgoing.ts";
 
 export interface PartitionEvents {
-  /** This process began or stopped to serve a partition, or knows another primary. */
+  /** Called when this process starts or stops serving a partition, or learns of a new primary. */
   roleChanged(partition: PartitionId, change: RoleChange): void;
   /** Called when the visible state of these entities has changed. */
   committed(partition: PartitionId, entities: readonly EntityName[]): void;
   /** Called when this process has committed a change to an entity without needing any follower. */
   committedAlone(partition: PartitionId, entity: Entity): void;
-  /** The copy was replaced: any of its entities may have changed. */
+  /**
+   * Called when the local copy of a partition has been replaced, so any of its entities may have
+   * changed.
+   */
   replaced(partition: PartitionId): void;
   ownersChanged(partition: PartitionId): void;
   forkMerged(partition: PartitionId, commits: number): void;
   reaped(count: number): void;
-  /** A fork of `from` changed entities that were deleted and forgotten meanwhile. */
+  /**
+   * Called when changes that `from` made without a majority are dropped, because their entities
+   * were deleted and forgotten in the meantime.
+   */
   forkRefused(partition: PartitionId, from: ProcessId, entities: readonly EntityName[]): void;
   /**
    * Called when the local copy differs from the primary's at the same log position. This is a
    * defect, and the copy is being replaced.
    */
   diverged(partition: PartitionId, primary: ProcessId): void;
-  /** The latest stamp among the commits that a process has just sent. */
+  /** Called with the latest timestamp among the commits just received from a process. */
   stamped(from: ProcessId, time: HybridTime): void;
   /** Whether calls are waiting on this node for the partition to be served. */
   isAwaited(partition: PartitionId): boolean;

@@ -62,7 +62,10 @@ export interface PartitionsOptions {
    * forgotten immediately.
    */
   readonly isTight: (partition: PartitionId) => boolean;
-  /** Whether a handover that is due may begin; if not, `look` is called when it may. */
+  /**
+   * Whether the partition may be handed over to a new primary now. If not, `Partitions.look` is
+   * called once it may.
+   */
   readonly mayHandOver: (partition: PartitionId) => boolean;
   /** Returns the recovery state that delays elections and copies after all nodes have restarted. */
   readonly recovery?: () => RestartRecovery | undefined;
@@ -72,11 +75,13 @@ export interface PartitionsOptions {
 }
 
 /**
- * How long deleted entities are remembered, because a fork that changed them may still arrive.
- * Callers repeat calls for a shorter time.
+ * How long tombstones of deleted entities are kept, because changes made to them without a majority
+ * may still arrive. This also outlasts callers' retries.
  */
 const tombstoneMs = 60 * 60 * 1_000;
-/** Messages by which a process answers a snapshot, whether it installed it or not. */
+/**
+ * The message types that count as a reply to a snapshot, whether or not the receiver installed it.
+ */
 const answers: ReadonlySet<PartitionMessage["type"]> = new Set(["ack", "need", "stale", "hello"]);
 /** The pause before a replica's next tick after it threw, because the cause may persist. */
 const failedActPauseMs = 1_000;
@@ -191,7 +196,10 @@ export class Partitions implements Serving {
     replica.writeImage();
   }
 
-  /** Creates the cluster: this process is the first owner of everything (rule 19). */
+  /**
+   * Creates a new cluster, with this process as the first owner of every partition (rule 19 of
+   * `replication/README.md`).
+   */
   bootstrap(genesis: string): void {
     for (let partition = 0; partition < this.#options.partitionCount; partition++) {
       const now = this.#now();
@@ -214,7 +222,10 @@ export class Partitions implements Serving {
     }
   }
 
-  /** Nodes that a copy here counts among its owners, or takes for its primary. */
+  /**
+   * Returns the nodes that any local replica lists as its primary, or as a current or previous
+   * owner.
+   */
   namedNodes(): ReadonlySet<NodeId> {
     const named = new Set<NodeId>();
     for (const [, { owners, primary }] of this.held()) {
@@ -249,7 +260,7 @@ export class Partitions implements Serving {
     return replica.role !== "removed" || replica.isHeir;
   }
 
-  /** Estimated bytes remembered for retries of calls. */
+  /** The estimated memory, in bytes, used to deduplicate retried calls. */
   get retryBytes(): number {
     return this.#retryBytesSum;
   }
@@ -278,7 +289,10 @@ export class Partitions implements Serving {
     return count;
   }
 
-  /** What watchers may see: committed state, or the fork of a degraded process. */
+  /**
+   * Returns an entity as watchers may see it: its committed state, or its forked state while the
+   * partition is served without a majority.
+   */
   visible(
     partition: PartitionId,
     name: EntityName,

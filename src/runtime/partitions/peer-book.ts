@@ -30,7 +30,7 @@ interface SplitProcess {
   readonly boot: BootId;
 }
 
-/** What the membership says of a node. */
+/** A node's status as reported by the membership protocol. */
 interface MemberNews {
   readonly id: NodeId;
   readonly boot: BootId;
@@ -41,21 +41,30 @@ interface MemberNews {
 interface PeerRecord {
   /** The node's currently linked process, if any. */
   process: ProcessId | undefined;
-  /** The newest boot that was ever linked. */
+  /** The highest boot id of the peer that this process has ever been linked to. */
   newestBoot: BootId;
   /**
    * The time at which the link broke or, if there never was one, at which this record was created.
    */
   unlinkedAt: number;
-  /** The last evidence about the newest boot since its link broke. */
+  /**
+   * The latest evidence of what happened to the peer's newest process since its link broke, such as
+   * a refused dial.
+   */
   evidence: LinkEvidence | undefined;
   status: MemberStatus;
   leaving: boolean;
-  /** The earlier boots whose disk the linked process has; `undefined` until it has said so. */
+  /**
+   * The peer's earlier boots whose disk data its current process has inherited; `undefined` until
+   * it reports them.
+   */
   lives: readonly BootId[] | undefined;
   /** The disk state that each boot of the node has reported. */
   readonly disks: Map<BootId, DiskState>;
-  /** An operator has declared that this boot and all before will not return; 0: none. */
+  /**
+   * The boot id up to which an operator has declared the node's processes permanently gone, or 0 if
+   * none.
+   */
   goneBoot: BootId;
 }
 

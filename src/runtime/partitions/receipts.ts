@@ -1,16 +1,17 @@
 /**
- * One acknowledgement for a whole message instead of one for each of its deltas. With many partitions
- * few deltas of a message share one, so cumulative `ack`s save nothing.
+ * A receipt acknowledges a whole replication message instead of each of its deltas. With many
+ * partitions, few deltas of a message belong to the same partition, so cumulative `ack`s save
+ * nothing.
  *
  *     primary   batch 7: [delta p3, delta p9, snapshot p4, delta p1] ─▶
- *     follower  ◀─ receipt 7, except [1]          p9 was not steady, and answers for itself
+ *     follower  ◀─ receipt 7, except [1]          p9 was not in steady state, and replies separately
  *
- * A receipt only abbreviates `ack`s, so replicas and their rules know nothing of it.
+ * A receipt is only shorthand for `ack`s, so replicas and their rules are unaware of it.
  */
 import type { ProcessId } from "../../model/ids.ts";
 import type { ReplicationMessage } from "../../wire/replication-messages.ts";
 
-/** The first protocol version with receipts. */
+/** The first protocol version that can acknowledge a whole batch of deltas with one receipt. */
 export const receiptsSince = 9;
 
 type Entries = ReplicationMessage["entries"];
@@ -30,7 +31,10 @@ export class OpenBatches {
   readonly #open = new Map<ProcessId, Batch[]>();
   #count = 0;
 
-  /** The message for these entries, which asks for a receipt if there is a delta among them. */
+  /**
+   * Builds a replication message from `entries`. If they include a delta, the batch is numbered and
+   * kept until the receiver acknowledges it.
+   */
   open(to: ProcessId, entries: Entries): ReplicationMessage {
     if (!entries.some(({ message }) => message.type === "delta")) return { entries };
     const batch = { number: ++this.#count, entries };

@@ -1,5 +1,6 @@
 /**
- * One timer for the ticks of all replicas; each states after every event when it wants the next.
+ * Drives the ticks of all replicas from a single timer. After every event, a replica says when it
+ * needs its next tick.
  */
 import type { PartitionId } from "../../model/ids.ts";
 import type { Clock, Timer, Timers } from "../../platform/platform.ts";
@@ -8,13 +9,16 @@ export interface ReplicaTicksOptions {
   readonly clock: Clock;
   readonly timers: Timers;
   readonly partitionCount: number;
-  /** The tick of a partition is due; this must call `note` again. */
+  /**
+   * Called when a replica's timer expires. It must set the replica's next due time with
+   * `ReplicaTicks.note`.
+   */
   tick(partition: PartitionId): void;
 }
 
 export class ReplicaTicks {
   readonly #options: ReplicaTicksOptions;
-  /** When each replica wants its next tick. */
+  /** The monotonic time of each partition's next tick, or `Infinity` for none. */
   readonly #dueAt: Float64Array;
   #timer: Timer | undefined;
   #timerAt = Infinity;

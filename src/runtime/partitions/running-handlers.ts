@@ -28,7 +28,7 @@ export interface RunningHandlersOptions {
   readonly clock: Pick<Clock, "now">;
   readonly timers: Pick<Timers, "defer">;
   readonly partitionCount: number;
-  /** Lets the partition's replica ask `mayHandOver` again. */
+  /** Prompts the partition's replica to retry a postponed handover. */
   readonly look: (partition: PartitionId) => void;
 }
 

@@ -17,7 +17,7 @@ const unansweredMs = 5_000;
  * A process counts as making progress on its snapshots for this long after it last answered one.
  */
 const quietMs = 1_000;
-/** How often waiting partitions are reviewed if no answer comes. */
+/** The interval at which postponed snapshots are reconsidered if the receiver does not reply. */
 const reviewMs = 1_000;
 
 export interface SnapshotFlowOptions {
@@ -30,13 +30,13 @@ export interface SnapshotFlowOptions {
    * after a restart.
    */
   readonly isHeld?: ((isWhole: boolean) => boolean) | undefined;
-  /** A snapshot of this partition, which had to wait, may be sent now. */
+  /** Called when a postponed snapshot of this partition may be sent. */
   look(partition: PartitionId): void;
 }
 
 /** The snapshots that are in flight to one process, or waiting to be sent to it. */
 interface Flow {
-  /** When each snapshot was sent. */
+  /** The send time of each unanswered snapshot, by partition. */
   readonly underWay: Map<PartitionId, number>;
   /**
    * The partitions that are waiting to send a snapshot, each with whether it must be a full one.
@@ -54,7 +54,10 @@ export class SnapshotFlow {
     this.#options = options;
   }
 
-  /** Whether a snapshot may be sent to a future owner; if not, `look` is called when it may. */
+  /**
+   * Whether a snapshot may be sent to a future owner now. If not, the partition is queued, and the
+   * `look` callback signals when to try again.
+   */
   mayInvite(to: ProcessId, partition: PartitionId, isWhole = true): boolean {
     const { underWayMax = snapshotsUnderWayMax } = this.#options;
     const hasRoom = (this.#flows.get(to)?.underWay.size ?? 0) < underWayMax;
@@ -97,7 +100,7 @@ export class SnapshotFlow {
     return this.#options.clock.now() - flow.answeredAt < quietMs;
   }
 
-  /** The link to this process is gone, and with it all snapshots in flight. */
+  /** Forgets the queued and in-flight snapshots for a process whose link has closed. */
   drop(process: ProcessId): void {
     this.#flows.delete(process);
   }

@@ -1,6 +1,6 @@
 /**
- * Tells every partition that something around it changed: at once those for which calls are waiting,
- * and the others in slices.
+ * Notifies every partition of a change in the cluster. Partitions with waiting calls are notified
+ * immediately, the others a few at a time.
  */
 import type { PartitionId } from "../../model/ids.ts";
 import type { Timers } from "../../platform/platform.ts";
@@ -50,7 +50,9 @@ export class Sweep {
     }
   }
 
-  /** A call is waiting for this partition: if a sweep is running, visits it before all others. */
+  /**
+   * Moves a partition to the front of the running sweep, if any, because a call is waiting for it.
+   */
   hurry(partition: PartitionId): void {
     if (!this.#all.isIdle) this.#awaited.add(partition);
   }

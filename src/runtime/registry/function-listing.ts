@@ -3,7 +3,10 @@
  */
 import type { WhenSplit } from "../../model/acks.ts";
 
-/** A function in the routing table that nodes send to clients; see `CatalogueEntry` of the wire. */
+/**
+ * A function's entry in the routing table that nodes send to clients. See the wire type
+ * `CatalogueEntry`.
+ */
 export interface FunctionListing {
   readonly name: string;
   /** The names of the handlers that clients can call. */
@@ -21,6 +24,6 @@ export interface FunctionListing {
 
 /** The description of a function that nodes send to each other. */
 export interface FunctionOfNode extends FunctionListing {
-  /** Handlers and queries that only functions can call. */
+  /** The names of the handlers and queries that functions can call but clients cannot. */
   readonly internal: readonly string[];
 }

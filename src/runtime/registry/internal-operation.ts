@@ -1,4 +1,4 @@
-/** An internal change, as an operation that turns can run. */
+/** Wraps a state change made by the runtime itself as an operation that a turn can run. */
 import type { Draft } from "../../state/draft.ts";
 import type { RegisteredFunction, RegisteredOperation, Registry } from "./registry.ts";
 import type { Turn } from "../turns/turn.ts";

@@ -231,7 +231,10 @@ export class Registry {
     );
   }
 
-  /** Whether a call runs wherever it arrives: its function keeps no state. */
+  /**
+   * Whether a call can run on any node, because its function is stateless and the operation is not
+   * internal.
+   */
   runsAnywhere(functionName: string, operation: string): boolean {
     const isStateless = this.#functions.get(functionName)?.isStateless === true;
     return isStateless && !isInternalName(operation);
@@ -356,7 +359,7 @@ export interface FunctionSummary {
   /** The names of the handlers that clients can call. */
   readonly handlers: readonly string[];
   readonly queries: readonly string[];
-  /** Handlers and queries that only functions can call. */
+  /** The names of the handlers and queries that functions can call but clients cannot. */
   readonly internal: readonly string[];
 }
 

@@ -4,11 +4,14 @@
  */
 import type { LatticeError } from "../../model/error.ts";
 
-/** Names one run of user code. */
+/** Identifies a piece of user code and the entity that it runs for. */
 export interface CodeSite {
-  /** The entity that the code runs for. `auth` has none. */
+  /** The entity that the user code runs for, or `undefined` for the `auth` callback. */
   readonly entity: string | undefined;
-  /** The name that operators see. Square brackets set it apart from handlers: `[index]`. */
+  /**
+   * The name of the user code as shown to operators, such as `[index]`. The brackets distinguish it
+   * from a handler.
+   */
   readonly operation: `[${string}]`;
   /**
    * Tracks when asynchronous code ends. Callbacks that it leaves behind are not blamed on it after
@@ -19,11 +22,14 @@ export interface CodeSite {
 
 export class UserCode {
   /**
-   * The error that says why this code must not run now, if it is quarantined.
+   * Returns the error to fail with if the user code at `site` is quarantined.
    * @param deadlineAt when the caller gives up, if one is waiting
    */
   refusal: (site: CodeSite, deadlineAt?: number) => LatticeError | undefined = () => undefined;
-  /** Runs code so that it is blamed if it blocks or ends the process. */
+  /**
+   * Runs user code under the watchdog, so that a hang or crash of the process is attributed to
+   * `site`.
+   */
   watch: <T>(site: CodeSite, code: () => T) => T = (_, code) => code();
   /** Callbacks that run whenever a quarantine ends, so that refused work can resume. */
   readonly onRelease: (() => void)[] = [];

@@ -48,7 +48,7 @@ export class DueQueue<T extends QueueItem> {
     this.#rise(last, last.queueIndex);
   }
 
-  /** Puts an item where it belongs at or above `index`. */
+  /** Sifts an item up the heap, starting at `index`. */
   #rise(item: T, index: number): void {
     let at = index;
     while (at > 0) {
@@ -61,7 +61,7 @@ export class DueQueue<T extends QueueItem> {
     this.#put(item, at);
   }
 
-  /** Puts an item where it belongs at or below `index`. */
+  /** Sifts an item down the heap, starting at `index`. */
   #sink(item: T, index: number): void {
     const { length } = this.#heap;
     let at = index;

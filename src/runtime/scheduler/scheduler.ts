@@ -1,6 +1,6 @@
 /**
- * Runs all that a node does later: after a delay, or at a time of the cluster's clock. Closing it
- * cancels everything, because a stopped node must leave no timer behind, or its process would not exit.
+ * Runs a node's deferred work, after a delay or at a given cluster time. Closing the scheduler
+ * cancels everything, because a leftover timer would keep a stopped node's process from exiting.
  */
 import type { Timer, Timers } from "../../platform/platform.ts";
 import { DueQueue, notQueued, type QueueItem } from "./due-queue.ts";
@@ -22,7 +22,7 @@ export interface Job extends QueueItem {
   run(): void;
 }
 
-/** A job that is not scheduled yet. */
+/** Creates an unscheduled job. */
 export function newJob(run: () => void): Job {
   return { dueAt: Infinity, wakeAt: Infinity, queueIndex: notQueued, run };
 }
@@ -44,7 +44,7 @@ export class Scheduler implements Timers {
   readonly #clusterNow: () => number;
   readonly #running = new Set<Timer>();
   readonly #jobs = new DueQueue<Job>();
-  /** One platform timer serves all jobs. */
+  /** The single platform timer shared by all jobs. */
   #alarm: Timer | undefined = undefined;
   #alarmAt = Infinity;
   /**
@@ -60,7 +60,10 @@ export class Scheduler implements Timers {
     this.#clusterNow = clusterNow;
   }
 
-  /** No job runs before this time. */
+  /**
+   * The earliest cluster time, in milliseconds, at which a job may run; `Infinity` if none is
+   * scheduled.
+   */
   get nextAt(): number {
     return this.#jobs.first?.wakeAt ?? Infinity;
   }
@@ -74,8 +77,8 @@ export class Scheduler implements Timers {
   }
 
   /**
-   * Runs a job once at `time`, in place of any time that it had. Postponing a job costs nothing until
-   * its first time comes, so it can be done with every commit.
+   * Schedules a job to run once at cluster time `time`, replacing its previous schedule. Postponing
+   * a job costs nothing until its original time arrives, so it can be done on every commit.
    */
   at(time: number, job: Job): void {
     job.dueAt = time;
@@ -92,7 +95,7 @@ export class Scheduler implements Timers {
     this.#jobs.remove(job);
   }
 
-  /** The cluster's clock was set: jobs may be due sooner. */
+  /** Resets the timer after the cluster's clock has jumped, because jobs may be due sooner. */
   clockSet(): void {
     this.#rearm();
   }

@@ -1,6 +1,7 @@
 /**
- * One entity as calls name it: function and key, checked, with everything derived from them. Cached
- * and shared by all calls of the entity, so that they need not check, hash or join the names again.
+ * The address of an entity: its validated function name and key, and the values derived from them.
+ * It is cached and shared by all calls to the entity, so they need not validate, hash or join the
+ * names again.
  */
 import type { EntityName, PartitionId, WriterId } from "../../model/ids.ts";
 import type { StateCommit } from "../../state/commit.ts";
@@ -17,7 +18,7 @@ export class EntityAddress {
   meterGeneration = 0;
   meterPlace = 0;
 
-  /** @param key one that `checkKey` has passed */
+  /** @param key a key already validated by `checkKey` */
   constructor(functionName: string, key: string, partition: PartitionId) {
     this.functionName = functionName;
     this.key = key;
@@ -27,20 +28,26 @@ export class EntityAddress {
   }
 }
 
-/** An entity as the store serves it. */
+/** An entity opened in the store for a turn: its state, and the details needed to commit to it. */
 export interface OpenEntity {
   /** The newest state, uncommitted changes included. */
   readonly entity: Entity;
   /** The writer id under which this term's commits are numbered. */
   readonly writer: WriterId;
-  /** The highest number of `writer` that may have been used on a reaped entity of the same name. */
+  /**
+   * The highest sequence number that `writer` may have used on an earlier, purged entity of the
+   * same name.
+   */
   readonly usedUp: number;
   readonly degraded: boolean;
   /** Protected calls whose deadline is before this cluster time, in milliseconds, are refused. */
   readonly watermark: number;
   /** The number of owners that hold this state. It is set only on a follower's read-only copy. */
   readonly heldBy?: number;
-  /** How many copies a change can get at most: the size of the owner set; 1 when degraded. */
+  /**
+   * The maximum number of copies that can hold a change: the number of owners, or 1 in degraded
+   * mode.
+   */
   readonly copiesMax: number;
   /**
    * An object that identifies the primary's term. A turn must commit in the term in which it began.
@@ -48,7 +55,7 @@ export interface OpenEntity {
   readonly leadership: object;
 }
 
-/** An entity that can be used again without asking the store. */
+/** An opened entity that can be cached and reused without another lookup in the store. */
 export interface ServedEntity extends OpenEntity {
   /** Whether this object is still valid. If not, the entity must be opened again. */
   readonly isServed: boolean;
@@ -56,7 +63,10 @@ export interface ServedEntity extends OpenEntity {
   readonly isFull: boolean;
   /** Whether answers from this entity need not wait for any other copy or for a disk. */
   readonly isAlone: boolean;
-  /** Commits at once if there is nothing to wait for; otherwise does nothing and returns false. */
+  /**
+   * Commits synchronously if there is no other copy or disk to wait for. Otherwise does nothing and
+   * returns false.
+   */
   commitAlone(commit: StateCommit): boolean;
   /** Warms the CPU cache with the partition data that a commit needs. See `Entity.prefetch`. */
   prefetch(): number;

@@ -11,7 +11,7 @@ import type { Turn } from "./turn.ts";
 
 export class EntityQueue {
   readonly name: EntityName;
-  /** The turn that holds the entity. */
+  /** The running turn, which has exclusive access to the entity. */
   running: Turn | undefined = undefined;
   readonly #all = new Line();
   /**
@@ -40,7 +40,7 @@ export class EntityQueue {
     if (turn.isNested) this.#nested.pushFirst(turn);
   }
 
-  /** Takes the next turn that still waits. */
+  /** Removes and returns the first waiting turn. */
   shift(): Turn | undefined {
     const turn = this.#all.first();
     if (turn !== undefined) this.drop(turn);
@@ -55,7 +55,10 @@ export class EntityQueue {
     if (turn.isNested) this.#nested.left();
   }
 
-  /** Whether `turn`, about to wait here, must be refused instead. */
+  /**
+   * Whether `turn` must be refused instead of queued, because waiting could cause a deadlock
+   * (wait–die).
+   */
   mustNotWait(turn: Turn): boolean {
     if (!turn.isNested) return false;
     if (this.running?.isAsking === true && isYounger(turn, this.running)) return true;
@@ -64,8 +67,8 @@ export class EntityQueue {
   }
 
   /**
-   * Removes the waiting turns that must be refused because `asking`, which holds the entity, has
-   * started to ask.
+   * Removes and returns the waiting nested turns that are younger than `asking`, the running turn.
+   * Now that it has made a nested call, they must be refused to prevent deadlock.
    */
   takeYounger(asking: Turn): readonly Turn[] {
     let younger: Turn[] | undefined;
@@ -79,8 +82,8 @@ export class EntityQueue {
 }
 
 /**
- * Turns in order of arrival. A removed turn leaves a gap, which goes when it reaches the front or
- * when there are too many.
+ * A FIFO queue of turns. A removed turn leaves a gap, which is cleaned up when it reaches the front
+ * or when there are too many gaps.
  */
 class Line {
   #turns: Turn[] = [];

@@ -11,7 +11,7 @@ import type { HybridTime } from "../../model/time.ts";
 import type { StateCommit } from "../../state/commit.ts";
 import type { EntityAddress, OpenEntity } from "./entity-address.ts";
 
-/** Where turns read and commit. */
+/** The storage from which turns read entities and to which they commit changes. */
 export interface Store {
   /**
    * The state a turn runs on, or `undefined` when this node does not serve that entity (any more).
@@ -19,15 +19,19 @@ export interface Store {
    */
   open(address: EntityAddress): OpenEntity | undefined;
   /**
-   * The known-committed state, for a query that any owner can answer; `undefined` if this node
-   * leads the entity or has no usable copy as new as `seen`.
+   * Opens the committed state in this follower's copy, for a query that any owner can answer.
+   * Returns `undefined` if this node leads the entity, or has no usable copy that has reached log
+   * position `seen`.
    */
   openCopy(address: EntityAddress, seen: LogPosition | undefined): OpenEntity | undefined;
-  /** Whether what `open` gives is as new as `seen`. */
+  /** Whether the entity's state on this node is at least as recent as log position `seen`. */
   hasSeen(address: EntityAddress, seen: LogPosition): boolean;
   /** The log position that a caller has seen once it has read the entity's newest state. */
   logPositionOf(address: EntityAddress): LogPosition | undefined;
-  /** The position of the copy, for a query whose answer is compared with those of other owners. */
+  /**
+   * Returns how up to date the local copy is, so that a query's answer can be compared with those
+   * of other owners.
+   */
   standingOf(address: EntityAddress): CopyStanding | undefined;
   /**
    * Appends one turn's change, which is part of the newest state on return. `turn` is notified
@@ -51,7 +55,7 @@ export interface Store {
    * still leads.
    */
   confirmTerm(address: EntityAddress, acks: Acks, turn: Confirmed): void;
-  /** Whether there is memory to remember one more call. */
+  /** Whether there is enough memory to record another call for deduplication. */
   readonly remembersMore: boolean;
   /** Issues the timestamp for a commit. `now` is in milliseconds of the monotonic clock. */
   hybridTime(now: number): HybridTime;
@@ -72,7 +76,7 @@ export interface CopyStanding {
   readonly ownersSetAt: LogPosition;
 }
 
-/** Something that waits for replication. */
+/** A listener for the outcome of replicating an entity's state. */
 export interface Confirmed {
   /** Called once, when enough copies hold the state or the outcome is unknown. */
   confirmed(confirmation: Confirmation): void;
@@ -111,7 +115,7 @@ export interface Calls {
   ask(request: AskRequest, done: (end: AskEnd) => void): Ask;
 }
 
-/** A call from inside a turn. */
+/** A handle for cancelling a nested call that a turn has made. */
 export interface Ask {
   /** Fails the call with this error, because its answer is no longer needed. */
   cancel(error: LatticeError): void;
@@ -133,7 +137,9 @@ export interface AskRequest {
    * uses the same id.
    */
   readonly metadata: CallMetadata;
-  /** The caller of the root call has the answers to all its calls below this number. */
+  /**
+   * The root caller has received the answers to all its calls with a sequence number below this.
+   */
   readonly settled: number;
   readonly timeoutMs: number;
   readonly signal: AbortSignal | undefined;
@@ -158,7 +164,13 @@ export type TurnOutcome =
       readonly seen: readonly SeenPosition[];
     }
   | { readonly type: "failed"; readonly error: LatticeError }
-  /** Nothing happened; the caller may agree to degraded service and send again. */
+  /**
+   * The call did not run, because only degraded service is available. The caller may agree to that
+   * and resend it.
+   */
   | { readonly type: "degraded_offered" }
-  /** Nothing happened: by this node's clock, which shows `time`, the call had ended long ago. */
+  /**
+   * The call did not run, because its deadline is long past by this node's clock. `time` is that
+   * clock's reading, in milliseconds.
+   */
   | { readonly type: "late"; readonly time: number };

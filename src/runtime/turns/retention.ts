@@ -10,7 +10,7 @@ export const idempotencyKeyMs = 10 * 60 * 1_000;
  */
 export const untoldSendMs = 24 * 60 * 60 * 1_000;
 
-/** Until when the call may be repeated, in milliseconds of the cluster's time. */
+/** Returns the cluster time, in milliseconds, until which retries of a call may arrive. */
 export function comesUntil({ caller, number, path, endsAt, outbox }: CallMetadata): number {
   if (outbox) return endsAt + untoldSendMs;
   // Calls made on behalf of an outbox call are repeated with it.
@@ -25,8 +25,9 @@ export function comesUntil({ caller, number, path, endsAt, outbox }: CallMetadat
 export const endsAheadMsMax = 60 * 60 * 1_000;
 
 /**
- * Until when the failure of a call is remembered. It only has to stop attempts that are under way:
- * a webhook's idempotency key lasts for days, and its provider's later retries must run.
+ * Returns the cluster time until which a call's failure is remembered. The record only has to stop
+ * attempts already in flight: a webhook's idempotency key lasts for days, and its provider's later
+ * retries must run.
  */
 export function failsUntil(metadata: CallMetadata, now: number): number {
   const until = comesUntil(metadata);

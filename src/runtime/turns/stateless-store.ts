@@ -1,6 +1,6 @@
 /**
- * The store of functions without state: one empty entity that is served on every node and never has
- * to be waited for.
+ * The store for stateless functions: a single empty entity that every node serves, with no
+ * replication to wait for.
  */
 import { assert } from "../../model/assert.ts";
 import type { Acks } from "../../model/acks.ts";
@@ -39,7 +39,7 @@ export class StatelessStore implements Store {
     return this.#nothing;
   }
 
-  /** There is nothing that a session could have seen. */
+  /** Always true: without state, this store cannot lag behind what a session has read. */
   hasSeen(): boolean {
     return true;
   }

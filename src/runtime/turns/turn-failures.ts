@@ -174,9 +174,9 @@ export function stopped(turn: Turn): LatticeError {
 }
 
 /**
- * The error if `ctx.state` or another member of the context refused a value, which often comes from
- * the input. The path may reveal state, so callers see it only under the same rule as other errors
- * of a handler.
+ * Builds the error for a value that `ctx.state` or another context member rejected; such values
+ * often come from the input. The value's path may reveal state, so, as with other handler errors,
+ * callers see it only with `exposeErrors`.
  */
 export function dataRefused(turn: Turn, thrown: DataError, exposeErrors: boolean): LatticeError {
   const { code, message, problem } = thrown;
@@ -185,7 +185,10 @@ export function dataRefused(turn: Turn, thrown: DataError, exposeErrors: boolean
     : turnError(turn, code, problem);
 }
 
-/** What a handler threw, as its caller may see it. */
+/**
+ * Converts a handler's exception into the error for its caller. Details are included only with
+ * `exposeErrors`.
+ */
 export function handlerError(turn: Turn, thrown: unknown, exposeErrors: boolean): LatticeError {
   const what = turn.operation.isQuery ? "the query" : "the handler";
   const message = exposeErrors
@@ -194,7 +197,7 @@ export function handlerError(turn: Turn, thrown: unknown, exposeErrors: boolean)
   return turnError(turn, "handler_error", message, exposeErrors ? { cause: thrown } : {});
 }
 
-/** The line that is logged for what a handler threw. */
+/** Returns the log message for an exception thrown by a handler. */
 export function logMessageOf(thrown: unknown): string {
   const message = "a handler or query failed";
   const code = DataError.is(thrown) ? undefined : codeOf(thrown);

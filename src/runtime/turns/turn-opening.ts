@@ -10,7 +10,10 @@ import { failed } from "./turn-failures.ts";
 import type { TurnServices } from "./turn-services.ts";
 import type { Turn } from "./turn.ts";
 
-/** The state that this node leads, or a follower's copy for a query that any owner can answer. */
+/**
+ * Opens the entity for a turn: the primary's state, or a follower's copy for a query that any owner
+ * can answer.
+ */
 export function openFor(turn: Turn, { store }: TurnServices): OpenEntity | undefined {
   const { address, seen } = turn.request;
   const { readFrom } = turn.request.metadata;
@@ -67,7 +70,10 @@ function copiesRefusal(
   return copiesMax >= wanted ? undefined : failed(failures.tooFewCopies(turn, copiesMax, wanted));
 }
 
-/** The draft that a turn runs on. @param hybridTime a new stamp */
+/**
+ * Creates the draft that collects a turn's changes to its entity.
+ * @param hybridTime a fresh timestamp
+ */
 export function draftOf(
   turn: Turn,
   open: OpenEntity,

@@ -1,4 +1,4 @@
-/** One call as it reaches the functions of this node, and the handle that its sender keeps. */
+/** The request to run a call on this node, and the handle with which its sender can cancel it. */
 import type { Caller } from "../../definition/contexts.ts";
 import { plainMetadata, type CallMetadata } from "../../model/call-metadata.ts";
 import type { LogPosition } from "../../model/log-position.ts";
@@ -15,19 +15,25 @@ export interface TurnRequest {
   /** The encoded input, empty if there is none. It is decoded only when the turn starts. */
   readonly input: Uint8Array;
   readonly metadata: CallMetadata;
-  /** Below this number the caller has the answers to all its calls of this entity. */
+  /**
+   * The caller has received the answers to all its calls to this entity with a sequence number
+   * below this.
+   */
   readonly received: number;
-  /** Below this number the caller has the answers to all its calls, whatever they called. */
+  /**
+   * The caller has received the answers to all its calls, to any entity, with a sequence number
+   * below this.
+   */
   readonly settled: number;
   /**
    * Whether the call was sent before, so that an earlier attempt may have run or may still arrive.
    */
   readonly retry: boolean;
-  /** The caller agreed to degraded service. */
+  /** Whether the caller allows the call to run without a majority of the owners. */
   readonly degradedAllowed: boolean;
   /** The newest log position of the partition that the caller's session has seen, if any. */
   readonly seen: LogPosition | undefined;
-  /** What started the turn, if no call did. */
+  /** The cause of a turn that has no caller, such as a timer. */
   readonly trigger: Trigger | undefined;
   /** When the call reached this node, in milliseconds of the monotonic clock. */
   readonly arrivedAt: number;
@@ -36,7 +42,7 @@ export interface TurnRequest {
    * earlier.
    */
   readonly deadlineAt: number;
-  /** Called exactly once, possibly before `submit` returns. */
+  /** Receives the call's outcome. Called exactly once, possibly before `submit` returns. */
   settle(outcome: TurnOutcome): void;
 }
 
@@ -54,7 +60,8 @@ export interface Trigger {
 /** A handle for cancelling a submitted call. */
 export interface SubmittedTurn {
   /**
-   * Ends the call with `cancelled`: drops it if it waits, aborts it if it runs. Does nothing later.
+   * Fails the call with `cancelled`: drops it if it is queued, aborts it if it is running. Does
+   * nothing once it has run.
    */
   cancel(): void;
 }

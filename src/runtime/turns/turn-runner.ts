@@ -36,7 +36,7 @@ import type { TurnMeter } from "../metering/turn-meter.ts";
 import type { TurnServices } from "./turn-services.ts";
 import { checkUnsaved } from "./unsaved-changes.ts";
 
-/** What the runner reports about its turns. */
+/** The callbacks through which the turn runner reports progress and outcomes. */
 export interface TurnEnds {
   /** Reports the outcome of a turn, exactly once. */
   settle(turn: Turn, outcome: TurnOutcome): void;
@@ -44,7 +44,10 @@ export interface TurnEnds {
   isConfirming(turn: Turn): void;
   /** Runs `prelude` on the turn's entity, and then starts `turn` again. */
   runFirst(turn: Turn, prelude: Prelude): void;
-  /** Measures parts of a turn that run outside `begin`, `complete` and `fail`. */
+  /**
+   * Meters the parts of a turn that run outside the runner's `begin`, `complete` and `fail`
+   * methods.
+   */
   readonly meter: Pick<TurnMeter, "run" | "failures">;
 }
 
@@ -147,7 +150,10 @@ export class TurnRunner {
     }
   }
 
-  /** Asks the hooks how the turn may see its entity, if it may run now. */
+  /**
+   * Runs the `admit` hooks. Returns whether the turn runs on the entity's state, runs on an empty
+   * entity, or was refused or postponed.
+   */
   #admit(turn: Turn, open: OpenEntity): "whole" | "empty" | "not now" {
     const admission = admissionOf(turn, open, this.#hooks);
     if (admission === undefined) return "whole";
@@ -157,7 +163,10 @@ export class TurnRunner {
     return "not now";
   }
 
-  /** Answers a call that has run before, or that must not run. */
+  /**
+   * Answers a duplicate call from the dedupe table, or refuses a call that cannot be deduplicated.
+   * Returns false if the call still has to run.
+   */
   #hasAnswer(turn: Turn, open: OpenEntity, now: HybridTime): boolean {
     const { request } = turn;
     const { operation, input, metadata } = request;
@@ -186,7 +195,10 @@ export class TurnRunner {
     return false;
   }
 
-  /** Answers a retry once the effect of its first run is confirmed. */
+  /**
+   * Answers a retried call with its stored outcome, once enough copies hold the effect of its first
+   * run.
+   */
   #answer(turn: Turn, outcome: Outcome): void {
     if (outcome.type === "ok") {
       if (outcome.seen !== undefined) turn.noteSeen(outcome.seen);
@@ -282,7 +294,10 @@ export class TurnRunner {
     throw turn.refuse(failures.turnError(turn, "too_large", `its result is above ${most}`));
   }
 
-  /** Commits, or just confirms what was seen, and answers when enough copies hold it. */
+  /**
+   * Commits the turn's change, if any, and answers the caller once enough copies hold the state
+   * that the turn wrote or read.
+   */
   #answerWhenConfirmed(
     turn: Turn,
     value: Uint8Array,
@@ -305,8 +320,9 @@ export class TurnRunner {
   }
 
   /**
-   * The failure of a retry is recorded, because an earlier attempt may still be in flight and must
-   * not take effect after its caller was told that it failed.
+   * Fails a turn once the state it read is replicated. A retry's failure is also recorded, because
+   * an earlier attempt may still be in flight and must not take effect after the caller was told
+   * that the call failed.
    */
   #confirmFailure(turn: Turn, error: LatticeError): void {
     let commit: StateCommit | undefined;
@@ -418,7 +434,7 @@ export class TurnRunner {
     }
   }
 
-  /** The error for the caller, given what was thrown. */
+  /** Converts an exception thrown during a turn into the error for its caller. */
   #errorOf(turn: Turn, thrown: unknown): LatticeError {
     if (turn.isRefusal(thrown)) return thrown;
     if (!turn.hasRun && thrown instanceof LatticeError) return thrown;
@@ -501,8 +517,8 @@ function mustBeFresh({ request, operation }: Turn): boolean {
 }
 
 /**
- * Called before a query whose answer is compared with those of other owners: notes the position of
- * the copy.
+ * Records on the turn how up to date the local copy is, if it is a query whose answer will be
+ * compared with those of other owners.
  */
 function noteStanding(turn: Turn, { store }: TurnServices): void {
   const { request, operation } = turn;

@@ -18,18 +18,24 @@ export interface TurnServices {
   readonly moves?: Moves;
 }
 
-/** How values become bytes and back. */
+/** Encodes values as bytes and decodes them. */
 export interface ValueCodec {
   /** Encodes a value that has already been validated. */
   encode(value: Value): Uint8Array;
-  /** @throws LatticeError `invalid_argument` for bytes that are no value. */
+  /**
+   * Decodes a value.
+   * @throws LatticeError `invalid_argument` if the bytes are not a valid encoding.
+   */
   decode(bytes: Uint8Array): Value;
 }
 
 export interface TurnSettings extends Upkeep {
-  /** Copies that must hold a change if neither the call nor the function sets `acks`. */
+  /** How many copies must hold a change if neither the call nor the function sets `acks`. */
   readonly acksDefault: Acks;
-  /** Owners that a partition has when the cluster is large enough: what `acks: "all"` promises. */
+  /**
+   * The number of owners per partition in a large enough cluster, and so the number of copies that
+   * `acks: "all"` promises.
+   */
   readonly replicas: number;
   /** Whether callers see the messages of errors that handlers throw. */
   readonly exposeErrors: boolean;

@@ -45,7 +45,10 @@ export interface TurnWatcher {
   expired(turn: Turn): void;
   /** Called when a running turn starts to wait for a call to another entity. */
   beganAsking(turn: Turn): void;
-  /** Makes the span of a turn. @param parent its caller's traceparent, "" for none */
+  /**
+   * Creates the tracing span of a turn.
+   * @param parent the caller's traceparent, or "" for none
+   */
   readonly spanBelow: (parent: string) => Trace;
 }
 
@@ -205,7 +208,7 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
     return this.request.metadata.trace === "" ? "" : traceIdOf(this.request.metadata.trace);
   }
 
-  /** Identifies the call in log lines and errors; an unprotected call uses the id of its span. */
+  /** Identifies the call in log lines and errors. A call without a caller id uses its span id. */
   get callId(): string {
     const { caller, number, path } = this.request.metadata;
     return caller === "" ? this.trace.spanId : callId(caller, number, path);
@@ -278,7 +281,10 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
     return this.#extras?.endedBecause !== undefined;
   }
 
-  /** @throws LatticeError `cancelled` once the run is over. */
+  /**
+   * Checks that the turn's context may still be used.
+   * @throws LatticeError `cancelled` once the turn has finished running or was aborted.
+   */
   checkActive(): void {
     if (!this.#isRevoked) return;
     const { functionName, key } = this.request.address;
@@ -302,7 +308,10 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
     if (this.#extras !== undefined) this.#tell(this.#extras, reason);
   }
 
-  /** Notifies everything that waits inside the handler that its run is over. */
+  /**
+   * Tells joined turns and listeners that this turn's context is revoked. With a `reason`, also
+   * aborts its signal and cancels its nested calls.
+   */
   #tell(extras: TurnExtras, reason: LatticeError | undefined): void {
     if (extras.joined !== undefined) for (const other of extras.joined) other.revoke(reason);
     if (reason !== undefined) {
@@ -371,7 +380,10 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
     if (!this.#isRevoked) this.#open().changingAskCount += by;
   }
 
-  /** Numbers the asks of one run from 1, the same way in every retry. */
+  /**
+   * Returns the sequence number of the turn's next nested call. Numbering starts at 1 and is the
+   * same in every retry.
+   */
   nextAskNumber(): number {
     const extras = this.#open();
     extras.askNumber += 1;
@@ -398,14 +410,17 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
     asks[ask.place] = last;
   }
 
-  /** Notes what `ctx.fail` is about to throw: only then may its code reach the caller. */
+  /**
+   * Records the error that `ctx.fail` is about to throw, which allows its code to reach the caller.
+   */
   refuse(refusal: LatticeError): LatticeError {
     this.#open().refusal = refusal;
     return refusal;
   }
 
   /**
-   * Notes an error that the system threw into the handler and that may reach the caller unchanged.
+   * Lets an error that the runtime throws into the handler reach the caller unchanged, if it is
+   * retryable or indeterminate. Returns the error.
    */
   passOn<E>(error: E): E {
     const mayPass = error instanceof LatticeError && (error.retryable || error.indeterminate);
@@ -422,8 +437,8 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
   }
 
   /**
-   * Like `passOn`, for a send, timer or task that has no room just now. The changes that the handler has
-   * made so far may depend on it, so they are rolled back.
+   * Like `passOn`, for a send, timer or task that was refused for temporary lack of capacity. Also
+   * rolls back the handler's changes so far, which may depend on it.
    */
   passOnRefusedWrite<E>(error: E): E {
     const isTemporary = error instanceof LatticeError && error.retryable;

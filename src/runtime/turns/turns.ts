@@ -1,8 +1,8 @@
 /**
- * Every call of every function on this node: handlers run one at a time per entity, in order of
- * arrival; queries lock nothing and run at once.
+ * Schedules all function calls on this node. Handlers run one at a time per entity, in order of
+ * arrival; queries take no lock and run immediately.
  *
- *     submit ─▶ bounds ─▶ queue of its entity ─▶ run (`turn-runner.ts`) ─▶ copies ─▶ settle
+ *     submit ─▶ limits ─▶ queue of its entity ─▶ run (`turn-runner.ts`) ─▶ replicate ─▶ settle
  *
  * Handlers never run inside one another's stack: calls that arrive while one runs synchronously are
  * queued and run right after it, in order of arrival.
@@ -90,7 +90,7 @@ export class Turns implements TurnWatcher, TurnEnds {
 
   readonly spanBelow = (parent: string): Trace => spanBelow(parent, this.#services);
 
-  /** Calls without an answer so far, queries included. */
+  /** The number of unanswered calls, including queries. */
   get inFlightCount(): number {
     return this.#inFlightCount;
   }
@@ -105,7 +105,7 @@ export class Turns implements TurnWatcher, TurnEnds {
     return this.#dedupeHitCount;
   }
 
-  /** Calls that were served without a majority of the owners. */
+  /** The number of calls served without a majority of their partition's owners. */
   get degradedReplyCount(): number {
     return this.#degradedReplyCount;
   }
@@ -115,13 +115,16 @@ export class Turns implements TurnWatcher, TurnEnds {
     return this.#abortedCount + this.transactions.abortedCount;
   }
 
-  /** Turns that wait for, or hold, `name` beyond one pass of the event loop. */
+  /** The number of turns that are queued for the entity `name` or running asynchronously on it. */
   queuedCount(name: EntityName): number {
     const queue = this.#queues.get(name);
     return queue === undefined ? 0 : queue.waitingCount + (queue.running === undefined ? 0 : 1);
   }
 
-  /** Takes one call. Reports its end to `request.settle`, once, possibly before this returns. */
+  /**
+   * Submits a call to be run. Passes its outcome to `request.settle` exactly once, possibly before
+   * this returns.
+   */
   submit(request: TurnRequest): SubmittedTurn {
     let operation: RegisteredOperation;
     try {
@@ -209,8 +212,8 @@ export class Turns implements TurnWatcher, TurnEnds {
   }
 
   /**
-   * Ends everything: waiting and running turns take no effect, the outcome of those being confirmed
-   * is unknown.
+   * Stops and fails all unsettled turns. Waiting and running turns have no effect; those awaiting
+   * confirmation from replicas have an unknown outcome.
    */
   stop(): void {
     this.#isStopped = true;
@@ -316,7 +319,10 @@ export class Turns implements TurnWatcher, TurnEnds {
     }
   }
 
-  /** Runs the calls that arrived while a turn ran, after those that waited for a freed entity. */
+  /**
+   * Runs pending calls: first those queued for an entity that has been released, then those that
+   * arrived while a turn was running.
+   */
   #takeUp(): void {
     try {
       while (this.#freed.length > 0 || this.#arrivals.length > 0) {
@@ -330,7 +336,7 @@ export class Turns implements TurnWatcher, TurnEnds {
     }
   }
 
-  /** Runs a turn, or lets it wait for its entity. */
+  /** Runs a turn, or queues it if its entity is busy. */
   #place(turn: Turn, now: number): void {
     const mayWait = this.#queues.size > 0 && !turn.operation.isQuery && !turn.isStateless;
     const queue = mayWait ? this.#queues.get(turn.name) : undefined;
@@ -417,7 +423,7 @@ export class Turns implements TurnWatcher, TurnEnds {
     this.#open.set(turn.openId, turn);
   }
 
-  /** Makes it possible to abort a turn that is not over yet. */
+  /** Registers an unfinished turn so that it can be aborted, and schedules its deadline. */
   #watch(turn: Turn, now: number): void {
     this.#noteOpen(turn);
     if (turn.deadlineAt === Infinity) return;

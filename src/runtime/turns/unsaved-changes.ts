@@ -1,4 +1,7 @@
-/** What becomes of a handler that changed a value read from its state, and did not write it back. */
+/**
+ * Fails the call, or logs a warning, when a handler mutates a value read from its state without
+ * writing it back.
+ */
 import type { RegisteredOperation } from "../registry/registry.ts";
 import type { Turn } from "./turn.ts";
 import { turnLogger } from "./turn-log.ts";
@@ -7,7 +10,7 @@ import type { TurnServices } from "./turn-services.ts";
 const problem = "a value read from the state was changed but not written back";
 const advice = "write it back, or make a copy if the change is not meant for the state";
 
-/** Each handler is warned about once. */
+/** The handlers already reported for unsaved changes, so that each causes only one warning. */
 const warned = new WeakSet<RegisteredOperation>();
 
 /**

@@ -1,7 +1,7 @@
 /**
- * One string per value, the same for equal values and only for these. Sets use it to identify
- * elements, so `{ a: 1, b: 2 }` and `{ b: 2, a: 1 }` are one element. The first character is the
- * type.
+ * Maps each value to a canonical string, which two values share if and only if they are equal. Sets
+ * use it to identify elements, so `{ a: 1, b: 2 }` and `{ b: 2, a: 1 }` are one element. The first
+ * character encodes the type.
  */
 import type { Value } from "../../model/value.ts";
 

@@ -53,7 +53,9 @@ export class CausalVector {
     return this.#past !== undefined && this.#past.left.length > 0;
   }
 
-  /** The highest included sequence number of `writer`; 0 for none. */
+  /**
+   * The sequence number of the latest commit by `writer` that this vector includes, or 0 if none.
+   */
   get(writer: WriterId): number {
     const pairs = this.#pairs;
     if (pairs === undefined) return this.#isSole(writer) ? this.#sequence : 0;

@@ -61,7 +61,9 @@ export class Contents {
     return undefined;
   }
 
-  /** The node at a path. */
+  /**
+   * The state node at `path` (a field key followed by map keys), or `undefined` if there is none.
+   */
   at(path: Path): StateNode | undefined {
     let node = this.get(path[0]!);
     for (let index = 1; index < path.length && node !== undefined; index += 1) {
@@ -87,7 +89,7 @@ export class Contents {
     this.#bytes += keyBytes(field) + nodeBytes(node);
   }
 
-  /** A copy that shares everything until one of the two changes it. */
+  /** Returns a copy-on-write clone. */
   clone(): Contents {
     const copy = new Contents();
     copy.#field = this.#field;

@@ -9,7 +9,7 @@ export const noToken: CopyOnWriteToken = 0;
 
 let lastToken: CopyOnWriteToken = noToken;
 
-/** A token that is not in use yet. */
+/** Returns a new, unique copy-on-write token. */
 export function newToken(): CopyOnWriteToken {
   lastToken += 1;
   return lastToken;

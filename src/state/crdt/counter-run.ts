@@ -50,7 +50,10 @@ export class CounterRun implements RunFields {
 /** The data of a counter run, which sums one writer's consecutive additions to a counter. */
 export interface RunFields {
   readonly writer: WriterId;
-  /** Sequence of the commit that started this run; identifies it together with the writer. */
+  /**
+   * The sequence number of the commit that started this run of additions. Together with the writer,
+   * it identifies the run.
+   */
   readonly first: number;
   /** The sequence number of the last commit that added to this counter run. */
   readonly last: number;
@@ -115,7 +118,7 @@ export function addToCounter(
 
 const noFloor = { floor: 0, floorTotal: 0 } as const;
 
-/** The sum of all runs, limited to finite numbers. */
+/** The counter's value: all writers' additions minus those removed, clamped to a finite number. */
 export function counterValue(counter: CounterRun | undefined): number {
   if (counter === undefined) return 0;
   let sum = 0;
@@ -126,7 +129,8 @@ export function counterValue(counter: CounterRun | undefined): number {
 }
 
 /**
- * Whether there is anything that was added and not removed: a counter of mere tombstones is absent.
+ * Whether the counter has any addition that has not been removed. A counter with only tombstones
+ * counts as absent.
  */
 export function isCounterPresent(counter: CounterRun): boolean {
   for (let run: CounterRun | undefined = counter; run !== undefined; run = run.next) {

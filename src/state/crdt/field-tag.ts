@@ -90,7 +90,7 @@ export function kindOf(tag: string): Kind<unknown, unknown, unknown> {
   return { kind, wins: "enable", default: null } as RegisterKind<null>;
 }
 
-/** The key of a field in the entity. */
+/** Builds the key under which an entity stores a field, from the field's type tag and name. */
 export function fieldKey(tag: string, name: string): string {
   return `${tag}/${name}`;
 }

@@ -8,7 +8,8 @@
 export class LayeredMap<V extends object> {
   #base: Map<string, V>;
   /**
-   * Changes on top of a shared base (value `undefined`: deleted); none if the base is not shared.
+   * This map's changes on top of a shared base map, with deleted keys mapped to `undefined`. Absent
+   * if the base is not shared.
    */
   #changes: Map<string, V | undefined> | undefined;
   #size: number;

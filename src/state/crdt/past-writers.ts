@@ -1,9 +1,10 @@
 /**
- * What a vector remembers of retired writers (`../README.md`, "Retirement"). Immutable, and absent
- * from most vectors.
+ * A version vector's summary of the writers that were retired from it (`../README.md`,
+ * "Retirement"). Immutable, and absent from most vectors.
  *
- * The recently retired ones are listed. A copy from before their retirement may still arrive, and
- * so may a commit of theirs that was already applied: both are then recognised as already included.
+ * Recently retired writers are listed, because a copy of the entity from before their retirement,
+ * or a duplicate of one of their commits, may still arrive and must be recognised as already
+ * included.
  */
 import type { WriterId } from "../../model/ids.ts";
 import { entityDigest } from "../encoding/digest.ts";
@@ -12,7 +13,8 @@ export interface PastWriters {
   /** The recently retired writers, ascending; never empty after the first retirement. */
   readonly left: readonly WriterId[];
   /**
-   * Digest of all commits of all retired writers, so that a copy which lacked one stays different.
+   * A digest of all retired writers' commits, so that a replica that missed one of them can still
+   * be told apart.
    */
   readonly digest: number;
   /**

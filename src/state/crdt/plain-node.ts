@@ -26,7 +26,7 @@ export function plainOfNode(kind: AnyKind, node: StateNode | undefined): Value |
   }
 }
 
-/** The visible value of a register, flag or extreme, given its concurrent writes. */
+/** Resolves the concurrent writes to a register, flag, max or min field into its visible value. */
 export function plainOfCell(kind: AnyKind, cell: CellEntry | undefined): Value | undefined {
   switch (kind.kind) {
     case "flag":

@@ -1,7 +1,7 @@
 /**
- * Retirement: every term numbers its commits with a new writer id, so a long-lived entity would
- * name more and more of them. A later term retires those of ended terms as part of one of its
- * commits, so that all owners do it at the same position of the stream.
+ * Removes ("retires") old writer ids from an entity. Each primary's term commits under a new writer
+ * id, so a long-lived entity would accumulate them. A later term retires the ids of ended terms in
+ * one of its commits, so that all owners do so at the same position in the replication stream.
  */
 import type { WriterId } from "../../model/ids.ts";
 import { isTermWriter } from "../../model/writer.ts";

@@ -1,8 +1,8 @@
 /**
- * What an operation had seen of other writers: "of writer w everything up to sequence s".
- * Operations that replace or remove something list it, so that they do not affect concurrent
- * writes. An operation has always seen everything that its own writer did before, so that is never
- * listed, and with one writer at a time the list is empty.
+ * The causal context of an operation: for each other writer, the highest sequence number that it
+ * had seen. Operations that replace or remove something carry it, so that they do not affect
+ * concurrent writes. An operation has always seen its own writer's earlier commits, so those are
+ * never listed, and with one writer at a time the list is empty.
  */
 import type { WriterId } from "../../model/ids.ts";
 import type { CausalVector } from "./causal-vector.ts";
@@ -14,7 +14,7 @@ export type Seen = readonly number[];
 
 export const nothingSeen: Seen = [];
 
-/** The highest seen sequence of `writer`; 0 for none. */
+/** The sequence number that `seen` lists for `writer`, or 0 if it lists none. */
 export function seenUpTo(seen: Seen, writer: WriterId): number {
   for (let index = 0; index < seen.length; index += 2) {
     if (seen[index] === writer) return seen[index + 1]!;

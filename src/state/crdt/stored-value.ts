@@ -15,7 +15,10 @@ export function storeValue(value: unknown, path: string): Value {
   return typeof checked === "object" && checked !== null ? frozenCopy(checked) : checked;
 }
 
-/** A stored value in a form that is safe to hand out. */
+/**
+ * Returns a stored value frozen, so that readers cannot mutate the state. A value that contains
+ * bytes is copied, because bytes cannot be frozen.
+ */
 export function showValue(value: Value): Value {
   if (typeof value !== "object" || value === null) return value;
   if (holdsBytes(value)) return frozenCopy(value);

@@ -31,7 +31,10 @@ const updatesMax = 64;
 /** A stored document is compacted only after it has grown by half, plus this many bytes. */
 const slackBytes = 8 * 1024;
 
-/** A document that a turn edits, and the state of the section that it was made from. */
+/**
+ * A Yjs document borrowed by a turn for editing, with the section it came from and that section's
+ * version at the time.
+ */
 export interface WorkingDocument {
   readonly document: Doc;
   readonly section: DocumentSection;
@@ -101,7 +104,9 @@ export class DocumentSection {
     else if (this.#updates.length > updatesMax) this.#mergeLatest();
   }
 
-  /** Forgets everything: the next update starts a new document. */
+  /**
+   * Discards the document and its stored updates, so that the next update starts a new document.
+   */
   restart(): void {
     this.listener?.(undefined);
     this.#document = undefined;

@@ -101,10 +101,10 @@ function clientsOf(
 }
 
 /**
- * A V1 update with one deleted piece for each client. They are apart from all text, so that nothing
- * will ever refer to them as neighbours:
+ * Encodes a Yjs V1 update with one deleted item for each (client id, length) pair. The items are
+ * under a separate root, so that no text will ever refer to them as neighbours:
  *
- *     clients · for each: pieces (1) · client · from (0) · content (1: deleted) · parent (1: a root) ·
+ *     clients · for each: items (1) · client · from (0) · content (1: deleted) · parent (1: a root) ·
  *       name · length · deletes (0)
  */
 function deletedPieces(clients: readonly (readonly [number, number])[]): Uint8Array {

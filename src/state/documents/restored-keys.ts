@@ -1,6 +1,8 @@
 /**
- * When an editor's write to a key is refused, the node writes the old value again. An editor that deletes
- * the key before it has heard of that names only its own write, so Yjs would keep the restored value.
+ * Makes an editor's deletion of a map key also delete a value that the node restored there. When
+ * the node rejects an editor's write to a key, it writes the old value again. If the editor deletes
+ * the key before learning of that, the deletion covers only its own write, so Yjs would keep the
+ * restored value.
  */
 import type { Doc, ID, Item } from "yjs";
 import { restoringIdsEnd } from "../../model/documents.ts";

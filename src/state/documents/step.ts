@@ -19,7 +19,7 @@ import {
 export class Step {
   readonly document: Doc;
   readonly past: Past;
-  /** The names of the roots in which something has changed. */
+  /** The names of the Yjs document's root types whose content has changed. */
   readonly roots = new Set<string>();
   readonly #deleted: Transaction["deleteSet"][] = [];
 

@@ -14,7 +14,10 @@ export interface TextEdit {
   readonly after: string;
 }
 
-/** An edit as applied to a text that may have changed. */
+/**
+ * Where an edit inserts and deletes in the current text, which may have changed since the edit was
+ * made.
+ */
 export interface Replacement {
   /** The position at which to insert the new text. */
   readonly index: number;

@@ -1,6 +1,6 @@
 /**
- * Edits of a text that keep surrogate pairs whole. If one is cut, Yjs replaces its halves, and not on
- * all copies at the same time.
+ * Edits Yjs texts without splitting surrogate pairs. Yjs replaces the halves of a split pair, but
+ * not on all replicas at the same time.
  */
 import type { Text, Transaction } from "yjs";
 import { requireYjs } from "../yjs.ts";
@@ -20,7 +20,7 @@ function edgeBefore(text: Text, index: number): number {
   return isInPair(text, index) ? index - 1 : index;
 }
 
-/** Whether the place is between the two halves of a surrogate pair. */
+/** Whether `index` falls between the two halves of a surrogate pair. */
 function isInPair(text: Text, index: number): boolean {
   if (index <= 0 || index >= text.length) return false;
   const yjs = requireYjs();

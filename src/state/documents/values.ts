@@ -77,7 +77,10 @@ export function isEmpty(plain: Value): boolean {
   return (typeof plain === "string" ? plain : Object.keys(plain as object)).length === 0;
 }
 
-/** Adds a plain value to a root: a string, an array or an object. */
+/**
+ * Adds a plain value to the document's root type `name`: a string is appended to a text, an array
+ * to an array, and an object's entries are set in a map.
+ */
 export function appendPlain(document: Doc, name: string, plain: Value): void {
   if (typeof plain === "string")
     insertText(document.getText(name), document.getText(name).length, plain);

@@ -1,4 +1,7 @@
-/** A register, flag or extreme in a turn: the last value written, or the committed one. */
+/**
+ * The draft of a register, flag, max or min field. It reads as the last value that the turn wrote,
+ * or else the committed value.
+ */
 import type { Extreme, Flag, Register } from "../../definition/kinds.ts";
 import { losesArguments, tooManyArguments } from "../../definition/calling/one-input.ts";
 import { typeOf } from "../../model/shown.ts";

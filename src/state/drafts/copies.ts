@@ -48,7 +48,10 @@ export class Copies {
     return value;
   }
 
-  /** A new copy of a value that `read` puts together, such as a part of a document. */
+  /**
+   * Returns a mutable copy of a value that is rebuilt on each read, such as part of a document, and
+   * tracks it to detect unsaved changes.
+   */
   ofComposed(place: Place, key: string, original: Value, read: Copy["read"]): Value {
     const copies = this.#at(place);
     const earlier = copies.get(key);

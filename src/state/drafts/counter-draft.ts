@@ -1,4 +1,4 @@
-/** A counter in a turn: what was added so far, on top of the committed value. */
+/** The draft of a counter: the amount that the current turn has added to the committed value. */
 import type { Counter } from "../../definition/kinds.ts";
 import { typeOf } from "../../model/shown.ts";
 import type { Value } from "../../model/value.ts";

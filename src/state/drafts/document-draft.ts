@@ -1,7 +1,7 @@
 /**
- * The document of an entity in a turn: a working document that receives the turn's edits. Each edit
- * produces an update, and these are merged into one for the turn. (The difference of state vectors
- * would carry the delete set of the document's whole life instead of the turn's.)
+ * The draft of an entity's Yjs document: a working document that receives one turn's edits. Each
+ * edit produces an update, and these are merged into one for the turn. (Diffing by state vector
+ * would include every deletion in the document's history, not just the turn's.)
  */
 import type { Doc } from "yjs";
 import { utf8Length } from "../../codec/utf8.ts";
@@ -125,8 +125,8 @@ export class DocumentDraft {
   }
 
   /**
-   * The edits as one update of any size; `undefined` if there were none. No edits are possible
-   * afterwards.
+   * Ends editing and returns the turn's edits as one Yjs update, without checking its size. Returns
+   * `undefined` if there were no edits.
    */
   end(): Uint8Array | undefined {
     this.#endStep();
@@ -136,7 +136,7 @@ export class DocumentDraft {
   }
 
   /**
-   * What the turn did, or `undefined` if nothing was edited. No edits are possible afterwards.
+   * Ends editing and returns the document change to commit, or `undefined` if there is none.
    * @throws LatticeError `too_large`
    */
   finish(rule: HistoryRule): DocumentChange | undefined {

@@ -1,7 +1,7 @@
 /**
- * The parts of a draft: one node per field or map entry that a turn has touched. A node reads
- * through to the committed state and keeps the turn's changes separately; committed state is never
- * modified. What an operation has to list as seen is noted when the change is made.
+ * The nodes of a draft: one per field or map entry that a turn has touched. A node reads through to
+ * the committed state, which is never modified, and keeps the turn's changes separately. Each
+ * operation's causal context (`Seen`) is captured when the change is made.
  */
 import type { Kind } from "../../definition/kinds.ts";
 import { DataError } from "../../model/data-error.ts";

@@ -1,4 +1,7 @@
-/** A set or value map in a turn: the elements written or removed, on top of the committed ones. */
+/**
+ * The draft of a set or value map: the elements that the current turn has written or removed,
+ * layered over the committed ones.
+ */
 import type { SetOf, ValueMap } from "../../definition/kinds.ts";
 import { losesArguments, tooManyArguments } from "../../definition/calling/one-input.ts";
 import type { Value } from "../../model/value.ts";

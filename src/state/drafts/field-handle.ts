@@ -1,7 +1,7 @@
 /**
- * What the handles of all kinds of state have in common: they refuse assignments, and show their
- * value when they are printed. JavaScript would accept `ctx.state.items[sku] = 1` and lose it, and in
- * sloppy mode `ctx.state.count.value = 1` as well.
+ * Behaviour shared by all field handles in `ctx.state`: they reject assignments, and show their
+ * value when printed. Otherwise `ctx.state.items[sku] = 1` would be silently lost, as would
+ * `ctx.state.count.value = 1` in sloppy mode.
  */
 import { DataError } from "../../model/data-error.ts";
 import { LatticeError } from "../../model/error.ts";

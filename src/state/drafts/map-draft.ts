@@ -1,4 +1,6 @@
-/** A map of nested kinds in a turn. Its children are separate drafts, made when first used. */
+/**
+ * The draft of a map whose values are CRDTs. Each entry has its own draft, created on first use.
+ */
 import type { MapKind, MapOf, RegisterView } from "../../definition/kinds.ts";
 import type { Value } from "../../model/value.ts";
 import { copyOf } from "./copies.ts";

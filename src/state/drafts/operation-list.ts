@@ -1,6 +1,6 @@
 /**
- * A reusable buffer for the operations of a draft before its commit is made. A new array for each
- * turn would reserve room for 17 with its first `push`, and most turns have two.
+ * A reusable buffer that collects a draft's operations for its commit. A new array per turn would
+ * allocate 17 slots on its first `push`, while most turns have two operations.
  */
 import type { Operation } from "../operation.ts";
 

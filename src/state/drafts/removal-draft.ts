@@ -1,4 +1,7 @@
-/** Makes the operation that removes what a turn sees at a path. */
+/**
+ * Builds the operation that removes the state at a path. It covers only the writes that the turn
+ * has seen.
+ */
 import { entriesOf } from "../crdt/cell-entry.ts";
 import { runsOf } from "../crdt/counter-run.ts";
 import type { CausalVector } from "../crdt/causal-vector.ts";

@@ -37,7 +37,10 @@ export class Scope {
     this.isBlank = isBlank;
   }
 
-  /** An upper bound of the estimated bytes that this turn's writes add to the scalars. */
+  /**
+   * An upper bound on how much this turn's writes add to the estimated size of the entity's scalar
+   * fields, in bytes.
+   */
   get growth(): number {
     return this.#growth;
   }

@@ -1,6 +1,7 @@
 /**
- * A text, list or document field in a turn: a root of the entity's Yjs document. Reading uses the
- * committed document; the first edit takes it for the turn. So handles keep paths, and no Yjs types.
+ * The draft of a text, list or document field, each a root type of the entity's Yjs document. Reads
+ * use the committed document until the first edit borrows a working document for the turn, so
+ * handles store paths rather than Yjs objects.
  */
 import type * as Yjs from "yjs";
 import type { Document, DocumentPath, List, Text } from "../../definition/kinds.ts";

@@ -1,5 +1,5 @@
 /**
- * A function's `state`, compiled for fast use: the key of every field, and what makes
+ * Compiles a function's `state` definition for fast access, into field keys and a factory for
  * `ctx.state`. A turn creates drafts only for the fields it uses.
  */
 import type { Shape } from "../../definition/kinds.ts";
@@ -22,17 +22,17 @@ import { SharedDraft } from "./shared-draft.ts";
 export interface FieldShape {
   readonly name: string;
   readonly kind: AnyKind;
-  /** A path of one step: the field's key in the entity. */
+  /** The field's path in the entity, which consists of just its key. */
   readonly path: Path;
 }
 
 export interface StateShape {
   readonly fields: readonly FieldShape[];
-  /** Makes `ctx.state`. */
+  /** Creates the `ctx.state` object, backed by the given field drafts. */
   stateOf(nodes: FieldDrafts, isWritable: boolean): object;
 }
 
-/** A cache: each shape is compiled once. */
+/** Caches compiled state definitions, so that each is compiled only once. */
 const compiled = new WeakMap<Shape, StateShape>();
 
 /**

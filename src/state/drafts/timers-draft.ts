@@ -1,5 +1,6 @@
 /**
- * The timers of an entity in a turn: those that it sets, cancels, or removes because they are due.
+ * The draft of an entity's timers: tracks those that a turn sets, cancels, or removes because they
+ * are due.
  */
 import { crdt } from "../../definition/kinds.ts";
 import { LatticeError } from "../../model/error.ts";
@@ -92,9 +93,10 @@ export class TimersDraft {
   }
 
   /**
-   * Removes a due timer, or moves it to its next period. Call this before any other change here.
+   * Removes a due timer, or reschedules it if it is periodic. Call this before any other change to
+   * the turn's timers.
    * @param now milliseconds since the epoch
-   * @returns false if it is gone: cancelled, replaced or already removed
+   * @returns false if the timer was cancelled, replaced or already removed
    */
   take(timer: EntityTimer, now: number): boolean {
     this.#scope.checkReadable();

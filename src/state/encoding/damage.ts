@@ -1,4 +1,4 @@
-/** Converts decoding errors into the documented `LatticeError`. */
+/** Converts decoding errors into a `LatticeError` with the code `incompatible`. */
 import { MalformedBytes } from "../../codec/malformed.ts";
 import { LatticeError } from "../../model/error.ts";
 

@@ -1,6 +1,6 @@
 /**
- * Reads only the stamp of an encoded commit, to compare clocks without decoding the rest. Runs for
- * every received commit, so it allocates nothing.
+ * Reads only the timestamp of an encoded commit, to compare clocks without decoding the rest. Runs
+ * for every received commit, so it allocates nothing.
  */
 import type { HybridTime } from "../../model/time.ts";
 

@@ -34,7 +34,7 @@ export function entityDigest(
   return (finish(high, 0) & 0x1fffff) * low32 + finish(low, 0);
 }
 
-/** One step of murmur3 for each half of a 53-bit number. */
+/** Mixes a 53-bit number into `hash`, with one murmur3 round each for its low and high bits. */
 function mix(hash: number, value: number): number {
   return step(step(hash, value >>> 0), Math.floor(value / low32));
 }

@@ -1,8 +1,8 @@
 /**
- * Plain edits as bytes. They are sent as an empty Yjs update, without pieces and deletes, followed
- * by data that Yjs ignores, so that older owners can apply them without effect.
+ * The binary encoding of plain (non-Yjs) document edits. They are sent as an empty Yjs update
+ * followed by data that Yjs ignores, so that owners on older versions apply them as a no-op.
  *
- *     pieces (0) · deletes (0) · document · count · for each: field · index · removed · inserted ·
+ *     items (0) · deletes (0) · document · count · for each: field · index · removed · inserted ·
  *       before · after · and patches, if there are any
  */
 import { ByteReader } from "../../codec/byte-reader.ts";

@@ -1,5 +1,6 @@
 /**
- * The parts of an entity's image that are not contents: dedupe table, outbox, document, postponed.
+ * The binary encoding of an entity's dedupe table, outbox, Yjs document, and postponed commits and
+ * operations.
  */
 import type { ByteReader } from "../../codec/byte-reader.ts";
 import type { ByteWriter } from "../../codec/byte-writer.ts";

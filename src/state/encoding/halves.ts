@@ -1,7 +1,7 @@
 /**
- * Times, writer ids and digests are whole numbers of up to 53 bits. V8 stores such a number in a
- * separate heap object: 24 bytes, and one more memory access. Numbers that every entity has are
- * therefore stored as two halves, which are small enough to be stored in the field itself.
+ * The divisor that splits a 53-bit integer (a time, writer id or digest) into high and low halves.
+ * V8 stores such an integer as a heap object, costing 24 bytes and an extra memory access, so those
+ * that every entity has are kept as two halves small enough to be stored inline.
  */
 const lowRange = 2 ** 32;
 

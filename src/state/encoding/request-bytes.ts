@@ -1,6 +1,6 @@
 /**
- * A sent call as bytes: its target and input, then a byte that says whether its trace and its
- * principal follow.
+ * The binary encoding of an outgoing call: its target and input, then a byte that says whether its
+ * trace and principal follow.
  */
 import type { ByteReader } from "../../codec/byte-reader.ts";
 import type { ByteWriter } from "../../codec/byte-writer.ts";

@@ -1,4 +1,6 @@
-/** The encoding of the basic parts of deltas and images. Integers are varints. */
+/**
+ * The binary encoding of the primitives used in commits and entity snapshots. Integers are varints.
+ */
 import { emptyBytes, type ByteReader } from "../../codec/byte-reader.ts";
 import type { ByteWriter } from "../../codec/byte-writer.ts";
 import { KeyCache } from "../../codec/key-cache.ts";
@@ -11,7 +13,10 @@ import { malformed } from "./damage.ts";
 import type { Outcome } from "../envelope/outcome.ts";
 import type { Seen } from "../crdt/seen.ts";
 
-/** Upper limit for strings and lists in state, which always fit in one frame. */
+/**
+ * The maximum length of a string or list in encoded state. It equals the frame size limit, because
+ * each must fit in one network frame.
+ */
 export const lengthMax = limits.nodeFrameBytesMax;
 
 /** Encodes a finite number. Small integers take a few bytes, and other numbers nine. */

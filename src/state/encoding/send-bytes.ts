@@ -1,4 +1,7 @@
-/** Pending and refused sends as bytes, in images and in commits. */
+/**
+ * The binary encoding of an outbox's pending and rejected calls, used in entity snapshots and
+ * commits.
+ */
 import type { ByteReader } from "../../codec/byte-reader.ts";
 import type { ByteWriter } from "../../codec/byte-writer.ts";
 import { failedSendsMax, type FailedSend } from "../envelope/failed-sends.ts";

@@ -1,7 +1,7 @@
 /**
- * Stores a few bytes as two small numbers. Most results of calls are a number, a flag or nothing;
- * stored like this they need no object, so that overwriting them with every call creates no
- * garbage.
+ * The maximum length of a byte string that can be packed into two small integers. Most call results
+ * are a number, a boolean or empty. Packed, they need no object, so overwriting them on every call
+ * creates no garbage.
  */
 export const shortBytesMax = 7;
 

@@ -1,4 +1,4 @@
-/** What is remembered of a call, so that it does not run again: its name and its outcome. */
+/** The record that keeps a completed call from running again: its identity and its outcome. */
 import type { HybridTime } from "../../model/time.ts";
 import { outcomeBytes, ownOutcome, type Outcome } from "./outcome.ts";
 
@@ -20,7 +20,7 @@ export interface Settled {
   readonly settled: number;
 }
 
-/** A call and how it ended. */
+/** A completed call and its outcome. */
 export interface EndedCall extends CallName, Settled {
   /** The cluster time in ms until which the call may be retried, and its record must be kept. */
   readonly until: number;
@@ -49,7 +49,7 @@ export function isSettled({ number, path }: Omit<CallName, "caller">, known: Set
   return number < known.settled || (path === "" && number < known.received);
 }
 
-/** Estimated bytes in memory of a record without caller and outcome. */
+/** The estimated memory size of a call record in bytes, excluding its caller id and outcome. */
 const recordBytes = 300;
 
 /** The estimated memory size of a call's record. */
@@ -65,8 +65,8 @@ export function compareCalls(a: Omit<CallName, "caller">, b: Omit<CallName, "cal
 }
 
 /**
- * Which of two records counts if a call ran on both sides of a network partition: the earlier one,
- * or with equal times the smaller one, so that all copies choose the same.
+ * Picks the winning record of a call that ran on both sides of a network partition: the earlier
+ * one. Ties are broken by digest and outcome, so that all replicas agree.
  */
 export function firstOf(a: CallRecord, b: CallRecord): CallRecord {
   const order = a.hybridTime - b.hybridTime || a.digest - b.digest || compareOutcomes(a, b);

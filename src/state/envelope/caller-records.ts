@@ -1,6 +1,7 @@
 /**
- * The recorded calls of one caller, in order. Settled records are ignored, and removed once they
- * outnumber the others, so that the cost of a record does not depend on their number.
+ * One caller's dedupe records, sorted by call. Records of calls that the caller will not repeat are
+ * ignored, and removed once they outnumber the rest, which keeps the amortized cost per record
+ * constant.
  */
 import {
   bytesOfCall,

@@ -29,7 +29,7 @@ export function storedExpiryIn(cell: CellEntry): number {
   return latest(cell).value as number;
 }
 
-/** When the entity expires; `Infinity`: never. */
+/** The entity's expiry time in milliseconds since the epoch, or `Infinity` if it never expires. */
 export function expireAtIn(cell: CellEntry): number {
   return timeOf(latest(cell));
 }
@@ -40,7 +40,10 @@ export function lapsedAtIn(cell: CellEntry): HybridTime {
   return (value as number) < 0 ? hybridTime : 0;
 }
 
-/** A timer that is due when the entity expires; `undefined` if it never does, or has lapsed. */
+/**
+ * A timer that is due when the entity expires; `undefined` if it never expires or is already marked
+ * as expired.
+ */
 export function expiryTimerIn(cell: CellEntry, operation: string): EntityTimer | undefined {
   const { value, writer, sequence } = latest(cell);
   const at = value as number;

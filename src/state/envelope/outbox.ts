@@ -131,12 +131,12 @@ function coversSend(vector: CausalVector, id: SendId): boolean {
   return vector.covers(id.writer, sequenceOfSend(id));
 }
 
-/** Sequence of the commit that sent the entry. */
+/** The sequence number of the commit that added a call to the outbox. */
 export function sequenceOfSend({ number }: SendId): number {
   return Math.floor(number / sendsPerCommitMax);
 }
 
-/** Estimated encoded bytes of one entry. */
+/** The estimated encoded size of a call's outbox entry, in bytes. */
 export function sendBytes(request: SendRequest): number {
   const { functionName, key, operation, input, trace, principal = "" } = request;
   const names = functionName.length + key.length + operation.length;

@@ -38,7 +38,10 @@ export function outcomeBytes(outcome: Outcome): number {
 /** The shared outcome of successful calls without a result, which includes all delivered sends. */
 const noResult: Outcome = { type: "ok", value: emptyBytes };
 
-/** Longer outcomes make up most of the buffer that they are in, and are not worth copying. */
+/**
+ * The largest call outcome, in bytes, that is copied out of its buffer. Larger ones fill most of
+ * the buffer, so copying would save little memory.
+ */
 const copiedBytesMax = 1_024;
 
 /**

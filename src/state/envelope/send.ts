@@ -22,12 +22,15 @@ export interface SendRequest {
   readonly principal?: string | undefined;
 }
 
-/** A sent call with the time when it was sent, or refused. */
+/** The id of an outgoing call, with the time at which it was sent or rejected. */
 export interface TimedSend extends SendId {
   readonly hybridTime: HybridTime;
 }
 
-/** The part of a sent call that is the same in all attempts. */
+/**
+ * Copies only the request fields of an outgoing call, which are the same for every delivery
+ * attempt.
+ */
 export function requestOf(sent: SendRequest): SendRequest {
   const { functionName, key, operation, input, trace, principal } = sent;
   return { functionName, key, operation, input, trace, principal };

@@ -33,7 +33,10 @@ export class TaskRecords {
     return [...new Set([...stored, ...this.#changes.keys()])];
   }
 
-  /** The names of a task's entries, in no order. */
+  /**
+   * The names of the entries stored for the task identified by `token`, including uncommitted
+   * changes, in no particular order.
+   */
   entries(token: string): string[] {
     const names = new Set(this.#task(token)?.keys());
     for (const [name, value] of this.#changes.get(token) ?? []) {

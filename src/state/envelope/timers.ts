@@ -31,7 +31,10 @@ export interface TimerSetting {
   readonly lease?: readonly [client: string, graceMs: number] | undefined;
 }
 
-/** A timer that was set. The commit that set it distinguishes it from others with the same id. */
+/**
+ * A stored timer, with the writer and sequence number of the commit that set it. These distinguish
+ * it from other timers with the same id.
+ */
 export interface EntityTimer extends TimerSetting {
   readonly writer: WriterId;
   readonly sequence: number;

@@ -12,7 +12,10 @@ export interface ClockSubject {
   readonly wait: <T>(promise: Promise<T>) => Promise<T>;
 }
 
-/** The suite of clocks, timers and random numbers; every case makes its own subject. */
+/**
+ * Returns the conformance tests for clocks, timers and random numbers. Each test calls `make` for a
+ * fresh implementation.
+ */
 export function clockConformance(make: () => ClockSubject): readonly ConformanceCase[] {
   return [...timerCases, ...orderCases, ...chanceCases].map(({ name, run }) => ({
     name,
@@ -183,7 +186,7 @@ const orderCases: readonly ClockCase[] = [
   },
 ];
 
-/** 1 January 2020 in milliseconds. */
+/** 1 January 2020 (UTC) in milliseconds since the epoch. */
 const start2020 = 1_577_836_800_000;
 
 const chanceCases: readonly ClockCase[] = [

@@ -2,6 +2,9 @@
 export interface ConformanceCase {
   /** The requirement as a sentence, for use as the test's name. */
   readonly name: string;
-  /** Rejects with an `AssertionError` if the implementation fails it. */
+  /**
+   * Runs the test. Rejects with an `AssertionError` if the implementation does not meet the
+   * requirement.
+   */
   readonly run: () => Promise<void>;
 }

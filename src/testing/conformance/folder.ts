@@ -1,4 +1,6 @@
-/** The conformance suite of folders, real or virtual. */
+/**
+ * Conformance tests for real and virtual implementations of `Folder`, the file system interface.
+ */
 import assert from "node:assert/strict";
 import type { Folder } from "../../platform/folder.ts";
 import type { ConformanceCase } from "./conformance-case.ts";

@@ -47,7 +47,9 @@ export class Recorder implements ConnectionHandlers {
     this.#record(`close ${code} ${reason.type}`);
   }
 
-  /** Resolves when `condition` holds after an event. */
+  /**
+   * Resolves once `condition` is true. It is checked immediately and after each connection event.
+   */
   until(condition: () => boolean): Promise<void> {
     return new Promise((resolve) => {
       const check = (): void => {

@@ -1,4 +1,4 @@
-/** Cases of the transport suite: how frames arrive, and how senders are told to wait. */
+/** Transport conformance tests for frame delivery and backpressure. */
 import assert from "node:assert/strict";
 import { highWaterBytes, lowWaterBytes } from "../../transport/transport.ts";
 import { bytes, type StagedCase, type TransportStage } from "./transport-stage.ts";

@@ -1,4 +1,4 @@
-/** Cases of the transport suite: dials that fail, and connections that end. */
+/** Transport conformance tests for failed connection attempts and closed connections. */
 import assert from "node:assert/strict";
 import { LatticeError } from "../../model/error.ts";
 import { bytes, type StagedCase } from "./transport-stage.ts";

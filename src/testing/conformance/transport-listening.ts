@@ -1,4 +1,7 @@
-/** Cases of the transport suite: where listening is allowed, and what remains after it ends. */
+/**
+ * Transport conformance tests for listeners: where they may listen, and what happens after they
+ * close.
+ */
 import assert from "node:assert/strict";
 import { LatticeError } from "../../model/error.ts";
 import type { ConnectionHandlers } from "../../transport/transport.ts";

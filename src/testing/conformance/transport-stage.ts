@@ -1,4 +1,7 @@
-/** The fixture of the transport suite: one subject, and everything that a case opened on it. */
+/**
+ * The fixture for transport conformance tests: the transport under test, and the listeners and
+ * connections that a test has opened.
+ */
 import assert from "node:assert/strict";
 import type {
   Connection,
@@ -97,7 +100,10 @@ export class TransportStage {
   }
 }
 
-/** Tracks every connection, on both ends. */
+/**
+ * Wraps the transports under test so that every dialled or accepted connection is added to
+ * `connections`.
+ */
 function keepConnections(subject: TransportSubject, connections: Connection[]): TransportSubject {
   const { dialler, listener } = subject;
   return {

@@ -6,11 +6,14 @@ export interface TransportSubject {
   readonly listener: Transport;
   /** Lets time pass until `promise` settles. */
   wait<T>(promise: Promise<T>): Promise<T>;
-  /** An address where the dial is refused. */
+  /** Returns an address that refuses connections. */
   refusingAddress(): Promise<string>;
-  /** An address where nobody answers at all. */
+  /** Returns an address at which connection attempts get no response. */
   silentAddress(): Promise<string>;
-  /** The reason reported for a refused dial, which browsers cannot distinguish. */
+  /**
+   * The close reason that this transport reports for a refused connection. It varies because
+   * browsers cannot tell a refusal from an unreachable host.
+   */
   readonly refusedType: CloseReason["type"];
   dispose(): Promise<void>;
 }

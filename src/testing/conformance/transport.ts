@@ -1,7 +1,7 @@
 /**
- * The conformance suite of transports: WebSockets of Node and of browsers, memory, and the
- * simulator's network. A subject defines how time passes, and provides addresses that refuse or do
- * not answer.
+ * Conformance tests for transports: Node.js and browser WebSockets, the in-memory transport and the
+ * simulated network. Each supplies a `TransportSubject`, which defines how time passes and provides
+ * addresses that refuse connections or never answer.
  */
 import type { ConformanceCase } from "./conformance-case.ts";
 import { deliveryCases } from "./transport-delivery.ts";
@@ -10,7 +10,10 @@ import { listeningCases } from "./transport-listening.ts";
 import { TransportStage } from "./transport-stage.ts";
 import type { TransportSubject } from "./transport-subject.ts";
 
-/** The suite of transports; every case makes a subject of its own and disposes of it. */
+/**
+ * Returns the conformance tests for transports. Each test calls `make` for a fresh transport and
+ * disposes of it afterwards.
+ */
 export function transportConformance(make: () => TransportSubject): readonly ConformanceCase[] {
   return [...deliveryCases, ...endingCases, ...listeningCases].map(({ name, run }) => ({
     name,

@@ -36,10 +36,10 @@ export interface BrowserSocket {
 
 export type BrowserSocketConstructor = new (address: string) => BrowserSocket;
 
-/** The browser's global, which the types of Node.js lack. */
+/** The browser's global `WebSocket` constructor, which Node.js's type definitions lack. */
 declare const WebSocket: BrowserSocketConstructor;
 
-/** How often a full buffer is polled. */
+/** The interval at which a full send buffer is polled to see whether it has drained. */
 const drainCheckMs = 10;
 /** Browsers cannot send close codes from 1001 to 2999, so this offset is added to them. */
 const browserCodeOffset = 3000;

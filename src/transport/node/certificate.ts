@@ -56,7 +56,10 @@ export class Certificate {
     return this.#pair;
   }
 
-  /** Looks for renewed files until the function returned is called. */
+  /**
+   * Polls the key and certificate files, and calls `renewed` with each new valid pair. Returns a
+   * function that stops polling.
+   */
   watch(renewed: (pair: KeyPair) => void): () => void {
     this.#renewed = renewed;
     this.#lookLater();

@@ -1,4 +1,4 @@
-/** Translates error codes of the operating system and of `ws` into how a connection ended. */
+/** Maps operating system and `ws` error codes to close codes and reasons. */
 import { LatticeError } from "../../model/error.ts";
 import { portInUse } from "../binding.ts";
 import { abnormalCode, tooLargeCode } from "../close-code.ts";
@@ -36,8 +36,8 @@ const messageTooLarge: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Why an open connection broke. Protocol errors of the peer are answered by `ws` with a close
- * frame.
+ * Maps an error on an open connection to a close code and reason. `ws` itself answers a peer's
+ * protocol errors with a close frame.
  */
 export function connectionFailure(error: Error): Ending {
   const [code = ""] = errorCodes(error);
@@ -82,7 +82,10 @@ export function listenFailure(host: string, port: number, error: Error): Lattice
   }
 }
 
-/** All system error codes of an error, because dialling a name tries each of its addresses. */
+/**
+ * Returns all system error codes in `error`. There can be several, because connecting to a host
+ * name tries each of its addresses.
+ */
 function errorCodes(error: Error): readonly string[] {
   if (error instanceof AggregateError) {
     return error.errors.flatMap((each) => (each instanceof Error ? errorCodes(each) : []));

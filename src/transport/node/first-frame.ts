@@ -28,7 +28,10 @@ export interface Guard {
   readonly proof: AcceptingProof | undefined;
 }
 
-/** Attaches `handlers` to a connection that was just accepted, whose first frame has a limit. */
+/**
+ * Attaches `handlers` to a newly accepted connection, and limits how many bytes the peer may send
+ * until it is authenticated.
+ */
 export function attachGuarded(
   connection: WebSocketConnection,
   handlers: ConnectionHandlers,

@@ -1,4 +1,4 @@
-/** Lets an `HttpHandler` answer what a server of `node:http` has received. */
+/** Adapts `node:http` requests and responses to an `HttpHandler`. */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";

@@ -9,7 +9,7 @@ export class InheritedSocket {
   readonly address: AddressInfo;
   readonly #server: Server;
   #take: ((socket: Socket) => void) | undefined;
-  /** Connections that came before `open`; nothing of them has been read. */
+  /** Connections accepted before `open` was called, still unread; `undefined` after that call. */
   #held: Socket[] | undefined = [];
 
   private constructor(server: Server, address: AddressInfo) {

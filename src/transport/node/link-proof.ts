@@ -49,7 +49,10 @@ export class DiallingProof {
     return { ...nodeTlsOptions, headers: { [proofHeader]: this.#nonce } };
   }
 
-  /** Reads the answer to the upgrade request. */
+  /**
+   * Verifies the peer's proof of the cluster secret in the WebSocket upgrade response and, if it is
+   * valid, prepares this node's own proof.
+   */
   answered(response: IncomingMessage): void {
     const header = response.headers[proofHeader];
     if (typeof header !== "string") return;

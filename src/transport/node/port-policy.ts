@@ -29,7 +29,7 @@ export interface PortPolicy {
   readonly insecure?: boolean | undefined;
   /** The certificate for clients that connect over TLS. Links between nodes need none. */
   readonly certificate?: Certificate | undefined;
-  /** Whether clients of other machines are served. */
+  /** Whether the port accepts clients from other machines. */
   readonly servesClients?: boolean | undefined;
   readonly allowedOrigins?: AllowedOrigins | undefined;
   /** Called for every refused request, with the text of the response. */
@@ -160,8 +160,9 @@ export function refusalThrough(
 const relayHeaders = ["origin", "forwarded", "x-forwarded-for", "x-forwarded-host", "via"];
 
 /**
- * Whether a link to the node's own port came from a web page or through a proxy. It then only seems
- * to come from this machine, which is all that a node without a secret knows about its peers.
+ * Whether a connection to the node's own port came from a web page or through a proxy, and so only
+ * appears to be local. This matters because a node without a secret trusts peers solely for being
+ * local.
  */
 export function isRelayed({ headers }: IncomingMessage, policy: PortPolicy): boolean {
   if (policy.insecure === true) return false;

@@ -24,7 +24,10 @@ import {
   type UpgradeHandler,
 } from "./websocket-listener.ts";
 
-/** A server of `node:http` or `node:https`, which Express, Fastify and others have inside. */
+/**
+ * A `node:http` or `node:https` server, such as the one underlying an Express or Fastify
+ * application.
+ */
 export interface HttpServer {
   emit(event: string, ...args: unknown[]): boolean;
   on(event: "upgrade", listener: (...args: unknown[]) => void): unknown;
@@ -79,7 +82,7 @@ export function shareServer(
   };
 }
 
-/** Whether the application listens to upgrades itself. */
+/** Whether the application has its own `upgrade` listener on the server. */
 function hasOwnUpgrades(server: HttpServer): boolean {
   return server.listenerCount("upgrade") > server.listenerCount("upgrade", refuseUntaken);
 }

@@ -1,8 +1,8 @@
 /**
- * A server may ignore an `Upgrade` that it does not want and answer the request as it is (RFC 9110,
- * 7.8). Java's HttpClient and `curl --http2` rely on that when they offer `h2c`. But once a server of
- * Node.js has an `upgrade` listener, it stops parsing at every such offer, so the choice has to be
- * made before.
+ * Lets an HTTP server ignore an unwanted `Upgrade` header and answer the request normally (RFC
+ * 9110, 7.8). Java's HttpClient and `curl --http2` rely on that when they offer `h2c`. A Node.js
+ * server with an `upgrade` listener stops parsing at every such offer, so the decision must be made
+ * before that event.
  */
 import type { IncomingMessage } from "node:http";
 

@@ -19,12 +19,15 @@ export class Visits {
    */
   readonly #callers = new Set<string>();
 
-  /** @param keepAliveMs an idle connection is closed after this time at the latest */
+  /** @param keepAliveMs the maximum time that an idle HTTP connection stays open */
   constructor(keepAliveMs: number) {
     this.#keepAliveMs = keepAliveMs;
   }
 
-  /** Whether a connection is open on which a call may be on its way. */
+  /**
+   * Whether any connection is open, other than those last used for a health check or a metric
+   * scrape. A call could be arriving on it.
+   */
   get hasCallers(): boolean {
     return this.#callers.size > 0;
   }

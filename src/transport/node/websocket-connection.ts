@@ -63,7 +63,10 @@ export class WebSocketConnection implements Connection {
    * closed.
    */
   #ending: Ending | undefined;
-  /** Frames for `ws`; those before `#next` have already been passed to it. */
+  /**
+   * The queue of outgoing frames. Those before index `#next` have already been passed to the `ws`
+   * socket.
+   */
   #queue: Uint8Array[] = [];
   #next = 0;
   #queuedBytes = 0;
@@ -122,7 +125,7 @@ export class WebSocketConnection implements Connection {
     }
   }
 
-  /** Passes waiting frames to `ws` until it has `bytesMax` bytes or slightly more. */
+  /** Passes queued frames to the `ws` socket until it buffers more than `bytesMax` bytes. */
   #giveMore(bytesMax: number): void {
     while (this.#next < this.#queue.length && this.#socket.bufferedAmount <= bytesMax) {
       const frame = this.#queue[this.#next++]!;
@@ -146,7 +149,8 @@ export class WebSocketConnection implements Connection {
   }
 
   /**
-   * Closes because of an error of the peer; the handler gets the same code and reason as the peer.
+   * Closes the connection because the peer made an error. The local `close` handler gets the same
+   * code and reason as the peer.
    */
   refuse(code: number, reason: string): void {
     this.#ending ??= ending("closed", reason, code);
@@ -167,7 +171,9 @@ export class WebSocketConnection implements Connection {
     this.#socket.terminate();
   }
 
-  /** One round of the transport's timer: checks that the peer is alive and reads. */
+  /**
+   * Checks that the peer is alive and still reading. The transport's timer calls this periodically.
+   */
   check(): void {
     if (this.#state !== "open" && this.#state !== "closing") return;
     this.#checkProgress();

@@ -1,7 +1,7 @@
 /**
- * A routing table as bytes that fit every link. It is the largest message that is the same for many
- * clients: if a thousand connect at once, a node encodes it only once. It contains no interned
- * names, because those differ between links.
+ * Encodes a routing table once for use on any connection. It is the largest message that many
+ * clients share: if a thousand connect at once, a node encodes it only once. It contains no
+ * interned names, because those differ between connections.
  */
 import { ByteWriter } from "../../codec/byte-writer.ts";
 import { compile } from "./field.ts";
@@ -12,7 +12,7 @@ import { tableFields } from "./table-fields.ts";
 
 export interface EncodedTable {
   /**
-   * The payload of the message, in this version of the protocol.
+   * Returns the routing table message's payload, encoded for the given protocol version.
    * @throws LatticeError `invalid_argument` for a name that every receiver would refuse
    */
   payload(protocol: number): Uint8Array;
@@ -20,7 +20,7 @@ export interface EncodedTable {
 
 const codec = compile<TableMessage>(tableFields, "table");
 
-/** Encodes the table once for each requested version. */
+/** Wraps a routing table so that it is encoded on demand, at most once per protocol version. */
 export function encodeTable(message: TableMessage): EncodedTable {
   const payloads = new Map<number, Uint8Array>();
   return {

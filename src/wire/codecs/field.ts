@@ -12,13 +12,13 @@ import { assert } from "../../model/assert.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { ReceiverNames, SenderNames } from "./link-names.ts";
 
-/** What the handshake of a connection agreed on; one object for both directions. */
+/** The result of a connection's handshake negotiation, shared by its encoder and decoder. */
 export interface Agreed {
-  /** The version that both ends speak. */
+  /** The negotiated protocol version. */
   protocol: number;
 }
 
-/** One direction of a connection, on the sender's side. */
+/** The state used to encode a connection's outgoing messages. */
 export interface Outgoing {
   readonly agreed: Agreed;
   readonly bytes: ByteWriter;
@@ -31,7 +31,7 @@ export interface Outgoing {
  */
 export type CallKeys = KeyTable<unknown>;
 
-/** One direction of a connection, on the receiver's side. */
+/** The state used to decode a connection's incoming messages. */
 export interface Incoming {
   readonly agreed: Agreed;
   readonly bytes: ByteReader;
@@ -145,7 +145,9 @@ export function text(bytesMax: number): Field<string> {
 
 const proseLengthMax = 2_000;
 
-/** Text for people: cut to 2,000 characters rather than refused. */
+/**
+ * A codec for human-readable text, which truncates it to 2,000 characters instead of rejecting it.
+ */
 export const prose: Field<string> = {
   bytesMin: 1,
   write(to, value) {
@@ -158,7 +160,10 @@ export const prose: Field<string> = {
   },
 };
 
-/** One of a fixed list of strings, as its index: append to the list, never reorder it. */
+/**
+ * A codec for one of a fixed list of strings, encoded as its index. Only append to the list; never
+ * reorder it.
+ */
 export function oneOf<T extends string>(values: readonly T[]): Field<T> {
   return {
     bytesMin: 1,
@@ -195,7 +200,7 @@ export function list<T>(item: Field<T>, countMax: number): Field<readonly T[]> {
   };
 }
 
-/** A value that may be `undefined`. */
+/** Wraps a codec so that the value may be `undefined`. */
 export function optional<T>(of: Field<T>): Field<T | undefined> {
   return {
     bytesMin: 1,
@@ -210,9 +215,9 @@ export function optional<T>(of: Field<T>): Field<T | undefined> {
 }
 
 /**
- * A field that came with protocol version `protocol`. It is not sent to an older end, and read from
- * there as `before`. For a property that may be missing: `{ absent: since(8, optional(…),
- * undefined) }`.
+ * A codec for a field added in protocol version `protocol`. With an older peer, it writes nothing
+ * and reads as `before`. For an optional property, use `{ absent: since(8, optional(…), undefined)
+ * }`.
  */
 export function since<T>(protocol: number, of: Field<T>, before: T): Field<T> {
   return {
@@ -226,7 +231,7 @@ export function since<T>(protocol: number, of: Field<T>, before: T): Field<T> {
   };
 }
 
-/** A property that may be missing, as opposed to one that is present and `undefined`. */
+/** The codec of a property that may be missing, as opposed to present and `undefined`. */
 export interface Absent<T> {
   readonly absent: Field<T | undefined>;
 }
@@ -263,7 +268,10 @@ type Variants<M extends { readonly type: string }> = {
     Variant<Extract<M, { readonly type: K }>> | CodedVariant<Extract<M, { readonly type: K }>>;
 };
 
-/** A union discriminated by `type`, as a byte and the fields of that member. */
+/**
+ * A codec for a union discriminated by `type`, encoded as a tag byte followed by the member's
+ * fields.
+ */
 export function union<M extends { readonly type: string }>(variants: Variants<M>): Field<M> {
   const byCode: (Field<M> | undefined)[] = [];
   const byType = new Map<string, CodedVariant<M>>();

@@ -1,12 +1,13 @@
 /**
- * A key that is restored or merged travels as one call or commit, which can be far larger than a frame.
- * Nodes send such a frame as consecutive fragments, each a frame of its own: a tag, then bytes.
+ * Splits and reassembles oversized frames between nodes. A restored or merged key travels as one
+ * call or commit, which can far exceed the frame size limit. It is sent as consecutive fragments,
+ * each a frame of its own: a tag, then bytes.
  */
 import { concatBytes } from "../../codec/concat-bytes.ts";
 
 /** The first protocol version with fragments. */
 export const fragmentsSince = 10;
-/** The longest message that is sent in fragments. */
+/** The maximum size of a message that is sent in fragments. */
 export const fragmentedBytesMax = 1024 ** 3;
 
 const fragmentBytes = 1024 * 1024;
@@ -31,10 +32,13 @@ export function isFragment(frame: Uint8Array): boolean {
 /** Joins the fragments that arrive on one connection. */
 export class FragmentAssembly {
   #pieces: Uint8Array[] = [];
-  /** How much of an incomplete frame has arrived. */
+  /** The number of bytes received so far for the frame being reassembled. */
   byteCount = 0;
 
-  /** Returns the whole frame if this was its last fragment. */
+  /**
+   * Adds a fragment. Returns the reassembled frame if this was its last fragment, otherwise
+   * `undefined`.
+   */
   add(fragment: Uint8Array): Uint8Array | undefined {
     this.#pieces.push(fragment.subarray(1));
     this.byteCount += fragment.length;

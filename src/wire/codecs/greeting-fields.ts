@@ -1,5 +1,6 @@
 /**
- * The handshake on the wire. Its layout is the same in all protocol versions: see `link-codec.ts`.
+ * The wire format of the handshake messages, which is the same in all protocol versions (see
+ * `link-codec.ts`).
  */
 import {
   absent,

@@ -40,13 +40,13 @@ const frameVersion = 1;
 
 const { call: callCode, hello: helloCode, reply: replyCode } = messageCodes;
 
-/** What an end of a connection accepts. */
+/** The frame size and message types that one end of a connection accepts. */
 export interface FrameLimits {
   /** The largest frame that the transport should accept, in any phase of the connection. */
   readonly maxFrameBytes: number;
-  /** The kind of a dialled connection after its welcome. */
+  /** The link kind that an outgoing connection switches to when it receives `welcome`. */
   readonly afterWelcome: LinkKind;
-  /** The known messages: clients carry no code for those of nodes. */
+  /** The codecs of the messages that this end supports. Clients omit those that only nodes need. */
   readonly codecs: Codecs;
 }
 
@@ -79,7 +79,7 @@ export class LinkEncoder {
     this.#reply = codecs.byType.reply;
   }
 
-  /** Bytes written and not yet taken. */
+  /** The number of encoded bytes that `take` has not yet returned. */
   get pendingBytes(): number {
     return this.#sealedBytes + this.#to.bytes.length;
   }
@@ -119,7 +119,7 @@ export class LinkEncoder {
   }
 
   /**
-   * Adds a table that was encoded for many links.
+   * Adds a pre-encoded routing table to the current frame.
    * @throws LatticeError `too_large` as `write` does
    */
   writeTable(table: EncodedTable): void {
@@ -178,7 +178,10 @@ export class LinkEncoder {
     bytes.closeBlock(block);
   }
 
-  /** The next frame, or `undefined` if there is none. It is never written to again. */
+  /**
+   * Removes and returns the next frame to send, or `undefined` if there is none. The encoder never
+   * modifies a returned frame.
+   */
   take(): Uint8Array | undefined {
     const sealed = this.#sealed.shift();
     if (sealed !== undefined) {
@@ -286,7 +289,10 @@ export class LinkDecoder {
     return undefined;
   }
 
-  /** The next message, or `undefined` with the reason in `#advice`. */
+  /**
+   * Decodes the frame's next message. If it is invalid, stores the close code and reason in
+   * `#advice` and returns `undefined`.
+   */
   #next(frame: Uint8Array): Message | undefined {
     const { bytes } = this.#from;
     const code = bytes.u8();

@@ -1,4 +1,4 @@
-/** Membership on the wire. Node ids and zones repeat, so they are interned. */
+/** The wire format of membership messages. Node ids and zones repeat, so they are interned. */
 import { limits } from "../../model/limits.ts";
 import {
   bool,

@@ -47,7 +47,7 @@ type CodecsByType = Readonly<
   Partial<Record<MessageType, MessageCodec>> & Record<"call" | "reply", MessageCodec>
 >;
 
-/** What one side of a connection can write and read. */
+/** The message codecs available to one side of a connection. */
 export interface Codecs {
   readonly byType: CodecsByType;
   /** The codecs, indexed by the message's number on the wire. */

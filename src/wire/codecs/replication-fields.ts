@@ -1,4 +1,7 @@
-/** Replication on the wire. Processes repeat, so they are interned; entities are not. */
+/**
+ * The wire format of replication messages. Process ids repeat, so they are interned; entity names
+ * are not.
+ */
 import { MalformedBytes } from "../../codec/malformed.ts";
 import type { Term } from "../../model/term.ts";
 import { entityBytesMax } from "./call-codec.ts";

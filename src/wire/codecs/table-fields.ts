@@ -1,4 +1,4 @@
-/** Routing tables, primaries and watches, on the wire. */
+/** The wire format of the messages about routing tables, primaries and watches. */
 import {
   absent,
   bool,

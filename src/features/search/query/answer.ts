@@ -22,7 +22,7 @@ export interface Answer {
 
 const pageItemsMax = { keys: 32_768, find: 4_096 };
 
-/** How many items a page has at most. */
+/** Returns the maximum number of items in one page of a search's results. */
 export function pageLimit({ type, limit }: KeysQuery | FindQuery): number {
   return Math.min(limit, pageItemsMax[type]);
 }

@@ -1,7 +1,8 @@
 /**
- * An index declares no types, so `{ cents: { gte: "100" } }` would find nothing and a sum of strings
- * would be 0. Such a search is refused if the index holds values of the other type and none of the
- * expected one. An index that is empty, or holds both types, answers as usual.
+ * Detects searches that use the wrong value type. An index declares no types, so `{ cents: { gte:
+ * "100" } }` would find nothing and a sum of strings would be 0. Such a search is refused if the
+ * index has values of the other type and none of the expected one. If the index is empty or has
+ * both types, the search runs as usual.
  */
 import { invalid } from "../../../definition/checks/options.ts";
 

@@ -87,7 +87,7 @@ export class IndexTable {
     return [before, after].filter((row) => row !== undefined);
   }
 
-  /** Whether any key has a value of this type under the name. */
+  /** Whether the index field `name` has a value of this type for any key. */
   holds(name: string, type: ValueType): boolean {
     const { values } = this.#columns.get(name)!;
     const first = bisect(values, (value) => compareTypes(value, sampleOf[type]) >= 0);

@@ -1,4 +1,4 @@
-/** A search as a caller sends it, checked against the index of its function. */
+/** Parses a caller's search request and validates it against the function's index. */
 import { didYouMean, quote } from "../../../definition/checks/known-names.ts";
 import {
   boolean,

@@ -1,6 +1,6 @@
 /**
- * Counts and sums by group. A sum keeps what rounding took from it in a second number (Knuth's
- * two-sum), so it does not drift while fractions are put in and taken out.
+ * Counts and sums by group. Each sum tracks its rounding error in a second number (Knuth's
+ * two-sum), so it does not drift as fractional values are added and removed.
  */
 import type { Group, IndexValue } from "../../../definition/search.ts";
 import { compareValues } from "./order.ts";

@@ -37,8 +37,13 @@ export const lingerMs = 30_000;
 /** How many values are kept after their last watcher has left. The oldest is dropped first. */
 export const maxLingering = 1_024;
 
-/** A query that could not run, for instance without a majority, is run again after this time. */
+/**
+ * The delay before retrying a watched query that could not run, for example for lack of a majority.
+ */
 export const queryAgainMs = 250;
 
-/** Shortest time between two updates of a text, because a typing user changes it all the time. */
+/**
+ * The minimum interval between updates to the watchers of a text, which changes constantly while a
+ * user types.
+ */
 export const textIntervalMs = 100;

@@ -57,7 +57,7 @@ export class Selection {
   /** Identifies this selection among those of its entity (see `selectionKey`). */
   readonly key: string;
   readonly watchers = new Set<Watcher>();
-  /** Watchers that lack the current version, or will when it is computed. */
+  /** The watchers that need an update, now or once the watched value has been recomputed. */
   readonly behind = new Set<Watcher>();
   /** Whether the entity has changed since the watched value was computed. */
   isStale = true;
@@ -106,7 +106,10 @@ export class Selection {
     return this.hasNewWatcher ? this.retryAt : Math.max(this.retryAt, this.nextUpdateAt);
   }
 
-  /** Takes the newly computed value; `newVersion` is called only if it differs from the last one. */
+  /**
+   * Stores the recomputed watched value. Calls `newVersion` only if the value or its `degraded`
+   * flag has changed.
+   */
   update({ value, degraded }: Reading, newVersion: () => string): void {
     this.isStale = false;
     if (this.#version === "") {
@@ -129,7 +132,7 @@ export class Selection {
     for (const watcher of this.watchers) this.behind.add(watcher);
   }
 
-  /** The message that brings a watcher from what it has to the current version. */
+  /** Returns the diff or snapshot message that brings a watcher up to the current version. */
   messageFor(watcher: Watcher): SnapshotMessage | ChangeMessage {
     const { id, version: base } = watcher;
     const difference = this.#differenceFrom(base);

@@ -1,4 +1,6 @@
-/** One watch on one link: where its messages go, and the version sent last. */
+/**
+ * The state of one watch on one connection: where to send its updates, and the last version sent.
+ */
 
 /** The number by which a node identifies one of its open connections. */
 export type LinkId = number;

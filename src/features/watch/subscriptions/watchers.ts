@@ -49,7 +49,7 @@ export type LiveEffect =
       readonly link: LinkId;
       readonly message: SnapshotMessage | ChangeMessage | WatchEndMessage;
     }
-  /** Run the query on the committed state and give the outcome to `answered`. */
+  /** Run a watched query on the committed state, and pass its outcome to the `answered` method. */
   | { readonly type: "query"; readonly selection: Selection }
   /** Cancel the running query, because its result is no longer needed. */
   | { readonly type: "cancel"; readonly selection: Selection };
@@ -91,9 +91,12 @@ export class Watchers {
   readonly #partitions = new Map<PartitionId, Set<WatchedEntity>>();
   readonly #links = new Map<LinkId, Map<number, Watch>>();
   readonly #blocked = new Set<LinkId>();
-  /** Selections with something to compute or to send. */
+  /** The selections (watched values) that need to be recomputed or sent to their watchers. */
   readonly #due = new Set<Selection>();
-  /** Selections without watchers, the oldest first. */
+  /**
+   * The selections (watched values) that are kept for a while after their last watcher left, oldest
+   * first.
+   */
   readonly #lingering = new Set<Selection>();
   #count = 0;
   #versions = 0;
@@ -123,7 +126,10 @@ export class Watchers {
     return at;
   }
 
-  /** Starts a watch; its snapshot is sent by the next `flush`. Refused beyond the limits. */
+  /**
+   * Starts a watch, or refuses it if a limit on watches has been reached. The next `flush` sends
+   * its first snapshot.
+   */
   subscribe(request: WatchRequest): readonly LiveEffect[] {
     const { link, id, target } = request;
     const replaced = this.unsubscribe(link, id, 0);
@@ -215,7 +221,10 @@ export class Watchers {
     return effects;
   }
 
-  /** Takes the outcome of a query that a `query` effect asked for; sent with the next `flush`. */
+  /**
+   * Records the outcome of a watched query that a `query` effect requested. The next `flush` sends
+   * the result to the watchers.
+   */
   answered(selection: Selection, outcome: QueryOutcome, now: number): readonly LiveEffect[] {
     selection.isRunning = false;
     // The watches may have ended while the query ran.
