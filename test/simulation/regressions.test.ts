@@ -95,7 +95,7 @@ test("an owner that misses what is committed learns it from the next digest", as
 });
 
 for (const [lost, who] of [
-  ["settled", "an owner that misses that earlier owners have no say"],
+  ["sets-dropped", "an owner that misses that earlier owners have no say"],
   ["synced", "a primary that misses what disks hold"],
 ]) {
   test(`${who} learns it from the next digest`, async () => {

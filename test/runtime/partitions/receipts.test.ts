@@ -24,7 +24,7 @@ function stage() {
   const sent: ReplicationMessage[] = [];
   const batches = new OpenBatches();
   const replicas = [0, 1, 2, 3].map((partition) => ({
-    fetch: () => 0,
+    prefetch: () => 0,
     peek: () => undefined,
     follow: () => (partition === 2 ? assert.fail("unreadable") : partition !== 1),
     acknowledged: (from: string, { position }: { position: number }) => {
