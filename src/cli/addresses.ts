@@ -16,7 +16,10 @@ export function addressesOf(given: Invocation["options"][string]): readonly stri
 
 /** The nodes through which a command can reach its cluster. */
 export interface Entrances {
-  /** The addresses in `--node`, followed by the other nodes of any `dev` that runs one of them. */
+  /**
+   * The addresses given in `--node`. If one belongs to a `latticework dev` cluster, the addresses
+   * of that cluster's other nodes follow.
+   */
   readonly addresses: readonly string[];
   /**
    * Whether `latticework dev` restarts these nodes, which makes an unresponsive one worth waiting
@@ -25,7 +28,7 @@ export interface Entrances {
   readonly areRestarted: boolean;
 }
 
-/** How long a command waits for `dev` to restart a node, if no other answers. */
+/** How long a command waits for `latticework dev` to restart a node, if no other node answers. */
 export const restartWaitMs = 15_000;
 
 export function entrancesOf({ options }: Invocation): Entrances {

@@ -4,7 +4,10 @@ import { fork, type ChildProcess, type Serializable } from "node:child_process";
 /** How a process ended: its exit code, or the name of a signal. */
 export type Ending = number | string;
 
-/** One node of a command across all its restarts. */
+/**
+ * The state that a supervising command keeps for one of its nodes. It outlasts restarts of the
+ * node's process.
+ */
 export interface NodeSlot<Process, Ready> {
   /** The node's current process, or `undefined` while none is running. */
   process: Process | undefined;

@@ -54,7 +54,10 @@ function programOf(all: readonly Verb[]): Command {
   return program;
 }
 
-/** The command that a verb is added to: the program, or the first word of a two-word verb. */
+/**
+ * Returns the parent of a subcommand (verb): the program itself, or a group such as `state` for
+ * `state export`.
+ */
 function parentOf(program: Command, verb: Verb): Command {
   const [first = "", second] = nameOf(verb).split(" ");
   if (second === undefined) return program;

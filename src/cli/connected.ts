@@ -28,9 +28,9 @@ export function connected<T>(invocation: Invocation, work: Work<T>): Promise<T> 
 }
 
 /**
- * Like `connected`, for long-running commands: the client also uses the other nodes that it can
- * identify, so it survives the loss of the named one. It calls nodes directly if it can reach them
- * all.
+ * Runs a long-running command's `work` with a client, then closes the client. The client also uses
+ * the cluster's other reachable nodes, so it survives the loss of the node given in `--node`. If
+ * all nodes are reachable, calls go to them directly instead of being forwarded.
  */
 export async function connectedToAll<T>(
   invocation: Invocation,

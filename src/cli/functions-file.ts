@@ -1,7 +1,7 @@
 /**
  * Loads and reloads a user's file of functions. It uses `jiti`, because Node loads a module only
- * once and, before version 22.18, cannot load TypeScript. The file's `latticework` is the running
- * copy, so it also works in a folder where nothing is installed.
+ * once and, before version 22.18, cannot load TypeScript. Imports of `latticework` resolve to the
+ * running copy of this package, so the file also loads in a folder where nothing is installed.
  */
 import { existsSync, readFileSync } from "node:fs";
 import { createRequire, isBuiltin } from "node:module";
@@ -18,9 +18,9 @@ import { UsageError } from "./usage-error.ts";
 type Exports = Readonly<Record<string, unknown>>;
 
 /**
- * The name of a virtual module that replaces `jitiImport`, the function that `jiti` compiles
- * imports to, at the top of each transpiled file. Reloading needs this: `jiti` always leaves
- * JavaScript files to Node.js, which caches modules forever.
+ * The name of a virtual module that intercepts the imports of each transpiled file. It replaces
+ * `jitiImport`, the function that `jiti` compiles imports to. Otherwise JavaScript files could not
+ * be reloaded, because `jiti` leaves them to Node.js, which caches modules forever.
  */
 const importerModule = "latticework/(importer)";
 const importerCode = `jitiImport = require("${importerModule}")(require);`;

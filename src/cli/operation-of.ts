@@ -5,7 +5,7 @@ import { UsageError } from "./usage-error.ts";
 export type OperationCall = (input?: unknown) => Promise<unknown>;
 
 /**
- * The handler or query of a handle with this name.
+ * Returns the handler or query called `name` from a function's handle.
  * @throws UsageError for the handle's other members, such as `with`
  */
 export function operationOf(handle: object, name: string): OperationCall {

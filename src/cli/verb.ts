@@ -1,6 +1,6 @@
 /**
- * The description of a subcommand ("verb"). It is separate from the verb's code, so that help
- * appears without loading that.
+ * The description of a subcommand ("verb"). It is separate from the implementation, so that help
+ * can be shown without loading the subcommand's code.
  */
 import type { ExitCode } from "./exit-codes.ts";
 import type { Terminal } from "./terminal.ts";

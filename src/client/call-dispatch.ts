@@ -1,6 +1,7 @@
 /**
- * Assigns calls to links in the order in which they were made: sends them at once if the link has
- * room, otherwise queues them for that link, or, while no node can be reached, for any link.
+ * Assigns calls to node links, in the order in which the calls were made. A call is sent at once if
+ * its link has room, and is otherwise queued for that link. While no node can be reached, calls
+ * wait in a shared queue.
  */
 import { metadataOfCall, type CallMetadata } from "../model/call-metadata.ts";
 import { nextHybridTime } from "../model/time.ts";

@@ -16,7 +16,7 @@ const noInput = new Uint8Array(0);
 
 /**
  * Looks up a function in the routing table.
- * @throws LatticeError `not_found` with the existing functions.
+ * @throws LatticeError `not_found` for an unknown function, listing those that exist
  */
 export function catalogueEntry(table: RoutingTable, functionName: string): CatalogueEntry {
   const entry = table.functions.get(functionName);
@@ -31,8 +31,9 @@ export function catalogueEntry(table: RoutingTable, functionName: string): Catal
 }
 
 /**
- * Adjusts a function's catalogue entry for built-in reads: they ignore its deadline, and a search
- * may run on any node.
+ * Returns the catalogue entry to use for an operation. Built-in read operations get the maximum
+ * deadline instead of the function's. A search is also marked stateless, so that any node may run
+ * it.
  */
 export function entryFor(entry: CatalogueEntry, operation: string): CatalogueEntry {
   if (!isReading(operation)) return entry;

@@ -1,8 +1,8 @@
 /**
- * The calls in flight by their id on the wire. An id consists of a slot and a generation, which
- * counts how often the slot was released while an answer might still come, so that late answers
- * match no call. Slots of answered calls are reused under the same id, so that ids stay one or two
- * bytes long.
+ * The calls in flight, by their id on the wire. An id consists of a slot and a generation. The
+ * generation increases when a slot is released while an answer might still come, so a late answer
+ * matches no call. Slots of answered calls are reused under the same id, so that ids stay one or
+ * two bytes long.
  */
 import type { PendingCall } from "./pending-call.ts";
 

@@ -30,8 +30,8 @@ import { PendingCall, type CallOwner } from "./pending-call.ts";
 /** Resolution of back-offs between attempts, in milliseconds. */
 const retrySlotMs = 2;
 /**
- * How long to wait before resending unanswered calls to a partition's new primary. The old primary
- * answers its pending calls during a handover.
+ * How long to wait before resending unanswered calls to a partition's new primary. The wait gives
+ * the old primary time to answer them, as it does during a handover.
  */
 const staleCallGraceMs = 500;
 
@@ -111,9 +111,9 @@ export class Caller implements CallOwner {
   };
 
   /**
-   * One executor shared by the promises of all calls. It runs before `new Promise` returns, and a
-   * closure for each call would cost as much as the promise itself. If it throws, the promise is
-   * rejected.
+   * The executor shared by the promises of all calls, because a closure per call would cost as much
+   * as the promise itself. Sharing is safe, since an executor runs before `new Promise` returns. If
+   * it throws, the promise is rejected.
    */
   readonly #begin = (resolve: (value: unknown) => void, reject: (error: unknown) => void): void => {
     const request = this.#request;

@@ -104,8 +104,9 @@ export interface ClientWorld {
   readonly platform: Platform;
   readonly transport: Transport;
   /**
-   * Registers a callback for whenever connections may have died unnoticed, in environments where
-   * they can. Returns a function that unregisters it.
+   * Registers `look` to be called whenever connections may have died unnoticed and should be
+   * checked. Returns a function that unregisters it. Only environments where this can happen
+   * provide it.
    */
   readonly onDoubt?: (look: () => void) => () => void;
 }
@@ -362,8 +363,8 @@ export class Connection implements NodeLinksEvents {
   }
 
   /**
-   * Handles refused credentials: fails `connect`, and the waiting calls unless another link is
-   * open.
+   * Handles a node's rejection of the credentials. A pending `connect` fails. Waiting calls fail
+   * too, unless another link is open.
    */
   #denied(why: string): void {
     const error = new LatticeError("unauthenticated", why);

@@ -69,7 +69,8 @@ export class EventReader implements AsyncIterator<EntityEvent> {
 
   /**
    * Yields the events from the reader's cursor up to the page `newest`.
-   * @param isNews false for a watch's first page, whose events may be too old to show
+   * @param isNews whether the events in `newest` can be used without fetching them again; false for
+   *   a watch's first page, whose events may be too old to show
    */
   async *#catchUp(newest: EventPage, isNews: boolean): AsyncGenerator<EntityEvent, void> {
     if (this.#cursor === "now") this.#cursor = newest.to;

@@ -151,8 +151,9 @@ export class NodeLink {
 
   /**
    * Opens the link, unless it is open, being opened, backing off or permanently closed.
-   * @param lateCount number of late attempts at other nodes: if there are several, the cause is
-   *   probably a rush of clients, which further attempts would make worse
+   * @param lateCount how many links to other nodes are slow to open. Each doubles how long calls
+   *   wait for this link: several slow links suggest a rush of clients, which more dials would make
+   *   worse.
    */
   dial(lateCount = 0): void {
     if (this.#state !== "idle") return;
@@ -236,8 +237,8 @@ export class NodeLink {
   }
 
   /**
-   * Counts a sent call as in flight. After enough bytes, flushes and blocks the link if its send
-   * buffer is full.
+   * Counts a sent call as in flight. Once enough bytes have been written, it flushes the link, and
+   * pauses further calls if the send buffer is full.
    */
   noteSent(bytes: number): void {
     this.inFlightCount += 1;
@@ -253,10 +254,10 @@ export class NodeLink {
   }
 
   /**
-   * Whether the batch makes up half of all calls in flight. Then it is sent before the turn of the
-   * event loop ends: the node works on one half of the calls while the client makes the other, so
-   * neither waits, with as few frames as possible. The calls stay split in two, because each
-   * answered half becomes the next batch.
+   * Whether the unsent batch makes up half of all calls in flight. If so, it is sent before the
+   * turn of the event loop ends. The node then works on one half while the client prepares the
+   * other, which keeps both busy with the fewest frames. The calls stay split in two, because the
+   * answers to one half trigger the next batch.
    */
   #isHalf(batchedCount: number): boolean {
     return batchedCount >= smallestSplit && 2 * batchedCount >= this.inFlightCount;

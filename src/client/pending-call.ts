@@ -1,7 +1,8 @@
 /**
- * One call from its start to its answer. It is also its own entry in the deadline wheel, so that a
- * call allocates only this object and the user's promise. It is kept small to save garbage
- * collections and cache misses: whatever follows from the user's request is read from there.
+ * Tracks one call from its start to its answer. The object doubles as the call's entry in the timer
+ * wheel for deadlines, so a call allocates only this object and the user's promise. To reduce
+ * garbage collections and cache misses, it stores nothing that can be derived from the user's
+ * request.
  */
 import type { HandleCall } from "../definition/calling/handle.ts";
 import type { WhenSplit } from "../model/acks.ts";
@@ -30,8 +31,8 @@ export interface CallStart {
   readonly input: Uint8Array;
   readonly isQuery: boolean;
   /**
-   * The number by which nodes recognize retries of the call. It is 0 if the call is unprotected or
-   * uses an idempotency key.
+   * The number by which nodes recognize retries of the call. It is 0 if the call is not
+   * deduplicated or uses an idempotency key.
    */
   readonly number: number;
   /** The call's sequence number, which increases with every call that the client makes. */
@@ -67,7 +68,10 @@ export class PendingCall implements Call<PendingCall, number>, WheelEntry {
    */
   link: NodeLink | undefined = undefined;
   isSent = false;
-  /** The deadline of a protected call in cluster time, set when it is first sent; otherwise 0. */
+  /**
+   * The call's deadline in cluster time, set when the call is first sent. It stays 0 if the call is
+   * not deduplicated.
+   */
   endsAt = 0;
   /**
    * Whether the call was routed straight to the primary, rather than to a node that forwards it.
@@ -77,8 +81,8 @@ export class PendingCall implements Call<PendingCall, number>, WheelEntry {
   wasSent = false;
   attempts: CallProgress | undefined = undefined;
   /**
-   * The call's start as a hybrid time, which gives it priority in wait–die deadlock prevention; 0
-   * until it is first refused.
+   * The call's start as a hybrid logical time. Older calls have priority in wait–die deadlock
+   * prevention. It is 0 until the call is first refused.
    */
   ageTime = 0;
   /** Removes the call's listener from the user's abort signal. */
@@ -153,7 +157,10 @@ export class PendingCall implements Call<PendingCall, number>, WheelEntry {
     return this.isQuery && (readFrom === "any" || typeof readFrom === "number");
   }
 
-  /** Whether a number or an idempotency key keeps retries of the call from taking effect twice. */
+  /**
+   * Whether the call is deduplicated, by its call number or an idempotency key, so that retries
+   * cannot take effect twice.
+   */
   get isProtected(): boolean {
     return this.number > 0 || this.idempotencyKey !== "";
   }

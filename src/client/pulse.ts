@@ -11,8 +11,8 @@ import type { Message } from "../wire/messages.ts";
 const answerMs = 5_000;
 
 /**
- * The probe for nodes of protocol 7, which accept no echo from clients. They refuse this invalid
- * watch, which proves that they are alive.
+ * A deliberately invalid watch request, used as a liveness probe for nodes of protocol version 7,
+ * which accept no echo from clients. A node's refusal proves that it is alive.
  */
 const watchOfNothing: Message = {
   type: "watch",

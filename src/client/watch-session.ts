@@ -1,6 +1,6 @@
 /**
- * One running `watch()`: its target, its link, and the last known value. Differences are applied to
- * that value, so that each new one shares unchanged parts with the one before.
+ * One running `watch()`: its target, its link, and the last known value. Incoming differences are
+ * applied to that value, so successive values share their unchanged parts.
  */
 import { decodeValue } from "../codec/value-bytes.ts";
 import { LatticeError } from "../model/error.ts";

@@ -36,8 +36,9 @@ const fewWatches = 64;
  */
 const lookWithinMs = 100;
 /**
- * After a link is lost, its watches wait up to this long to learn the new primary: asked at once,
- * the other owners would not know it yet, or would redirect each watch.
+ * After a link is lost, its watches wait up to this long for news of the new primary. If they
+ * resubscribed at once, the other replicas would either not know the new primary yet or have to
+ * redirect each watch.
  */
 const takeoverMs = 250;
 

@@ -12,7 +12,10 @@ import { assert } from "../model/assert.ts";
 import { textEncoder, utf8Length } from "./utf8.ts";
 
 const chunkBytesMax = 128 * 1024;
-/** A new chunk is this many times as large as the largest piece taken from the previous chunk. */
+/**
+ * A new buffer (chunk) is this many times as large as the largest piece that `take` returned from
+ * the previous one.
+ */
 const piecesPerChunk = 16;
 /** Up to this many bytes are copied in a loop, because `set` is a slow call into the engine. */
 const fewBytes = 8;

@@ -5,8 +5,8 @@
 import { LatticeError } from "../model/error.ts";
 
 /**
- * Matches numbers that a double may not hold. Those with fewer digits and a shorter exponent are
- * always safe.
+ * Matches numbers that a double may not hold exactly: those with a run of 16 digits (counting the
+ * decimal point) or a three-digit exponent. All others are safe.
  */
 const suspect = /[\d.]{16}|\d[eE][+-]?\d{3}/;
 const numberParts = /^-?(\d+)(?:\.(\d+))?/;

@@ -17,7 +17,8 @@ const wordsPerPlace = 8;
 export const tableKeyBytesMax = (wordsPerPlace - 1) * 4;
 const probesMax = 32;
 /**
- * The maximum number of owners (function names). An owner's id shares a word with the key's length.
+ * The maximum number of function names (owners) in the key table. It is limited because a
+ * function's id is packed into one 32-bit word with the key's length.
  */
 const ownersMax = 0xffff;
 const firstPlaces = 64;
@@ -125,7 +126,10 @@ export class KeyTable<T> {
     return this.#lastOwnerId;
   }
 
-  /** The entry number of the key in the first `count` words of `#wanted`, or −1 if it is absent. */
+  /**
+   * Looks up the key held in the first `count` words of the scratch buffer `#wanted`. Returns its
+   * entry number, or −1 if it is not in the table.
+   */
   #placeOf(hash: number, count: number): number {
     const index = this.#index;
     const words = this.#words;

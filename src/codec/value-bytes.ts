@@ -14,8 +14,8 @@ import { MalformedBytes } from "./malformed.ts";
 import { utf8Length } from "./utf8.ts";
 
 /**
- * Texts above this length are tried as ASCII first: counting their bytes would take as long as
- * encoding them.
+ * Strings above this length are optimistically encoded as ASCII first. That avoids counting their
+ * UTF-8 bytes, which takes as long as encoding them.
  */
 const probablyAscii = 64;
 
@@ -23,8 +23,8 @@ const keys = new KeyCache();
 const writer = new ByteWriter();
 
 /**
- * The encodings of integers below this, such as most counters and indexes, are cached: 0.6 MB at
- * most.
+ * Integers below this limit, such as most counters and indexes, have their encodings cached. The
+ * cache takes at most 0.6 MB.
  */
 const sharedIntegers = 4_096;
 const integers = new Array<Uint8Array | undefined>(sharedIntegers).fill(undefined);

@@ -17,7 +17,10 @@ export interface SourceAdapter<M> {
 }
 
 export interface PartitionRequest {
-  /** The partition to read, which is the key of the source. */
+  /**
+   * The partition of the broker's log to read. Each key of a source reads the partition of the same
+   * name.
+   */
   readonly partition: string;
   /** Aborted when the result of the request is no longer needed. */
   readonly signal: AbortSignal;
@@ -62,7 +65,10 @@ export interface BatchEntry<M> {
 export interface Loss {
   /** A description of the loss, for operators. */
   readonly lost: string;
-  /** The id of the last message that was read. Without it, operators are shown the position. */
+  /**
+   * The id of the last message that was read, which is shown to operators. If it is omitted, they
+   * see the read position instead.
+   */
   readonly lastId?: string;
   /** The id to `seek` to, so that all remaining messages are read and none twice. @default "oldest" */
   readonly resumeAfter?: string;

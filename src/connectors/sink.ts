@@ -81,8 +81,8 @@ export type SinkDefinition<D> = FunctionDefinition<
 type Queued = readonly [id: string, at: number, bytes: number, data: Value];
 type Job = readonly [delayMs: number, messages: readonly Queued[]];
 /**
- * The result of publishing a batch. The first `count` messages can leave the queue; `rejection`
- * applies to the last of them.
+ * The result of publishing a batch. The first `count` messages can leave the queue. If `rejection`
+ * is set, the destination refused the last of those messages.
  */
 type Outcome = Readonly<{
   count: number;
@@ -422,8 +422,8 @@ function takeAside({ state: { aside, asideBytes } }: Context): readonly Queued[]
 }
 
 /**
- * Claims storage format 10 if the cluster allows it. Returns false during an upgrade, when the sink
- * must behave as in version 0.2.0.
+ * Returns whether the cluster's data format is at least version 10 and, if so, prevents a downgrade
+ * below it. It returns false during an upgrade, when the sink must behave as in release 0.2.0.
  */
 function takeFormat10(ctx: Context): boolean {
   const { format } = portOf(ctx);
@@ -432,7 +432,7 @@ function takeFormat10(ctx: Context): boolean {
   return true;
 }
 
-/** Reports the key's status, and deletes it if it holds no messages. */
+/** Reports and returns the status of a sink's key. Deletes the key if it holds no messages. */
 function conclude(ctx: Context, passedCount = 0, rejections: readonly string[] = []): SinkStatus {
   const status = statusOf(ctx);
   report(ctx, passedCount, rejections);

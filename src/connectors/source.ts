@@ -1,6 +1,7 @@
 /**
- * `defineSource`: a function whose timer reads a batch after the stored position. One commit holds
- * the sends, the new position and the next timer, so a crash can only repeat the reading.
+ * `defineSource` creates a function that reads batches from a broker on a timer. The outgoing
+ * calls, the new read position and the next timer are committed atomically, so a crash can repeat a
+ * read but not its effects.
  */
 import type { Arguments } from "../definition/calling/operation-types.ts";
 import { checkOptions, hidden, invalid, isRecord } from "../definition/checks/options.ts";
@@ -96,8 +97,8 @@ const state = {
    */
   detailedPosition: crdt.register(""),
   /**
-   * Where to resume reading after messages were lost. Valid only while its `problem` equals the
-   * source's current one.
+   * Where to resume reading after the broker lost messages. This record is valid only while its
+   * `problem` text equals the source's current `problem`.
    */
   loss: crdt.register({ problem: "", resumeAfter: "oldest" }),
   lag: crdt.register(0),
@@ -105,8 +106,8 @@ const state = {
   /** The number of consecutive runs without progress, which sets the back-off. */
   stalls: crdt.register(0),
   /**
-   * The number of messages to read at once. It grows while the outbox takes whole batches, so that
-   * large messages are not read many times.
+   * The number of messages to read at once. It grows while whole batches fit in the outbox and
+   * shrinks when they do not, because messages that do not fit must be read again.
    */
   batchSize: crdt.register(16),
   read: crdt.counter(),
@@ -138,8 +139,8 @@ const heartbeatMs = 10_000;
 const afterFailure = { baseMs: 100, maxMs: 5_000 };
 const whileFull = { baseMs: 4, maxMs: 1_000 };
 /**
- * The maximum number of blocking reads, each of which occupies one of the node's 256 timer slots.
- * Further reads poll.
+ * The maximum number of concurrent reads that block until a message arrives. Further reads poll
+ * instead, because each blocking read occupies one of the node's 256 slots for running timers.
  */
 const waitingMax = 64;
 let waitingCount = 0;

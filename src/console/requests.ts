@@ -68,7 +68,10 @@ export async function request(
   );
 }
 
-/** Yields the values of a server-sent event stream. `EventSource` could not send a token. */
+/**
+ * Yields the values of a server-sent event stream. It does not use the browser's `EventSource`,
+ * which cannot send a bearer token.
+ */
 export async function* follow(path: string, signal: AbortSignal): AsyncGenerator {
   const { body } = await request(path, { signal }, "text/event-stream");
   const reader = body!.pipeThrough(new TextDecoderStream()).getReader();

@@ -11,7 +11,10 @@ export interface Call {
   readonly input: string;
 }
 
-/** Code snippets for a call, by title. They refer to the token by a variable, never by value. */
+/**
+ * Returns code snippets that make a call, keyed by title. They read the auth token from a variable,
+ * so they never contain the token itself.
+ */
 export function snippetsOf({ functionName, key, operation, input }: Call, needsToken: boolean) {
   const inputs = input === "" ? [] : [input];
   const auth = needsToken ? ", auth: token" : "";

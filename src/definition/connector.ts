@@ -4,7 +4,10 @@ import type { AnyFunction } from "./function-definition.ts";
 
 export type ConnectorKind = "source" | "sink";
 
-/** The status of one key of a connector, and the results of its latest run. */
+/**
+ * A status report from one key of a connector (a source or sink), including the results of its
+ * latest handler run.
+ */
 export interface ConnectorNews {
   readonly state: "reading" | "paused" | "stopped" | "publishing" | "retrying" | "idle";
   /** The number of messages waiting to be processed. */
@@ -22,13 +25,16 @@ export interface ConnectorNews {
 }
 
 export interface ConnectorPort {
-  /** Calls in the key's outbox when the run began, and how many more fit. */
+  /**
+   * How many outgoing calls were in the key's outbox when the handler started, and how many more
+   * fit.
+   */
   readonly outbox: { readonly count: number; readonly room: number };
-  /** The size of the run's encoded input. */
+  /** The size of the running handler's encoded input, in bytes. */
   readonly inputBytes: number;
   /**
-   * Like `ctx.send`, but the call is held until a majority of the target's owners is available, as
-   * with events.
+   * Sends a call like `ctx.send`, but delivery waits until a majority of the target's owners is
+   * available. Events are delivered in the same way.
    * @returns false if the outbox is full
    * @throws LatticeError for a key or input that cannot be sent
    */
@@ -52,8 +58,9 @@ export function portOf(ctx: object): ConnectorPort {
 }
 
 /**
- * Marks a function as a source or sink by tagging one of its handlers. The definition itself is
- * frozen, and cannot be copied because its events refer to it.
+ * Marks a function as a source or sink by tagging one of its handlers. The function's definition
+ * cannot be tagged, because it is frozen. A tagged copy would not work either, because the
+ * function's events refer to the original.
  */
 export function markConnector<R extends object>(kind: ConnectorKind, handler: R): R {
   return Object.assign(handler, { "~connector": kind });

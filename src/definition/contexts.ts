@@ -108,8 +108,9 @@ export interface HandlerContext<S> extends Omit<QueryContext<S>, "state"> {
   /**
    * An idempotency key that identifies this call to outside services: 32 hexadecimal digits. It
    * stays the same when the handler runs again after a crash, and differs between calls. It is
-   * `undefined` where a retry cannot be recognized: for calls that are not deduplicated, and in
-   * stateless functions unless the call was sent, as with `ctx.send`.
+   * `undefined` for calls that are not deduplicated, since their retries cannot be recognized. For
+   * the same reason, a stateless function gets it only for calls delivered from an outbox, such as
+   * those of `ctx.send`.
    */
   readonly callId: string | undefined;
   /**
@@ -212,9 +213,10 @@ export interface HandlerContext<S> extends Omit<QueryContext<S>, "state"> {
    */
   readonly whileConnected: (handler: string, input?: Value, options?: PresenceOptions) => string;
   /**
-   * Subscribes this entity to the events of another, until it unfollows, is deleted or expires. The
-   * events go to the handlers that `follows` names by `on(event, "handler")`. Resolves when the
-   * source has recorded the subscription, so no later event is missed.
+   * Subscribes this entity to the events of another, until it unfollows, is deleted or expires.
+   * Each event goes to the handler that the function's `follows` option assigns to it with
+   * `on(event, "handler")`. Resolves when the source has recorded the subscription, so no later
+   * event is missed.
    *
    * @throws LatticeError `unavailable` without a majority, `invalid_argument` if `follows` names no
    *   handler for the source's events

@@ -1,7 +1,7 @@
 /**
- * `defineFunction`: turns state, handlers and queries into a definition, and checks every name and
- * option. Where possible, the types refuse the same mistakes at compile time; the two that need the
- * *result* type (reserved and duplicate names) are explained at `Definition`.
+ * `defineFunction` turns state, handlers and queries into a definition, and checks every name and
+ * option. Where possible, the types reject the same mistakes at compile time. Reserved and
+ * duplicate names are reported through the return type; `Definition` explains why.
  */
 import { isPlainObject } from "../model/any-realm.ts";
 import { LatticeError } from "../model/error.ts";
@@ -74,10 +74,10 @@ type Reserved = (typeof reservedNames)[number];
 type Clash<H, Q> = (keyof H & (Reserved | keyof Q)) | (keyof Q & Reserved);
 
 /**
- * The return type of `defineFunction`: the definition, or an error type that states the problem if
- * an operation name is reserved or used twice. The check is made here because a condition on the
- * parameter would prevent inference of `H`. With `queries: undefined`, `Q` is inferred as the
- * widest type, which is treated as no queries.
+ * The return type of `defineFunction`. It is the definition, unless a handler (in `H`) or query (in
+ * `Q`) has a reserved or duplicate name; then it is an error type that states the problem. Checking
+ * this in the parameter's type would prevent inference of `H`. With `queries: undefined`, `Q` is
+ * inferred as the widest type, which is treated as no queries.
  */
 export type Definition<S, H, Q> = string extends keyof Q
   ? FunctionDefinition<S, H, Nothing>
@@ -93,8 +93,8 @@ export type PublishedBy<S, E, I> = [keyof E | keyof I] extends [never]
   : Published<EventTypes<S, E>, I>;
 
 /**
- * A definition's events, index, subscriptions, documents and tasks. Definitions made by older
- * versions of the package lack them.
+ * The optional parts of a function definition: its events, index, subscriptions, documents and
+ * tasks. Definitions made by older versions of the package lack them.
  */
 export type Connections = Partial<Published<Readonly<Record<string, EventType>>, AnyIndex>> & {
   readonly follows?: readonly Subscription[];
@@ -166,8 +166,8 @@ export function defineFunction<
 >(parts: StatelessParts<H, Q>): Definition<Stateless, NoInfer<H>, NoInfer<Q>>;
 /**
  * Defines a function with events or tasks. This is a separate overload so that the plain one keeps
- * the order of its type parameters. `H` has no constraint, because otherwise `ctx` would get its
- * type before `T` is inferred.
+ * the order of its type parameters. The handlers' type `H` has no constraint, because a constraint
+ * would fix the type of `ctx` before the tasks' type `T` is inferred.
  * @throws LatticeError `invalid_argument` that names what cannot be used and why.
  */
 export function defineFunction<

@@ -7,7 +7,7 @@ import { timerDelayMsMax } from "./timers.ts";
 
 /**
  * Who may access a document: everyone, no one, or the callers that a synchronous predicate accepts.
- * Grants still apply.
+ * Callers also need the usual permissions (grants).
  */
 export type DocumentRule<S> =
   | boolean
@@ -27,14 +27,16 @@ export interface DocumentOptions<S> {
 }
 
 /**
- * One Yjs transaction of an editor, or all that a `y-websocket` client did while it was offline.
+ * A client's edit of a document: one Yjs transaction, or all the changes that a `y-websocket`
+ * client made while it was offline.
  */
 export interface Edit<S> {
   readonly key: string;
   /** The state fields that the edit changes. */
   readonly fields: readonly (keyof S & string)[];
   /**
-   * The state before the edit. Like those of `after`, its fields are computed only when accessed.
+   * The state before the edit. Its fields are computed only when accessed, as are the fields of
+   * `after`.
    */
   readonly before: Plain<S>;
   readonly after: Plain<S>;

@@ -12,7 +12,10 @@ export type EventSchemas = Readonly<Record<string, StandardSchema>>;
 export interface EventType<D = unknown> {
   readonly name: string;
   readonly source: () => AnyFunction;
-  /** The schema of the event's data. Absent for `gap`, which no handler emits. */
+  /**
+   * The schema of the event's data. Absent for the built-in `gap` event, which reports missed
+   * events and is not emitted by handlers.
+   */
   readonly schema?: StandardSchema;
   /** Carries the data type for the compiler; absent at run time. */
   readonly "~data"?: { readonly type: D };
@@ -24,13 +27,16 @@ export interface EventType<D = unknown> {
 export interface Gap<S> {
   /** The number of missed events; `null` if the source entity has been recreated since. */
   readonly missed: number | null;
-  /** The state of the source after the missed events; absent above 512 KiB. */
+  /**
+   * The state of the emitting entity after the missed events. It is omitted if it exceeds 512 KiB.
+   */
   readonly state?: Plain<S>;
 }
 
 /**
- * The type of a definition's `events` property: an `EventType` for each schema in `E`, plus `gap`
- * if there are any. `S` is the function's state.
+ * The type of a definition's `events` property: an `EventType` for each schema in `E`. Unless `E`
+ * is empty, it also has the built-in `gap` event, which reports missed events. `S` is the
+ * function's state.
  */
 export type EventTypes<S, E> = [keyof E] extends [never]
   ? E
@@ -117,8 +123,8 @@ export interface Subscription<D = unknown, H = string> {
 }
 
 /**
- * A subscription to an event that names one of the handlers `H`, whose input type must accept the
- * event's data.
+ * An event subscription that delivers to one of the handlers `H`. That handler's input type must
+ * accept the event's data.
  */
 export type SubscriptionOf<H> = string extends keyof H
   ? Subscription

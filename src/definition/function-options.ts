@@ -26,8 +26,9 @@ export interface FunctionOptions {
    */
   readonly strictAcks?: boolean | undefined;
   /**
-   * What to do without a majority of the owners: `"serve"` continues with the reachable copy and
-   * merges later, `"refuse"` fails with `unavailable`, so that nothing counts twice.
+   * What calls do when a majority of the key's owners is unreachable. With `"serve"`, they run on
+   * the reachable copy, and their changes are merged later. With `"refuse"`, they fail with
+   * `unavailable`, so that no call takes effect twice.
    * @default "serve"
    */
   readonly whenSplit?: WhenSplit | undefined;
@@ -67,7 +68,10 @@ export interface FunctionOptions {
 
 /** A function's validated options, with defaults filled in. */
 export interface FunctionSettings {
-  /** The copies that a call waits for; `undefined` uses the node's setting. */
+  /**
+   * How many copies must hold a change before its call is answered; `undefined` uses the node's
+   * setting.
+   */
   readonly acks: Acks | undefined;
   readonly strictAcks: boolean;
   readonly whenSplit: WhenSplit;

@@ -15,9 +15,9 @@ export const functionsMax = 1_024;
 
 /**
  * Validates the functions given to a node.
- * @throws LatticeError `invalid_argument` for a name that cannot be used, a value that did not come
- *   from `defineFunction`, one definition under two names, a follower without its source, or a
- *   webhook without a function that it calls
+ * @throws LatticeError `invalid_argument` for an invalid name, a value that did not come from
+ *   `defineFunction`, one definition under two names, or a subscription or webhook that refers to a
+ *   function missing from `functions`
  */
 export function checkFunctionSet(functions: Functions): void {
   const entries = Object.entries(functions);
@@ -79,12 +79,18 @@ function checkSources(
   throw refusal(`${what} that the node is started without: add it to \`functions\``);
 }
 
-/** Returns the callbacks that the node itself runs like handlers, with their operation names. */
+/**
+ * Returns a function's lifecycle callbacks (`onExpire`, if defined), each with the operation name
+ * under which the node runs it like a handler.
+ */
 export function callbacksOf({ onExpire }: AnyFunction): readonly (readonly [string, Operation])[] {
   return onExpire === undefined ? [] : [[expireOperation, onExpire]];
 }
 
-/** Returns the facts about a function's code that its commits record. */
+/**
+ * Returns a function's code version and whether it has a `migrate`. Commits use these to record
+ * which version wrote the state.
+ */
 export function codeOf({ settings, migrate }: AnyFunction): {
   readonly version: number;
   readonly migrates: boolean;

@@ -55,7 +55,7 @@ export function isMarkedInternal(operation: unknown): boolean {
   return (operation as Partial<InternalMark>)["~internal"] === true;
 }
 
-/** Marks a handler that clients can call only with the grant `operate`. */
+/** Marks a handler that clients can call only if they have the `operate` permission. */
 export function forOperators<R extends object>(run: R): R {
   return Object.assign(run, { "~operators": true });
 }

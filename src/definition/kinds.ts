@@ -154,13 +154,13 @@ export interface Document<T> extends DocumentView<T> {
   set(path: Exclude<DocumentPath, string>, value: Value): void;
   delete(path: DocumentPath): void;
   /**
-   * Returns the shared text at a path. A plain string or a missing value becomes one on the first
-   * edit.
+   * Returns the collaborative text at a path. If the path holds a plain string or nothing, the
+   * first edit converts it to a collaborative text.
    */
   text(path: DocumentPath): Text;
   /**
-   * Returns the shared list at a path. A plain array or a missing value becomes one on the first
-   * edit.
+   * Returns the collaborative list at a path. If the path holds a plain array or nothing, the first
+   * edit converts it to a collaborative list.
    */
   list<I = Value>(path: DocumentPath): List<I>;
 }

@@ -21,7 +21,8 @@ export type TaskView = {
    */
   readonly status: "pending" | "running" | "retrying" | "sleeping" | "waiting" | "ending";
   /**
-   * The name of the task's current step, sleep or wait. If there are several, a step is preferred.
+   * The name of the task's current step, sleep or wait. If several are in progress, a step is
+   * reported rather than a sleep or wait.
    */
   readonly step?: string;
   readonly attempt?: number;

@@ -14,9 +14,10 @@ export type Tasks<E = EventSchemas> = Readonly<
 >;
 
 /**
- * The context passed to a task. A task's code runs again from the top after a crash or a long wait,
- * and finds the outcomes of steps, sleeps, waits and calls by their names. So each name is used
- * once, and time, randomness and side effects belong inside steps.
+ * The context passed to a task. After a crash or a long wait, the task's code runs again from the
+ * top. Finished steps, sleeps, waits and calls then return their recorded outcomes, which are
+ * looked up by name. So use each name only once, and keep clock reads, randomness and side effects
+ * inside steps.
  */
 export interface Task<E = EventSchemas> {
   /** The task's id, as returned by `ctx.start`. */

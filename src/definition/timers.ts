@@ -43,8 +43,8 @@ export type ScheduleOptions = (
 /** The options of `ctx.whileConnected`. */
 export interface PresenceOptions {
   /**
-   * How many milliseconds the client may be disconnected before the handler runs, 0 … an hour.
-   * Detection takes up to 3 s more.
+   * How many milliseconds a client may stay disconnected before the handler given to
+   * `ctx.whileConnected` runs, 0 … an hour. Detecting the disconnect takes up to 3 s more.
    * @default 5,000
    */
   readonly graceMs?: number | undefined;

@@ -51,8 +51,8 @@ export interface WebhookCalls<F extends AnyFunction = AnyFunction> {
 /** A handle for the function `F` that has only the operations `N`. */
 export type WebhookHandle<F, N> = Pick<Handle<F, false, true>, N & keyof Handle<F, false, true>> & {
   /**
-   * Returns a handle whose calls carry an idempotency key. Within `idempotencyKeyMs`, calls to one
-   * key with the same idempotency key take effect only once.
+   * Returns a handle whose calls carry an idempotency key. Within `idempotencyKeyMs`, calls to the
+   * same entity with the same idempotency key take effect only once.
    */
   with(options: { readonly idempotencyKey: string }): WebhookHandle<F, N>;
 };

@@ -74,8 +74,8 @@ export interface Node<F extends Functions> extends Searcher<F>, AsyncDisposable 
   /** Resolves when the node has stopped, for whatever reason. */
   readonly stopped: Promise<void>;
   /**
-   * Why the node was forced to stop: its cluster forgot it, or a later start replaced it.
-   * `undefined` while it runs and after it has left.
+   * Why the node was forced to stop: the cluster removed it with `forget`, or a newer process of
+   * the same node replaced it. It is `undefined` while the node runs and after a graceful leave.
    */
   readonly failure: LatticeError | undefined;
   /**
@@ -95,9 +95,9 @@ export interface Node<F extends Functions> extends Searcher<F>, AsyncDisposable 
    */
   readonly fetch: (request: Request) => Promise<Response>;
   /**
-   * Serves clients through the server that an application has already, of `node:http` or inside
-   * Express, Fastify and others: `connect({ nodes: ["wss://app.example.org/lattice"] })`. HTTP
-   * requests are answered below the same path. Ends with the node.
+   * Serves clients through an application's existing HTTP server (`node:http`, Express, Fastify and
+   * others) until the node stops. Clients then connect to a path on that server: `connect({ nodes:
+   * ["wss://app.example.org/lattice"] })`. HTTP requests are answered below the same path.
    * @throws LatticeError `invalid_argument` for invalid options
    */
   attach(server: HttpServer, options?: AttachOptions): void;
@@ -129,8 +129,9 @@ export interface Node<F extends Functions> extends Searcher<F>, AsyncDisposable 
    */
   forget(id: string): void;
   /**
-   * Lists the calls that were sent with `ctx.send` and permanently refused, by senders that this
-   * node leads: ask every node to get all of them. The newest 128 of each sender are kept.
+   * Lists the calls that were sent with `ctx.send` and permanently refused. Only senders whose
+   * primary is this node are included, so ask every node for a complete list. Each sender keeps its
+   * newest 128 refused calls.
    * @throws LatticeError `invalid_argument` for an invalid filter
    */
   failedSends(filter?: FailedSendFilter): readonly FailedSend[];
@@ -156,11 +157,11 @@ export interface Node<F extends Functions> extends Searcher<F>, AsyncDisposable 
    */
   exportState(functions?: readonly (keyof F & string)[]): AsyncIterableIterator<StateEntry>;
   /**
-   * Writes a key, on whichever node it is: its state, timers and expiry become those of the entry.
-   * A change that was made later than the entry's stays, so repeating this is harmless.
-   * @returns `same` if the key already matched the entry, `later` if it has been changed later
-   * @throws LatticeError `invalid_argument`, `not_found` or `too_large` for what cannot be written;
-   *   others, such as `unavailable`, where it helps to try again
+   * Overwrites a key's state, timers and expiry with those of `entry`, whichever node holds the
+   * key. Changes that are newer than the entry are kept, so repeating an import is harmless.
+   * @returns `same` if the key already matched the entry, `later` if the key has a newer change
+   * @throws LatticeError `invalid_argument`, `not_found` or `too_large` if the entry cannot be
+   *   written; other errors, such as `unavailable`, are worth retrying
    */
   importState(entry: StateEntry): Promise<"written" | "same" | "later">;
   /**
@@ -175,11 +176,11 @@ export interface Node<F extends Functions> extends Searcher<F>, AsyncDisposable 
   /** Hands everything over to other nodes, then stops; takes at most 30 s. */
   leave(): Promise<void>;
   /**
-   * Removes this node from the cluster permanently: waits until other nodes hold its copies,
-   * however long that takes, then stops, and the others forget it. Delete its data folder once they
+   * Removes this node from the cluster permanently. It waits, without a time limit, until other
+   * nodes hold its data. Then it stops, and the others forget it. Delete its data folder once they
    * report no `underReplicated` partition.
-   * @returns false if it left or stopped before that
-   * @throws LatticeError `failed_precondition` if no other node stays
+   * @returns false if the node left or stopped before its data was handed over
+   * @throws LatticeError `failed_precondition` if no other node remains to take the data
    */
   retire(): Promise<boolean>;
 }
@@ -264,7 +265,10 @@ export async function startNode<F extends Functions>(options: NodeOptions<F>): P
   return asyncDisposable(running, leave);
 }
 
-/** Loads this package's entry points, so that deployed code imports the running copy. */
+/**
+ * Loads this package's entry points, so that deployed code imports the same instance of the package
+ * that the node runs.
+ */
 async function ownModules(): Promise<Readonly<Record<string, unknown>>> {
   return {
     latticework: await import("./main.ts"),

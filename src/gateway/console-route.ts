@@ -96,8 +96,8 @@ function answerOf(
 }
 
 /**
- * Describes the console's user and their permissions. Failed authentication is a normal result, on
- * which the page asks for a token.
+ * Describes the console's user and their permissions. Failed authentication is returned rather than
+ * thrown, so that the page can ask for a token.
  */
 async function visitorOf(access: Access, http: HttpRequest): Promise<Visitor> {
   try {

@@ -1,6 +1,7 @@
 /**
  * Adds CORS headers, so that pages of other origins can read responses. Only requests from allowed
- * origins get here. They may send cookies, as they can on a WebSocket anyway.
+ * origins get here. Cookies are permitted, since those origins can already send them over a
+ * WebSocket.
  */
 import type { HttpHandler, HttpRequest } from "../transport/http.ts";
 

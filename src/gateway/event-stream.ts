@@ -26,8 +26,8 @@ export function eventOf(value: unknown): StreamEvent {
 }
 
 /**
- * How often an idle event stream sends a comment. Proxies close idle connections, most after a
- * minute, and so does the node's own port.
+ * How often an idle event stream sends a keep-alive comment. Otherwise the node's own server or a
+ * proxy would close the idle connection, which most proxies do after a minute.
  */
 export const keepAliveMs = 15_000;
 export const keepAlive = ":\n\n";
@@ -54,8 +54,8 @@ export function retryAnswer(error: LatticeError): HttpAnswer {
 }
 
 /**
- * The event id sent after a final refusal. An `EventSource` reconnects whenever a stream ends; when
- * it returns with this id, a 204 stops it.
+ * The event id that is sent with a permanent error. An `EventSource` reconnects whenever a stream
+ * ends. If it reconnects with this id, the node answers 204, which makes it stop.
  */
 export const refusedId = "refused-for-good";
 

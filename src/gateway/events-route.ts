@@ -113,7 +113,10 @@ class FeedStream implements AsyncIterableIterator<string>, Follower<EventPage> {
   readonly #timers: Timers;
   readonly #ask: Ask;
   readonly #texts: AsyncGenerator<string, void>;
-  /** The page with the key's newest event, until it has been compared with the reader's cursor. */
+  /**
+   * The page with the key's newest event, as reported by a watch. It is cleared once the stream has
+   * checked whether the reader needs it.
+   */
   #newest: EventPage | undefined;
   #ending: { readonly error: unknown } | undefined;
   #wake: (() => void) | undefined;
@@ -161,8 +164,8 @@ class FeedStream implements AsyncIterableIterator<string>, Follower<EventPage> {
   }
 
   /**
-   * Waits for the next page of events. Returns `undefined` if there is nothing new, at the latest
-   * when a keep-alive is due.
+   * Waits for the next page of events, but no longer than the keep-alive interval. Returns
+   * `undefined` if there is nothing new.
    */
   async #pageAfter({ to, hasMore }: EventPage): Promise<EventPage | undefined> {
     if (hasMore) return this.#ask(to);
@@ -188,8 +191,8 @@ class FeedStream implements AsyncIterableIterator<string>, Follower<EventPage> {
 
 /**
  * Formats a server-sent event that gives a client a resume position before its first real event. It
- * has data because libraries ignore an id without any, and a name so that it does not reach
- * `onmessage`.
+ * has a `data` field because libraries ignore the id of an event without data. It has a name so
+ * that it does not reach `onmessage`.
  */
 function positionEvent(cursor: string): string {
   return `id: ${cursor}\nevent: position\ndata: null\n\n`;

@@ -93,7 +93,10 @@ export class Gateway {
 
   readonly onSocket: SocketRoute = (request) => this.#yjs.onSocket(request);
 
-  /** Handles every request, so that an unknown path gets the same 404 as from `node.fetch`. */
+  /**
+   * Handles an HTTP request. It accepts even unknown paths, so that they get the same 404 response
+   * as from `node.fetch`.
+   */
   readonly onRequest: RequestHandler = (request, response) => {
     void answerExchange(this.#answerPages, request, response);
     return true;
@@ -107,8 +110,8 @@ export class Gateway {
     answerFetch(this.#answerPassedOn, request, (path) => this.#routed(path));
 
   /**
-   * Strips the application's mount prefix from a path. That prefix may itself be `/webhooks`, in
-   * applications that predate that route.
+   * Strips the application's mount prefix from a path. A leading `/webhooks` may be such a prefix
+   * too, because some applications mounted the node there before it had a `/webhooks` route.
    */
   #routed(path: string): string {
     const routed = this.router.routed(path) ?? path;

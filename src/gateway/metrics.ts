@@ -29,7 +29,8 @@ interface Sample {
 }
 
 /**
- * The help text and the reader of each metric, by name. Names that end in `_total` are counters.
+ * For each metric name, its help text and a function that reads its value. Names that end in
+ * `_total` are counters.
  */
 type Metrics<T> = Readonly<Record<string, readonly [help: string, value: (of: T) => number]>>;
 
@@ -110,9 +111,10 @@ export class MetricsPage {
 }
 
 /**
- * Corrects a default metric of `prom-client`. Its aggregation would omit the start time, which
- * cannot be summed. Some of its gauges end in `_total`, which Prometheus reserves for counters;
- * dashboards use those names, so they are kept and declared as untyped.
+ * Adjusts a default metric of `prom-client` in two ways. It sets the aggregator to `first`, because
+ * aggregation would otherwise omit the process's start time, which cannot be summed. It also
+ * declares gauges that end in `_total` as untyped: Prometheus reserves that suffix for counters,
+ * but renaming them would break dashboards.
  */
 function standardized(given: Prometheus.MetricObject): object {
   const isMisnamed = String(given.type) === "gauge" && given.name.endsWith("_total");

@@ -19,7 +19,8 @@ const madeUpName = /^(__schema\d+|\d+|type|(intersection|union|alias)\d+)$/;
 export class SharedSchemas {
   readonly #schemas = new Map<string, unknown>();
   /**
-   * The schema names in use, in lower case because generators derive type and file names from them.
+   * The schema names in use, in lower case. Names must differ by more than case, because code
+   * generators derive type and file names from them.
    */
   readonly #taken: Set<string>;
   /**

@@ -147,8 +147,8 @@ function inputSchemaOf({ schema }: RegisteredOperation): Json {
 }
 
 /**
- * Whether an operation requires an input. JSON Schema cannot express that, so this validates
- * `undefined`.
+ * Whether an operation requires an input. JSON Schema cannot express that, so this tests whether
+ * the operation's schema rejects `undefined`.
  */
 function needsInput({ schema }: RegisteredOperation): boolean {
   try {

@@ -38,7 +38,10 @@ export class Router {
     this.#routes.set(name, route);
   }
 
-  /** Returns the rest of a path from the first segment that names a route, if any does. */
+  /**
+   * Strips the segments of a path that come before the first route name. Returns `undefined` if no
+   * segment names a route.
+   */
   routed(path: string): string | undefined {
     for (let at = 0; at >= 0; at = path.indexOf("/", at + 1)) {
       if (this.#routes.has(firstPart(path.slice(at)))) return path.slice(at);

@@ -135,8 +135,9 @@ function rateOf(parameters: URLSearchParams, headers: CallOptions): CallOptions 
 }
 
 /**
- * Returns a watch's options, and refuses consistency guarantees that it cannot give. A watch shows
- * the primary's state, or that of a node without a majority.
+ * Returns a watch's options, and refuses consistency guarantees that a watch cannot give. A watch
+ * normally shows the primary's state, but during a network split it may show the state of a node
+ * without a majority.
  * @throws LatticeError `invalid_argument`
  */
 function checkWatchOptions({ http }: AdmittedRequest): CallOptions {

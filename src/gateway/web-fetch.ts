@@ -8,8 +8,9 @@ import { foreignPageText, isTrustedPage, type AllowedOrigins } from "../transpor
 import { answeringPages } from "./cross-origin.ts";
 
 /**
- * Wraps a handler with origin checks. Trusted origins get CORS headers. Other origins are refused
- * only if they send cookies, and get no CORS headers, because the application may add its own.
+ * Wraps a handler with origin checks. Trusted origins get CORS headers. A request from any other
+ * origin is refused if it carries cookies. Otherwise it is answered without CORS headers, so the
+ * application may add its own.
  */
 export function guardingCookies(
   answer: HttpHandler,

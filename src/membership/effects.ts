@@ -28,7 +28,7 @@ export type MembershipEffect =
    * corrected.
    */
   | { readonly type: "clock-set"; readonly aheadMs: number }
-  /** A later boot of this node id exists, so this process must stop. Reported once. */
+  /** A newer process with this node's id exists, so this process must stop. Reported once. */
   | { readonly type: "outdated"; readonly boot: BootId }
   /**
    * An operator on node `by` has declared this process permanently gone, so it must stop. Reported

@@ -1,29 +1,31 @@
 /**
- * Flap damping: a node that keeps crashing takes no partitions for a while after a restart, because
- * each restart would copy its share to it, and each crash away again.
+ * Flap damping: a node that keeps crashing gets no partitions for a while after a restart.
+ * Otherwise each restart would copy data to it, and each crash would move that data away again.
  *
  *   crash ─▶ started again: restarts + 1 ─▶ restarts < restartsMin: placed at once
  *                                         └▶ else damped ── dampedMs ──▶ placed ── memoryMs ──▶ restarts 0
  *
- * Nodes that disagree about who is placed hand partitions back and forth, so the member itself
- * announces whether it is damped, in its usual statements. A new process does not know how often it
- * was restarted: a node with a record of the previous boot continues from it, assumes that count
- * until the new process has announced its own, and tells it. The member adopts the highest count
- * that it hears in its first seconds.
+ * Nodes that disagree about who is placed (gets partitions) would hand partitions back and forth.
+ * So the member itself announces whether it is damped, in its usual membership updates.
+ *
+ * A new process does not know its own restart count. Nodes that remember its predecessor work out
+ * the count, send it to the new process, and use it until that process announces one. The process
+ * adopts the highest count that it hears in its first seconds.
  */
 import type { MemberUpdate } from "../wire/membership-messages.ts";
 import { isFinal, restartsMax, type Member } from "./member.ts";
 
 /**
- * For this long after its first contact, a new process accepts other members' counts of its
- * restarts.
+ * A new process learns from other members how often its node has restarted. It accepts their counts
+ * for this long after its first contact with a member.
  */
 const learnMs = 2_000;
 
 const minuteMs = 60_000;
 /**
- * A restart counts if the previous boot ended within this time, and the count returns to 0 after
- * this much uptime. Raising it makes rare crashes count as a series.
+ * How long crashes are remembered. A restart adds to a node's count of consecutive crashes if its
+ * previous process died within this time. The count returns to 0 after this much uptime. Raising
+ * the value makes rarer crashes count as a series.
  */
 const memoryMs = 10 * minuteMs;
 const dampedMsMax = 10 * minuteMs;
@@ -60,8 +62,9 @@ export function dampedMs(restarts: number, { restartsMin, firstMs }: DampingRule
 }
 
 /**
- * The restart count of the boot that follows `ended`. It is 0 if the restart was intended: the node
- * had left, was leaving, or was forgotten by an operator.
+ * Returns the count of consecutive restarts for the process that succeeds `ended`. It is 0 if
+ * `ended` died long ago, or if the restart was intended: the node had left, was leaving, or was
+ * removed by an operator.
  */
 export function restartsAfter(
   ended: Pick<Member, "status" | "leaving" | "statusAt" | "restarts">,
@@ -79,8 +82,8 @@ export function sameDamping(a: DampingState, b: DampingState): boolean {
 }
 
 /**
- * Tracks this process's restart count and damping, and estimates both for restarted members that
- * have not announced theirs yet.
+ * Tracks this node's restart count, and whether it is damped (gets no partitions because it keeps
+ * crashing). Also estimates both for restarted members that have not announced theirs yet.
  */
 export class FlapDamping {
   readonly #rules: DampingRules;

@@ -50,7 +50,8 @@ export class IdHolders {
   readonly #table: MemberTable;
   readonly #sink: EffectSink;
   /**
-   * The boot of each node that was last linked to this node. It is kept while the member is live.
+   * For each node, the boot id of the process that last connected to this node, and whether it is
+   * still connected. An entry is kept while the member is live.
    */
   readonly #lives = new Map<NodeId, { readonly boot: BootId; isLinked: boolean }>();
   readonly #tests = new Map<NodeId, Test>();
@@ -90,7 +91,10 @@ export class IdHolders {
     return judgement;
   }
 
-  /** Forgets ended boots, and checks for duplicate ids whose newcomer never asked again. */
+  /**
+   * Removes the records of processes that have ended. Also drops each duplicate-id check that the
+   * connecting node has abandoned.
+   */
   expire(now: number): void {
     for (const [node, { isLinked }] of this.#lives) {
       if (!isLinked && this.#table.live(node) === undefined) this.#lives.delete(node);

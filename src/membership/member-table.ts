@@ -74,9 +74,10 @@ export class MemberTable {
   }
 
   /**
-   * An unsigned 32-bit checksum of the live members' records. Equal digests end a comparison of
-   * tables after one message. It is a sum, so it needs no order and is updated incrementally, as
-   * every new link asks for it. A collision hides a difference until either table changes.
+   * An unsigned 32-bit checksum of the live members' records. If two nodes have equal digests, they
+   * need not exchange their tables. Every new link asks for the digest, so it is an
+   * order-independent sum that is updated incrementally. A collision hides a difference until
+   * either table changes.
    */
   get digest(): number {
     return this.#digest;

@@ -24,8 +24,8 @@ export interface Member extends MemberUpdate {
 type Changing = Omit<MemberUpdate, keyof MemberIdentity | "refutations" | "from">;
 
 /**
- * The initial values of the member fields that may change within a boot. Digests hash them in this
- * order.
+ * The initial values of the member fields that may change while the member's process runs. Digests
+ * hash the fields in this order.
  */
 const beginning: Changing = { status: "alive", leaving: false, restarts: 0, damped: false };
 const changing = Object.keys(beginning) as readonly (keyof Changing)[];
@@ -42,14 +42,17 @@ export function isLive(member: { readonly status: MemberStatus }): boolean {
   return member.status === "alive" || member.status === "suspect";
 }
 
-/** Whether the status ends a member's boot permanently. "dead" does not, as it can be refuted. */
+/**
+ * Whether the status means that the member's process has ended permanently. "dead" does not,
+ * because a member that was wrongly declared dead can refute it.
+ */
 export function isFinal(status: MemberStatus): boolean {
   return status === "left" || status === "gone";
 }
 
 /**
- * The initial "alive" statement that node `from` makes about a process that has announced nothing
- * yet.
+ * Builds the initial "alive" update that node `from` issues about a process that has announced
+ * nothing yet.
  */
 export function firstStatement(identity: MemberIdentity, from: NodeId): MemberUpdate {
   const { id, boot, address, zone, weight } = identity;
@@ -57,9 +60,9 @@ export function firstStatement(identity: MemberIdentity, from: NodeId): MemberUp
 }
 
 /**
- * Turns a member record into a statement for `teller` to send. "suspect" and "left" keep their
- * original author: relaying a suspicion does not confirm it, and only the member itself can say
- * that it left.
+ * Turns a member record into a membership update for node `teller` to send. "suspect" and "left"
+ * updates keep their original author: relaying a suspicion does not confirm it, and only the member
+ * itself can say that it left.
  */
 export function statementOf({ statusAt: _, ...statement }: Member, teller: NodeId): MemberUpdate {
   const keepsSpeaker = statement.status === "suspect" || statement.status === "left";
@@ -67,8 +70,8 @@ export function statementOf({ statusAt: _, ...statement }: Member, teller: NodeI
 }
 
 /**
- * Whether users of the member table would notice a difference. A refutation count alone does not
- * matter.
+ * Whether two records of a member differ in a way that matters to users of the member table. A
+ * change in the refutation count alone does not.
  */
 export function looksDifferent(a: Member, b: Member): boolean {
   return a.boot !== b.boot || changing.some((field) => a[field] !== b[field]);

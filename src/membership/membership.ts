@@ -158,8 +158,8 @@ export class Membership {
   }
 
   /**
-   * Reports that sockets were read after the `poll` effect, so postponed verdicts on members can be
-   * reached.
+   * Call this once sockets have been read, as the `poll` effect requested. The failure detector
+   * then makes the decisions that it postponed in case replies were still unread.
    */
   polled(now: number): readonly MembershipEffect[] {
     if (!this.#table.hasLeft) this.#verdicts.decidePostponed(now);
@@ -203,8 +203,8 @@ export class Membership {
   }
 
   /**
-   * Records that the last link to this boot of `node` has closed. `evidence` says whether the peer
-   * said goodbye, or else how the redial ended.
+   * Records that the last link to the process identified by `node` and `boot` has closed.
+   * `evidence` says whether the peer said goodbye, or else how the attempt to reconnect ended.
    */
   linkLost(
     node: NodeId,
@@ -244,8 +244,8 @@ export class Membership {
   }
 
   /**
-   * Starts comparing member tables with `node`, for example after its call showed a different
-   * placement. Does nothing if repeated within a second.
+   * Starts comparing member tables with `node`, for example after a call from it showed that the
+   * two nodes disagree on partition placement. Does nothing if repeated within a second.
    */
   compareWith(node: NodeId, now: number): readonly MembershipEffect[] {
     const wanted = this.#table.live(node) !== undefined && node !== this.self.id;
@@ -261,7 +261,10 @@ export class Membership {
     return this.#finish(now);
   }
 
-  /** Announces to many members at once that this node has left. This is final for this boot. */
+  /**
+   * Announces to many members at once that this node has left. It can then rejoin only by
+   * restarting.
+   */
   leave(now: number): readonly MembershipEffect[] {
     if (!this.#table.hasLeft) {
       this.#statements.announce({ leaving: true, status: "left" }, now);
@@ -272,7 +275,7 @@ export class Membership {
 
   /**
    * Spreads an operator's declaration that the process of `node` will not return.
-   * @param known the node's identity as an earlier process of this node knew it
+   * @param known the identity of `node`, as remembered from before this node restarted
    * @throws LatticeError `invalid_argument` for this node, `not_found` for an unknown node,
    *   `failed_precondition` for one that is not known to be dead or to have left
    */

@@ -1,9 +1,11 @@
 /**
- * Which of two statements about a member wins. SWIM's table (alive(i) beats anything with a lower
- * incarnation; suspect(i) beats alive(≤ i); dead(i) beats both(≤ i)) is the same as one total
- * order: by boot, then refutations, then status. That is why merging in any order, any number of
- * times, ends in the same view. `left` is a death that the member announced itself, and final for
- * that boot. So is `gone`, declared by an operator, which no refutation can override.
+ * Decides which of two updates about a member wins. In SWIM, for incarnation i, alive(i) beats
+ * anything with a lower incarnation, suspect(i) beats alive(≤ i), and dead(i) beats both(≤ i).
+ * These rules amount to one total order: by boot id, then refutation count, then status. Merging
+ * updates in any order, any number of times, therefore gives the same view.
+ *
+ * Two statuses are final for a process: `left`, which the member announces itself, and `gone`,
+ * which an operator declares and no refutation can override.
  */
 import type { BootId } from "../model/ids.ts";
 import type { MemberStatus } from "../wire/membership-messages.ts";

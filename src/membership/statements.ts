@@ -49,17 +49,17 @@ export class Statements {
     this.#parts = parts;
   }
 
-  /** Applies a statement that arrived by gossip, or attached to a ping or ack. */
+  /** Applies a membership update that arrived by gossip, or attached to a ping or ack. */
   hear(statement: MemberUpdate, sender: NodeId, now: number): void {
     if (!this.#check(statement, sender)) return;
     this.#merge(attested(statement), now);
   }
 
   /**
-   * Applies a row of another node's member table. A death in it may be old or mistaken, so it only
-   * raises a suspicion, and a member considered alive is notified so that it can refute. Deaths of
-   * unknown members are ignored, as their records may have expired here. Returns this node's record
-   * if it beats the row, to be sent back.
+   * Applies a row of another node's member table. A "dead" row may be old or mistaken, so it is
+   * treated as "suspect". If the member was considered alive, it is notified so that it can refute
+   * the suspicion. Deaths of unknown members are ignored, as their records may have expired here.
+   * Returns the local record of the member if it overrides the row, so that it can be sent back.
    */
   import(row: MemberUpdate, sender: NodeId, now: number): Member | undefined {
     if (!this.#check(row, sender)) return undefined;
@@ -199,9 +199,9 @@ export class Statements {
   }
 
   /**
-   * Learns this node's restart count from a statement about it, and announces the resulting damping
-   * state if that is news. Returns whether it did. Before a refutation it does not, as the
-   * refutation carries the state.
+   * Learns this node's restart count from a membership update about this node. If the resulting
+   * flap damping state is new, announces it and returns true. Announces nothing if the update must
+   * be refuted, because the refutation will carry that state.
    */
   #answersForDamping(statement: MemberUpdate, now: number): boolean {
     const { table, damping } = this.#parts;

@@ -1,4 +1,7 @@
-/** What a call waits for: a number of copies, every owner's, or a majority of them on disk. */
+/**
+ * How many copies of a change a call waits for: a given number, all of them (`"all"`), or a
+ * majority written to disk (`"durable"`).
+ */
 export type Acks = number | "all" | "durable";
 
 /** The number of replicas that a query reads; the newest answer wins. */
@@ -15,8 +18,8 @@ export type ReaderCount = 2 | 3 | 4 | 5 | 6 | 7;
 export type ReadFrom = "primary" | "any" | "linearizable" | ReaderCount;
 
 /**
- * `ReadFrom` as an owner receives it. `1` asks for its own copy, to be compared with those of other
- * owners.
+ * A query's `ReadFrom` option, as sent to one replica. The extra value `1` asks the replica to
+ * answer from its own copy, so that the answers of several replicas can be compared.
  */
 export type OwnReadFrom = ReadFrom | 1;
 

@@ -18,13 +18,13 @@ export interface CallMetadata {
   readonly caller: string;
   readonly number: number;
   /**
-   * This call's path below its root call, through `ctx.get` calls and pipe stages; "" for the root
-   * itself.
+   * This call's position in the tree of calls that one root call starts through `ctx.get` and
+   * `pipe`; "" for the root itself.
    */
   readonly path: string;
   /**
-   * The root call's deadline in milliseconds of cluster time, set once by its caller; 0 for an
-   * unprotected call.
+   * The root call's deadline in milliseconds of cluster time, set once by its caller; 0 for a call
+   * that is not deduplicated.
    */
   readonly endsAt: number;
   /** The id of the principal on whose behalf the call is made; "" for none. */
@@ -43,8 +43,9 @@ export interface CallMetadata {
   /** Which copies may answer the call, if it is a query. */
   readonly readFrom: OwnReadFrom;
   /**
-   * Whether the call belongs to a session. If so, it is never served degraded, never on a state
-   * older than the session has seen, and calls that it makes are confirmed by a majority.
+   * Whether the call belongs to a session. If so, it is never served without a majority, or from a
+   * state older than the session has seen. The calls that it makes are also confirmed by a
+   * majority.
    */
   readonly inSession: boolean;
   /**
@@ -62,7 +63,7 @@ export interface CallMetadata {
   readonly trace: string;
 }
 
-/** The metadata of an unprotected root call with default options. */
+/** The metadata of a top-level call that has default options and is not deduplicated. */
 export const plainMetadata: CallMetadata = Object.freeze({
   caller: "",
   number: 0,
@@ -145,8 +146,8 @@ export function metadataOfAsk(
 }
 
 /**
- * Builds the metadata of a later stage of a `pipe`. The previous stage has ended and holds no
- * locks.
+ * Builds the metadata of a call after the first in a `pipe` (a chain of calls). The previous call
+ * has ended and holds no locks.
  */
 export function metadataOfStage(name: CallName, before: CallMetadata): CallMetadata {
   return {
@@ -169,7 +170,7 @@ export function metadataOfStage(name: CallName, before: CallMetadata): CallMetad
 
 /**
  * Builds the metadata of a call from an outbox.
- * @param sent what the outbox has kept of the sending turn
+ * @param sent the principal and trace of the handler that sent the call, as stored in the outbox
  */
 export function metadataOfSend(
   name: CallName,
@@ -195,8 +196,8 @@ export function metadataOfSend(
 }
 
 /**
- * Returns the copies that a call waits for. A caller with a principal cannot weaken the function's
- * setting.
+ * Returns how many replicas must acknowledge a call. The call's own option applies, except that a
+ * caller with a principal (an authenticated identity) cannot weaken the function's setting.
  * @param own the function's setting
  */
 export function acksFor(metadata: CallMetadata, own: Acks): Acks {
@@ -208,8 +209,8 @@ export function acksFor(metadata: CallMetadata, own: Acks): Acks {
 }
 
 /**
- * Returns a call's effective `whenSplit`. A caller with a principal cannot override the function's
- * `"refuse"`.
+ * Returns whether a call is served or refused when no majority is reachable. A caller with a
+ * principal (an authenticated identity) cannot override the function's `"refuse"`.
  */
 export function whenSplitFor(metadata: CallMetadata, own: WhenSplit): WhenSplit {
   const { whenSplit } = metadata;

@@ -13,14 +13,15 @@ export function isSharedKind(kind: string): kind is SharedKindName {
 }
 
 /**
- * The exclusive upper bound of editors' Yjs client ids. Document ids lie above it, and nodes' ids
- * above those.
+ * The exclusive upper bound of editors' Yjs client ids. The next range of numbers is used for
+ * document ids, and the one after that for the Yjs client ids of nodes.
  */
 export const editorIdsEnd = 2 ** 32;
 
 /**
- * Primaries restore map keys under Yjs client ids below this, so that an editor's concurrent write,
- * with its higher id, wins.
+ * The exclusive upper bound of the Yjs client ids that a primary uses to restore a map key's value
+ * after a refused edit. The ids are low so that an editor's concurrent write wins, since Yjs
+ * prefers the higher id.
  */
 export const restoringIdsEnd = 2 ** 16;
 
@@ -60,7 +61,7 @@ export interface EditRequest {
   readonly partCount: number;
   /**
    * Whether the update includes edits that were already saved elsewhere. Refusing it would undo
-   * those too, so the node answers `early` instead.
+   * those too, so the node instead answers `early`, which makes the editor retry later.
    */
   readonly holdsSaved?: boolean;
 }

@@ -100,16 +100,18 @@ export class LatticeError extends Error {
 }
 
 /**
- * Replaces "nothing took effect" in the message of an indeterminate error. The refusing node could
- * not know of earlier attempts, and people act on the text rather than the flag.
+ * Replaces "nothing took effect" in an error message with "the call may have taken effect". The
+ * node that wrote the message could not know of earlier attempts, and people act on the text rather
+ * than on the `indeterminate` flag.
  */
 function withoutDenial(message: string): string {
   return message.replace(/nothing took effect(, try [^;)]*)?/g, "the call may have taken effect");
 }
 
 /**
- * Marks an error as indeterminate if it interrupted a call that may have partly taken effect.
- * Errors that are the call's own answer stay unchanged.
+ * Adjusts the error of a call that may have partly taken effect. An interruption (a retryable
+ * error, timeout or cancellation) is marked as indeterminate. Other errors are the call's actual
+ * outcome, and stay unchanged.
  */
 export function afterEffects(error: LatticeError): LatticeError {
   const { code, retryable, indeterminate } = error;

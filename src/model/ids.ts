@@ -18,7 +18,8 @@ export type ProcessId = string;
 export type PartitionId = number;
 
 /**
- * The random 53-bit id of a source of commits: one term of a primary, or one fork (`writer.ts`).
+ * The random 53-bit id of a source of commits: one term of a primary, or one fork (a copy that
+ * accepts writes without a majority). See `writer.ts`.
  */
 export type WriterId = number;
 

@@ -42,15 +42,15 @@ export const limits = {
   callsPerConnectionMax: 1_024,
   callsPerNodeMax: 16_384,
   /**
-   * The maximum total size of the webhook bodies that a node holds at once. Sending them needs no
-   * authentication.
+   * The maximum total size of the webhook bodies that a node holds at once. The limit is needed
+   * because anyone can send them without authenticating.
    */
   webhookBodiesBytesMax: 64 * 1024 * 1024,
   /** The maximum number of calls waiting for one entity. */
   entityQueueMax: 12_288,
   /**
-   * The maximum number of partition positions that one reply reports to a session. The call's own
-   * come first.
+   * The maximum number of partition log positions that one reply reports to the client's session.
+   * Those of the call itself take priority over those of further calls that it led to.
    */
   seenPositionsMax: 256,
   /** The maximum length of a session token: several times what 65,536 partitions need. */
@@ -62,8 +62,8 @@ export const limits = {
   deadlineMsDefault: 30_000,
   deadlineMsMax: 300_000,
   /**
-   * How far a partition's watermark trails the clock, to allow for clock skew. Calls whose deadline
-   * is before the watermark no longer run.
+   * A partition refuses calls whose deadline is before a cutoff time, its watermark. This is how
+   * far the watermark trails the clock, to allow for clock skew.
    */
   watermarkLagMs: 10_000,
 
@@ -86,20 +86,23 @@ export const limits = {
   /** The maximum number of readers of one node's events. */
   eventReadersMax: 64,
 
-  /** The maximum encoded size of one event. `emittedBytesMax` bounds all events of one run. */
+  /**
+   * The maximum encoded size of one event. `emittedBytesMax` limits the total size of the events
+   * that one handler run emits.
+   */
   eventBytesMax: 256 * 1024,
   emittedBytesMax: 2 * 1024 * 1024,
   /** The default number of events that an entity keeps for readers. */
   eventsKeptDefault: 100,
   eventsKeptMax: 50_000,
   /**
-   * The maximum size of the events that an entity keeps for readers and lagging followers. Beyond
-   * it the oldest are dropped.
+   * The maximum total size of the events that an entity keeps for readers and lagging subscribers.
+   * Beyond it the oldest are dropped.
    */
   feedBytesMax: 8 * 1024 * 1024,
   /**
-   * The maximum number of an entity's new followers that wait to be registered with the relays
-   * which fan out its events.
+   * The maximum number of pending subscriptions to one entity's events. A subscription is pending
+   * until it is registered with a relay, which fans the events out.
    */
   enrolmentsMax: 65_536,
 

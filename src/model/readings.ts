@@ -1,6 +1,6 @@
 /**
- * The names of built-in queries that clients may call and watch. No handler's name can start with a
- * parenthesis.
+ * The names of built-in queries that clients may call and watch. They start with a parenthesis,
+ * which handler names cannot, so the two never collide.
  */
 
 /**

@@ -18,8 +18,9 @@ export function compareTerms(a: Term | undefined, b: Term | undefined): number {
 }
 
 /**
- * The number of terms in an era. A takeover based on disks starts a new era, so that a disk which
- * returns late never holds a later term (rule 28 of `replication/README.md`).
+ * The size of an era, which is a block of consecutive term numbers. A primary that takes over from
+ * state restored from disks skips to the next era, so that a node which returns late never has a
+ * higher term on its disk (rule 28 of `replication/README.md`).
  */
 const eraLength = 2 ** 24;
 

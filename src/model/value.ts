@@ -14,8 +14,8 @@ export type Value =
 export const maxValueDepth = 64;
 
 /**
- * The maximum depth of a key's whole state, which nests values inside fields, up to 8 nested maps,
- * and a set or map.
+ * The maximum nesting depth of a key's whole state. It allows 10 levels around a value: one for the
+ * fields, up to 8 for nested maps, and one for the innermost set or map.
  */
 export const maxStateDepth = maxValueDepth + 10;
 

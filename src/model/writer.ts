@@ -1,7 +1,8 @@
 /**
- * Writer ids, which identify the source of a sequence of commits. A primary's term has an even id
- * and a fork an odd one, because state treats them differently ("Retirement" in `state/README.md`).
- * Otherwise ids are uniformly distributed in 1 … 2^53 − 1, so that no two writers share one.
+ * Writer ids, which identify the source of a sequence of commits. A primary's term has an even id,
+ * and a fork (commits made without a majority) has an odd one, because the state layer treats them
+ * differently ("Retirement" in `state/README.md`). Apart from that, ids are uniformly random in 1 …
+ * 2^53 − 1, so that no two writers share one.
  */
 import type { WriterId } from "./ids.ts";
 import { randomBelow, type Random } from "./random.ts";
@@ -17,8 +18,8 @@ export function forkWriter(random: Random): WriterId {
 }
 
 /**
- * Whether a writer id belongs to a primary's term rather than a fork. The commits of terms are all
- * in the partition's stream, in order.
+ * Whether a writer id belongs to a primary's term, rather than to a node that wrote without a
+ * majority. All commits of a term appear in order in the partition's replication stream.
  */
 export function isTermWriter(writer: WriterId): boolean {
   return writer % 2 === 0;

@@ -26,7 +26,10 @@ import type { Hooks } from "../runtime/hooks.ts";
 import type { FunctionStats } from "./stats.ts";
 import type { NodeCounters, NodeStatus } from "./status.ts";
 
-/** Hooks whose fields are checked against the public types, which features cannot import. */
+/**
+ * Narrows `Hooks` so that the compiler checks what features report against the node's public types.
+ * Features cannot import those types themselves.
+ */
 interface CheckedHooks extends Hooks {
   readonly status?: () => Partial<NodeStatus>;
   readonly counters?: () => Partial<NodeCounters>;

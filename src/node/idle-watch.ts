@@ -1,6 +1,6 @@
 /**
- * Makes a single node leave when it is unused. The last check and the closing of the port happen in
- * one turn of the event loop, so this process serves every caller that it has accepted.
+ * Shuts down a standalone node when it is unused. The final idle check and the closing of the port
+ * happen in the same event loop tick, so no caller is accepted and then left unserved.
  */
 import { renameSync, writeFileSync } from "node:fs";
 import { isFinal } from "../membership/member.ts";
@@ -11,7 +11,10 @@ import type { IdleOptions } from "./serverless-options.ts";
 
 const lookMsMax = 1_000;
 
-/** Live counters of the use of a node. The port updates `visits`, and the idle feature `callCount`. */
+/**
+ * Live counters that show whether a node is in use. The HTTP server updates `visits`, and the idle
+ * feature updates `callCount`.
+ */
 interface Use {
   readonly visits: Visits;
   readonly callCount: number;

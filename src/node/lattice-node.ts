@@ -52,21 +52,28 @@ import { assembleNode } from "./wiring/assemble-node.ts";
 
 const readyPollMs = 20;
 const leavePollMs = 50;
-/** How long a leaving node waits for clients' open calls, such as searches, after its handovers. */
+/**
+ * How long a leaving node waits for clients' open calls, such as searches, after it has handed over
+ * its partitions.
+ */
 const drainMs = 5_000;
 /**
- * The time reserved at the end of the leave budget for handovers that running handlers have
- * delayed.
+ * The time reserved at the end of a graceful leave for handing over the partitions on which
+ * handlers were still running.
  */
 const lastHandoverMs = 2_000;
 /**
- * A raised boot id exceeds the one that other nodes remember by a random number up to this limit.
+ * The range of the random increment used when a node must raise its boot id (the id of its current
+ * start) above the one that other nodes remember.
  */
 const bootSpread = 1_024;
 /** How long a leaving node waits for its last gossip and answers to be sent. */
 const farewellMs = 200;
 
-/** The resources that the launcher gives a node. The node adds the rest of its foundation. */
+/**
+ * The resources that the launcher passes to a new node. The node itself adds the remaining members
+ * of `NodeFoundation`.
+ */
 export type NodeGround = Omit<NodeFoundation, "bootTooLow" | "feed">;
 
 /**
@@ -112,8 +119,9 @@ export class LatticeNode {
   }
 
   /**
-   * Whether the node may accept connections, which requires that its boot id is on disk (rule 25)
-   * and its copies are restored. Raising the boot id makes this false again for a moment.
+   * Whether the node may accept connections. Its boot id (the id of this start) must be on disk and
+   * its partition copies restored (rule 25 of `replication/README.md`). This is briefly false again
+   * if the node has to take a higher boot id.
    */
   get isStarted(): boolean {
     return this.#parts.isStarted;
@@ -134,7 +142,10 @@ export class LatticeNode {
     this.#parts.start();
   }
 
-  /** Builds the node's parts. They are built again if the boot id has to be raised. */
+  /**
+   * Builds the node's components. They are rebuilt if the node has to take a higher boot id (the id
+   * of this start).
+   */
   #build(ground: NodeGround): NodeParts {
     const parts: NodeParts = assembleNode(this.#settings, {
       ...ground,
@@ -148,9 +159,10 @@ export class LatticeNode {
   }
 
   /**
-   * Handles the news that other nodes remember a later boot id of this node, which means that its
-   * clock was set back. A node that has not yet taken part in a cluster takes a higher id. Any
-   * other must stop, because its copies belong to a boot that the others consider over.
+   * Called when other nodes remember a higher boot id for this node. Boot ids derive from the start
+   * time, so the node's clock was set back. If the node has not yet taken part in a cluster, it
+   * takes a higher id. Otherwise it must stop, because its partition copies belong to a process
+   * that the others consider ended.
    */
   #bootTooLow(parts: NodeParts, remembered: BootId): void {
     if (parts !== this.#parts || this.#isStopped) return;
@@ -185,8 +197,8 @@ export class LatticeNode {
   }
 
   /**
-   * Whether the node admits clients and is not leaving, and `minNodes` nodes are alive and have
-   * made their copies.
+   * Whether the node is ready: it admits clients, it is not leaving, and at least `minNodes` nodes
+   * are alive and have created their partition replicas.
    */
   get isReady(): boolean {
     const parts = this.#parts;
@@ -285,19 +297,25 @@ export class LatticeNode {
   }
 
   /**
-   * Lists the refused sends that this node keeps.
+   * Lists the failed sends (outbox calls that their target refused) stored on this node.
    * @throws LatticeError `invalid_argument` for an invalid filter
    */
   failedSends(filter: FailedSendFilter): readonly FailedSend[] {
     return failedSendsOf(this.#parts.partitions, filter);
   }
 
-  /** Delivers a refused send again. Any node may lead its sender. */
+  /**
+   * Retries an outbox call that its target refused. This node need not be the primary of the
+   * `sender` entity.
+   */
   async redeliver(sender: string, id: string): Promise<void> {
     await this.#parts.caller.change(checkSender(sender), redeliverOperation, id);
   }
 
-  /** Discards a refused send. Any node may lead its sender. */
+  /**
+   * Discards an outbox call that its target refused. This node need not be the primary of the
+   * `sender` entity.
+   */
   async discardFailed(sender: string, id: string): Promise<void> {
     await this.#parts.caller.change(checkSender(sender), discardOperation, id);
   }
@@ -328,7 +346,7 @@ export class LatticeNode {
     return writeState(this.#transfer, entry, options);
   }
 
-  /** The backup feature, which takes and holds the snapshots (cuts) that backups are read from. */
+  /** The backup feature, which takes and holds the snapshots that backups are read from. */
   get backups(): Backups {
     const backups = this.#parts.feature(backupFeature);
     assert(backups !== undefined, "this node has backups");
@@ -381,8 +399,8 @@ export class LatticeNode {
 
   /**
    * Leaves gracefully. The node takes no new partitions, and hands over those it leads once their
-   * handlers have finished. Without a disk, it also waits until it owns none. Then it stops. After
-   * `leaveBudgetMs` it stops anyway and logs what it leaves behind.
+   * handlers have finished. A node without a disk also waits until it is no longer a replica of any
+   * partition. Then it stops. After `leaveBudgetMs` it stops anyway and logs what is unfinished.
    */
   async leave(): Promise<void> {
     if (this.#isLeaving || this.#isStopped) return this.#gone;
@@ -454,9 +472,9 @@ export class LatticeNode {
   }
 
   /**
-   * Waits for the work of features, and for calls that run here or at this node's request. A call
-   * counts only if it lasts from one poll to the next, because the host program may never stop
-   * making quick calls.
+   * Waits for features to finish their work, and for calls that run on this node or at its request.
+   * Only calls that stay open across two polls prolong the wait. Otherwise a host program that
+   * keeps making quick calls would keep the node from leaving.
    */
   async #drain(until: number): Promise<void> {
     const { clients, turns, attempts, hooks, foundation } = this.#parts;

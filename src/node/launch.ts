@@ -24,8 +24,8 @@ import type { NodeSettings } from "./options.ts";
 import { NodeDisk, type DiskIdentity } from "../runtime/disk/node-disk.ts";
 
 /**
- * A boot id is the wall clock in milliseconds times this factor, plus a random part, so that it
- * rises with every start.
+ * A boot id identifies one start of a node. It is the wall clock in milliseconds times this factor,
+ * plus a random part, so it rises with every start.
  */
 const bootsPerMs = 1_024;
 
@@ -181,8 +181,9 @@ function identityOf(
 }
 
 /**
- * Refuses a data folder of another node, cluster or partition count. With another node's copies,
- * this node would speak for processes that it never ran.
+ * Refuses a data folder that was written by another node, in another cluster or with another
+ * partition count. With another node's data, this node would wrongly act as the successor of that
+ * node's earlier processes.
  */
 function checkOwner(
   { cluster, partitionCount }: NodeSettings,
@@ -216,7 +217,10 @@ function checkOwner(
   }
 }
 
-/** Returns a boot id above `last`, which is the newest one on the node's disk. */
+/**
+ * Returns the id for this start of the node. It is higher than `last`, the newest boot id on the
+ * node's disk.
+ */
 function newBootId({ clock, random }: NodePlatform, last: BootId): BootId {
   const boot = Math.floor(clock.wallNow()) * bootsPerMs + randomBelow(random, bootsPerMs);
   // If the clock was set back, skip ahead at random: a start on a full disk may have used the next

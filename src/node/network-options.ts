@@ -87,7 +87,10 @@ export interface NetworkSettings {
   readonly insecure: boolean;
 }
 
-/** The length of 32 bytes in base64url, the shortest of the usual encodings. */
+/**
+ * The minimum length of a cluster secret, in characters. It is the length of 32 bytes in base64url,
+ * the shortest of the usual encodings.
+ */
 const secretLengthMin = 43;
 const secretLengthMax = 1_024;
 const secretsMax = 2;

@@ -35,8 +35,8 @@ export interface NodeFoundation {
   /** Passes the node's diagnostic events to their readers. */
   readonly feed: EventFeed;
   /**
-   * Called when other nodes remember a later boot id of this node, so that the current one must not
-   * be used.
+   * Called when other nodes remember a higher boot id (the id of one start) for this node. The
+   * current id must then no longer be used.
    */
   bootTooLow(remembered: BootId): void;
   /** Reports an error after which the node must stop. */

@@ -61,7 +61,10 @@ import type { DiskEvents } from "../runtime/disk/node-disk.ts";
 import { Scheduler } from "../runtime/scheduler/scheduler.ts";
 import { underReplicated } from "./under-replicated.ts";
 
-/** How long to batch membership changes before writing them to disk, per member of the cluster. */
+/**
+ * Membership changes are batched before they are written to disk. The delay is this many
+ * milliseconds times the number of members.
+ */
 const notedMsPerMember = 10;
 
 /**
@@ -114,14 +117,14 @@ export class NodeParts {
     /** The number of long-deleted entities whose last traces this node has removed as primary. */
     reaped: 0,
     /**
-     * The number of changes made without a majority that were refused because their entity had been
-     * reaped.
+     * The number of commits made without a majority that arrived too late to be merged, because
+     * their entity had been deleted and purged.
      */
     lateCommits: 0,
   };
   /**
-   * The last term in which this node led each partition. A term that resumes after an abandoned
-   * handover must not count as a takeover.
+   * The last term in which this node led each partition. It keeps a term that resumes after an
+   * abandoned handover from being counted as a new takeover.
    */
   readonly ledTerms = new Map<PartitionId, number>();
   readonly scheduler: Scheduler;
@@ -279,8 +282,8 @@ export class NodeParts {
   }
 
   /**
-   * Records this process as the writer of the disk. This must finish before the node sends any
-   * message (rule 25).
+   * Records on disk that this process now writes the data folder. This must finish before the node
+   * sends any message (rule 25 of `replication/README.md`).
    */
   async beginDisk(): Promise<void> {
     const { disk, identity } = this.foundation;
@@ -367,7 +370,10 @@ export class NodeParts {
     this.events.flush();
   }
 
-  /** Returns the members that clients may route calls to: those that are alive or suspect. */
+  /**
+   * Returns the members that clients may route calls to: those that are alive, or only suspected of
+   * having failed.
+   */
   #routable(): readonly RouteMember[] {
     return [...this.cluster.members.values()].filter(isLive);
   }

@@ -50,7 +50,7 @@ export interface NodeOptions<F extends Functions = Functions>
   readonly auth?: Authenticate | undefined;
   /**
    * The number of nodes that must be alive before a cluster is created. A node is ready once that
-   * many are alive and have made their copies.
+   * many are alive and have created their partition replicas.
    * @default 1
    */
   readonly minNodes?: number | undefined;

@@ -73,7 +73,10 @@ export async function launchRealNode(
   }
 }
 
-/** Opens what the features need, and returns it with the functions that the node starts with. */
+/**
+ * Prepares the resources of the watchdog, usage and deploy features. Returns them as
+ * `featureOptions`, along with the functions that the node starts with.
+ */
 async function prepareFeatures(
   settings: NodeSettings,
   { platform, ownModules }: Surroundings,

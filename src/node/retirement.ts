@@ -1,13 +1,14 @@
 /**
- * Helps a node to leave permanently. A node with a disk remains an owner while no other can replace
- * it (rule 26), so the others must also forget a node that retires.
+ * Helps a node to leave permanently (retire). A node with a disk stays in its replica sets as long
+ * as no other node can replace it (rule 26 of `replication/README.md`). Leaving is therefore not
+ * enough: the other nodes must also declare it permanently gone.
  */
 import { nodeOf, type NodeId } from "../model/ids.ts";
 import type { NodeParts } from "./node-parts.ts";
 
 /**
- * How often to check whether a retiring node has left. It must be forgotten well before a node that
- * needed it for a majority starts to serve degraded.
+ * How often to check whether a retiring node has left. It must then be declared permanently gone
+ * quickly, before nodes that needed it for a majority start to serve without one.
  */
 const lookMs = 20;
 

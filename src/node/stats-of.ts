@@ -21,8 +21,8 @@ export function statsOf(parts: NodeParts, options: StatsOptions): NodeStats {
 }
 
 /**
- * Returns the counters of each function and of its `topCount` busiest keys, without the fields of
- * features.
+ * Returns the usage counters of each function and of its `topCount` busiest keys. Statistics that
+ * features add, such as those of indexes, are not included.
  */
 export function usageOf(
   { turns, partitions }: NodeParts,

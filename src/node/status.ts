@@ -45,9 +45,9 @@ export interface NodeStatus {
    */
   readonly unconfirmedCommits: number;
   /**
-   * Nodes that must return or be forgotten, each with the number of partitions that cannot be
-   * served until then. After a crash of most owners, their disks may hold changes that the others
-   * lack.
+   * The absent nodes that must return or be declared permanently gone, each with the number of
+   * partitions that are unavailable until then. After most of a partition's owners crash, an absent
+   * node's disk may hold changes that the others lack.
    */
   readonly awaited: readonly { readonly node: NodeId; readonly partitions: number }[];
   /** The state of the node's data folder, if it has one. */

@@ -9,8 +9,8 @@ import type { NodeParts } from "./node-parts.ts";
 import type { UndefinedFunction } from "./status.ts";
 
 /**
- * Lists the undefined functions, sorted by name. It scans every key that the node leads, in about
- * 50 ms per million.
+ * Lists the functions for which this node has state but no definition, sorted by name. It scans
+ * every key that the node leads, which takes about 50 ms per million keys.
  */
 export function undefinedFunctionsOf({
   registry,

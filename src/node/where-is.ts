@@ -14,8 +14,9 @@ export interface KeyPlace {
 }
 
 /**
- * The parts of a node that locate a key. Using `NodeParts` instead would make the public types of
- * `latticework/node` depend on those of `yjs`, which need the DOM's.
+ * The components of a node that are needed to locate a key. The full `NodeParts` type is avoided
+ * because it would make the public types of `latticework/node` depend on the `yjs` types, which
+ * require the DOM types.
  */
 interface Knowing {
   readonly registry: { find(functionName: string): unknown };

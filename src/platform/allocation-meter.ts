@@ -1,4 +1,7 @@
-/** Attributes memory allocations to their owners. It cannot tell retained memory from garbage. */
+/**
+ * Measures the memory that asynchronous callbacks allocate, and attributes it to owners that the
+ * caller defines. It cannot tell retained memory from garbage.
+ */
 export interface AllocationMeter {
   /** The size of the heap and of buffers, garbage included. */
   usedBytes(): number;

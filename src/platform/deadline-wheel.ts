@@ -13,7 +13,10 @@ const slotMsDefault = 8;
 /** The number of slots in the timing wheel. It must be a power of two. */
 const slotCount = 512;
 
-/** A deadline in a `DeadlineWheel`. The object that has the deadline can be its own entry. */
+/**
+ * A deadline in a `DeadlineWheel`. An object that has a deadline can implement this interface
+ * itself, so that no separate entry is needed.
+ */
 export interface WheelEntry {
   /** Called once when the deadline has passed, unless it was cancelled. */
   expire(): void;
@@ -27,7 +30,10 @@ export interface WheelEntry {
 
 /** The `wheelTick` of a deadline entry that is not scheduled in any timing wheel. */
 export const notInWheel = -1;
-/** The `wheelTick` of entries that are about to expire, which are listed in an extra slot. */
+/**
+ * The special `wheelTick` value of deadlines that are about to fire. The timing wheel moves them
+ * from their slot to a separate list first.
+ */
 const expiring = -2;
 
 export class DeadlineWheel {

@@ -1,7 +1,7 @@
 /**
  * Converts logged fields to plain data of limited size that any logger can write, including errors
- * with their causes and properties. Errors of libraries refer to requests, sockets, buffers and
- * each other, and contain credentials. Never throws.
+ * with their causes and properties. This is needed because errors from libraries may refer to
+ * requests, sockets, buffers and each other, and may contain credentials. Never throws.
  *
  * Secrets, tokens, arguments and state are redacted by the name of their field at any depth, and
  * inside texts such as request headers and URLs.
@@ -99,8 +99,8 @@ class Reading {
   }
 
   /**
-   * An object's first entries: one more than is logged, to detect truncation. Getters are called
-   * one by one, because any of them may throw.
+   * Returns an object's first entries for logging, up to one more than the limit so that the caller
+   * can detect truncation. Properties are read one by one, because any getter may throw.
    */
   #entriesOf(value: object): [string, unknown][] {
     const names = Object.keys(value);

@@ -24,7 +24,8 @@ export interface ProcessExit {
   /** The stack frames of the uncaught exception or the `process.exit` call, innermost first. */
   readonly stack: readonly string[];
   /**
-   * Runs the stall monitor's task on its thread, and blocks for up to a few seconds until it ends.
+   * Passes `input` to the task module that the stall monitor was created with, which runs on the
+   * watchdog thread. Blocks until the task ends, for at most a few seconds.
    */
   runTask(input: unknown): void;
 }
@@ -37,8 +38,9 @@ export interface StallSample {
   /** The stack frames of the blocking code, innermost first, as `name (file:line:column)`. */
   stack(): readonly string[];
   /**
-   * Runs the stall monitor's task on its thread. Input and result are passed as JSON. The result is
-   * `undefined` if the task failed, and is dropped if the stall is over.
+   * Passes `input` to the task module that the stall monitor was created with, which runs on the
+   * watchdog thread. Input and result are transferred as JSON. `done` gets the result, or
+   * `undefined` if the task failed. It is not called if the event loop has resumed by then.
    */
   runTask(input: unknown, done: (result: unknown) => void): void;
 }

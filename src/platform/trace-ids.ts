@@ -6,7 +6,10 @@ import type { Random } from "../model/random.ts";
 import type { TraceIds } from "./platform.ts";
 
 const digitsPerDraw = 8;
-/** A table of "00" to "ff", for speed: almost every handler that makes a call generates ids. */
+/**
+ * A lookup table of "00" to "ff" for formatting trace ids. Speed matters, because almost every
+ * handler that makes a call generates such ids.
+ */
 const bytes = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, "0"));
 
 export function traceIdsFrom(random: Random): TraceIds {

@@ -6,13 +6,13 @@ import type { Owners, PartitionMessage } from "../wire/replication-messages.ts";
 export type ReplicationEffect =
   | { readonly type: "send"; readonly to: ProcessId; readonly message: PartitionMessage }
   /**
-   * Ends the wait of the answer identified by `token`: either it is confirmed and can be sent, or
-   * its outcome will never be known.
+   * Reports on a reply that was waiting for replication, identified by `token`. Either the reply is
+   * confirmed and can be sent, or its outcome will never be known.
    */
   | { readonly type: "confirmation"; readonly token: unknown; readonly outcome: Confirmation }
   /**
-   * These entities have new committed state (in degraded service, new fork state), which watchers,
-   * replica reads and outboxes may now see.
+   * These entities have new state that watchers, replica reads and outboxes may now see. The state
+   * is committed or, in degraded service, applied locally.
    */
   | { readonly type: "committed"; readonly entities: readonly EntityName[] }
   /** The partition's whole copy was replaced, so any entity may have changed or disappeared. */
@@ -23,8 +23,8 @@ export type ReplicationEffect =
   /** This primary is finally removing `count` entities that were deleted long ago. */
   | { readonly type: "reaped"; readonly count: number }
   /**
-   * A fork's changes to these entities were dropped, because the entities have since been deleted
-   * and removed for good.
+   * Changes made to these entities in degraded service were dropped, because the entities have
+   * since been deleted and permanently removed.
    */
   | {
       readonly type: "fork-refused";
@@ -32,8 +32,8 @@ export type ReplicationEffect =
       readonly entities: readonly EntityName[];
     }
   /**
-   * This number of commits that this process made in degraded service has been merged and
-   * committed.
+   * The primary has merged and committed changes that this process made in degraded service.
+   * `commits` says how many.
    */
   | { readonly type: "fork-merged"; readonly commits: number };
 
@@ -65,8 +65,8 @@ export interface RoleChange {
 export type Role = "absent" | "removed" | "follower" | "candidate" | "primary";
 
 /**
- * How this process serves a partition's calls: as its primary, in degraded mode on a fork, or not
- * at all.
+ * How this process serves a partition's calls: as its primary, in degraded mode (with local changes
+ * that are merged later), or not at all.
  */
 export type Serving = "primary" | "degraded" | undefined;
 

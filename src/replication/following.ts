@@ -104,7 +104,8 @@ export function onDelta(
 }
 
 /**
- * Recomputes `isSteady` for a non-primary: it must follow a primary and hold nothing uncommitted.
+ * Recomputes whether a non-primary may use the fast path (`isSteady`). To do so, it must follow a
+ * primary and hold nothing uncommitted.
  */
 export function noteFollowing(s: PartitionState): void {
   const { copy, primary } = s;
@@ -194,8 +195,8 @@ export function onDigest(
 }
 
 /**
- * Handles `removed`: all owners hold this former owner's data, so it schedules dropping its copy
- * (rule 14).
+ * Handles `removed`, which says that all current owners hold this former owner's data. Schedules
+ * the local copy to be dropped (rule 14).
  */
 export function onRemoved(
   s: PartitionState,
@@ -215,9 +216,9 @@ export function onRemoved(
 }
 
 /**
- * Makes a removed owner ask who leads, at growing intervals, until it is dismissed (rule 14). The
- * primary that removed it may have died or handed over, and no other process knows that it is
- * waiting.
+ * Makes a removed owner ask who leads, at growing intervals, until a primary lets it drop its copy
+ * (rule 14). It has to ask because the primary that removed it may have died or handed over, and no
+ * other process knows that it is waiting.
  */
 export function awaitDismissal(s: PartitionState, now: number): void {
   if (!s.isNeeded) {

@@ -9,7 +9,10 @@ import { presentProcesses } from "./primary/owner-changes.ts";
 import type { PartitionState } from "./partition-state.ts";
 import { limits, timing } from "./timing.ts";
 
-/** Sends the fork's next commits to the primary for merging, or asks who the primary is. */
+/**
+ * Sends the next batch of commits made in degraded service (the fork) to the primary for merging,
+ * or asks who the primary is.
+ */
 export function flushFork(s: PartitionState, now: number): void {
   s.forkAt = Infinity;
   if (s.degraded !== undefined && s.leadership === undefined) askPrimary(s, now);
@@ -40,8 +43,8 @@ export function askPrimary(s: PartitionState, now: number): void {
 }
 
 /**
- * Merges a fork's commits into this primary's stream. If the log is full they are ignored, and the
- * sender retries.
+ * Merges commits that the sender made in degraded service into this primary's stream. If the log is
+ * full they are ignored, and the sender retries.
  */
 export function onForked(
   s: PartitionState,
@@ -58,7 +61,10 @@ export function onForked(
   leadership.merge(from, commits, commits.map(commitId), now);
 }
 
-/** Drops commits from the fork once the primary has committed them, and sends the next ones. */
+/**
+ * Drops commits made in degraded service once the primary has merged and committed them, and sends
+ * the next batch.
+ */
 export function onMerged(s: PartitionState, commits: readonly CommitId[], now: number): void {
   if (s.fork === undefined) return;
   const count = s.fork.merged(commits);

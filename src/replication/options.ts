@@ -18,9 +18,9 @@ export interface ReplicaOptions<E extends ReplicatedEntity<E>> {
    */
   readonly table: readonly NodeId[];
   /**
-   * The configured number of owners per partition. A shorter placement table may come from a node
-   * that does not know the others yet, so it removes only dead or leaving owners. With 0, every
-   * table is trusted.
+   * The configured number of owners per partition. A placement table that names fewer nodes may
+   * come from a node that does not know the others yet. Under such a table, only dead or leaving
+   * owners are removed. With 0, every table is trusted.
    * @default 0
    */
   readonly replicas?: number;
@@ -41,8 +41,8 @@ export interface ReplicaOptions<E extends ReplicatedEntity<E>> {
  */
 export interface Flow {
   /**
-   * Whether data for the process is still queued. Its silence then means nothing, and another
-   * snapshot would only queue behind the first.
+   * Whether outgoing data for the process is still queued. If so, a missing reply is no sign of
+   * failure, and another snapshot would only queue behind the first.
    */
   isSending(to: ProcessId): boolean;
   /**

@@ -4,8 +4,8 @@ import type { PartitionMessage } from "../wire/replication-messages.ts";
 import type { ReplicationEffect } from "./effect.ts";
 
 /**
- * Collects the effects of one event. A commit has only one or two, which are kept in fields,
- * because V8 reserves room for 17 elements in an array that is pushed to.
+ * Collects the effects of one event. A commit has only one or two effects, so these are kept in
+ * fields. An array would waste memory, because V8 reserves room for 17 elements on the first push.
  */
 export class Outlet {
   #first: ReplicationEffect | undefined;

@@ -1,10 +1,11 @@
 /**
- * When a set of owners agrees. Rules 4, 7, 8, 13, 27 and 29 all come down to these functions, so that
- * quorums which must intersect stand side by side.
+ * The quorum checks for a partition's owner sets (rules 4, 7, 8, 13, 27 and 29). They are in one
+ * file so that quorums which must intersect can be compared.
  *
- * Majorities of neighbouring sets intersect; half of a set, which rule 8 allows when proven dead
- * members make up the difference, may not. Therefore a replaced set must agree too, until its
- * replacement is committed (`README.md`, "Neighbouring sets").
+ * Majorities of two consecutive owner sets always intersect. But half of a set also counts as a
+ * quorum if adding its proven dead members gives a majority (rule 8), and such a half may not
+ * intersect the other set's quorum. So a replaced set must agree too, until its replacement is
+ * committed (`README.md`, "Neighbouring sets").
  */
 import { majority } from "../model/acks.ts";
 import type { ProcessId } from "../model/ids.ts";
@@ -26,17 +27,17 @@ export function hasMajority(set: Set, does: Test): boolean {
 }
 
 /**
- * Whether the owners for which `does` is true form a quorum (rule 8). They must be a majority; or
- * half, with proven dead members making up a majority; or all except dead members that left no
- * disk.
+ * Whether the owners for which `does` is true form a quorum (rule 8). A majority is a quorum. So is
+ * half of the set, if another member is proven dead. Fewer suffice only if all other members are
+ * proven dead and left no disk.
  */
 export function agrees(set: Set, does: Test, peers: Peers): boolean {
   return fills(set, does, (process) => peers.provenDead(process)) || allHeard(set, does, peers);
 }
 
 /**
- * Whether `does` is true for a majority of `set`, or for half of it with `missing` members making
- * up a majority.
+ * Whether `does` is true for a majority of `set`. Exactly half is also enough if `missing` is true
+ * for one of the other members.
  */
 function fills(set: Set, does: Test, missing: Test): boolean {
   const present = count(set, does);
@@ -59,8 +60,8 @@ function isGone(process: ProcessId, peers: Peers): boolean {
 }
 
 /**
- * Whether a majority of the owner set is proven dead and the set has disks, which must then decide
- * in their place (rule 28).
+ * Whether most of the owners are proven dead and at least one owner uses a disk. The processes that
+ * now have the dead owners' disks must then vote for them (rule 28).
  */
 export function disksDecide(set: Set, peers: Peers): boolean {
   return hasMajority(set, (process) => peers.provenDead(process)) && hasDisks(set, peers);
@@ -87,8 +88,8 @@ export function diskFails(process: ProcessId, peers: Peers): boolean {
 }
 
 /**
- * Whether `self` may lead without writing its term to disk: its disk is failing, and every owner is
- * either itself or an earlier process of that disk (rule 30).
+ * Whether `self` may lead without writing its term to disk. This is allowed if its disk is failing,
+ * and every owner is either `self` or a dead process whose disk `self` took over (rule 30).
  */
 export function leadsFromMemory(owners: Owners, self: ProcessId, peers: Peers): boolean {
   return (
@@ -122,8 +123,8 @@ export function mayTakeOver(owners: Owners, promised: Test, peers: Peers | undef
 }
 
 /**
- * Whether enough of `owners` have promised in a leap, where a dead owner's successor votes with its
- * disk (rule 28).
+ * Whether enough of `owners` have promised in a leap, an election held after most owners died. The
+ * process that now has a dead owner's disk votes for that owner (rule 28).
  */
 export function mayLeap(owners: Owners, promised: Test, peers: Peers): boolean {
   const isHeard = (process: ProcessId): boolean => {
@@ -137,7 +138,9 @@ export function mayLeap(owners: Owners, promised: Test, peers: Peers): boolean {
   );
 }
 
-/** The distinct members of the newest owner set and of the replaced sets that still count. */
+/**
+ * The distinct members of the newest owner set and of the earlier sets that quorums still involve.
+ */
 export function everyOwner(owners: Owners): readonly ProcessId[] {
   if (owners.previous.length === 0) return owners.processes;
   const all = new Set(owners.processes);
@@ -146,8 +149,8 @@ export function everyOwner(owners: Owners): readonly ProcessId[] {
 }
 
 /**
- * Drops the replaced owner sets whose replacement is committed. Sets with disks stay until it is on
- * disk too (rule 27).
+ * Drops each earlier owner set whose replacement is committed. A set whose members use disks is
+ * kept until its replacement is also on disk (rule 27).
  */
 export function withoutCommittedSets(owners: Owners, committed: number): Owners {
   if (owners.previous.length === 0) return owners;

@@ -1,6 +1,6 @@
 /**
- * One process's replication state for one partition (`README.md`, "State"), shared by the
- * protocol's files (following, taking over, leading, meeting, forking). Private to this layer.
+ * One process's replication state for one partition (`README.md`, "State"). It is shared by the
+ * files that implement the protocol, and is private to this layer.
  */
 import type { NodeId, ProcessId } from "../model/ids.ts";
 import type { Term } from "../model/term.ts";
@@ -38,7 +38,10 @@ export class PartitionState<E extends ReplicatedEntity<E> = AnyEntity> {
    */
   highest = 0;
   copy: Copy<E> | undefined;
-  /** Election promises that must not be sent until their journal mark is on disk (rule 28). */
+  /**
+   * Election promises that have not been sent yet. Each waits until the journal is on disk up to
+   * its `mark`, so that the promise survives a crash (rule 28).
+   */
   unsaid: {
     readonly mark: number;
     readonly to: ProcessId;
@@ -58,13 +61,14 @@ export class PartitionState<E extends ReplicatedEntity<E> = AnyEntity> {
   /** Whether the primary has been heard from since the last periodic comparison of copies. */
   isFollowing = false;
   /**
-   * Whether this follower and the primary form a majority, so that everything the follower holds is
-   * committed (rule 4).
+   * Whether this follower can infer that everything it holds is committed, because it forms a
+   * majority with the primary (rule 4).
    */
   infers = false;
   /**
-   * Whether the fast path applies: there is a primary and the owners are not changing, so commits,
-   * acknowledgments and reads skip the other rules. It is recomputed after every other event.
+   * Whether the fast path applies: there is a primary and the owners are not changing. Commits,
+   * acknowledgments and reads then skip the election and ownership logic. Any other kind of event
+   * recomputes this flag.
    */
   isSteady = false;
 
@@ -73,8 +77,8 @@ export class PartitionState<E extends ReplicatedEntity<E> = AnyEntity> {
   /** Whether the primary may still have to change the owner set to match the placement table. */
   isMoving = false;
   /**
-   * The removed owners that await dismissal, each with the position that all owners must hold first
-   * (rule 14).
+   * The removed owners that must still keep their copies. Each maps to the log position that all
+   * current owners must hold before it may drop its copy (rule 14).
    */
   readonly departed = new Map<ProcessId, number>();
 
@@ -90,7 +94,10 @@ export class PartitionState<E extends ReplicatedEntity<E> = AnyEntity> {
   refusals = 0;
   /** After a refused election, no new one starts before this time. */
   refusedUntil = -Infinity;
-  /** Whether the next election must be a leap, in which the disks of dead owners vote (rule 28). */
+  /**
+   * Whether the next election must be a leap: a recovery election after most owners have died, in
+   * which the processes that now have their disks vote for them (rule 28).
+   */
   needsLeap = false;
   /** When this process last handed over the primary role. */
   gaveAwayAt = -Infinity;
@@ -99,23 +106,27 @@ export class PartitionState<E extends ReplicatedEntity<E> = AnyEntity> {
   /** The earliest time at which this process may request another snapshot. */
   needAt = -Infinity;
   /**
-   * The earliest time of the next request for a position that a caller has seen and this follower
-   * lacks.
+   * The earliest time at which this follower may again ask to be brought up to date. It asks when a
+   * caller has seen a log position that it lacks.
    */
   catchUpAt = -Infinity;
 
   fork: Fork<E> | undefined;
   /**
-   * A token that identifies the current period of degraded service; `undefined` outside one (rule
-   * 15).
+   * A token that identifies the current period of degraded service, in which calls run without a
+   * majority (rule 15). It is `undefined` at other times.
    */
   degraded: object | undefined;
   forkAt = Infinity;
   /**
-   * When this removed owner next asks to be dismissed; `Infinity` if it is not awaiting dismissal.
+   * When this removed owner next asks for permission to drop its copy; `Infinity` if it is not
+   * waiting for that.
    */
   askAt = Infinity;
-  /** How often this removed owner has asked to be dismissed. The interval grows with the count. */
+  /**
+   * How many times this removed owner has asked for permission to drop its copy. The interval
+   * between requests grows with the count.
+   */
   asked = 0;
   /** When this removed owner drops its copy; `Infinity` until the primary has dismissed it. */
   dropAt = Infinity;
@@ -166,8 +177,8 @@ export class PartitionState<E extends ReplicatedEntity<E> = AnyEntity> {
   }
 
   /**
-   * Whether an owner set that still counts has a dead majority, so that its disks must decide (rule
-   * 28).
+   * Whether a quorum must be formed from the owners' disks, because most members of an owner set
+   * are proven dead (rule 28). Replaced sets that still count in quorums are checked too.
    */
   disksDecide({ processes, previous }: Owners): boolean {
     const { peers } = this.options;

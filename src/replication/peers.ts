@@ -9,14 +9,17 @@ export interface Peers {
   /** Whether the process is linked in both directions and not suspected. */
   reachable(process: ProcessId): boolean;
   /**
-   * Whether the process seems to have failed, which justifies an election (rule 6): a redial was
-   * refused or unanswered for 250 ms; or it is listed as dead, left or gone; or it is suspect and
-   * its data channel has been silent for 2 s. This is also true for every earlier boot of a node.
+   * Whether the process seems to have failed, which justifies an election (rule 6). Any of these is
+   * enough:
+   * - An attempt to reconnect was refused, or went unanswered for 250 ms.
+   * - Membership lists it as dead, left or gone.
+   * - It is suspected of failure, and its data channel has been silent for 2 s.
+   * - Its node has since restarted.
    */
   lost(process: ProcessId): boolean;
   /**
-   * Whether the process is certainly dead: its node is linked with a newer boot, or an operator
-   * declared it gone. Suspicion is never proof (rule 8).
+   * Whether the process is certainly dead: a newer process of the same node has connected, or an
+   * operator declared it gone. Suspicion is never proof (rule 8).
    */
   provenDead(process: ProcessId): boolean;
   /**

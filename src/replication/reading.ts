@@ -22,7 +22,7 @@ function hasSeen({ copy, leadership }: PartitionState, { term, position }: LogPo
   return order > 0 ? copy.committed > 0 : order === 0 && copy.committed > position;
 }
 
-/** The stream position that a caller has seen once it is shown the entity's newest state. */
+/** The log position to report to a caller that reads the entity's newest state. */
 function logPositionOf({ copy }: PartitionState, name: EntityName): LogPosition | undefined {
   const slot = copy?.slot(name);
   if (slot !== undefined) return { term: slot.touchedIn, position: slot.touchedAt };
@@ -30,8 +30,8 @@ function logPositionOf({ copy }: PartitionState, name: EntityName): LogPosition 
 }
 
 /**
- * The slot of an existing entity, if this process serves as the primary. Callers may cache it while
- * it `isServed`.
+ * Returns an existing entity's slot (its record in this replica), if this process serves as the
+ * primary. Callers may cache the slot while its `isServed` is true.
  */
 export function servedSlot<E extends ReplicatedEntity<E>>(
   { leadership, copy }: PartitionState<E>,
@@ -80,7 +80,7 @@ export class Reads {
     return this.readableCopies > 0 && (seen === undefined || this.hasSeen(seen));
   }
 
-  /** The stream position that a caller has seen once it is shown the entity's newest state. */
+  /** The log position to report to a caller that reads the entity's newest state. */
   logPositionOf(name: EntityName): LogPosition | undefined {
     return logPositionOf(this.#state, name);
   }

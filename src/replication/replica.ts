@@ -107,7 +107,8 @@ export class Replica<E extends ReplicatedEntity<E>> {
     return this.#state.serving;
   }
   /**
-   * Whether the log or fork is full. Calls must then be refused as `overloaded` before they run.
+   * Whether the uncommitted log, or the buffer of commits made without a majority, is full. Calls
+   * must then be refused as `overloaded` before they run.
    */
   get isFull(): boolean {
     const { degraded, fork, leadership } = this.#state;
@@ -129,8 +130,8 @@ export class Replica<E extends ReplicatedEntity<E>> {
     return this.#state.primary;
   }
   /**
-   * An owner that can reach the primary while this process cannot, as its repeated refusals of
-   * elections show.
+   * An owner that can probably reach the primary while this process cannot. It is the last owner to
+   * refuse this process's candidacy, once repeated refusals suggest that the primary is alive.
    */
   get wayToPrimary(): ProcessId | undefined {
     const { election, refusals, refusedBy } = this.#state;
@@ -154,22 +155,24 @@ export class Replica<E extends ReplicatedEntity<E>> {
     return this.#state.copy?.owners;
   }
   /**
-   * The writer id for commits made here now. It is new for every term and fork, and 0 without
-   * either.
+   * The writer id for commits made here now. Every term as primary and every period of serving
+   * without a majority gets a new id. At other times it is 0.
    */
   get writer(): WriterId {
     const { degraded, fork, leadership } = this.#state;
     return (degraded !== undefined ? fork?.writer : leadership?.writer) ?? 0;
   }
   /**
-   * The highest sequence number that `writer` used on entities that were since reaped. New entities
-   * must continue above it.
+   * The highest sequence number that the current writer id used on entities that have since been
+   * permanently removed. New entities must start above it, so that no number is reused.
    */
   get usedUp(): number {
     const { degraded, leadership } = this.#state;
     return degraded === undefined ? (leadership?.usedUp ?? 0) : 0;
   }
-  /** Protected calls that expire before this cluster time, in milliseconds, are refused as late. */
+  /**
+   * Deduplicated calls that expire before this cluster time, in milliseconds, are refused as late.
+   */
   get watermark(): number {
     return this.#state.copy?.calls.watermark.time ?? 0;
   }
@@ -178,15 +181,15 @@ export class Replica<E extends ReplicatedEntity<E>> {
     return this.#state.copy?.calls.committed ?? 0;
   }
   /**
-   * The newest delivery deadline, committed or not. No primary has extended an outbox delivery
-   * beyond this cluster time (rule H9).
+   * The newest delivery deadline, committed or not. No primary has extended the expiry of an outbox
+   * call beyond this cluster time (rule H9).
    */
   get deliveryDeadline(): number {
     return this.#state.copy?.calls.watermark.deliveryDeadline ?? 0;
   }
   /**
-   * The newest committed delivery deadline: the cluster time to which outbox deliveries may be
-   * extended.
+   * The newest committed delivery deadline, in cluster time. Attempts to deliver outbox calls may
+   * be given an expiry as late as this.
    */
   get committedDeliveryDeadline(): number {
     return this.#state.copy?.calls.committedDeliveryDeadline ?? 0;
@@ -203,8 +206,8 @@ export class Replica<E extends ReplicatedEntity<E>> {
     return this.#state.degraded ?? this.#state.leadership;
   }
   /**
-   * Whether other owners may depend on this copy: an owner set that still counts names this
-   * process, and it has not been dismissed (rule 14).
+   * Whether other owners may depend on this copy. They may while this process is in an owner set
+   * that counts in quorums, until the primary allows it to drop the copy (rule 14).
    */
   get isNeeded(): boolean {
     return this.#state.isNeeded;
@@ -275,9 +278,9 @@ export class Replica<E extends ReplicatedEntity<E>> {
   }
 
   /**
-   * The entity state that handlers and queries run on: a primary's newest state or, in degraded
-   * service, the committed state plus the fork; otherwise `undefined`. With `create`, a missing
-   * entity is returned empty.
+   * The entity state that handlers and queries run on. On a primary, this is the newest state.
+   * While serving without a majority, it is the committed state plus the local unmerged commits.
+   * Otherwise it is `undefined`. With `create`, a missing entity is returned empty.
    */
   tip(name: EntityName, create: boolean): E | undefined {
     const { degraded, fork, copy, leadership } = this.#state;
@@ -309,7 +312,10 @@ export class Replica<E extends ReplicatedEntity<E>> {
     return this.#state.copy?.slots().peek(name)?.committed;
   }
 
-  /** The entity's known-committed state, for a brief read. A packed entity stays packed. */
+  /**
+   * The entity's known-committed state, for a brief read. An idle entity that is stored as bytes
+   * remains stored that way.
+   */
   glance(name: EntityName): E | undefined {
     return this.#state.copy?.glance(name);
   }
@@ -332,8 +338,8 @@ export class Replica<E extends ReplicatedEntity<E>> {
   }
 
   /**
-   * The known-committed state of every entity that is not packed. Packed entities have no pending
-   * work.
+   * The known-committed state of every entity, except idle ones that are stored as bytes. Those
+   * have no pending work.
    */
   awakeEntities(): Iterable<E> {
     return this.#state.copy?.awake() ?? [];
@@ -419,8 +425,8 @@ export class Replica<E extends ReplicatedEntity<E>> {
   }
 
   /**
-   * Handles a follower's acknowledgment of `held`. If there are no effects, `nextTickAt` has not
-   * moved earlier.
+   * Handles a follower's acknowledgment that it holds the log up to `held`. If no effects are
+   * returned, `nextTickAt` has not moved earlier, so the caller need not reset its timer.
    */
   acknowledged(from: ProcessId, held: LogPosition, now: number): Effects {
     const s = this.#state;
@@ -440,8 +446,8 @@ export class Replica<E extends ReplicatedEntity<E>> {
   }
 
   /**
-   * The entity's slot, for prefetching into the CPU cache; `undefined` if the entity is missing or
-   * packed.
+   * The entity's slot, for prefetching into the CPU cache; `undefined` if the entity is missing, or
+   * is idle and stored as bytes.
    */
   peek(name: EntityName): Slot<E> | undefined {
     return this.#state.copy?.peek(name);
@@ -552,9 +558,9 @@ export class Replica<E extends ReplicatedEntity<E>> {
   }
 
   /**
-   * A primary's periodic cleanup of expired call records and deleted entities. Entities are reaped
-   * only while all owners are up to date, as lagging ones would then need a full image. It costs a
-   * pass over the entities.
+   * A primary's periodic cleanup of expired call records and deleted entities. Entities are removed
+   * only while all owners are up to date, because an owner that missed a removal would need a full
+   * snapshot. It costs a pass over the entities.
    */
   forget(what: Forgetting, now: number): Effects {
     const s = this.#state;

@@ -11,7 +11,8 @@ export interface ReplicatedEntity<Self> {
   /** A checksum of at most 53 bits, which is equal for entities with equal sets of commits. */
   readonly digest: number;
   /**
-   * A hash of the entity's contents. It is equal whenever `digest` is, unless there is a defect.
+   * A hash of the entity's contents. Copies with the same `digest` have the same hash, unless there
+   * is a bug.
    * @param watermark records of calls that expired before this time are left out
    */
   stateHash(watermark: number): number;
@@ -35,8 +36,9 @@ export interface ReplicatedEntity<Self> {
   /** Merges a whole encoded entity into this one (rule 20). Returns false if that added nothing. */
   join(image: Uint8Array): boolean;
   /**
-   * Rewrites the delta of a fork's commit if the data that it changed has since been replaced;
-   * `undefined` if it fits as it is. Only primaries and forks call this, never followers.
+   * Adapts a commit that was made without a majority, if the data that it changed has since been
+   * replaced. Returns the rewritten delta, or `undefined` if the commit applies as it is. Only
+   * primaries and replicas serving without a majority call this, never followers.
    */
   refit(commit: Commit): Uint8Array | undefined;
   includes(writer: WriterId, sequence: number): boolean;

@@ -1,6 +1,9 @@
 /** The timeouts and backoff factors of replication. No safety rule depends on any of them. */
 export const timing = {
-  /** How long a candidate or primary waits for a majority before it serves degraded (rule 15). */
+  /**
+   * How long a candidate or primary waits for a majority before it starts serving calls without one
+   * (rule 15).
+   */
   takeoverWaitMs: 500,
   /**
    * How long an answer waits for replication that makes no progress, before it becomes
@@ -24,8 +27,8 @@ export const timing = {
   /** How long a process delays its election for each reachable owner before it in table order. */
   rankDelayMs: 1000,
   /**
-   * How long after becoming an owner, or after handing over, the preferred owner gets the primary
-   * role back.
+   * How long the preferred primary waits to be given the primary role, counted from when it became
+   * an owner or handed the role away.
    */
   homeAfterMs: 30_000,
   /**
@@ -43,18 +46,18 @@ export const timing = {
   /** How long a removed owner keeps its copy after the primary has dismissed it (rule 14). */
   retentionMs: 60_000,
   /**
-   * How long a removed owner waits for its dismissal before asking who leads. The wait doubles each
-   * time.
+   * How long a removed owner waits for permission to drop its copy before asking who the primary
+   * is. The wait doubles each time.
    */
   dismissalMs: 1000,
   /**
-   * After a majority crashed, how long a restarted owner waits for the others' disks, which may
-   * hold more of the writes answered from memory.
+   * After a majority crashed, how long a restarted owner waits for the other owners' disks. Writes
+   * that were acknowledged before being synced may have reached only those disks.
    */
   missingDisksMs: 2000,
   /**
-   * Elections after a majority crashed get this many times longer, because many partitions wait for
-   * the same disks.
+   * The factor by which election timeouts grow in a leap, the recovery election after a majority
+   * crashed. It takes longer because many partitions wait for the same disks.
    */
   leapPatience: 4,
   /** The base timeout after which a follower that acknowledges nothing is sent a snapshot. */
@@ -64,7 +67,10 @@ export const timing = {
    * of their base delay.
    */
   resyncGrowthMax: 16,
-  /** The delay before a fork's unconfirmed commits are sent to the primary again. */
+  /**
+   * The delay before commits that were made without a majority are sent to the primary again, if it
+   * has not confirmed merging them.
+   */
   forkRetryMs: 1000,
   /**
    * How long the primary waits for a delta to carry the committed position, before announcing it
@@ -87,7 +93,10 @@ export const limits = {
   logEntries: 65_536,
   forkCommits: 10_000,
   forkBytes: 16 * 1024 * 1024,
-  /** The maximum number of commits in one `forked` message. */
+  /**
+   * The maximum number of commits in one `forked` message, which sends the primary commits that
+   * were made without a majority.
+   */
   forkChunkCommits: 256,
   forkChunkBytes: 1024 * 1024,
   /**
@@ -108,8 +117,8 @@ export const limits = {
    */
   reaped: 256,
   /**
-   * How many entities a partition packs per round (about a millisecond), or an eighth of them if
-   * that is more.
+   * How many idle entities a partition encodes as bytes per round, to save memory. This many take
+   * about a millisecond. The limit rises to an eighth of its entities if that is more.
    */
   passivated: 128,
   /**
@@ -117,6 +126,9 @@ export const limits = {
    * same limit.
    */
   previousOwners: 8,
-  /** How many recent terms a copy remembers as possible bases for a partial image. */
+  /**
+   * How many recent terms a copy remembers. A follower whose copy is from one of them can be sent
+   * an incremental snapshot instead of a full one.
+   */
   lineage: 4,
 } as const;

@@ -7,8 +7,9 @@ import { assert } from "../model/assert.ts";
 import type { PartitionId } from "../model/ids.ts";
 
 /**
- * The default number of partitions. Fewer are faster on a few nodes, but the default must not
- * change: a running client refuses a node that has come back with another number.
+ * The default number of partitions. A small cluster would be faster with fewer, but the default
+ * must not change, because running clients would refuse a node that restarts with a different
+ * count.
  */
 export const defaultPartitionCount = 1024;
 

@@ -19,13 +19,14 @@ import { noneTried } from "./target.ts";
 import { UnsettledCalls, type UnsettledCall } from "./unsettled-calls.ts";
 
 /**
- * The fields that the call engine needs on each call. Its linked lists run through the driver's own
- * objects, so a call is one allocation. @typeParam Target how the driver names a node
+ * The fields that the call engine needs on each call. The engine's user (a client or a node) puts
+ * them on its own call objects, including the linked-list pointers, so a call takes one allocation.
+ * @typeParam Target the type by which that user identifies a node
  */
 export interface Call<Self, Target> extends UnsettledCall<Self> {
   /**
-   * The call's sequence number for deduplication, from `nextNumber`; 0 if the call is unprotected
-   * or was given its identity elsewhere.
+   * The call's sequence number for deduplication, from `nextNumber`. It is 0 if the call is not
+   * deduplicated, or was not numbered by this engine.
    */
   readonly number: number;
   /** Whether the call is sent only after the earlier ordered calls to its entity have ended. */
@@ -67,7 +68,10 @@ export class CallEngine<C extends Call<C, Target>, Target> {
     this.#policy = new RetryPolicy(random, this.#budget);
   }
 
-  /** Allocates the sequence number of the next call. A number that is never used blocks nothing. */
+  /**
+   * Allocates the sequence number of the next call. It is harmless to leave a number unused,
+   * because nothing waits for gaps to be filled.
+   */
   nextNumber(): number {
     return ++this.#lastNumber;
   }

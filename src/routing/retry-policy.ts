@@ -63,13 +63,13 @@ export interface CallProgress {
    */
   mayHaveBegun: boolean;
   /**
-   * Whether the caller has agreed to degraded service. If so, every later answer is reported as
-   * degraded (rule 16).
+   * Whether the caller has agreed to degraded service, which runs the call without a majority of
+   * the owners. If so, every later answer is reported as degraded.
    */
   degradedAllowed: boolean;
   /**
-   * Whether an offer of degraded service was already passed over to try another owner. That happens
-   * only once per call.
+   * Whether the caller has already declined a node's offer to run the call without a majority, in
+   * order to try another owner. It does so only once per call.
    */
   wasOffered: boolean;
   /**
@@ -184,8 +184,8 @@ export class RetryPolicy {
 
   /**
    * Handles a call that was refused as expired. It may be resent with a later expiry, unless its
-   * handler may have started: the calls that the handler made are remembered only until the
-   * original expiry.
+   * handler may have started. The calls that the handler made are deduplicated only until the
+   * original expiry, so a later run could repeat them.
    */
   #late(call: CallProgress, end: AttemptEnd): Decision {
     if (call.mayHaveBegun) call.mayHaveRun = true;
@@ -197,7 +197,8 @@ export class RetryPolicy {
   }
 
   /**
-   * Handles an offer of degraded service. Another owner is tried first, as it may reach a majority.
+   * Handles a node's offer to run the call in degraded mode, without a majority. Another owner is
+   * tried first, as that one may reach a majority.
    */
   #offered(call: CallProgress, end: AttemptEnd): Decision {
     if (!call.wasOffered && end.othersLeft && call.attemptsAtOnce < maxAttemptsAtOnce) {

@@ -44,9 +44,9 @@ export function chooseReader(
 }
 
 /**
- * Returns the routing table slot of the best untried owner: healthy ones in table order, then
- * demoted ones. Returns -1 if none is left; then any linked node can forward the call, or the
- * caller waits.
+ * Returns the routing table slot of the best untried owner. Healthy owners come first, in table
+ * order, followed by those that are slow or leaving. Returns -1 if none is left; then any linked
+ * node can forward the call, or the caller waits.
  */
 export function chooseTarget(
   table: RoutingTable,

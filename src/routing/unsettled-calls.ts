@@ -35,8 +35,8 @@ export interface UnsettledCall<Call> {
 }
 
 /**
- * The size of the hash table, a power of two. At a client's limit of calls in flight, chains
- * average 64 entries.
+ * The size of the hash table, a power of two. When a client has the maximum number of calls in
+ * flight, a bucket holds 64 entries on average.
  */
 const bucketCount = 4_096;
 

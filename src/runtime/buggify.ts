@@ -8,7 +8,8 @@ import type { ReplicationMessage } from "../wire/replication-messages.ts";
 
 export interface Buggify {
   /**
-   * The cluster format that nodes start in, as if they had replaced nodes of an earlier release.
+   * The data format version that nodes start with, which simulates a cluster upgraded from an
+   * earlier release.
    */
   readonly format?: 8 | 9 | undefined;
   /** The rules that keep partitions away from a node that restarts too often. */
@@ -27,15 +28,24 @@ export interface Buggify {
    */
   readonly watermarkLagMs?: number | undefined;
   /**
-   * Overrides how long after its commit an outbox call may be delivered, before a majority must
-   * extend the delivery deadline.
+   * Overrides the time after its commit within which an outbox call may be delivered. After that, a
+   * majority of the owners must extend the deadline.
    */
   readonly deliveryWindowMs?: number | undefined;
-  /** An entity retires its ended terms once it refers to this many terms. */
+  /**
+   * The writers of past leadership terms are removed from an entity's version vector once it has
+   * this many of them.
+   */
   readonly retireAt?: number | undefined;
-  /** A short text starts a fresh document once its history reaches this size. */
+  /**
+   * A collaborative text's edit history is discarded once its stored size exceeds three times its
+   * content plus this many bytes.
+   */
   readonly historyBytes?: number | undefined;
-  /** Targets are notified of settled sends once this many senders have finished. */
+  /**
+   * The batch size of the notices that tell a recipient which `ctx.send` calls are finished. It is
+   * notified as soon as this many of its senders have finished calls.
+   */
   readonly settledMin?: number | undefined;
   /** The maximum number of event deliveries in an entity's outbox, per subscribing function. */
   readonly eventWindow?: number | undefined;

@@ -26,8 +26,8 @@ import type { TurnServices } from "./turns/turn-services.ts";
 import type { Turns } from "./turns/turns.ts";
 
 /**
- * A factory that is called once for each node, and returns hooks and whatever other code needs of the
- * feature.
+ * A factory that creates a feature (a runtime plug-in), once for each node. It returns the
+ * feature's hooks, plus any members that the feature offers to other code.
  */
 export type Feature<T extends Hooks = Hooks> = (runtime: Runtime, options: FeatureOptions) => T;
 
@@ -40,7 +40,10 @@ export interface Runtime extends TurnServices {
   readonly boot: BootId;
   /** The boot id of the last process that used this node's data folder, if any. */
   readonly previousBoot: BootId | undefined;
-  /** The cluster's time in milliseconds, like `ctx.now`: later primaries agree on it. */
+  /**
+   * Returns the cluster's time in milliseconds, like `ctx.now`. All nodes share this clock, so a
+   * time stays meaningful after the primary changes.
+   */
   readonly clusterNow: () => number;
   /** Schedules delayed work. Its jobs are canceled when the node stops. */
   readonly scheduler: Scheduler;
@@ -66,15 +69,16 @@ export interface Runtime extends TurnServices {
   /** Sends requests to a particular node. */
   readonly requests: Pick<NodeRequests, "peers" | "ask">;
   /**
-   * The token with which a client is admitted by linked nodes as a node (the principal `ofNodes`).
+   * A token that lets a client connection act as this node. Peers that are linked to this node
+   * accept it, and grant the permissions of a node (the principal `ofNodes`).
    */
   readonly ownToken: string;
   readonly operations: Pick<Operations, "isForClients" | "authorize">;
   readonly routes: Pick<Routes, "primaryOf" | "partitionCount">;
   readonly cluster: Pick<ClusterDriver, "members">;
   /**
-   * The cluster's format, which limits what may be stored and sent while older nodes may be
-   * members.
+   * The cluster's format version. It restricts what may be stored and sent, so that members running
+   * an older release can still read it.
    */
   readonly format: Pick<ClusterFormat, "current" | "require" | "speaks">;
   readonly clients: Pick<ClientSessions, "isConnected" | "push" | "hasRoom">;

@@ -47,11 +47,14 @@ export type AroundHandler = <A>(
 
 interface Callbacks {
   /**
-   * Decides whether and how a new turn runs, before it gets its draft. The first hook that returns
-   * a verdict wins.
+   * Decides whether and how a new turn (one run of a handler) proceeds, before it gets its mutable
+   * draft of the state. The first hook that returns a verdict wins.
    */
   readonly admit: (turn: Turn, entity: Entity, isFork: boolean) => Admission | undefined;
-  /** Called before the handler, once the turn has its draft. An exception fails the turn. */
+  /**
+   * Called before the handler, once its mutable draft of the state exists. An exception fails the
+   * call.
+   */
   readonly beforeHandler: (turn: Turn, entity: Entity) => void;
   /**
    * Called after the handler has returned, while the draft can still be changed. Queries skip this
@@ -76,9 +79,9 @@ interface Callbacks {
   /** Called when the visible state of an entity that this node serves has changed. */
   readonly onCommit: (partition: PartitionId, entity: Entity, cause: CommitCause) => void;
   /**
-   * Called when this node's role in a partition, its copy of the partition or the function
-   * definitions have changed. If the node leads the partition, `onCommit` follows for each entity
-   * that is not packed.
+   * Called after a change to this node's role in a partition, to its copy of the partition, or to
+   * the function definitions. If the node leads the partition, `onCommit` is then called for each
+   * entity, except idle ones that are stored as bytes.
    */
   readonly onPartition: (partition: PartitionId, leads: boolean) => void;
   readonly onNode: (event: NodeChange) => void;
@@ -87,7 +90,10 @@ interface Callbacks {
    * feature that ignores the argument delays every goal, which is the safe default.
    */
   readonly pendingWork: (goal: Goal) => string | undefined;
-  /** Why an idle node must not sleep after all. Unlike pending work, this is logged as a warning. */
+  /**
+   * Returns a reason why an otherwise idle node must not exit, if there is one. Unlike the result
+   * of `pendingWork`, it is logged as a warning.
+   */
   readonly reasonToStay: () => string | undefined;
   /**
    * Does the feature's last work after the node has stopped. The shutdown waits for it, so it must
@@ -120,22 +126,31 @@ interface Callbacks {
 export type Goal =
   /** Nothing is running that a shutdown, or a jump of a test's clock, would interrupt. */
   | "leave"
-  /** The node is unused and may exit. The scheduler's jobs do not count: the node is woken for them. */
+  /**
+   * The node is idle and may exit. Scheduled jobs do not prevent this, because the node is started
+   * again when they are due.
+   */
   | "sleep"
   /** Nothing is due now, so `cluster.settled()` may resolve. */
   | "settle"
-  /** Nothing is scheduled for later either, so a simulation may judge the final state. */
+  /** No work is due now or scheduled for later, so a simulation may check the final state. */
   | "quiesce";
 
 export interface FeatureMetric {
-  /** The name without `latticework_`. One that ends in `_total` is a counter, any other a gauge. */
+  /**
+   * The metric's name without the prefix `latticework_`. A name that ends in `_total` makes it a
+   * counter; otherwise it is a gauge.
+   */
   readonly name: string;
   readonly help: string;
   /** One value for the node, or one for each function name. */
   readonly value: number | ReadonlyMap<string, number>;
 }
 
-/** The usage that a part of a task, or a computation in a thread, bills to a principal. */
+/**
+ * Resource usage outside a handler that is billed to a principal. It comes from part of a
+ * background task, or from a computation in a worker thread.
+ */
 export interface Charge {
   readonly address: EntityAddress;
   readonly principal: string;
@@ -151,8 +166,9 @@ export type Admission =
   | Prelude;
 
 /**
- * The verdict that another turn of the entity must run first. The waiting turn is then admitted
- * again, with `hadPrelude`.
+ * A result of the `admit` hook that makes a turn (one run of a handler) wait while another turn
+ * runs first on the same entity. The waiting turn then goes through `admit` again, with
+ * `hadPrelude` set.
  */
 export interface Prelude {
   readonly type: "prelude";
@@ -164,7 +180,10 @@ export interface Prelude {
 export type CommitCause =
   /** A majority holds the change, and this node leads the entity. */
   | "commit"
-  /** The change was made without a majority: show it, but do not act on it. */
+  /**
+   * The change was made on a fork, a copy that accepts writes without a majority. It may be shown
+   * to readers, but must not trigger side effects.
+   */
   | "fork"
   /** Nothing has changed, but this node has begun to lead the entity. */
   | "takeover";
@@ -180,7 +199,10 @@ type NodeChange =
   | { readonly type: "reloaded"; readonly releasedAt?: number | undefined }
   /** The cluster's clock has jumped. The scheduler has already adjusted its timer. */
   | { readonly type: "clock-set" }
-  /** The node `node` uses `share` of its memory, and needs room in the partitions that it owns. */
+  /**
+   * The node `node` is short of memory, so space should be freed in the partitions that it owns.
+   * `share` is the fraction of its memory in use.
+   */
   | { readonly type: "memory-short"; readonly node: NodeId; readonly share: number }
   /** This node has enough free memory after a garbage collection. */
   | { readonly type: "memory-ample" };
@@ -245,7 +267,10 @@ export class HookLists {
     }
   }
 
-  /** Describes the first work of any feature that keeps the node from `goal`. */
+  /**
+   * Describes the first pending work of any feature that keeps the node from reaching `goal`.
+   * Returns `undefined` if there is none.
+   */
   workBefore(goal: Goal): string | undefined {
     for (const pendingWork of this.pendingWork) {
       const work = pendingWork(goal);

@@ -22,7 +22,7 @@ export type InternalOperation = (TurnOperation | KeyOperation | NodeOperation) &
   readonly authorize?: (call: NamedCall, principal: Principal) => void;
 };
 
-/** An internal operation that runs as a turn of its entity. */
+/** An internal operation that is queued and run on its entity like a handler call (a turn). */
 export interface TurnOperation {
   readonly runsOn: "turn";
   /** Whether the operation's name is followed by a handler's name, as in `(on)add`. */
@@ -34,7 +34,10 @@ export interface TurnOperation {
   readonly resolve: (request: TurnRequest) => RegisteredOperation;
 }
 
-/** An internal operation that runs on the node that serves its key, but not as a turn. */
+/**
+ * An internal operation that runs on the node that serves its key, but outside the key's queue of
+ * handler calls.
+ */
 interface KeyOperation {
   readonly runsOn: "key";
   /** Serves a call and answers `origin`. Returns the call if it is still running. */
@@ -55,8 +58,9 @@ interface NodeOperation {
 export type NamedCall = Pick<CallMessage, "functionName" | "key" | "operation" | "input">;
 
 /**
- * The name of a request between nodes. It is a plain string whose type also carries the request's input
- * and answer, so that the compiler checks `NodeRequests.ask` against `answering`.
+ * The name of a request between nodes. At run time it is a plain string. Its type also carries the
+ * input and answer types, so the compiler checks that the sender (`NodeRequests.ask`) and the
+ * responder (`answering`) agree.
  */
 export type RequestName<Input, Answer> = string & { readonly signature?: (input: Input) => Answer };
 
@@ -71,7 +75,10 @@ export interface NodeRequest<Input = unknown> {
   readonly isWanted: () => boolean;
 }
 
-/** The entry of `Hooks.operations` that answers a request. Only nodes may send it, so its input is not checked. */
+/**
+ * Builds the entry of `Hooks.operations` that answers the named request. Only nodes may send the
+ * request, so its input is not validated.
+ */
 export function answering<Input, Answer>(
   name: RequestName<Input, Answer>,
   respond: (request: NodeRequest<Input>) => NoInfer<Answer | Promise<Answer>>,

@@ -14,13 +14,17 @@ export interface CommitLike {
 
 /** The decoded contents of a delta. */
 export interface CommitBody {
-  /** The life of the entity that the commit applies to: generation × 2, plus 1 if it is deleted. */
+  /**
+   * Identifies which incarnation of the entity the commit applies to, as an entity can be deleted
+   * and recreated. It is the generation × 2, plus 1 if the entity is deleted.
+   */
   readonly incarnation: number;
   readonly hybridTime: HybridTime;
   readonly operations: readonly Operation[];
   /**
-   * Whether this is the writer's first commit on the entity although its sequence is above 1. Lower
-   * numbers may have been used on a reaped entity of the same name.
+   * Whether this is the writer's first commit on the entity although its sequence number is above
+   * 1. The writer skips numbers that it may have used on an earlier, purged entity of the same
+   * name.
    */
   readonly begins: boolean;
 }

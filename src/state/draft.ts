@@ -65,7 +65,8 @@ export interface DraftOptions<S extends Shape> {
   /** The writer id under which the turn's commit is numbered. */
   readonly writer: WriterId;
   /**
-   * The highest sequence number that the writer may have used on a reaped entity of the same name.
+   * The highest sequence number that the writer may have used for an earlier, garbage-collected
+   * entity of the same name. Numbering continues after it, so that no number is reused.
    * @default 0
    */
   readonly usedUp?: number;
@@ -78,15 +79,18 @@ export interface DraftOptions<S extends Shape> {
    */
   readonly hasExpired?: boolean;
   /**
-   * The version of the user code that runs. Internal turns omit it and leave the state's version
-   * alone.
+   * The version of the user code that this turn runs. Turns that the system runs for itself omit
+   * it, and do not change the code version recorded in the state.
    */
   readonly code?: Code | undefined;
 }
 
 /** The thresholds for the cleanup that commits perform to keep long-lived entities small. */
 export interface Upkeep extends HistoryRule {
-  /** The writers of ended terms are retired once the version vector has this many of them. */
+  /**
+   * The writer ids of past primary terms are removed (retired) from the version vector once it has
+   * this many of them.
+   */
   readonly retireAt: number;
 }
 
@@ -105,7 +109,10 @@ const versionPath = [versionField];
 const gathered = new OperationList();
 
 export class Draft<S extends Shape = Shape> {
-  /** Whether editors may have the document open, in which case the commit keeps its history. */
+  /**
+   * Whether editing clients may have the entity's document open. If so, the commit keeps the
+   * document's edit history.
+   */
   hasEditors = false;
   readonly #scope: Scope;
   #hybridTime: HybridTime;
@@ -260,7 +267,10 @@ export class Draft<S extends Shape = Shape> {
     return (this.#taskRecords ??= new TaskRecords(() => this.#scope.committed(taskRecordsField)));
   }
 
-  /** The entities whose events this entity follows, as a map from entity name to token. */
+  /**
+   * This entity's event subscriptions, as a map from the name of each followed entity to the
+   * subscription's unique token.
+   */
   get followed(): ElementsDraft {
     this.#scope.checkReadable();
     this.#followed ??= new ElementsDraft(
@@ -348,7 +358,10 @@ export class Draft<S extends Shape = Shape> {
     this.#record = call;
   }
 
-  /** Lets the dedupe records of a caller's calls numbered under `below` expire by `until`. */
+  /**
+   * Makes a caller's deduplication records expire no later than `ended.until`, for all its calls
+   * with numbers less than `ended.below`.
+   */
   endCalls(ended: Omit<EndOperation, "type">): void {
     this.#openEnvelope().endCalls(ended);
   }
@@ -379,13 +392,17 @@ export class Draft<S extends Shape = Shape> {
     return this.#scope.entity.outbox;
   }
 
-  /** Discards a refused send that was kept for inspection. Returns false if there is none. */
+  /**
+   * Discards an outgoing call that its target refused and that was kept for inspection. Returns
+   * false if there is none with this id.
+   */
   discardFailed(id: SendId): boolean {
     return this.#openEnvelope().discard(id) !== undefined;
   }
 
   /**
-   * Moves a refused send back into the outbox. Returns false if there is none.
+   * Moves an outgoing call that its target refused back into the outbox. Returns false if there is
+   * none with this id.
    * @throws LatticeError `overloaded` if the outbox is full
    */
   resendFailed(id: SendId): boolean {
@@ -396,7 +413,7 @@ export class Draft<S extends Shape = Shape> {
     return true;
   }
 
-  /** Deletes the entity; later writes of the turn start its next generation. */
+  /** Deletes the entity. Later writes in the same turn recreate it from empty state. */
   delete(): void {
     this.#scope.checkReadable();
     this.#scope.isBlank = true;
@@ -412,8 +429,8 @@ export class Draft<S extends Shape = Shape> {
 
   /**
    * Replaces the entity's state and timers with an imported state, unless the entity was changed
-   * more recently. Without `before`, the commit takes the imported timestamp, so that a newer
-   * import still wins.
+   * more recently. If `before` is 0, the commit uses the imported state's timestamp rather than the
+   * current time, so that a newer state can still be imported afterwards.
    * @param before an entity last changed before this time is always replaced; 0 disables this
    * @param isDryRun only reports what would happen
    */
@@ -539,8 +556,9 @@ export class Draft<S extends Shape = Shape> {
   }
 
   /**
-   * Whether the turn emits events without deleting the entity. Such a turn renews the expiry, or
-   * the events of a key that only emits would never expire.
+   * Whether the turn emits events without deleting the entity. Such a turn renews the expiry, as a
+   * write does. Otherwise an entity that only emits events would never get an expiry time, and its
+   * events would never expire.
    */
   get #emitsAndStays(): boolean {
     return (
@@ -560,7 +578,8 @@ export class Draft<S extends Shape = Shape> {
   }
 
   /**
-   * Records the code's version in the state, if the code is older than the state or migrates it.
+   * Updates the code version recorded in the state. It is raised when code with migrations creates
+   * or migrates the state, and lowered when older code writes to it.
    */
   #collectVersion(): void {
     if (this.#code === undefined) return;
@@ -613,8 +632,9 @@ export class Draft<S extends Shape = Shape> {
   }
 
   /**
-   * Adds the operation that retires old writers, if it is due. It must come last, because the other
-   * operations still refer to those writers.
+   * Adds the operation that removes old writer ids from the version vector, once there are
+   * `retireAt` of them. It must come last in the commit, because the other operations still refer
+   * to those writers.
    */
   #collectRetirement(retireAt: number): void {
     const { entity, writer } = this.#scope;

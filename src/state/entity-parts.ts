@@ -15,7 +15,8 @@ import type { Postponed } from "./postponed.ts";
 /** The parts of an entity that its encoded form contains. */
 export interface StoredParts {
   /**
-   * The entity's generation × 2, plus 1 if it is deleted. In a merge, the higher incarnation wins.
+   * The entity's generation (which rises each time it is recreated) × 2, plus 1 if it is deleted.
+   * In a merge, the higher incarnation wins.
    */
   incarnation: number;
   /** The timestamp of the entity's newest commit. */

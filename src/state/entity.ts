@@ -1,13 +1,13 @@
 /**
- * One entity: the replicated state of one key of one function, including its envelope. It is
- * self-describing: applying, merging, encoding and hashing need no function definition, so owners
- * can hold entities of functions that they do not know.
+ * One entity: the replicated state of one key of one function, with its dedupe table, outbox and
+ * event feed. Applying, merging, encoding and hashing need no function definition, so owners can
+ * hold entities of functions that they do not know.
  *
  * State is a function of the *set* of commits that were applied (`README.md`, "Laws"):
  *
- * - each commit is one dot (writer, sequence), and its operations list what they had seen;
- * - contents belong to one generation; (generation, dead) is ordered lexicographically; the higher
- *   one wins and starts empty, so a delete beats concurrent changes;
+ * - each commit has an id (writer, sequence), and its operations list the commits they had seen;
+ * - contents belong to one generation, or life, of the entity. The lexicographically higher pair
+ *   (generation, dead) wins and starts empty, so a delete beats concurrent changes;
  * - dedupe table, outbox and feed survive deletes, because they are about calls, not contents.
  */
 import { hash53 } from "../codec/hash53.ts";
@@ -39,7 +39,7 @@ import { timersIn, type EntityTimer } from "./envelope/timers.ts";
 
 const noOutbox = new Outbox();
 const noDedupe = new DedupeTable();
-/** Estimated bytes of an entity that holds nothing. */
+/** The estimated fixed overhead of an entity in bytes, which is the size of an empty one. */
 const envelopeBytes = 64;
 /** The largest state that is kept encoded in memory. Larger ones gain little and decode slowly. */
 const packedBytesMax = 512;
@@ -79,8 +79,8 @@ export class Entity implements EntityParts {
 
   /**
    * Creates an empty entity.
-   * @param incarnation the incarnation of its first commit, which must exceed that of any reaped
-   *   entity of the same name
+   * @param incarnation the incarnation number of its first commit, which must exceed that of any
+   *   permanently removed entity of the same name
    */
   static create(name: EntityName, incarnation = 0): Entity {
     return new Entity(name, {
@@ -141,12 +141,13 @@ export class Entity implements EntityParts {
   }
 
   /**
-   * Applies a commit once. One that arrives before its writer's previous one is held back until
-   * that arrives, and does not count as included before.
+   * Applies a commit, ignoring duplicates. A commit that arrives before its writer's previous one
+   * is buffered until the gap is filled, and is not part of the entity until then.
    *
-   * @returns false if it was already known
-   * @throws LatticeError `incompatible` if it cannot be read: then nothing is applied; `overloaded`
-   *   if too many commits wait for earlier ones: then the sender should send a whole copy
+   * @returns false if the commit was already known
+   * @throws LatticeError `incompatible` if it cannot be decoded, in which case nothing is applied;
+   *   `overloaded` if too many commits are buffered, in which case the sender should send a whole
+   *   copy
    */
   apply(commit: CommitLike): boolean {
     assert(commit.entity === this.name, "a commit goes to its own entity");
@@ -164,8 +165,9 @@ export class Entity implements EntityParts {
   }
 
   /**
-   * Rewrites a fork's commit whose document has since been replaced, so that it edits the current
-   * one. Returns the new delta, or `undefined` if the commit is to be applied unchanged.
+   * Rewrites a commit made in degraded service if the document that it edits has since been
+   * replaced, so that it edits the current document. Returns the new delta, or `undefined` if the
+   * commit is to be applied unchanged.
    */
   refit(commit: CommitLike & { readonly kind?: string }): Uint8Array | undefined {
     if (commit.kind === "whole") return refittedCopy(this, commit);
@@ -180,7 +182,8 @@ export class Entity implements EntityParts {
 
   /**
    * Merges in an encoded copy from a separately bootstrapped cluster, and returns whether it had
-   * anything new. More such copies may follow, so the entity stops retiring writers.
+   * anything new. The entity then stops pruning old writers from its version vector, because
+   * further copies from that cluster may refer to them.
    * @throws LatticeError `incompatible` if `image` was not made by `encode`
    */
   join(image: Uint8Array): boolean {
@@ -192,25 +195,33 @@ export class Entity implements EntityParts {
     return this.digest !== before;
   }
 
-  /** A new copy of the entity's version vector, which omits retired writers. */
+  /**
+   * A new copy of the entity's version vector. Old writers that have been pruned are not listed.
+   */
   get vector(): VersionVector {
     return this.context.toMap();
   }
 
-  /** Whether the entity includes a commit. Also true if its writer may have been retired. */
+  /**
+   * Whether the entity includes a commit. Also true if the commit's writer may have been pruned
+   * from the version vector.
+   */
   includes(writer: WriterId, sequence: number): boolean {
     return this.context.includes(writer, sequence);
   }
 
   /**
    * The sequence number of the latest commit by `writer` that this entity includes; 0 if there is
-   * none or the writer is retired.
+   * none, or the writer was pruned from the version vector.
    */
   sequenceOf(writer: WriterId): number {
     return this.context.get(writer);
   }
 
-  /** A hash of the entity's name, incarnation, version vector and retired writers. */
+  /**
+   * A hash of the entity's name, incarnation and version vector, including the writers pruned from
+   * that vector.
+   */
   get digest(): number {
     const { pairs, past } = this.context;
     return entityDigest(this.name, this.incarnation, pairs, past?.digest);
@@ -237,7 +248,8 @@ export class Entity implements EntityParts {
   }
 
   /**
-   * The estimated size of the call records kept for retries, not counting a single short result.
+   * The estimated size of the call records kept to deduplicate retries. It is 0 if there is only
+   * one record and its result is short.
    */
   get retryBytes(): number {
     return this.dedupeIfAny?.bytes ?? 0;
@@ -366,7 +378,7 @@ export class Entity implements EntityParts {
     return this.dedupeIfAny ?? noDedupe;
   }
 
-  /** A read-only view of the entity's pending and refused sends. */
+  /** A read-only view of the entity's outgoing calls, both pending and permanently refused. */
   get outbox(): Pick<Outbox, "entries" | "failed" | "failures" | "bytes" | "get"> {
     return this.outboxIfAny ?? noOutbox;
   }
@@ -377,7 +389,10 @@ export class Entity implements EntityParts {
   }
 }
 
-/** Holds a commit back until its predecessors are present. @returns false if it is already held */
+/**
+ * Buffers a commit until its predecessors have arrived.
+ * @returns false if it is already buffered
+ */
 function hold(parts: EntityParts, commit: StateCommit): boolean {
   parts.postponed ??= new Postponed();
   return parts.postponed.hold(commit);

@@ -1,9 +1,10 @@
 /**
- * What each operation does to an entity. Contents change only if the commit belongs to the present
- * generation and the entity is not deleted; the envelope always changes.
+ * What each operation does to an entity. Its fields change only if the commit belongs to the
+ * current generation and the entity is not deleted. Its call records, outbox and event feed change
+ * regardless.
  *
- * An operation that removes what other writers wrote takes effect, writer by writer, once the
- * commits that it had seen are present; until then that part is deferred.
+ * A removal may refer to other writers' commits that have not arrived yet. For each such writer,
+ * that part of the removal is deferred until they arrive.
  */
 import { unreachable } from "../model/assert.ts";
 import type { EntryFields } from "./crdt/cell-entry.ts";
@@ -80,8 +81,8 @@ function isOfFeed(operation: ContentOperation): operation is FeedOperation {
 }
 
 /**
- * Applies an operation to the event feed. It is never deferred, because only primaries replace
- * anything there, in the order of the stream.
+ * Applies an operation to the event feed. It never has to wait for other commits, because only
+ * primaries overwrite feed entries, and their commits are applied in log order.
  */
 function performOnFeed(parts: EntityParts, commit: StateCommit, operation: FeedOperation): void {
   const feed = (parts.feedIfAny ??= new Contents());

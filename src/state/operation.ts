@@ -35,7 +35,10 @@ export type Operation =
 export interface AddOperation {
   readonly type: "add";
   readonly path: Path;
-  /** The first sequence number of the counter run to add to. The commit's own starts a new run. */
+  /**
+   * Identifies the writer's running total to add to, by the sequence number of the commit that
+   * started it. If that is this commit's number, a new total starts.
+   */
   readonly first: number;
   readonly by: number;
 }
@@ -56,7 +59,10 @@ export interface RemoveOperation {
   readonly floors: readonly Floor[];
 }
 
-/** The amount that a removal subtracts from a counter: what it had seen another writer add. */
+/**
+ * The part of another writer's counter total that a removal had seen. It is subtracted from the
+ * counter, so that only concurrent additions survive.
+ */
 export interface Floor {
   readonly path: Path;
   readonly writer: WriterId;
@@ -64,15 +70,16 @@ export interface Floor {
   readonly total: number;
 }
 
-/** One V1 update of the Yjs document. */
+/** An operation that applies one update, in Yjs's V1 encoding, to the entity's document. */
 export interface TextOperation {
   readonly type: "text";
   readonly update: Uint8Array;
 }
 
 /**
- * Repeats a fork's Yjs update as plain edits, which a primary can apply if the document has been
- * replaced (`documents/refit.ts`). The operation has no effect by itself.
+ * Describes a Yjs update made in degraded service as plain edits. If the document has since been
+ * replaced, the primary applies these edits instead (`documents/refit.ts`). The operation has no
+ * effect by itself.
  */
 export interface EditsOperation {
   readonly type: "edits";
@@ -95,7 +102,10 @@ export interface RecordOperation {
   readonly call: EndedCall;
 }
 
-/** Makes the dedupe records of a caller's calls numbered under `below` expire by `until`. */
+/**
+ * Caps the expiry time at `until` for a caller's dedupe records whose call numbers are less than
+ * `below`.
+ */
 export interface EndOperation {
   readonly type: "end";
   readonly caller: string;
@@ -131,8 +141,9 @@ export interface DiscardOperation {
 }
 
 /**
- * Adds calls that the entity had sent in another cluster. They keep their writers and numbers, by which
- * their targets recognize them. Since format 9.
+ * Adds to the outbox calls that the entity had sent in another cluster. They keep their writer ids
+ * and numbers, so that their targets can recognize duplicates. Requires cluster format version 9 or
+ * later.
  */
 export interface OutboxOperation {
   readonly type: "outbox";

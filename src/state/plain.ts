@@ -10,8 +10,9 @@ import { plainOfNode, recordOf } from "./crdt/plain-node.ts";
 import { stateShape, type FieldShape } from "./drafts/state-shape.ts";
 
 /**
- * An entity's state as a new plain object. A maximum or minimum without a value is omitted. The
- * frozen values of registers, sets and value maps are shared between results.
+ * An entity's state as a new plain object. Fields that track a maximum or minimum are omitted until
+ * they have a value. The frozen values of registers, sets and value maps are shared between
+ * results.
  */
 export function plainOf<S extends Shape>(entity: Entity, shape: S): Plain<S> {
   const { fields } = stateShape(shape);

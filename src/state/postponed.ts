@@ -92,8 +92,8 @@ export class Postponed {
   }
 
   /**
-   * Drops the deferred removals of state, which are obsolete once the entity's generation has
-   * ended.
+   * Drops the deferred operations that remove state. They are obsolete once the entity has been
+   * deleted or recreated.
    */
   dropRemovals(): void {
     this.#deferred = this.#deferred.filter((deferred) => !isRemoval(deferred));

@@ -39,7 +39,8 @@ import type { FieldShape } from "./drafts/state-shape.ts";
 import { loadedYjs } from "./yjs.ts";
 
 /**
- * An entity's values by field key, such as `mc/lines`. Sets are objects indexed by canonical key.
+ * An entity's values by field key, which joins a type tag and the field's name, as in `mc/lines`. A
+ * set is an object keyed by the canonical form of each element.
  */
 export type Fields = Readonly<Record<string, Value>>;
 
@@ -57,13 +58,17 @@ export interface WholeState {
    */
   readonly about?: readonly string[];
   /**
-   * Keeps the entity, with its call records and sends, alive even if the state has no fields.
+   * Whether the entity still exists after the write even if the state has no fields, so that it
+   * keeps its deduplication records and pending sends.
    * @default false
    */
   readonly isAlive?: boolean;
 }
 
-/** An entity's call records, sends and event feed. They keep their ids in another cluster. */
+/**
+ * The bookkeeping stored alongside an entity's state: its deduplication records, outgoing calls and
+ * event feed. These keep their ids when restored into another cluster.
+ */
 export interface WholeEnvelope extends Sends {
   readonly records: readonly EndedCall[];
   /** The entity's event feed as a single field, or an empty object if it has none. */
@@ -71,7 +76,8 @@ export interface WholeEnvelope extends Sends {
 }
 
 /**
- * The result of importing a state: written, or skipped as the entity has the same or a later one.
+ * The result of importing a state. It was either `written`, or skipped because the entity already
+ * has the `same` state or a `later` one.
  */
 export type Adoption = "written" | "same" | "later";
 
@@ -91,8 +97,8 @@ export function wholeEnvelopeOf({ dedupe, outbox, feedIfAny, context }: Entity):
 }
 
 /**
- * The state to write so that `entity` holds `state`, or `same` or `later` if nothing is to be
- * written.
+ * Decides how to import `state` into `entity`. Returns the state to write, `same` if the entity
+ * already holds it, or `later` if the entity has a later change.
  * @param before an entity last changed before this time may always be overwritten
  */
 export function adoptionOf(
@@ -165,7 +171,8 @@ function fieldsOf(
 }
 
 /**
- * Resolves concurrent writes to the expiry or version field. Returns `undefined` for other fields.
+ * Returns the value of the internal expiry or version field, resolving concurrent writes. Returns
+ * `undefined` for other fields.
  */
 function hiddenValue(field: string, node: StateNode, context: CausalVector): Value | undefined {
   if (field === expiryField) return storedExpiryIn(asCell(node)!);

@@ -11,7 +11,7 @@ export interface Group {
   /** The group's encoded records, in chunks that need not end at record boundaries. */
   readonly records: readonly Uint8Array[];
   readonly bytes: number;
-  /** The mark (place in the log) of the group's last record. */
+  /** The sequence number of the last log record in this batch. */
   readonly mark: number;
 }
 

@@ -1,12 +1,12 @@
 /**
- * Decides which segments of the log are still needed, and which partition's image to write next so
- * that the oldest segment can go. A segment is deleted once every partition has a complete, synced
- * image after it.
+ * Decides which segments of the log are still needed, and which partition's image (full snapshot)
+ * to write next so that the oldest segment can go. A segment is deleted once every partition has a
+ * complete, synced image after it.
  *
- * Changes pay for images: each byte of changes earns a budget of about half a byte, which is spent
- * on the partition whose last image is the oldest. Images are thus spread over time, an idle node
- * writes none, and all are rewritten by the time the changes add up to twice the state. With L
- * bytes of images, the log takes at most about 3 × L plus three segments.
+ * Each byte of logged changes adds about half a byte to a budget for writing images. The budget is
+ * spent on the partition whose last image is the oldest. Images are thus spread over time, and an
+ * idle node writes none. All are rewritten by the time the changes add up to twice the size of the
+ * state. With L bytes of images, the log takes at most about 3 × L plus three segments.
  */
 import type { RecordKind } from "./records.ts";
 
@@ -25,8 +25,8 @@ interface Kept {
   /** The segment with the partition's oldest needed record; `undefined` if this log has none. */
   from: Segment | undefined;
   /**
-   * The number of the group in which the partition's newest image began; `nowhere` if this log has
-   * none.
+   * The number of the write batch in which the partition's newest snapshot began; `nowhere` if this
+   * log has no snapshot of it.
    */
   begun: number;
   /** The size of the partition's last complete image. */
@@ -36,8 +36,8 @@ interface Kept {
 }
 
 /**
- * A pending update: once `group` is on disk, the partition needs only the records from group `from`
- * on.
+ * A pending advance of a partition's starting point in the log. Once the write batch `group` is on
+ * disk, the partition needs only the records from batch `from` on.
  */
 interface Unsynced {
   readonly group: number;
@@ -49,12 +49,14 @@ const nowhere = 0;
 const liveFactor = 3;
 const spareSegments = 3;
 /**
- * A small segment counts as at least this fraction of a full one, because files take time to open.
+ * When the log's length is measured, a small segment counts as at least this fraction of a full
+ * one, because each file takes time to open.
  */
 const segmentShareMin = 1 / 64;
 /**
- * When the log is too long, this fraction of a segment may be written as images without waiting for
- * changes to earn the budget.
+ * When the log is too long, the budget for writing snapshots is topped up to this fraction of a
+ * segment. Compaction can then proceed without waiting for new changes, which normally supply that
+ * budget.
  */
 const advanceShare = 1 / 16;
 
@@ -72,7 +74,10 @@ export class Cleaning {
   #isRestarting = false;
   /** The total size of all partitions' last complete images. */
   #imageBytes = 0;
-  /** The budget for writing images, in bytes. Changes add to it, and images use it up. */
+  /**
+   * How many bytes of partition snapshots may be written now. Logging changes adds to this budget,
+   * and writing snapshots uses it up.
+   */
   #earned = 0;
   #lastChange = nowhere;
   /** The partition whose image was started most recently. */
@@ -132,7 +137,10 @@ export class Cleaning {
     this.#isRestarting = false;
   }
 
-  /** Registers a segment file. It replaces the last one if both begin with the same group. */
+  /**
+   * Registers a segment file. It replaces the last registered segment if both begin with the same
+   * batch of records, `firstGroup`.
+   */
   addSegment(firstGroup: number, bytes: number): Segment {
     const last = this.#segments.at(-1);
     if (last?.firstGroup === firstGroup) {
@@ -145,7 +153,8 @@ export class Cleaning {
   }
 
   /**
-   * Registers a partition while the log cannot be written, so that a restarted log gets its image.
+   * Registers a partition while the log cannot be written, so that the replacement log will include
+   * a snapshot of that partition.
    */
   know(partition: number): void {
     if (!this.#kept.has(partition)) this.#keep(partition);
@@ -228,8 +237,9 @@ export class Cleaning {
   }
 
   /**
-   * Starts an image, and charges the size of the partition's previous one to the budget. Earlier
-   * debt is dropped, so unrequested images do not add up.
+   * Notes the start of a partition's snapshot, and deducts the previous snapshot's size from the
+   * write budget as an estimate. A negative budget is first reset to zero, so that snapshots which
+   * compaction did not request cannot pile up debt.
    */
   #begin(kept: Kept, bytes: number, group: number): void {
     this.#earned = Math.max(this.#earned, 0) - kept.bytes;
@@ -245,8 +255,9 @@ export class Cleaning {
   }
 
   /**
-   * Completes an image, and corrects the budget by its real size. An image that shrank earns a
-   * bonus, as the other partitions have probably shrunk too.
+   * Notes the end of a partition's snapshot, and corrects the write budget now that its real size
+   * is known. If it shrank, the budget gets a bonus: the other partitions have probably shrunk too,
+   * so rewriting them sooner frees space.
    */
   #end(kept: Kept, bytes: number, group: number): void {
     // The image's beginning is not in this log.

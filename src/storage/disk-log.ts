@@ -50,7 +50,10 @@ export interface LogSizes {
   readonly segmentBytes: number;
   /** The size at which a group, the records that share one write and sync, is closed. */
   readonly groupBytes: number;
-  /** With more unwritten bytes than this, the log reports `isBehind`, and images pause. */
+  /**
+   * With more unwritten bytes than this, the log reports `isBehind`, and the writing of partition
+   * snapshots pauses.
+   */
   readonly behindBytes: number;
   /**
    * With more unwritten bytes than this, not counting the largest record, the log fails as too
@@ -68,9 +71,9 @@ export const logSizes: LogSizes = {
 };
 
 /**
- * The longest delay before writing the next group of records. A sync costs more CPU than the calls
- * in a small group, so a group waits as long as the process was busy during the previous write. An
- * idle process or a fast disk adds no delay.
+ * The longest delay before writing the next batch of records. The delay makes batches larger,
+ * because syncing a small batch costs more CPU than running its calls. It equals the time that the
+ * process was busy during the previous write, so an idle process or a fast disk adds none.
  */
 const commitDelayMsMax = 5;
 
@@ -114,13 +117,13 @@ export class DiskLog {
   #replacement: Replacement | undefined;
   #failure: LatticeError | undefined;
   /**
-   * Whether `read` found a usable log. Until then `restart` is forbidden, as it could replace the
-   * log of a later version.
+   * Whether `read` found a usable log. Until then `restart` is forbidden, as it could overwrite a
+   * log that a newer release wrote.
    */
   #isRead = false;
   #version = firstVersion;
   #mark = 0;
-  /** Records up to this mark are written without waiting for `lingerMs`. */
+  /** Records up to this sequence number are written without waiting for `lingerMs`. */
   #urgentMark = 0;
   #takenMark = 0;
   /** When the next group of records may be written. A busy process waits, to sync less often. */
@@ -182,8 +185,9 @@ export class DiskLog {
   }
 
   /**
-   * Adds a record and returns its mark, which counts up from 1. It never throws: while the disk is
-   * failing, records are dropped, and the images after `restart` cover them.
+   * Adds a record and returns its sequence number (mark), counted from 1. It never throws. While
+   * the disk is failing, records are dropped; the snapshots written after `restart` include their
+   * changes.
    * @param partition a partition number, or `ofNode`
    * @param bytes the record, whole or in pieces; it is copied, so the memory may be reused
    */
@@ -250,9 +254,9 @@ export class DiskLog {
   }
 
   /**
-   * The partition (or `ofNode`) whose image should be written next, if any. Write it and ask again.
-   * A partition that this node no longer holds needs an image that says so. After `restart`, this
-   * returns every known partition in turn.
+   * The partition (or `ofNode`) whose image, a full snapshot, should be written next, if any. Write
+   * the image and call this again. If this node no longer holds the partition, write an image that
+   * records its absence. After `restart`, this returns every known partition in turn.
    */
   nextImage(): number | undefined {
     return this.#writer === undefined ? undefined : this.#cleaning.next();

@@ -26,11 +26,11 @@ export interface Recovery {
   /** Where to continue writing the log; `undefined` if a later release wrote it. */
   readonly place: LogPlace | undefined;
   /**
-   * The last group that was read. It must be rewritten before anything else, as it may never have
-   * been synced.
+   * The last batch of records that was read. It must be rewritten before anything else, because the
+   * previous process may have died before syncing it.
    */
   readonly lastGroup?: Group | undefined;
-  /** The format version of the existing log, if that is continued. */
+  /** The format version of the existing log, if writing continues in that log. */
   readonly version?: number;
 }
 

@@ -174,8 +174,9 @@ export class Replay {
   }
 
   /**
-   * Whether an intact later group follows the missing one in this segment, which proves damage
-   * rather than a torn write. Groups with lower numbers are stale disk contents.
+   * Whether this segment has an intact batch of records (a group) after the missing one. That
+   * proves damage, because a crash can tear only the last write. Groups with lower numbers are
+   * ignored as stale disk contents.
    */
   async #findLaterGroup(): Promise<boolean> {
     const window = this.#window;

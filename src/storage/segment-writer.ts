@@ -10,8 +10,9 @@ import { groupHeader, partEnding, segmentHeader, segmentNameOf } from "./format.
  */
 const lookEveryMs = 1_000;
 /**
- * On a slow disk, the check for a deleted segment runs only once in the time of this many writes.
- * It delays all durable calls by three passes of the event loop.
+ * On a slow disk, the interval between checks that the open segment file still exists, as a
+ * multiple of one write's duration. Checks are kept rare because each delays all durable calls by
+ * three passes of the event loop.
  */
 const writesPerLook = 50;
 const lookEveryMsMax = 10_000;
@@ -70,7 +71,10 @@ export class SegmentWriter {
     else await this.#name(segment);
   }
 
-  /** Deletes segments, which must be given oldest first, so that even a power cut leaves no gap. */
+  /**
+   * Deletes segments in the given order. Pass the oldest first, so that a power cut partway through
+   * leaves no gap in the log.
+   */
   async remove(segments: readonly Segment[]): Promise<void> {
     const { folder } = this.#options;
     for (const segment of segments) {

@@ -44,7 +44,7 @@ export interface SimulatedClusterOptions {
   readonly buggify?: Buggify;
   /** Gives each node a virtual disk that survives its restarts. @default false */
   readonly hasDisks?: boolean;
-  /** The default for functions that do not set `acks`. */
+  /** How many copies must acknowledge a write, for functions that do not set their own `acks`. */
   readonly acks?: Acks;
 }
 
@@ -53,8 +53,9 @@ export interface StartOptions {
   /** The seed nodes to join through. If empty, the starting node creates a new cluster. */
   readonly join: readonly NodeId[];
   /**
-   * If given, a cluster is created once this many nodes see each other and none belongs to one.
-   * Otherwise a joining node waits for ever, so that it never creates a second cluster.
+   * If set, a cluster is created once this many nodes see each other and none of them belongs to a
+   * cluster. If unset, a joining node waits indefinitely for an existing cluster, so that it never
+   * creates a second one.
    */
   readonly createWith?: number;
   /**

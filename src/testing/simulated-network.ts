@@ -1,7 +1,7 @@
 /**
- * A network of named hosts on virtual time, with the faults of whole networks on top of those of
- * single paths (`MemoryNetwork`): clean splits, bridges, one-way cuts, slow and jittery links.
- * Every arriving frame can be recorded, for transcripts.
+ * A network of named hosts on virtual time. `MemoryNetwork` simulates faults between two hosts;
+ * this file adds network-wide ones: complete splits, splits that some hosts bridge, one-way cuts,
+ * and slow or jittery links. Every arriving frame can be recorded, for transcripts.
  */
 import type { Random } from "../model/random.ts";
 import type { Timers } from "../platform/platform.ts";

@@ -48,7 +48,10 @@ export interface TestNode<F extends Functions> extends Searcher<F> {
   /** The node's address on the simulated network. */
   readonly address: string;
   readonly isRunning: boolean;
-  /** Returns a handle to a function's key whose calls originate on this node. */
+  /**
+   * Returns a handle to one key of a function. Calls made through the handle originate on this
+   * node.
+   */
   get<N extends keyof F & string>(name: N, key: string): HandleOf<F, N, true>;
   /**
    * Makes calls from inside this node in one session.
@@ -81,17 +84,20 @@ export interface TestNode<F extends Functions> extends Searcher<F> {
   forget(id: string): void;
   /**
    * Lists permanently refused sends, like `Node.failedSends`.
-   * @throws LatticeError also `failed_precondition` while it does not run
+   * @throws LatticeError as that method does, and `failed_precondition` while this node is not
+   *   running
    */
   failedSends(filter?: FailedSendFilter): readonly FailedSend[];
   /**
    * Retries a failed send, like `Node.redeliver`.
-   * @throws LatticeError also `failed_precondition` while it does not run
+   * @throws LatticeError as that method does, and `failed_precondition` while this node is not
+   *   running
    */
   redeliver(sender: string, id: string): Promise<void>;
   /**
    * Drops a failed send, like `Node.discardFailed`.
-   * @throws LatticeError also `failed_precondition` while it does not run
+   * @throws LatticeError as that method does, and `failed_precondition` while this node is not
+   *   running
    */
   discardFailed(sender: string, id: string): Promise<void>;
 }
@@ -149,7 +155,8 @@ export interface TestCluster<F extends Functions> extends AsyncDisposable {
   /** Resumes a paused node. @throws LatticeError `not_found` for an unknown node */
   resume(node: string): void;
   /**
-   * Cuts all paths between nodes of different groups; clients keep theirs.
+   * Splits the network so that nodes in different groups cannot reach each other. Clients are not
+   * affected.
    * @throws LatticeError `not_found` for an unknown node
    */
   split(...groups: readonly (readonly string[])[]): void;
@@ -159,7 +166,8 @@ export interface TestCluster<F extends Functions> extends AsyncDisposable {
   advance(ms: number): Promise<void>;
   /**
    * Advances virtual time by hours or days. It jumps over the time in which the cluster is idle,
-   * and stops for each timer and task that is due. Pending timers of `time.timers` fire late.
+   * and stops for each entity timer and task that is due. It does not stop for timers set directly
+   * on `time.timers`, so those fire late.
    * @throws LatticeError `invalid_argument` unless `ms` is 1 … ten years
    */
   skip(ms: number): Promise<void>;
@@ -181,7 +189,10 @@ const startLimitMs = 60_000;
  */
 const settleLimitMs = 120_000;
 const skipPollMs = 1_000;
-/** A jump in virtual time ends this much early, so that nodes and clients can resume contact. */
+/**
+ * A jump in virtual time stops this long before its target. The rest passes normally, so that nodes
+ * and clients can resume contact.
+ */
 const wakingMs = 5_000;
 const rules = {
   // Nodes check these.

@@ -1,7 +1,8 @@
 /**
- * Finds out why a cluster is not idle. An idle cluster has equal member tables on all nodes; every
- * partition has one primary, the owners of the placement, and all of them up to date; and nothing
- * is pending. Reads the nodes' internals, so it sends no messages and changes nothing.
+ * Finds out why a cluster is not idle. In an idle cluster, all nodes have equal member tables and
+ * nothing is pending. Every partition has one primary, and its owners match the placement table and
+ * are up to date. The check reads the nodes' internals, so it sends no messages and changes
+ * nothing.
  */
 import { nodeOf, type PartitionId, type ProcessId } from "../model/ids.ts";
 import { sameTerm } from "../model/term.ts";

@@ -7,7 +7,10 @@ import { limits } from "../model/limits.ts";
 /** The default size limit of a frame. A larger frame closes the connection with code 1009. */
 export const maxFrameBytesDefault = 16 * 1024 * 1024;
 export const dialTimeoutMsDefault = 5000;
-/** A peer with more unsent bytes than this is disconnected within seconds if it reads nothing. */
+/**
+ * The default limit on the bytes queued for sending to a peer. Above it, a peer that reads nothing
+ * is disconnected within seconds.
+ */
 export const maxBufferedBytesDefault = limits.unreadBytesMax;
 /** A peer that reads none of its pending bytes for this long is disconnected. */
 export const stuckMsDefault = 10_000;
@@ -36,13 +39,14 @@ export const handshakeTimeoutMs = 5000;
 /** The maximum number of open connections per listener. Further ones get status 503. */
 export const connectionCountMax = 10_000;
 /**
- * The size limit of a request's headers: twice nginx's default, which the cookies and tokens of
- * large organizations come close to.
+ * The size limit of a request's headers. It is twice nginx's default limit, because the cookies and
+ * tokens of large organizations come close to that default.
  */
 export const maxHeaderBytes = 64 * 1024;
 /**
- * How long an idle HTTP connection stays open. Proxies keep theirs for one or two minutes, and
- * answer 502 if the node closes one just as they reuse it.
+ * How long an idle HTTP connection stays open. This exceeds the one or two minutes for which
+ * proxies keep idle connections, because a proxy answers 502 if the node closes one just as it is
+ * reused.
  */
 export const idleConnectionMs = 125_000;
 /**
@@ -50,7 +54,8 @@ export const idleConnectionMs = 125_000;
  */
 export const fragmentCountMax = 1024;
 /**
- * The smallest average size of the socket reads that make up a large frame, which limits how many
- * are buffered. It is below the packet size of any network.
+ * The frame size limit is divided by this to get the maximum number of chunks (socket reads)
+ * buffered for one frame. It is below the packet size of any network, so only a peer that sends
+ * abnormally small chunks reaches that maximum.
  */
 export const chunkBytesMin = 512;

@@ -49,7 +49,10 @@ interface Port {
 
 interface Host {
   readonly name: string;
-  /** The host's timers; those of the network once the host is dead. */
+  /**
+   * The timers that run this simulated host's handlers. Once the host is dead, the network's own
+   * timers replace them.
+   */
   timers: Timers;
   readonly ports: Map<number, Port>;
   readonly connections: Set<MemoryConnection>;
@@ -78,8 +81,9 @@ export class MemoryNetwork {
   }
 
   /**
-   * The transport of one host. `timers` run its handlers; on virtual time pass the node's `input`,
-   * so that a paused node reads only after it resumes, and after its own timers.
+   * Starts a simulated host and returns its transport.
+   * @param timers run the host's handlers. In virtual time, pass the node's `input` timers, so that
+   *   a paused node receives data only after it has resumed and run its overdue timers.
    * @throws `already_exists` while a host with that name is up
    */
   transportFor(name: string, timers: Timers): Transport {
@@ -107,8 +111,8 @@ export class MemoryNetwork {
   }
 
   /**
-   * Restores traffic between two hosts after `cut`. Held-back data arrives on connections that are
-   * still open.
+   * Restores the traffic between two hosts that `cut` blocked. Data sent in the meantime now
+   * arrives on connections that are still open.
    */
   heal(a: string, b: string): void {
     this.healOneWay(a, b);
@@ -139,8 +143,8 @@ export class MemoryNetwork {
   }
 
   /**
-   * Breaks all connections between two hosts; part of the data in flight is lost. Returns their
-   * number.
+   * Breaks all connections between two hosts, losing part of the data in flight. Returns the number
+   * of connections broken.
    */
   reset(a: string, b: string): number {
     let count = 0;
@@ -234,8 +238,8 @@ export class MemoryNetwork {
   }
 
   /**
-   * Sends a dial's first packet. It runs on the network's timers, because a host that is down
-   * cannot run any.
+   * Sends the first packet of a connection attempt. The network's timers deliver it, because the
+   * target host may be down and unable to run its own.
    */
   #knock(host: Host, connection: MemoryConnection, target: Target): void {
     const { timers, clock, random } = this.#options;

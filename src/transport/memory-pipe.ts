@@ -113,7 +113,7 @@ export class MemoryPipe {
     }
   }
 
-  /** Sends the items that were held back while the path was cut. */
+  /** Sends the items that were queued while the simulated network path was blocked. */
   release(): void {
     const held = this.#held;
     this.#held = [];
@@ -121,8 +121,8 @@ export class MemoryPipe {
   }
 
   /**
-   * Simulates the sender's death: drops all held-back data, and a random tail of the data in
-   * flight.
+   * Simulates the sender's death: drops all data queued behind a blocked network path, and a random
+   * tail of the data in flight.
    */
   truncate(): void {
     const { random, path } = this.#options;

@@ -31,13 +31,13 @@ import {
 const batchMessagesMax = 256;
 /**
  * If an incoming frame produces this many answers, they are sent immediately, so that the peer can
- * work on them in parallel. Fewer wait for the end of the event loop's turn, because an extra frame
- * would cost more than it gains.
+ * work on them in parallel. A smaller batch waits for the end of the event loop's turn, because an
+ * extra frame would cost more than it gains.
  */
 const answersWorthAFrame = 32;
 /**
- * The maximum number of calls that are prefetched together. With more, the last call's data would
- * leave the processor's nearest caches before it runs.
+ * The maximum number of calls whose data is loaded into the CPU cache together before they run. In
+ * a larger batch, the last call's data would be evicted before that call runs.
  */
 const callsTogetherMax = 16;
 
@@ -97,8 +97,8 @@ export class MessageChannel {
     isKnown: () => this.isKnown,
   };
   /**
-   * Whether the peer is identified. It is false while a client is being authenticated, which limits
-   * how much of its input is buffered.
+   * Whether the peer is identified. It is false while a client is being authenticated, and during
+   * that time only a little of the client's input is buffered.
    */
   isKnown = true;
   #connection: Connection | undefined;
@@ -190,9 +190,10 @@ export class MessageChannel {
   }
 
   /**
-   * Sets each direction's link kind, which determines the messages allowed after the handshake. The
-   * codec switches automatically on `hello` and `welcome`, but a `welcome` does not state which
-   * channel it is for.
+   * Sets the kind of link for each direction, which determines the messages allowed after the
+   * handshake. The codec normally infers the kind from the `hello` and `welcome` handshake
+   * messages. This method is needed because a `welcome` does not state which kind of channel it is
+   * for.
    */
   become(kinds: { readonly incoming: LinkKind; readonly outgoing: LinkKind }): void {
     this.#decoder.become(kinds.incoming);

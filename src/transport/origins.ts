@@ -1,7 +1,7 @@
 /**
- * Decides from the `Origin` header which web pages may call a node. Browsers attach cookies
- * whichever page makes the request, so the node's own port, `attach` and `fetch` all apply these
- * rules.
+ * Decides from the `Origin` header which web pages may call a node. Browsers send a user's cookies
+ * even with requests from foreign pages. The rules therefore apply to every way of reaching the
+ * node: its own port, `attach` and `fetch`.
  */
 import type { HttpHeaders } from "./http.ts";
 import { isLoopbackHostHeader, isLoopbackOrigin } from "./loopback.ts";
@@ -42,8 +42,9 @@ export function isOwnPage(headers: HttpHeaders): boolean {
 }
 
 /**
- * Whether a page may use the cookies of the application that the node is part of: its own pages,
- * allowed ones, and a local development server while the application runs locally too.
+ * Whether a web page may call with the cookies of the application that embeds the node. The
+ * application's own pages and allowed origins may. So may a local development server, if the
+ * application also runs locally.
  */
 export function isTrustedPage(headers: HttpHeaders, allowed: AllowedOrigins | undefined): boolean {
   const origin = String(headers["origin"]);
@@ -96,7 +97,8 @@ function patternOf(entry: string): RegExp | undefined {
 /**
  * Converts an allowed host into a regular expression. Its first label may contain one `*`, and
  * `*.example.org` covers subdomains of any depth. Only non-web schemes may use `*` as the whole
- * host, because Firefox gives an extension a different id in every installation.
+ * host. Firefox extensions need that, because their host is an id that differs in every
+ * installation.
  */
 function hostPatternOf(host: string, isWeb: boolean): string | undefined {
   const [before = "", after, ...more] = host.split("*");

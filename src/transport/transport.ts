@@ -34,8 +34,8 @@ export interface ListenOptions {
   readonly port: number;
   readonly maxFrameBytes?: number;
   /**
-   * The size limit of a connection's first frame, while the peer is still unknown. Little more than
-   * this is ever buffered.
+   * The size limit of a connection's first frame, which arrives before the peer is identified. An
+   * unidentified peer cannot make the listener buffer much more than this.
    * @default `maxFrameBytes`
    */
   readonly maxFirstFrameBytes?: number;
@@ -88,7 +88,10 @@ export interface Connection {
   readonly headers?: HttpHeaders | undefined;
   /** Bytes accepted by `send` but not yet passed to the operating system. */
   readonly bufferedBytes: number;
-  /** The other end has proved that it knows the cluster's secret: it is a node, or belongs to one. */
+  /**
+   * Whether the peer has proved that it knows the cluster's secret, which shows that it is a node
+   * or acts for one.
+   */
   readonly isProven?: boolean;
   /**
    * Whether the connection came from a web page, or through a proxy or an application. Such a peer

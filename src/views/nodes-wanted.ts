@@ -30,12 +30,16 @@ export interface Demand {
  * the load of a failed node.
  */
 const target = 0.6;
-/** The cluster scales up only when it is short of more than this fraction of a node. */
+/**
+ * The cluster scales up only when the number of nodes that its load needs exceeds the current
+ * number by more than this.
+ */
 const upMargin = 0.1;
 const downShare = 0.8;
 
 /**
- * The number of nodes that the load needs. Shrinks by one at most, and only in a stable cluster.
+ * Returns the number of nodes that the load needs. The result is below the current member count
+ * only if the cluster is stable, and then only by one.
  */
 export function nodesWanted({ nodes, memberCount, isSettled }: Demand, min: number): number {
   const total = Math.max(

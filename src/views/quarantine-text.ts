@@ -6,7 +6,10 @@ import { counted, printable } from "./wording.ts";
 
 type Call = Pick<OverrunView, "function" | "key" | "operation">;
 
-/** The most remarks listed per kind, so that a fault in many keys does not bury other problems. */
+/**
+ * The maximum number of warnings listed for each kind of problem, so that a fault in many keys does
+ * not bury other problems.
+ */
 const remarksMax = 10;
 
 export function quarantineRemarks({ calls, overruns }: QuarantineView): readonly Remark[] {

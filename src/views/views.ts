@@ -17,7 +17,10 @@ export interface Views {
   readonly copies: readonly CopyView[];
   /** Failed calls by handler. Append `/{function}` to the path to select one function. */
   readonly failures: FailuresView;
-  /** Refused sends. Append `/{function}` or `/{function}/{key}` to the path to filter by sender. */
+  /**
+   * The `ctx.send` calls that were permanently refused. Append `/{function}` or `/{function}/{key}`
+   * to the path to filter by sender.
+   */
   readonly refused: RefusedView;
   readonly quarantine: QuarantineView;
   readonly usage: UsageView;
@@ -34,9 +37,15 @@ export interface Overview extends Percentiles {
   readonly undefinedFunctions: readonly UndefinedFunctionView[];
   /** The version of the cluster's data format. Older nodes do not report it. */
   readonly format?: number;
-  /** The next step of an unfinished upgrade. It does not make the cluster unhealthy. */
+  /**
+   * Advice on the next step of an unfinished upgrade. An unfinished upgrade does not make the
+   * cluster unhealthy.
+   */
   readonly upgrade?: Remark;
-  /** The number of refused sends that nodes report. They do not make the cluster unhealthy. */
+  /**
+   * The number of permanently refused `ctx.send` calls that nodes report. Such calls do not make
+   * the cluster unhealthy.
+   */
   readonly refusedSendCount: number;
   readonly callsPerS: number;
   readonly failuresPerS: number;
@@ -105,9 +114,9 @@ export interface Remark {
 
 export interface UndefinedFunctionView {
   readonly name: string;
-  /** The number of the function's keys whose primary does not define the function. */
+  /** The number of the function's keys whose primary node lacks the function's code. */
   readonly entities: number;
-  /** The nodes that lead keys of the function but do not define it. */
+  /** The nodes that are primary for keys of the function but lack its code. */
   readonly nodes: readonly string[];
 }
 
@@ -129,7 +138,8 @@ export interface NodeView extends Partial<NodeNumbers> {
   readonly release?: number;
   readonly boot: number;
   /**
-   * The node's gossip counter, which rises whenever it refutes a suspicion or announces a change.
+   * The node's incarnation number in the gossip protocol. It rises whenever the node refutes a
+   * report that it may have failed, or announces a change.
    */
   readonly incarnation: number;
 }
@@ -338,7 +348,10 @@ export const refusedPageMax = 500;
 export interface RefusedView {
   /** The total number of refused sends on all pages, including those hidden from the requester. */
   readonly count: number;
-  /** The number of sends omitted because the requester may not list their senders. */
+  /**
+   * The number of sends omitted because the requester lacks permission to list the keys that sent
+   * them.
+   */
   readonly hiddenCount: number;
   /** The refused sends on this page, oldest first. */
   readonly sends: readonly RefusedSendView[];

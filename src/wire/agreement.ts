@@ -12,7 +12,7 @@ import type { ClusterSettings, NodeIdentity, RefusalCode, RefusedMessage } from 
 export const protocolMin = 7;
 export const protocolMax = 10;
 /**
- * The oldest protocol version allowed between nodes, which is that of the last release. Older
+ * The oldest protocol version allowed between nodes, which is that of the previous release. Older
  * versions are supported only for clients.
  */
 export const nodeProtocolMin = 9;

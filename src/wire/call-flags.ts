@@ -5,8 +5,8 @@ import type { CallMessage } from "./messages.ts";
 export const callFlags = {
   degradedAllowed: 1,
   /**
-   * The bit for `whenSplit: "serve"`. Without it or `splitRefuse`, the function's own setting
-   * applies.
+   * The flag bit for the call option `whenSplit: "serve"`. If neither this bit nor `splitRefuse` is
+   * set, the function's own setting applies.
    */
   splitServe: 2,
   splitRefuse: 4,
@@ -16,14 +16,20 @@ export const callFlags = {
   /** The bit for `readFrom: "any"`. Without any read bit, a query reads from the primary. */
   readAny: 128,
   readLinearizable: 256,
-  /** The lowest of the three bits that hold a numeric `readFrom`: 1 … 7 owners. */
+  /**
+   * The lowest bit of the three-bit field that holds a numeric `readFrom`: the number of replicas
+   * to read from, 1 … 7.
+   */
   readCount: 512,
   piped: 4096,
 } as const;
 
 /** The byte that encodes `acks: "all"`. */
 const allOwners = 255;
-/** The byte that encodes `acks: "durable"`. No partition has this many owners. */
+/**
+ * The byte that encodes `acks: "durable"`. It cannot be mistaken for a replica count, because no
+ * partition has this many replicas.
+ */
 const onDisk = 254;
 
 export function flagsOf({ metadata, degradedAllowed, retry, piped }: CallMessage): number {

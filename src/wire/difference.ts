@@ -50,8 +50,8 @@ export function applyDifference(base: Value | undefined, difference: Value): Val
 }
 
 /**
- * Whether a difference is within the depth limit of values, so that a receiver can decode it. It is
- * nested deeper than the values compared.
+ * Whether a diff is within the nesting limit for values, so that a receiver can decode it. A diff
+ * nests deeper than the values that it compares, so it can exceed the limit even if they do not.
  */
 export function canTravel(difference: Value): boolean {
   return !isDeeperThan(difference, maxValueDepth);

@@ -18,8 +18,8 @@ export interface LinkRules extends NameLimits {
   /** The size in bytes at which a sender ends the current frame and starts a new one. */
   readonly sealBytes: number;
   /**
-   * The first protocol version that accepts each message, indexed by message number; 255 means
-   * never.
+   * For each message type's numeric code, the first protocol version in which this link accepts
+   * that type; 255 means never.
    */
   readonly acceptedSince: Uint8Array;
 }
@@ -33,8 +33,8 @@ const envelopeBytesMax = 128 * kibibyte;
  */
 const sealBytes = 64 * kibibyte;
 /**
- * The room that a frame needs beyond its largest message: for the version, type, length and earlier
- * messages.
+ * How many bytes a frame may exceed the message size limit by. This leaves room for the frame's
+ * version byte, the message's type and length, and earlier messages in the same frame.
  */
 const frameSlackBytes = 2 * sealBytes;
 

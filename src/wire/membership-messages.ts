@@ -7,8 +7,8 @@ import type { HybridTime } from "../model/time.ts";
 
 /**
  * A cluster member's status. `dead`: presumed to have failed, which the member can refute. `left`:
- * announced by the member itself. `gone`: an operator has declared that this process will not
- * return, and it must not.
+ * the member itself announced its departure. `gone`: an operator has declared this process
+ * permanently lost, and it is not allowed to rejoin.
  */
 export type MemberStatus = "alive" | "suspect" | "dead" | "left" | "gone";
 
@@ -28,8 +28,9 @@ export interface MemberIdentity {
 /** A report of one member's status, spread by gossip. */
 export interface MemberUpdate extends MemberIdentity {
   /**
-   * A counter that the member raises to refute a suspicion or announce a change. With `boot`, it
-   * forms SWIM's incarnation number.
+   * A counter that the member raises to refute a report of its failure or to announce a change.
+   * Together with `boot`, which rises on each restart, it forms the incarnation number of the SWIM
+   * protocol.
    */
   readonly refutations: number;
   readonly status: MemberStatus;
@@ -39,7 +40,10 @@ export interface MemberUpdate extends MemberIdentity {
   readonly restarts: number;
   /** Whether the member takes no partitions for now, because it has restarted too often. */
   readonly damped: boolean;
-  /** The node that made the statement. The same suspicion from a second node confirms it. */
+  /**
+   * The node that this membership update originates from. A suspected failure counts as confirmed
+   * when a second node reports it too.
+   */
   readonly from: NodeId;
 }
 
@@ -72,7 +76,7 @@ export type MembershipMessage =
   /** A part of the sender's member table, with at most 512 members, in a push/pull comparison. */
   | { readonly type: "state"; readonly members: readonly MemberUpdate[]; readonly reply: boolean }
   /**
-   * Reports hard evidence of a crash: the sender lost its link to this boot of `node`, and
-   * reconnecting was refused or reached a different process.
+   * Reports hard evidence that the process identified by `node` and `boot` has crashed: the sender
+   * lost its link to it, and reconnecting was refused or reached a different process.
    */
   | { readonly type: "link-lost"; readonly node: NodeId; readonly boot: BootId };

@@ -38,7 +38,8 @@ export type Message =
   | {
       readonly type: "replication";
       /**
-       * The sending process. The message is dropped if `to` names an earlier boot of the receiver.
+       * The sending process. The receiver drops the message if it has restarted, so that `to` names
+       * one of its earlier processes.
        */
       readonly from: ProcessId;
       readonly to: ProcessId;
@@ -52,7 +53,7 @@ export type Message =
 export interface DiskMessage {
   readonly type: "disk";
   readonly state: DiskState;
-  /** The earlier boots of the sending node that wrote to its current disk. */
+  /** The ids of the sending node's earlier runs that wrote to its current disk. */
   readonly lives: readonly BootId[];
 }
 
@@ -161,8 +162,8 @@ export interface RenewMessage {
 export const credentialsFeature = "credentials";
 
 /**
- * A client lists this feature in its `hello` if it uses only one node, which must then forward its
- * watches too.
+ * A client lists this feature in its `hello` if it stays connected to a single node. That node must
+ * then forward the client's watches, as well as its calls, to the other nodes.
  */
 export const stayingFeature = "staying";
 
@@ -190,7 +191,10 @@ export interface RefusedMessage {
   readonly type: "refused";
   readonly code: RefusalCode;
   readonly message: string;
-  /** The highest boot id known for the refused node. Set when the code is `boot_too_low`. */
+  /**
+   * The highest boot id (a number that rises with each restart) known for the refused node. Set
+   * when the code is `boot_too_low`.
+   */
   readonly rememberedBoot?: BootId;
 }
 
@@ -202,9 +206,9 @@ export interface GoodbyeMessage {
 }
 
 /**
- * A ping that tests a connection, or the reply to one. Nodes send it to suspected members, which do
- * not count as lost if they reply. Clients send it to silent nodes, because browsers cannot send
- * WebSocket pings.
+ * A ping that tests a connection, or the reply to one. A node pings members that it suspects have
+ * failed, and does not treat them as lost if they reply. Clients use it to test silent nodes,
+ * because browsers cannot send WebSocket pings.
  */
 export interface EchoMessage {
   readonly type: "echo";
@@ -221,40 +225,46 @@ export interface CallMessage {
   readonly id: number;
   readonly partition: PartitionId;
   /**
-   * The low 32 bits of the id of the sender's routing table. A mismatch triggers a `table` message,
-   * never a failure.
+   * The low 32 bits of the id of the sender's routing table. Between nodes, a mismatch makes them
+   * compare their member tables. It never fails the call.
    */
   readonly tableId: number;
   /** Network hops so far, this one included: 1 … 3. */
   readonly hop: number;
   readonly functionName: string;
   readonly key: string;
-  /** The slot of the key in the receiver's `KeyTable`, or `noSlot`; not sent. */
+  /**
+   * The key's slot in the receiver's key cache (`KeyTable`), or `noSlot` if it is not cached. This
+   * field is not sent over the wire.
+   */
   readonly keySlot?: number;
   readonly operation: string;
   readonly metadata: CallMetadata;
   /** The time left until the call's deadline when it was sent. */
   readonly timeoutMs: number;
   /**
-   * The caller has the answers to all its calls to this key that are numbered below this, so their
-   * records may be dropped.
+   * Acknowledges the answers to all of the caller's calls to this key with a lower sequence number
+   * than this. Their deduplication records may be dropped.
    */
   readonly received: number;
-  /** The caller has the answers to all its calls, to any key, that are numbered below this. */
+  /**
+   * Acknowledges the answers to all of the caller's calls, to any key, with a lower sequence number
+   * than this.
+   */
   readonly settled: number;
   /** Whether the call was sent before, so that an earlier attempt may have run. */
   readonly retry: boolean;
   /** Whether the caller allows the call to be served without a majority of replicas. */
   readonly degradedAllowed: boolean;
   /**
-   * Whether this call starts a chain. `input` is then a map of its own input and the remaining
-   * stages.
+   * Whether this call starts a pipeline of calls (`pipe`). `input` then holds both this call's own
+   * input and the calls that follow it.
    */
   readonly piped: boolean;
   /**
-   * The newest position of the partition that the call's session has seen, if any. Combined with
-   * `readFrom: 1`, the call runs no query and only informs an owner that others have reached this
-   * position.
+   * The newest position in the partition's log that the caller's session has seen, if any. As a
+   * special case, a call with both this field and `readFrom: 1` runs no query. It only tells a
+   * replica that other replicas have reached this position.
    */
   readonly seen: LogPosition | undefined;
   /** The call's input as an encoded `Value`; empty if there is none. */
@@ -272,8 +282,8 @@ export interface ReplyMessage {
   /** The node that ran the call. */
   readonly node: NodeId;
   /**
-   * The position that a call in a session saw in each partition. It is sent only with the flag
-   * `seen`.
+   * The log position that the call observed in each partition, for session consistency. It is sent
+   * only if the reply's `seen` flag is set.
    */
   readonly seen: readonly SeenPosition[] | undefined;
   /** The encoded result; empty means `undefined`. */
@@ -283,9 +293,9 @@ export interface ReplyMessage {
 export const replyFlags = { degraded: 1, fromDedupe: 2, seen: 4, synced: 8 } as const;
 
 /**
- * An error code, or one of two codes that callers handle internally, after which nothing took
- * effect. `degraded_offered`: resend with `degradedAllowed` to be served without a majority.
- * `late`: the call had already expired by the node's clock, whose time is in `data`.
+ * An error code, or one of two codes that the calling library handles itself. Both mean that the
+ * call had no effect. `degraded_offered`: resend with `degradedAllowed` to be served without a
+ * majority. `late`: the call had already expired by the node's clock, whose time is in `data`.
  */
 export type FailureCode = ErrorCode | "degraded_offered" | "late";
 
@@ -314,8 +324,9 @@ export interface CancelMessage {
 }
 
 /**
- * The routing table, from a node to a client (whole on connect, then only what changed). Owners are
- * indexes into `members`, the actual primary first as far as the sender knows.
+ * The routing table that a node sends to a client: in full on connecting, and afterwards only the
+ * changes. Each partition's owners are given as indexes into `members`. The first is the current
+ * primary, as far as the sender knows.
  */
 export interface TableMessage {
   readonly type: "table";
@@ -374,14 +385,14 @@ export interface CatalogueEntry {
   readonly queries: readonly string[];
   readonly whenSplit: "serve" | "refuse";
   /**
-   * How many copies the function's calls wait for: 255 means "all" or "durable", and 0 means `acks:
-   * 1`, which needs no deduplication.
+   * How many replicas must acknowledge the function's calls. 255 stands for "all" or "durable".
+   * `acks: 1` is sent as 0, which tells callers that the calls need no deduplication.
    */
   readonly acks: number;
   readonly deadlineMs: number;
   /**
-   * Whether the function has no state. Any node then runs its calls, and they are not protected
-   * against running twice.
+   * Whether the function has no state. If so, any node can run its calls, and retries are not
+   * deduplicated.
    */
   readonly stateless: boolean;
 }
@@ -396,7 +407,10 @@ export interface FunctionsMessage {
 }
 
 export interface FunctionEntry extends CatalogueEntry {
-  /** Handlers and queries that only functions can call. */
+  /**
+   * The handlers and queries that clients may not call. Only code in the cluster's functions may
+   * call them.
+   */
   readonly internal: readonly string[];
 }
 

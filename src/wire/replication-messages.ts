@@ -12,14 +12,14 @@ import type { Term } from "../model/term.ts";
 export interface Owners {
   readonly processes: readonly ProcessId[];
   /**
-   * The stream position at which this owner set was introduced; 0 if it came with the term's
-   * snapshot.
+   * The position in the replication stream at which this owner set was introduced; 0 if it was part
+   * of the snapshot that began the term.
    */
   readonly position: number;
   /**
-   * Up to 8 earlier owner sets whose replacement is not yet known to be committed or, if they have
-   * disks, on those. Each must also agree to every commit (`src/replication/README.md`,
-   * "Neighbouring sets").
+   * Up to 8 earlier owner sets, each of which must still agree to every commit. A set stays listed
+   * until its replacement is known to be committed and, if its members have disks, written to those
+   * disks (`src/replication/README.md`, "Neighbouring sets").
    */
   readonly previous: readonly PreviousOwners[];
 }
@@ -29,16 +29,16 @@ export interface PreviousOwners {
   readonly processes: readonly ProcessId[];
   readonly position: number;
   /**
-   * Whether any member of this replaced set has a disk. The set then counts in quorums until its
-   * replacement is on those disks (rule 27).
+   * Whether any member of this former owner set has a disk. If so, the set counts in quorums until
+   * those disks have recorded that it was replaced (rule 27 of `replication/README.md`).
    */
   readonly hasDisks: boolean;
 }
 
 /**
- * A position in a partition's replication stream during the term `synced`. In every message,
- * `committed` is a count: positions below it are known to be committed; 0 means that not even the
- * snapshot (position 0) is.
+ * A position in a partition's replication stream, within the term given by the field `synced`.
+ * Position 0 is the snapshot that begins the term. By contrast, the `committed` field of messages
+ * is a count: all positions below it are known to be committed, so 0 means none.
  */
 export interface StreamPosition {
   readonly synced: Term;
@@ -50,14 +50,17 @@ export interface Standing {
   readonly promised: Term | undefined;
   /** The term of the sender's copy of the partition; `undefined` if it has no copy. */
   readonly synced: Term | undefined;
-  /** The last position that the sender's copy holds in the term `synced`. */
+  /**
+   * The last log position that the sender's copy holds, within the term given by the field
+   * `synced`.
+   */
   readonly position: number;
   readonly owners: readonly ProcessId[];
   /** The process that the sender believes to be the primary, possibly itself; "" if unknown. */
   readonly primary: ProcessId;
   /**
-   * The id of the bootstrap that started this partition's history. When two separate histories
-   * meet, the smaller id wins (rule 20).
+   * The id of the cluster in which this partition's history began. When two separately created
+   * clusters meet, the history with the smaller id wins (rule 20 of `replication/README.md`).
    */
   readonly genesis: string;
 }
@@ -68,7 +71,8 @@ export interface Commit {
   readonly writer: WriterId;
   readonly sequence: number;
   /**
-   * The encoded change. For the kind `whole` it is an encoded entity, and for `reap` it is empty.
+   * The encoded change. A commit of kind `whole` carries an entire encoded entity here. For kind
+   * `reap`, which purges a deleted entity, it is empty.
    */
   readonly delta: Uint8Array;
   /** The kind of a special commit; absent for an ordinary change by a handler. */
@@ -81,12 +85,12 @@ export interface Commit {
 }
 
 /**
- * The kinds of special commit:
- * - `begin`: a fork creates an entity that its copy did not hold;
- * - `whole`: a whole entity to merge, from a separately bootstrapped cluster (rule 20);
+ * The kinds of special commit (the rules are in `replication/README.md`):
+ * - `begin`: a replica serving without a majority creates an entity that its copy did not hold;
+ * - `whole`: a whole entity to merge, from a separately created cluster (rule 20);
  * - `reap`: an entity that was deleted long ago is removed permanently;
- * - `transaction`: commits of several entities (rule 32). A log holds its parts instead. It needs
- *   format 9.
+ * - `transaction`: an atomic group of commits to several entities (rule 32). A log stores the
+ *   individual commits rather than the group. It needs cluster format 9.
  */
 export type CommitKind = "begin" | "whole" | "reap" | "transaction";
 
@@ -103,13 +107,15 @@ export type PartitionMessage =
       readonly term: Term;
       readonly handover: boolean;
       /**
-       * Whether this election is a leap, in which successors vote with the disks of dead owners
-       * (rule 28).
+       * Whether this is a recovery election (a "leap"), held after a majority of the owners has
+       * died. Restarted nodes then vote in place of their dead processes, using the data on their
+       * disks (rule 28 of `replication/README.md`).
        */
       readonly leap: boolean;
       /**
-       * The id of the bootstrap that started the candidate's history. A process with a smaller id
-       * replies `hello` instead of promising (rule 20).
+       * The id of the cluster in which the candidate's history began. A voter whose own `genesis`
+       * is smaller replies `hello` instead of voting, because its history takes precedence (rule 20
+       * of `replication/README.md`).
        */
       readonly genesis: string;
     }
@@ -117,8 +123,9 @@ export type PartitionMessage =
       readonly type: "promise";
       readonly term: Term;
       /**
-       * The term of the sender's copy. It is `undefined` if the sender promises without a copy, as
-       * it may in a leap (rule 28).
+       * The term of the sender's copy, or `undefined` if it has none. A process may vote without a
+       * copy in a recovery election, held after a majority of the owners has died (rule 28 of
+       * `replication/README.md`).
        */
       readonly synced: Term | undefined;
       readonly position: number;
@@ -128,8 +135,8 @@ export type PartitionMessage =
   | { readonly type: "refuse"; readonly term: Term; readonly standing: Standing }
   | { readonly type: "stale"; readonly standing: Standing }
   /**
-   * An election candidate requests the best copy of the partition among its voters. `have` is the
-   * position of its own copy, if that can serve as a base.
+   * An election candidate requests the partition from the voter that has the best copy. `have` is
+   * the position of the candidate's own copy, if only the changes since then are needed.
    */
   | { readonly type: "fetch"; readonly term: Term; readonly have: StreamPosition | undefined }
   | { readonly type: "copy"; readonly term: Term; readonly copy: CopyImage }
@@ -147,12 +154,18 @@ export type PartitionMessage =
       /** Whether the follower should send `synced` once this position is on its disk. */
       readonly sync: boolean;
     }
-  /** Announces how many positions are committed, when no delta is due to carry that number. */
+  /**
+   * Announces how many log positions are committed. That number normally travels with the next
+   * `delta` message, so this is sent only when none is due.
+   */
   | { readonly type: "committed"; readonly term: Term; readonly committed: number }
   | { readonly type: "ack"; readonly term: Term; readonly position: number }
   /** The sending follower's disk holds everything up to this position. */
   | { readonly type: "synced"; readonly term: Term; readonly position: number }
-  /** The owner sets that were replaced up to this position no longer count in quorums (rule 27). */
+  /**
+   * Announces that the owner sets that were replaced up to this log position no longer count in
+   * quorums (rule 27 of `replication/README.md`).
+   */
   | { readonly type: "sets-dropped"; readonly term: Term; readonly position: number }
   /**
    * A follower requests a snapshot. `have` is the position of its own copy, as the base for a
@@ -169,12 +182,15 @@ export type PartitionMessage =
       readonly position: number;
       readonly digest: number;
       /**
-       * A checksum of the full contents of one share of the partition's entities, if this round
-       * compares any.
+       * A checksum (`sum`) of the full contents of the entities in one hash bucket (`share`) of the
+       * partition. It is `undefined` if this anti-entropy round compares no contents.
        */
       readonly content: { readonly share: number; readonly sum: number } | undefined;
     }
-  /** Dismisses a removed owner: all owners are up to date, so it may drop its copy (rule 14). */
+  /**
+   * Tells a former owner that it may drop its copy, because all current owners are up to date (rule
+   * 14 of `replication/README.md`).
+   */
   | { readonly type: "removed"; readonly term: Term; readonly owners: Owners }
   | { readonly type: "handover"; readonly term: Term }
   | { readonly type: "forked"; readonly commits: readonly Commit[] }
@@ -194,18 +210,22 @@ export type PartitionMessage =
  */
 export interface Watermark {
   /**
-   * Protected calls that expire before this cluster time are refused, so their records can be
-   * dropped.
+   * Deduplicated calls that expire before this cluster time are refused. They can never run again,
+   * so their deduplication records can be dropped.
    */
   readonly time: number;
   /**
-   * The cluster time until which this partition may deliver outbox calls that have outlasted their
-   * first delivery window (rule H9).
+   * The cluster time until which this partition may keep retrying outbox calls whose initial time
+   * limit for delivery has passed. The bound lets receivers eventually drop their deduplication
+   * records.
    */
   readonly deliveryDeadline: number;
 }
 
-/** A watermark together with the stream position at which it was set. */
+/**
+ * A deduplication watermark, together with the position in the replication stream at which it was
+ * set.
+ */
 export interface WatermarkEntry extends Watermark {
   readonly position: number;
 }
@@ -215,7 +235,10 @@ export interface WatermarkEntry extends Watermark {
  * reached.
  */
 export interface ImageBasis extends StreamPosition {
-  /** How many positions of the term `synced` the image's sender knows to be committed. */
+  /**
+   * How many log positions the snapshot's sender knows to be committed, within the term given by
+   * the field `synced`.
+   */
   readonly committed: number;
 }
 
@@ -237,8 +260,8 @@ export interface CopyImage {
   /** The uncommitted log, in stream order. */
   readonly log: readonly LogEntry[];
   /**
-   * The base of a partial image; `undefined` for a full one. The image lists only entities changed
-   * after this position, which the receiver's copy must have reached.
+   * The base of a partial snapshot; `undefined` for a full one. A partial snapshot lists only the
+   * entities changed after this position, which the receiver's copy must have reached.
    */
   readonly from: ImageBasis | undefined;
 }
@@ -249,7 +272,7 @@ export type ImageMessage = Extract<PartitionMessage, { readonly type: "snapshot"
 /** One chunk of a partition snapshot that is too large for a single message. */
 export interface ImagePiece {
   readonly type: "piece";
-  /** The id of the image that this piece belongs to, unique for its sender. */
+  /** The id of the snapshot (image) that this piece belongs to, unique for its sender. */
   readonly image: number;
   /** The zero-based index of this piece within its snapshot. */
   readonly index: number;
@@ -266,8 +289,8 @@ export interface ReplicationMessage {
     readonly message: PartitionMessage | ImagePiece;
   }[];
   /**
-   * The batch's number, which requests a receipt. It rises with each such batch of the sender.
-   * Since protocol 9.
+   * The batch's sequence number. If it is present, the receiver is asked to acknowledge the batch
+   * with a single `Receipt`. It rises with each numbered batch of the sender. Since protocol 9.
    */
   readonly batch?: number;
   readonly receipt?: Receipt;

@@ -1,13 +1,14 @@
 /**
- * What a session has seen, as text that can be passed on. It only uses characters that need no
- * escaping in URLs, headers and cookies (RFC 3986, "unreserved"):
+ * Encodes the log positions that a session has seen as a token that can be passed on. It only uses
+ * characters that need no escaping in URLs, headers and cookies (RFC 3986, "unreserved"):
  *
  *     1 . partition count . process ~ process … . entry ~ entry …
  *     entry: partition-process-term-position
  *
- * Numbers are in base 36, partitions are differences from the previous one, processes are indexes
- * into a list in base64url. About eight characters a partition. The code is small, because browsers
- * load it with the client.
+ * Numbers are in base 36, and the listed process ids are in base64url. An entry gives its partition
+ * as the difference from the previous entry's, and its process as an index into the list. Each
+ * entry takes about eight characters. The code is kept small, because browsers load it with the
+ * client.
  */
 import { LatticeError } from "../model/error.ts";
 import type { PartitionId } from "../model/ids.ts";

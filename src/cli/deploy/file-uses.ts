@@ -27,8 +27,9 @@ export interface FileUse {
   readonly file: string;
   readonly what: string;
   /**
-   * Whether the code needs its files to exist on the node. False if it guards the use with
-   * `typeof`, or may just be loading a package.
+   * Whether this use of a file's location works only if the source files exist on the node. It is
+   * false if the code guards the use with `typeof`, and for `require()` and `import()`, which may
+   * just load a package.
    */
   readonly needsFiles: boolean;
 }

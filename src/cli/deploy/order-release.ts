@@ -25,11 +25,14 @@ export interface ReleaseOrder {
 }
 
 /**
- * How long a node may be unresponsive during a deploy. This is longer than loading a bundle may
- * block it.
+ * How long a node may be unresponsive during a deploy. Loading a bundle can block the node, so this
+ * exceeds the time allowed for loading.
  */
 const silenceMsMax = 22_000;
-/** How long to ask the other nodes whether an interrupted deploy has made its release. */
+/**
+ * How long to keep asking the other nodes whether an interrupted deploy succeeded in creating its
+ * release.
+ */
 const inquireMs = 15_000;
 const inquireEveryMs = 500;
 const answerMsMax = 2_000;
@@ -68,8 +71,8 @@ export async function orderRelease(
 }
 
 /**
- * Sends a deploy or rollback, and waits only while the node answers other requests, since the new
- * code may block it forever.
+ * Sends a deploy or rollback request to a node. The new code may block the node forever, so this
+ * polls the node's status meanwhile, and fails if the node stops answering.
  */
 async function sendWhileAlive(to: Operator, target: string, body: string): Promise<Deployed> {
   const over = new AbortController();

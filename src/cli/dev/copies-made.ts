@@ -1,11 +1,14 @@
 /**
- * Waits until the nodes of `dev` have all their copies, because the user may kill a node as soon as
- * they are announced.
+ * Waits until the cluster of `latticework dev` is fully replicated, because the user may kill a
+ * node as soon as the cluster is reported ready.
  */
 import { setTimeout as pause } from "node:timers/promises";
 import type { NodeStatus } from "latticework/node";
 
-/** The longest wait for full replication. Under load, some copy always lags a little. */
+/**
+ * The longest wait for full replication. A limit is needed because, under load, some replica always
+ * lags a little.
+ */
 export const copiesWaitMsMax = 15_000;
 const lookMs = 50;
 

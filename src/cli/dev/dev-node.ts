@@ -15,7 +15,8 @@ import { exampleCall } from "./example-call.ts";
 import type { FromNode, Reloaded, ToNode } from "./messages.ts";
 
 /**
- * How often to check for a missing import, which may appear in a folder that is not watched yet.
+ * How often to check whether a missing imported file now exists. Polling is needed because the file
+ * may appear in a folder that is not watched yet.
  */
 const missingLookMs = 300;
 

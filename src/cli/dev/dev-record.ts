@@ -1,6 +1,7 @@
 /**
- * Tells other commands which nodes belong to one `dev`, so that `--node` may name one that has just
- * been killed. `dev` keeps a small file for each of its ports in the temporary folder.
+ * Records which nodes belong to a running `latticework dev`, in one small temporary file per port.
+ * Other commands use these files to find another node when the one in `--node` has just been
+ * killed.
  */
 import { readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

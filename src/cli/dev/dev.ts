@@ -31,8 +31,8 @@ class Dev implements SupervisorEvents {
   readonly #nodes: Supervisor;
   readonly #watch: FileWatch;
   /**
-   * The files to watch. The set only grows, because a failed load has not seen all files, and a
-   * handler may import one later.
+   * The source files to watch. Files are never removed, because the latest load may not list them
+   * all: it may have failed partway, or a handler may import a file later.
    */
   readonly #sources = new Set<string>();
   #reloads: Promise<void> = Promise.resolve();

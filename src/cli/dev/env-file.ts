@@ -1,4 +1,4 @@
-/** A `.env` file, read into `process.env` as often as it changes. */
+/** Reads a `.env` file into `process.env`, and can read it again after it changes. */
 import { parseEnv } from "node:util";
 import { readTextFile } from "../text-file.ts";
 import { UsageError } from "../usage-error.ts";

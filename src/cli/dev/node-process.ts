@@ -9,7 +9,10 @@ interface ProcessEvents {
   ended(how: Ending, uptimeMs: number): void;
 }
 
-/** How long a reload waits before killing a blocked node, whose handler may only be computing. */
+/**
+ * How long a reload waits before killing a blocked node. The wait lets a handler finish if it is
+ * slow rather than stuck.
+ */
 const blockedWaitMs = 3_000;
 
 export class NodeProcess {
@@ -81,7 +84,8 @@ export class NodeProcess {
   }
 
   /**
-   * Asks the node to hand over and exit. A node that is starting or blocked cannot, and is killed.
+   * Asks the node to hand over its partitions and exit. A node that is starting or blocked cannot
+   * do that, so it is killed instead.
    */
   leave(): void {
     if (this.isServing && !this.#isBlocked) this.#child.send({ type: "leave" });

@@ -14,8 +14,8 @@ import { NodeProcess } from "./node-process.ts";
 const crashesMax = 5;
 const steadyMs = 10_000;
 /**
- * How long nodes get to leave before they are killed. Handing over to a joined cluster may take 30
- * s.
+ * How long nodes get to shut down before they are killed. They get longer if they joined an outside
+ * cluster, because handing their partitions over to it may take 30 s.
  */
 const leaveMsMax = { alone: 5_000, joined: 35_000 };
 
@@ -48,8 +48,8 @@ export class Supervisor implements WatchedNodes {
   readonly #slots: readonly Slot[];
   #phase: "starting" | "running" | "ending" = "starting";
   /**
-   * Whether the last reload failed, so that a new process would run different code from the other
-   * nodes.
+   * Whether the nodes refused the last reload and kept their old code. A node restarted now would
+   * load the changed files, and so differ from the others.
    */
   #isRefused = false;
   #reloadCount = 0;
@@ -104,8 +104,8 @@ export class Supervisor implements WatchedNodes {
   }
 
   /**
-   * Reloads all nodes, and restarts those waiting for a change. Resolves with `undefined` if none
-   * is serving.
+   * Reloads the code on all nodes, and restarts the crashed nodes that were waiting for a file
+   * change. Resolves with `undefined` if no node is serving.
    */
   async reload(): Promise<Reloaded | undefined> {
     this.#reloadCount += 1;

@@ -25,8 +25,8 @@ export const run: RunVerb = async (invocation, terminal) => {
 };
 
 /**
- * Fetches the doctor's findings, first waiting briefly for the copying that normally follows a
- * start or the loss of a node.
+ * Fetches the findings for `latticework doctor`. It first waits briefly for replicas to finish
+ * copying, which is normal after a start or the loss of a node.
  */
 async function settled(operator: Operator, terminal: Terminal): Promise<DoctorView> {
   let view = await operator.view("doctor");

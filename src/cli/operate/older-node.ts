@@ -3,7 +3,8 @@ import { LatticeError } from "latticework";
 import type { Operator } from "./operator.ts";
 
 /**
- * Awaits a request that older nodes do not know, and explains its failure on such a node.
+ * Awaits the answer to a request that older nodes do not support. If it fails because the node is
+ * too old, the error says so.
  * @param view a view introduced in the same version as the request, used to probe the node
  * @throws LatticeError `incompatible` if the node is too old, or else the request's own error
  */

@@ -270,7 +270,10 @@ export async function allNodes(entry: Operator, timeoutMs = answerTimeoutMs): Pr
   return { status, nodes: await Promise.all(nodes) };
 }
 
-/** Fills in the members' boot numbers, which version 0.1.0 reports only in the slower overview. */
+/**
+ * Fills in each member's `boot`, the id of its current run, if it is missing. Nodes of version
+ * 0.1.0 report it only in the slower `overview` view.
+ */
 async function withBoots(
   members: readonly MemberState[],
   entry: Operator,

@@ -1,12 +1,12 @@
-/** Reads the refused sends of the cluster, page by page. */
+/** Reads, page by page, the cluster's list of `ctx.send` calls that their targets refused. */
 import { json } from "node:stream/consumers";
 import { refusedPageMax, type RefusedSendView, type RefusedView } from "../../views/views.ts";
 import { unlessOlder } from "./older-node.ts";
 import type { Operator } from "./operator.ts";
 
 /**
- * Reads the oldest `limit` refused sends as one page. It reads no more than existed at the start,
- * so it ends even while sends keep being refused.
+ * Reads the oldest `limit` refused `ctx.send` calls, and returns them as one page. It reads at most
+ * as many as existed at the start, so it finishes even if new ones keep arriving.
  * @param sender a function, `function/key`, or "" for all
  */
 export async function readRefused(

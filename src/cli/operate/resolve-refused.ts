@@ -25,7 +25,10 @@ interface Task {
 
 const done = { redeliver: "redelivered", discard: "discarded" } as const;
 
-/** Builds the verb that redelivers or discards one refused send, or many with `--all`. */
+/**
+ * Builds the `redeliver` or `discard` subcommand. It acts on one `ctx.send` call that its target
+ * refused, or on many with `--all`.
+ */
 export function verbFor(order: Order): { readonly run: RunVerb } {
   const run: RunVerb = async (invocation, terminal) => {
     const [sender = "", id] = invocation.words;

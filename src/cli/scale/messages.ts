@@ -2,7 +2,10 @@
 import type { Demand } from "latticework/node";
 import type { Started } from "../start/announce.ts";
 
-/** The commands that `start --scale` sends to a node. The node answers `measure` with `demand`. */
+/**
+ * The commands that `start --scale` sends to a node. The node answers `measure` with a `demand`
+ * message, which reports the load.
+ */
 export type ToNode = "measure" | "retire" | "leave";
 
 export type FromNode =

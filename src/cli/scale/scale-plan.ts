@@ -17,8 +17,8 @@ export interface ScaleFlags extends NodeFlags {
 const portMax = 65_535;
 
 /**
- * The settings of each node of `start --scale`. Nodes are numbered from 1, and node 1 is the one
- * that the same flags start without `--scale`.
+ * The settings of each node of `start --scale`. Nodes are numbered from 1. Node 1 is the node that
+ * the same command would start without `--scale`.
  */
 export class ScalePlan {
   readonly rules: ScaleRules;
@@ -42,8 +42,9 @@ export class ScalePlan {
   }
 
   /**
-   * The numbers of the nodes to start with: the minimum, and all that have a data folder, since the
-   * others may wait for them.
+   * Returns the numbers of the nodes to start first: 1 up to the configured minimum, plus every
+   * node that has a data folder from an earlier run. The cluster may otherwise wait for those nodes
+   * to return.
    */
   firstNodes(): readonly number[] {
     const { dataDir = "" } = this.#flags;

@@ -1,8 +1,8 @@
 import { exitCodes } from "../exit-codes.ts";
 
 /**
- * How long after a signal the process exits regardless. This is more than a node takes to leave,
- * and less than the 40 s that the deployment files allow.
+ * How long after a termination signal the process is forced to exit. This is longer than a graceful
+ * shutdown takes, and shorter than the 40 s grace period in the deployment files.
  */
 const patienceMs = 35_000;
 

@@ -17,8 +17,8 @@ export function announce(terminal: Terminal, started: Started, host: string | un
 }
 
 /**
- * Whether a host is a wildcard address, so that the node can be reached over loopback without
- * certificates.
+ * Whether a host is a wildcard address (`0.0.0.0` or `::`). A node that listens there is also
+ * reachable over loopback, which needs no TLS certificate.
  */
 export function isAnywhere(host: string | undefined): boolean {
   return host === "0.0.0.0" || host === "::";

@@ -70,7 +70,10 @@ export function activatedSocket(): number | undefined {
   );
 }
 
-/** Explains a port that is in use because systemd passed its socket to a wrapper around this process. */
+/**
+ * Replaces a "port in use" error with a helpful one if systemd passed the listening socket to a
+ * wrapper, such as `npx`, instead of this process. Other errors are returned unchanged.
+ */
 export function explainMissedSocket(error: unknown): unknown {
   const { LISTEN_PID: pid } = process.env;
   if (pid === undefined || pid === String(process.pid) || !(error instanceof Error)) return error;
@@ -88,8 +91,8 @@ function idleOf({ idleExit, wakeFile }: NodeFlags): NodeOptions["idle"] {
 }
 
 /**
- * The TLS options from the flags. If only the key or the certificate is given, `startNode` reports
- * it.
+ * Builds the TLS options from the flags. A key without a certificate, or the reverse, is left for
+ * `startNode` to reject.
  */
 function certificateOf({ tlsKey, tlsCert }: NodeFlags): NodeOptions["tls"] {
   if (tlsKey === undefined && tlsCert === undefined) return undefined;

@@ -1,7 +1,7 @@
 /**
- * Keeps a node alive when a handler leaves an unhandled rejection, or uses its context after its
- * turn. Any other uncaught exception may have left work half done, so it still ends the process,
- * unless a new release is on probation.
+ * Keeps a node alive when a handler leaves an unhandled rejection, or uses its context after it has
+ * finished. Any other uncaught exception may have left work half done, so it still ends the
+ * process, except during the trial period of newly deployed code.
  */
 import { format } from "node:util";
 import { LatticeError } from "latticework";

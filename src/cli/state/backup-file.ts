@@ -17,13 +17,13 @@ import { UsageError } from "../usage-error.ts";
 import { lastLineIn } from "./last-line.ts";
 
 /**
- * The backup format that holds the cluster at one instant, with its pending work. It is the newest
- * that this version reads.
+ * The format number of backups that are a consistent snapshot (a cut) of the cluster, including its
+ * pending work. It is the newest format that this version reads.
  */
 export const cutFormat = 2;
 /**
- * The backup format of a cluster whose upgrade is unfinished. Keys are read at different moments,
- * and sends and events are left out.
+ * The older backup format, used while a cluster's upgrade is unfinished. Its keys are read at
+ * different moments, and it omits events and undelivered `ctx.send` calls.
  */
 export const keysFormat = 1;
 export const linesName = "state.ndjson";

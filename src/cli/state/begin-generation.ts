@@ -1,13 +1,13 @@
 /**
- * Starts a new cluster generation before copied data is loaded, which keeps out the nodes of the
- * original cluster.
+ * Gives a cluster a new identity (generation) before data from another cluster is loaded, so that
+ * nodes of that other cluster cannot join it.
  */
 import { isNotFound } from "../operate/older-node.ts";
 import { Patience, type Cluster } from "./cluster.ts";
 
 /**
- * Starts a new generation, which shuts out the nodes of the cluster that a copy came from. Does
- * nothing on nodes before version 0.3.0.
+ * Gives the cluster a new identity (generation), so that it refuses the nodes of the cluster whose
+ * data is being copied into it. Does nothing on nodes before version 0.3.0.
  */
 export async function beginGeneration(cluster: Cluster): Promise<void> {
   const patience = new Patience(cluster);

@@ -135,8 +135,9 @@ export class Patience {
   #since = performance.now();
 
   /**
-   * Allows more time for a request of this many characters. The copies of a large key may confirm it too
-   * late for the first attempt, and sending it again at once would only slow them down.
+   * Creates a retry policy whose pause and time limit grow with the request's `length` in
+   * characters. Replicating a large key may outlast the first attempt, and an immediate retry would
+   * only slow the replicas down.
    */
   static forLength(cluster: Cluster, length: number): Patience {
     const millions = length / 1e6;

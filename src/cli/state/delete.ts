@@ -61,8 +61,9 @@ async function keyCountOf(name: string, cluster: Cluster): Promise<number> {
 }
 
 /**
- * Reduces exported lines to function and key. Without their state, a node too old to know `delete`
- * refuses them instead of importing them.
+ * Strips exported lines down to their function and key, for a delete request. A node too old to
+ * support `delete` treats that request as an import, and the missing state makes it refuse the
+ * lines.
  */
 function keysIn(lines: Buffer): readonly Line[] {
   const texts = lines.toString().split("\n").slice(0, -1);

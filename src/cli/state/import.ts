@@ -53,8 +53,8 @@ export const run: RunVerb = async (invocation, terminal) => {
 };
 
 /**
- * The time before which `--replace` overwrites changes. Later changes are kept, even if the import
- * is resumed.
+ * Returns the cutoff time for `--replace`: the import overwrites only changes made before it. A
+ * resumed import can pass the same time, so that later changes are still kept.
  */
 async function replaceBefore(
   { options }: Invocation,

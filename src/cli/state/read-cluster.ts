@@ -1,7 +1,7 @@
 /**
  * Reads a cluster's keys as lines, one partition at a time, each from its primary. If a primary
- * dies, its successor continues after the last line. A cut is read from the nodes that hold it, and
- * is lost if any of them dies.
+ * dies, its successor continues after the last line. A cut (a consistent snapshot of the cluster)
+ * is instead read from the nodes that hold it, and is lost if any of them dies.
  */
 import { LatticeError } from "latticework";
 import { Patience, type Cluster, type Source } from "./cluster.ts";
@@ -40,7 +40,7 @@ interface Reader {
 /**
  * Streams the wanted keys in the order of their partitions.
  * @throws LatticeError once a partition has been unreachable for a minute
- * @throws CutLost if a node has lost its part of the cut
+ * @throws CutLost if a node has lost its part of the snapshot being read
  */
 export async function* readCluster(cluster: Cluster, wanted: Wanted): AsyncGenerator<Piece> {
   const { partitionCount } = cluster;
@@ -108,8 +108,9 @@ function queryOf({ form, functions, after, cut }: Wanted): URLSearchParams {
 }
 
 /**
- * The node to read a partition from.
- * @throws LatticeError `not_found` if the holder of a cut is gone
+ * Returns the node to read a partition from.
+ * @param holder the node that holds the partition's snapshot, if a snapshot is being read
+ * @throws LatticeError `not_found` if that node is gone
  */
 function sourceOf(cluster: Cluster, partition: number, holder: string | undefined): Source {
   if (holder === undefined) return cluster.sourceOf(partition);
@@ -122,7 +123,11 @@ function isNotFound(error: unknown): error is LatticeError {
   return error instanceof LatticeError && error.code === "not_found";
 }
 
-/** Whether a primary that proved too old for a forwarded export can now be reached directly. */
+/**
+ * Whether a failed export can be retried directly on the partition's primary. True if `error` says
+ * that the primary's version is too old for forwarded exports, and it is now reachable without
+ * forwarding.
+ */
 async function isLeaderBack(cluster: Cluster, partition: number, error: unknown): Promise<boolean> {
   if (!isLeaderTooOld(error)) return false;
   await cluster.look();

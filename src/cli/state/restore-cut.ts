@@ -1,4 +1,7 @@
-/** Restores a backup of format 2, in the two passes of `features/backup/README.md`. */
+/**
+ * Restores a consistent backup (format 2) in two passes, as described in
+ * `features/backup/README.md`.
+ */
 import { pasteable } from "../pasteable.ts";
 import type { Terminal } from "../terminal.ts";
 import { UsageError } from "../usage-error.ts";
@@ -37,9 +40,9 @@ export interface Restored {
 const badLineCodes = new Set(["invalid_argument", "incompatible", "internal"]);
 
 /**
- * Restores a consistent backup. Bad lines are reported and skipped. If the cluster cannot take a
- * good line, no further pass begins, because calls from other keys could recreate that key before a
- * resumed restore writes it.
+ * Restores a consistent backup in passes. Invalid lines are reported and skipped. If a valid line
+ * cannot be written, no further pass begins. Otherwise, calls from restored keys could recreate the
+ * missing key before a resumed restore writes it.
  * @throws UsageError if the cluster's upgrade is not finished
  */
 export async function restoreCut(restoring: Restoring): Promise<Restored> {
@@ -79,8 +82,8 @@ class Passes {
   }
 
   /**
-   * Finds the first valid line that is marked active. Its key records whether the restore's second
-   * pass has begun.
+   * Finds the first valid backup line marked `active`, which means that its key is restored in two
+   * passes. That key's state in the cluster shows whether the second pass has begun.
    */
   async #findFirstActive(): Promise<{ line: Line; hasBegun: boolean } | undefined> {
     if (this.#plan.firstActive === undefined) return undefined;

@@ -1,6 +1,9 @@
 /** Gathers what a restore must know about the whole backup before it writes any key. */
 
-/** The fields of a backup line that name the callers of its pending and received sends. */
+/**
+ * The fields of a backup line that list caller ids: `sends` for the key's pending outgoing calls,
+ * and `receipts` for those that it has received.
+ */
 interface Notes {
   readonly sends?: unknown;
   readonly receipts?: unknown;
@@ -14,7 +17,7 @@ export class RestorePlan {
   firstActive: number | undefined;
   /** The number of lines that hold deployed code. */
   codeCount = 0;
-  /** The caller ids of the backup's pending sends. */
+  /** The caller ids of the outgoing calls that were still pending when the backup was taken. */
   readonly #sends = new Set<unknown>();
 
   /** Adds a line of the backup to the plan. Lines must be passed in order. */
@@ -28,8 +31,8 @@ export class RestorePlan {
   }
 
   /**
-   * Removes from a line the receipts of finished sends, which no sender would ever clear after the
-   * restore.
+   * Returns a backup line without the receipts (deduplication records) of sends that have finished.
+   * After the restore, no sender would ever clear those receipts.
    */
   trimmed(text: string): string {
     if (!text.includes('"receipts":')) return text;

@@ -26,7 +26,7 @@ export interface Line {
 
 export interface LineWriterOptions {
   readonly cluster: Cluster;
-  /** What comes after `/admin/`, with its parameters. */
+  /** The part of the request URL after `/admin/`, including its query parameters. */
   readonly page: string;
   /**
    * Called for each line that was not written. `problem` is `undefined` if the key has a newer
@@ -37,8 +37,8 @@ export interface LineWriterOptions {
 
 const batchesAtOnce = 4;
 /**
- * The line length, in characters, above which a batch waits for all earlier batches to finish, to
- * limit memory use on the nodes.
+ * A batch with a line of more characters than this waits until all earlier batches have finished.
+ * This limits memory use on the nodes.
  */
 const longLineLength = 16 * 1024 * 1024;
 /** The request timeout for a batch: one minute, plus a second per million characters. */

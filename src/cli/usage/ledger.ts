@@ -35,8 +35,8 @@ export class Ledger {
   readonly #period: Period;
   readonly #entries = new Map<string, Entry>();
   /**
-   * The events already counted, as one bit per row of each source and window, because a month has
-   * millions.
+   * The usage events already counted: for each source and time window, a bit set of row numbers.
+   * Bits save memory, because a month has millions of events.
    */
   readonly #seen = new Map<string, bigint>();
 

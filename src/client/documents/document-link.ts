@@ -61,8 +61,8 @@ const doublingsMax = 4;
 const backOff: BackOff = { baseMs: 100, maxMs: 2_000 };
 const callBytesMax = 512 * 1024;
 /**
- * How long an update is retried while the node lacks edits that it depends on, which merging a fork
- * may still supply.
+ * How long an update is retried while the node lacks edits that it depends on. Those edits may
+ * still arrive when changes made during a network split are merged.
  */
 export const mergePatienceMs = 60_000;
 const finalCodes = [
@@ -114,10 +114,11 @@ export class DocumentLink {
   }
 
   /**
-   * Queues an update with everything that the node lacked when the editor joined. It goes last, so
-   * that queued edits are validated one by one, unless they depend on it.
-   * @param holdsSaved as in `EditRequest`; set it only if the unsaved edits are also passed to
-   *   `send`
+   * Queues an update with everything that the node lacked when the editor joined. It is sent after
+   * the queued edits, so that the node validates those one by one. It moves ahead of them if they
+   * depend on it.
+   * @param holdsSaved whether the update includes edits that were already saved (see
+   *   `EditRequest`); set it only if the unsaved edits are also passed to `send`
    */
   repair(update: Uint8Array, { holdsSaved = false } = {}): void {
     // An empty Yjs update takes two bytes.
@@ -208,8 +209,9 @@ export class DocumentLink {
   }
 
   /**
-   * Backs off after an edit was rejected because the editor is ahead of the node, as after a fork
-   * that is unmerged or lost. Rethrows other errors.
+   * Backs off after an edit was rejected because the node lacks earlier edits that the editor has.
+   * This happens, for example, if changes made during a network split were lost or are not merged
+   * yet. Rethrows other errors.
    */
   async #wait(error: LatticeError, { isRepair }: Outgoing): Promise<undefined> {
     const why = rejectionOf(error);

@@ -56,10 +56,10 @@ export interface LiveDocument<F> extends AsyncDisposable {
   readonly awareness: Awareness;
   /** Whether this client may edit the document. If not, its edits are refused. */
   readonly canWrite: boolean;
-  /** Whether the cluster has answered all your edits. */
+  /** Whether the cluster has saved or refused each of your edits, so that none is pending. */
   readonly isSaved: boolean;
   /**
-   * Resolves when the cluster has answered all your edits.
+   * Resolves when the cluster has saved or refused each of your edits.
    * @throws LatticeError if the document is closed first
    */
   saved(): Promise<void>;

@@ -265,8 +265,8 @@ class OpenDocument {
   };
 
   /**
-   * Defines the fields of `state` as lazy getters, because the user may instead open a list as a
-   * `Y.XmlFragment`.
+   * Defines the fields of `state` as lazy getters. The first access fixes a field's Yjs type, and
+   * the user may want to open a list field as a `Y.XmlFragment` instead.
    */
   #showFields(): void {
     for (const [name, kind] of Object.entries(this.#copy.head?.fields ?? {})) {

@@ -28,9 +28,10 @@ export function unsavedPatches({ saved, unsaved }: LocalCopy, vector: Uint8Array
 }
 
 /**
- * Returns the changes made by `some` of `all` updates, as patches. Other updates may duplicate
- * them, because a node relays an edit before it is on disk and may then lose it. So the earlier
- * state is found by their ids, not by leaving them out.
+ * Returns, as patches, the changes made by `some`, a subset of the updates in `all`. The state
+ * before those changes is derived from their Yjs ids. Simply leaving out `some` would not work:
+ * other updates may contain the same edits, because a node relays an edit before it is on disk and
+ * may then lose it.
  */
 function patchesAmong(all: readonly Uint8Array[], some: readonly Uint8Array[]): Patches {
   const document = new Y.Doc();
@@ -59,8 +60,8 @@ export function isAhead(
 
 /**
  * Empties a document but keeps its root types, so that editors stay bound to them. Observers see
- * that all is deleted; then the deleted items are purged, or later edits would name them as
- * neighbours.
+ * everything being deleted. The deleted items are then purged, because later edits would otherwise
+ * refer to them as neighbours.
  */
 export function wipe(doc: Y.Doc, origin: unknown): void {
   try {

@@ -1,7 +1,8 @@
 /**
- * Calls that outlast their page. All tabs append to one queue, and whichever holds the lock sends
- * them, one after the other. Each has an idempotency key, so it may be sent again for as long as
- * nodes remember that. To enforce that, its time is stored before it is first sent.
+ * A stored queue of calls that survives closing the page. All tabs append to it, and the tab that
+ * holds the lock sends the calls one by one. Each call has an idempotency key, so it may be resent
+ * for as long as nodes remember the key. To enforce this limit, the time of the first attempt is
+ * stored before the call is sent.
  */
 import type { HandleCall, HandleCallee } from "../../definition/calling/handle.ts";
 import { LatticeError, type ErrorCode, type ErrorDetails } from "../../model/error.ts";
@@ -36,16 +37,17 @@ interface Notice {
 }
 
 /**
- * How long a stored call may be resent. Nodes remember its idempotency key for ten minutes; one is
- * left for transit.
+ * How long a stored call may be resent. Nodes remember its idempotency key for ten minutes, which
+ * leaves one minute for the call to arrive.
  */
 export const resendMsMax = 9 * 60 * 1_000;
 /** A stored call fails after being refused for this long, because it blocks all later calls. */
 export const refusedMsMax = 60_000;
 const lookMs = 250;
 /**
- * The errors that count towards `refusedMsMax`. `unavailable` does not: calls wait for a majority
- * as they do for a connection.
+ * The errors that count towards `refusedMsMax`, the time after which a repeatedly refused call
+ * fails. `unavailable` does not count, because stored calls wait out a missing majority just like a
+ * lost connection.
  */
 const refusalCodes: readonly ErrorCode[] = ["overloaded", "aborted"];
 const passingCodes: readonly ErrorCode[] = ["deadline_exceeded", "indeterminate", "cancelled"];
@@ -93,8 +95,8 @@ export class CallQueue {
   }
 
   /**
-   * Aborts the current attempt if it is disconnected or too old. The client might otherwise retry
-   * it after nodes have forgotten its idempotency key.
+   * Aborts the current attempt if the client is disconnected or the call was first sent too long
+   * ago. The client might otherwise retry the call after nodes have forgotten its idempotency key.
    */
   checkAttempt(): void {
     if (this.#attempt === undefined) return;
@@ -245,8 +247,9 @@ export class CallQueue {
 }
 
 /**
- * Whether an error is temporary. A connection's `unauthenticated` is, since new credentials may fix
- * it; a handler's, which names its call, is not.
+ * Whether an error is temporary. `unauthenticated` is temporary if it comes from the connection,
+ * since new credentials may fix it. It is permanent if it comes from a handler, in which case
+ * `call` is set.
  */
 function isPassing({ code, retryable, call }: LatticeError): boolean {
   return (

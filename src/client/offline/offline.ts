@@ -34,15 +34,15 @@ const startMs = 1_000;
 const startLookMs = 20;
 const upkeepMs = 2_000;
 /**
- * The time allowed for saving one stored copy before the next is tried. It exceeds
- * `mergePatienceMs`.
+ * How long to wait for the cluster to save one locally stored document before moving on to the
+ * next. It exceeds `mergePatienceMs`, the time for which a document update may be retried.
  */
 const saveMsMax = 120_000;
 
 export class Offline {
   /**
-   * The client's transport, wrapped so that each dial makes the call queue check its current
-   * attempt.
+   * The client's transport, wrapped so that each dial makes the offline queue abort its call in
+   * flight if the client is disconnected or the call is too old to retry safely.
    */
   readonly transport: Transport;
   readonly #options: OfflineOptions;
@@ -53,7 +53,8 @@ export class Offline {
   #calls: CallQueue | undefined;
   #storedFunctions: unknown;
   /**
-   * The ids of stored copies that failed permanently. They are retried after the next page load.
+   * The ids of locally stored documents whose edits could not be saved because of a non-retryable
+   * error. They are skipped until the next page load.
    */
   readonly #givenUp = new Set<string>();
 

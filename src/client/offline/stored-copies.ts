@@ -1,6 +1,7 @@
 /**
- * Copies of documents in IndexedDB. A tab locks the copy that it uses, and a second tab gets another one:
- * if two had the same unsaved edits, both would merge them into a fresh document.
+ * Stores copies of documents in IndexedDB. Each browser tab locks a copy of its own. If two tabs
+ * shared the same unsaved edits, both would merge them into a fresh document, which would duplicate
+ * them.
  */
 import type { Platform } from "../../platform/platform.ts";
 import { LocalCopy, type CopyRecord, type CopyStore } from "../documents/local-copy.ts";
@@ -21,8 +22,8 @@ export class StoredCopies {
   }
 
   /**
-   * Locks the newest free copy of a document, preferring those with unsaved edits. If none is free,
-   * creates one from the saved content of another.
+   * Locks the newest unlocked local copy of a document, preferring copies with unsaved edits. If
+   * all are locked, creates a new copy from one of them, without its unsaved edits.
    */
   async take(functionName: string, key: string): Promise<CopyStore> {
     const copies = await this.#database.getAllFromIndex("copies", "entity", [functionName, key]);
@@ -76,8 +77,8 @@ export class StoredCopies {
   }
 
   /**
-   * Returns the records of an empty document, so that it can be created offline. Its fields come
-   * from another copy of the same function, if there is one.
+   * Returns the records of an empty document, so that a document can be created offline. The fields
+   * are taken from another stored document of the same function, if there is one.
    */
   async #blank(functionName: string): Promise<readonly CopyRecord[]> {
     const other = await this.#database.getFromIndex("copies", "functionName", functionName);

@@ -38,9 +38,9 @@ export function hasGaps({ state }: StreamInfo): boolean {
 }
 
 /**
- * Whether a position belongs to this stream, rather than to an earlier one of the same name. A
- * server may report a later `created` after a restart. The stream is still the same if it began
- * before a message that the source has seen in it.
+ * Whether a read position belongs to this stream, rather than to an earlier one of the same name.
+ * Comparing `created` is not enough, because a server may report a later value after a restart. So
+ * the stream also counts as the same if it already existed at the position's `newestTime`.
  */
 export function isSameStream({ created, newestTime }: Position, info: StreamInfo): boolean {
   if (created === info.created) return true;

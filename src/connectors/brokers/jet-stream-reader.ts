@@ -54,8 +54,9 @@ export class JetStreamReader {
   readonly #stream: string;
   readonly #allowGaps: boolean;
   /**
-   * The number of largest-size messages that fit in one fetch. The NATS client limits a fetch by
-   * count or by bytes, not both.
+   * The most messages to request in one fetch, chosen so that even messages of the maximum size
+   * stay roughly within the byte limit. The NATS client can limit a fetch by count or by bytes, but
+   * not by both.
    */
   readonly #fetchCountMax: number;
   #cursor: Cursor | undefined;
@@ -173,8 +174,9 @@ export class JetStreamReader {
   }
 
   /**
-   * Handles a read without messages. It advances past those of other subjects, whose trimming would
-   * otherwise look like a loss.
+   * Handles a read that returned no messages. It advances the read position past messages that do
+   * not match the subject filter. Otherwise, trimming them from the stream would look like a loss
+   * of unread messages.
    */
   async #idle(cursor: Cursor, info: StreamInfo, expectsAll: boolean): Promise<Batch<never> | Loss> {
     const { num_pending: pendingCount, delivered } = await cursor.consumer.info();

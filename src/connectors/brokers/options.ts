@@ -33,8 +33,8 @@ export function nameFor(name: NameByKey, key: string): string {
 }
 
 /**
- * Allows only the source key "0" if the stream or subject is fixed. Two keys would each deliver
- * every message.
+ * Throws if a source with a fixed stream or subject name uses any key but "0". Otherwise several
+ * keys could read the same stream, and each would deliver every message.
  */
 export function checkPartition(where: string, option: string, name: unknown, key: string): void {
   if (typeof name === "function" || key === "0") return;

@@ -156,8 +156,8 @@ function messageOf(stream: string, [id, pairs]: Entry): RedisMessage {
 }
 
 /**
- * Returns the id to resume after, following a loss. A stream restored from a snapshot still has
- * entries that were read, which "oldest" would repeat.
+ * Returns the id after which to resume reading once messages were lost. This is not always
+ * "oldest", because a stream restored from a snapshot still has entries that were already read.
  */
 function resumptionOf(from: Position, { end, firstId }: Snapshot): string {
   if (firstId === undefined || isBefore(from.id, firstId)) return "oldest";

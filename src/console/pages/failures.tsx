@@ -1,4 +1,7 @@
-/** The page that lists refused sends, quarantined calls and failed calls. */
+/**
+ * The page that lists failed calls, calls sent with `ctx.send` that their target refused, and calls
+ * quarantined for blocking a node.
+ */
 import { hiddenNotes, listTitle, refusedNotes, refusedSendRow } from "../../views/failure-rows.ts";
 import type { RefusedView } from "../../views/views.ts";
 import type { PageProps } from "../page.ts";

@@ -92,7 +92,10 @@ export function OverviewPage({ overview, samples }: PageProps) {
   );
 }
 
-/** The latest events, without `primary.ended`: the new primary reports the same handover. */
+/**
+ * Returns the latest timeline events. Omits `primary.ended` events, because the new primary reports
+ * the same handover in an event of its own.
+ */
 function lastOf(moments: readonly Moment[]): readonly Moment[] {
   return moments.filter(({ type }) => type !== "primary.ended").slice(-momentsShown);
 }

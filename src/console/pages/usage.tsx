@@ -1,4 +1,4 @@
-/** The page that shows the usage counted since the nodes started. */
+/** The page that shows the cluster's usage statistics, counted since the nodes started. */
 import { usageNotes, usageRow } from "../../views/rows.ts";
 import type { UsageView } from "../../views/views.ts";
 import { Card } from "../parts/card.tsx";

@@ -1,4 +1,4 @@
-/** The card that shows a key's pending work: its expiry, tasks, timers and sends. */
+/** The card that shows a key's pending work: its expiry, tasks, timers and outgoing calls. */
 import {
   expiryText,
   hiddenNotes,

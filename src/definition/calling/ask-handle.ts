@@ -1,6 +1,7 @@
 /**
  * The handle that `ctx.get(definition, key)` returns inside a handler or query. It takes fewer
- * options than a client's handle, and has no `watch`, which would outlive the run.
+ * options than a client's handle. It has no `watch` method, because a watch would outlive the
+ * handler or query that started it.
  */
 import { mergeAskOptions, noCallOptions, type AskOptions } from "./call-options.ts";
 import type { AnyFunction, FunctionDefinition } from "../function-definition.ts";

@@ -175,7 +175,10 @@ export interface HandleCall {
   /** The caller's input, not yet validated; `undefined` if there is none. */
   readonly input: unknown;
   readonly options: CallOptions;
-  /** The function names of a pipe's later stages. Set only on the call of its first stage. */
+  /**
+   * For a chain of calls made with `pipe`, the function names of all calls after the first. Set
+   * only on the first call.
+   */
   readonly laterStages?: readonly string[];
 }
 
@@ -186,7 +189,10 @@ export interface HandleWatch {
   readonly query: string | undefined;
   /** The input of the watched query, not yet validated. */
   readonly input: unknown;
-  /** The id of the principal on whose behalf a node watches. @default none */
+  /**
+   * The id of the authenticated user or service on whose behalf a node runs this watch.
+   * @default none
+   */
   readonly principal?: string | undefined;
   readonly options: CallOptions;
 }
@@ -194,7 +200,10 @@ export interface HandleWatch {
 /** The special `query` name that makes a watch yield every event instead of the latest value. */
 export const eventStream = "(event stream)";
 
-/** Returns the special query name behind the handle methods `events` and `broadcasts`. */
+/**
+ * The handle methods `events` and `broadcasts` are implemented as watches of special query names.
+ * Returns that name for `method`, or `undefined` for any other method.
+ */
 function streamOf(method: string): string | undefined {
   if (method === "events") return eventStream;
   return method === "broadcasts" ? broadcastsOperation : undefined;
@@ -222,14 +231,23 @@ export function handleOf(source: HandleCallee, functionName: string, key: string
   return makeHandle({ source, functionName, key, options: noCallOptions });
 }
 
-/** One stage of a `pipe`: a handle's target and options, and the name of the handler to call. */
+/**
+ * One call in a chain built by `pipe`: a handle's target and options, and the name of the handler
+ * to call.
+ */
 export interface HandleStage extends HandleState {
   readonly operation: string;
 }
 
-/** A sentinel input: a handle's method that receives it describes its call instead of making it. */
+/**
+ * A sentinel input, used by `pipe`. When a handle's method receives it, the method returns a
+ * description of its call instead of making the call.
+ */
 const asStage = {};
-/** Marks the methods of handles, which are the only functions that understand `asStage`. */
+/**
+ * Marks the methods of handles. Only marked functions may be called with the sentinel input
+ * `asStage`, since any other function would run normally.
+ */
 const isMethod = Symbol("method of a handle");
 
 type Method = LazyMethod & { [isMethod]?: true };
@@ -240,8 +258,8 @@ function asMethod(run: Method): LazyMethod {
 }
 
 /**
- * Returns the target of a handle's method as a `pipe` stage, without making the call. Returns
- * `undefined` for any other function, without running it.
+ * Describes the call that a handle's method would make, so that `pipe` can chain it. The call is
+ * not made. Returns `undefined` for any other function, without running it.
  * @throws LatticeError `not_found` if the method's operation is known not to exist
  */
 export function stageOf(method: (...args: never) => unknown): HandleStage | undefined {
@@ -307,8 +325,10 @@ function knows(names: OperationNames, operation: string): boolean {
 }
 
 /**
- * Builds a `not_found` error that lists the existing names and the most similar one.
- * @param forWhom " for clients" if `names` lacks the internal operations
+ * Builds the `not_found` error for an unknown operation. It lists the existing names and suggests
+ * the most similar one.
+ * @param forWhom text to add to the message: " for clients" if `names` omits internal operations,
+ *   which clients cannot call
  */
 export function operationNotFound(
   functionName: string,

@@ -33,7 +33,10 @@ export interface LazyKind<S> {
 export function lazyObjects<S>(kind: LazyKind<S>): (state: S) => object {
   class Lazy {
     readonly #state: S;
-    /** The name of the first method used. It is cached apart, because most objects use only one. */
+    /**
+     * The name of the first method accessed on this object. That method is cached in a field rather
+     * than a map, because most objects use only one method.
+     */
     #name = "";
     #method: LazyMethod | undefined = undefined;
     #others: Map<string, LazyMethod> | undefined = undefined;

@@ -1,8 +1,8 @@
 /** Derives the arguments and the result of a call from the type of a handler or query. */
 
 /**
- * The arguments that callers pass to the handler or query `F`. If `F` is wrapped in `handler`, they
- * follow its schema's input type.
+ * The arguments that callers pass to the handler or query `F`. If `F` was given an input schema
+ * with `handler(…)`, the arguments have that schema's input type.
  */
 export type Arguments<F> = F extends { readonly "~input"?: infer In }
   ? "~input" extends keyof F

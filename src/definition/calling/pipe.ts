@@ -76,8 +76,8 @@ export function pipe<F extends Stage, S extends readonly [Stage, ...Stage[]]>(
 }
 
 /**
- * Returns the time limit of a call. For a pipe, that is the sum of its stages' limits, up to the
- * maximum.
+ * Returns the time limit of a call. For a chain of calls made with `pipe`, it is the sum of their
+ * limits, capped at `limits.deadlineMsMax`.
  */
 export function chainDeadlineMs(
   firstMs: number,

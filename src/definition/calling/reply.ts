@@ -20,6 +20,9 @@ export interface Reply<T> {
   readonly node: string;
   /** Network hops of the call: 1 if it went straight to the primary. */
   readonly hops: number;
-  /** A session token that covers only this reply. Present only for calls in a session. */
+  /**
+   * A session token that records only the state that this call saw, not what earlier calls saw.
+   * Present only for calls in a session.
+   */
   readonly token?: string;
 }

@@ -1,6 +1,7 @@
 /**
- * A sender: what `ctx.send(definition, key)` returns. It has only the target's handlers, and they
- * return nothing: the call becomes part of the commit and is delivered after it.
+ * A sender is the object that `ctx.send(definition, key)` returns. It has a method for each of the
+ * target's handlers. The methods return nothing, because each call is stored in the sending
+ * handler's commit and delivered afterwards.
  */
 import type { AnyFunction, FunctionDefinition } from "../function-definition.ts";
 import { operationNotFound } from "./handle.ts";

@@ -81,7 +81,10 @@ export function isRecord(value: unknown): value is Readonly<Record<string, unkno
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
-/** Used as a rule's `got` to keep a secret or lengthy value out of the error message. */
+/**
+ * Formats an invalid option value as "". A validation rule uses this as its `got` formatter to keep
+ * a secret or lengthy value out of the error message.
+ */
 export function hidden(): string {
   return "";
 }

@@ -29,15 +29,16 @@ export interface AdoptInput {
   /** Whether to report the outcome without writing anything. */
   readonly isDryRun: boolean;
   /**
-   * Whether more keys will be imported. If so, this key's timers are held back until they arrive.
+   * Whether more keys will be imported. If so, this key's timers are delayed, so that they do not
+   * call keys that are still missing.
    */
   readonly isOneOfMany: boolean;
 }
 
 /**
  * Creates the operation that writes an imported state into an entity.
- * @param holdTimers is called for an entity that is about to be written with timers, which may be
- *   overdue
+ * @param holdTimers delays an imported entity's timers, which may be overdue and would otherwise
+ *   fire before the remaining keys are imported
  */
 export function adoptionOperation(
   services: TurnServices,

@@ -1,6 +1,6 @@
 /**
- * Converts the entities of a cut to backup entries, with the facts that a restore needs before it
- * decodes their images.
+ * Converts the entities of a cluster snapshot to backup entries. Each entry holds the encoded
+ * entity, plus the facts that a restore needs before decoding it.
  */
 import { LatticeError } from "../../model/error.ts";
 import { splitEntityName } from "../../model/ids.ts";
@@ -62,8 +62,8 @@ export function isReserved({ contents }: Entity): boolean {
 }
 
 /**
- * Whether a caller id belongs to an outbox. Such ids mark sends, and the asks that their handlers
- * make.
+ * Whether a caller id belongs to an entity's outbox. Such ids are used by one-way calls (sends),
+ * and by the `ctx.ask` calls made while handling them.
  */
 export function isSend(caller: string): boolean {
   return outboxSender(caller) !== undefined;

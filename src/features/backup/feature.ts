@@ -37,8 +37,8 @@ export const backupFeature: Feature<Backups> = (runtime) => {
 };
 
 /**
- * Admits to a restore's placeholder only the turn that fills it. Like a new key, that turn needs
- * free memory.
+ * Decides whether a call may run on a key that is reserved for a restore in progress. Only the
+ * restore or an import may write the key, and only if its owners have free memory.
  */
 function admitToReserved(turn: Turn, { memory }: Runtime): Admission | undefined {
   const { name } = turn.operation;

@@ -1,6 +1,7 @@
 /**
- * Holds this node's part of each cut (`take-cut.ts`): frozen copies of the partitions that it led
- * at that instant. A cut that takes too much memory is dropped, which fails only its backup.
+ * Holds this node's part of each cut, a consistent snapshot for a backup (`take-cut.ts`). The part
+ * consists of frozen copies of the partitions that the node led at that instant. A cut that takes
+ * too much memory is dropped, which fails only its backup.
  */
 import { LatticeError } from "../../model/error.ts";
 import type { NodeId, PartitionId } from "../../model/ids.ts";
@@ -13,12 +14,16 @@ export const cutOperation: RequestName<CutRequest, LedPartitions> = "(cut)";
 
 export type CutRequest =
   | { readonly step: "survey" }
-  /** Pauses turns, for at most `pauseMs`, and freezes the partitions that the node leads. */
+  /**
+   * Pauses the execution of calls for at most `pauseMs`, and takes a snapshot of the partitions
+   * that the node leads.
+   */
   | { readonly step: "freeze"; readonly id: string; readonly pauseMs: number }
   | { readonly step: "confirm" | "keep" | "end"; readonly id: string };
 
 /**
- * A node's answer to a `CutRequest`: the partitions that it leads, has frozen, or has confirmed.
+ * A node's answer to one step of taking a backup snapshot. Depending on the step, it lists the
+ * partitions that the node leads, has frozen, or has confirmed.
  */
 export interface LedPartitions {
   readonly node: NodeId;
@@ -39,8 +44,8 @@ const idleMsMax = 60_000;
 const lookMs = 1_000;
 const cutsMax = 8;
 /**
- * The share of the heap that all backup snapshots together may take. The lower limit applies while
- * memory is tight.
+ * The share of the heap that all backup snapshots together may take. While memory is tight,
+ * `tightHeapShareMax` applies instead.
  */
 const heapShareMax = 0.25;
 const tightHeapShareMax = 0.02;
@@ -53,7 +58,9 @@ interface Part extends FrozenPartition {
 
 interface HeldCut {
   readonly parts: Map<PartitionId, Part>;
-  /** Resumes the paused turns. It is `undefined` once they have resumed. */
+  /**
+   * Resumes the calls that were paused for the snapshot. It is `undefined` once they have resumed.
+   */
   resume: (() => void) | undefined;
   keptAt: number;
   /** The error that readers get if the snapshot was dropped for lack of memory. */

@@ -13,8 +13,8 @@ const mebibyte = 1024 * 1024;
 export const stateBounds: ValueBounds = { depthMax: 2 * maxValueDepth, nodesMax: 16 * mebibyte };
 
 /**
- * The largest key that can be restored in cluster format 9. A larger commit may not fit into one
- * frame, and older nodes cannot read fragments.
+ * The largest encoded key that can be restored in cluster format 9. A larger one may have to be
+ * split over several network frames, which older nodes cannot reassemble.
  */
 export const format9ImageBytesMax = 12 * mebibyte;
 

@@ -1,8 +1,8 @@
 /**
  * Reads a partition without blocking calls. Keys come in name order, so an interrupted reader can
- * resume after its last key. With a cut, each key is read as of that instant. Without one, each key
- * is read at the primary in its current state, which includes every call answered before the read
- * began.
+ * resume after its last key. If a backup snapshot (a cut) is given, keys are read from it.
+ * Otherwise each key is read at the primary in its current state, which includes every call
+ * answered before the read began.
  */
 import { decodeValue } from "../../codec/value-bytes.ts";
 import { LatticeError } from "../../model/error.ts";
@@ -29,8 +29,8 @@ export interface ReadOptions {
   /** Whether to return readable values, for exports, or encoded entities, for backups. */
   readonly form: "values" | "images";
   /**
-   * The id of the backup snapshot to read, which this node must hold. Its keys always come as
-   * images.
+   * The id of the backup snapshot to read, which this node must hold. Its keys are always returned
+   * as encoded entities.
    */
   readonly cut?: string | undefined;
 }
@@ -54,8 +54,8 @@ const commitPatienceMs = 10_000;
 
 /**
  * Yields the keys of a partition in batches, in name order.
- * @throws LatticeError `not_owner` if this node does not lead the partition; with a cut, the errors
- *   of `HeldCuts.partOf`
+ * @throws LatticeError `not_owner` if this node does not lead the partition; when reading a backup
+ *   snapshot (`cut`), the errors of `HeldCuts.partOf`
  */
 export async function* readPartition(
   reading: Reading,
@@ -131,8 +131,8 @@ async function withYjs(): Promise<void> {
 }
 
 /**
- * Waits until everything that this primary holds now is committed. A new primary does not know that
- * at first.
+ * Waits until everything that this primary holds now is committed. A new primary does not know at
+ * first whether the state that it inherited is committed.
  */
 async function committed(reading: Reading, partition: PartitionId): Promise<void> {
   const { clock, timers } = reading.platform;

@@ -1,7 +1,7 @@
 /**
- * Restores one key from a backup, including its envelope, at the key's primary. A restore makes two
- * passes over the backup, so that no call reaches a key before it is fully restored (`README.md`).
- * Every step is safe to repeat.
+ * Restores one key from a backup at the key's primary, including its deduplication records, pending
+ * sends and events. A restore makes two passes over the backup, so that no call reaches a key
+ * before it is fully restored (`README.md`). Every step is safe to repeat.
  */
 import { LatticeError } from "../../model/error.ts";
 import { entityName } from "../../model/ids.ts";
@@ -108,7 +108,8 @@ interface Restoring extends RestoreInput {
 
 /**
  * Applies one restore step to the draft.
- * @throws LatticeError `unavailable` in a fork, `incompatible` for a damaged image
+ * @throws LatticeError `unavailable` while the partition has no majority, `incompatible` if the
+ *   encoded key is damaged
  */
 function restoreInto(draft: Draft, restoring: Restoring): Restoration {
   const { entity, isFork } = draft;
@@ -132,8 +133,8 @@ function restoreInto(draft: Draft, restoring: Restoring): Restoration {
 const always = { before: 0, isDryRun: false } as const;
 
 /**
- * Writes a placeholder for a key. It is dated just before the saved key, which can therefore
- * overwrite it.
+ * Writes a placeholder for a key that will be restored later. Its timestamp is just before that of
+ * the backed-up state, so that this state can overwrite it.
  */
 function reserve(draft: Draft, { hybridTime }: Entity): Restoration {
   const placeholder = { fields: { [reservedField]: 1 }, changedAt: hybridTime - 1 };

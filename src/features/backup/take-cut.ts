@@ -29,8 +29,8 @@ const surveyMs = 2_000;
 /** The timeout for confirming a snapshot. It is longer than a primary waits for a majority. */
 const confirmMs = 15_000;
 /**
- * A snapshot normally pauses turns for one round trip. Its timeout allows for this many times the
- * slowest round trip measured.
+ * The timeout for pausing calls during a snapshot allows for this many times the slowest measured
+ * round trip. The pause normally lasts one round trip.
  */
 const pauseRoundTrips = 4;
 const pauseMsMin = 100;
@@ -100,7 +100,8 @@ async function survey(
 
 /**
  * Returns the node that leads each partition.
- * @throws LatticeError `unavailable` if a partition has none, or a node has an unmerged fork
+ * @throws LatticeError `unavailable` if a partition has no primary, or a node has yet to merge
+ *   changes that it made without a majority
  */
 function holdersOf({ routes }: Runtime, all: readonly LedPartitions[]): readonly NodeId[] {
   const holders = new Array<NodeId>(routes.partitionCount).fill("");

@@ -49,7 +49,8 @@ export interface WriteOptions {
    */
   readonly leavesTimers?: boolean;
   /**
-   * Whether more keys will be imported. If so, this key's timers are held back until they arrive.
+   * Whether more keys will be imported. If so, this key's timers are delayed, so that they do not
+   * call keys that are still missing.
    */
   readonly isOneOfMany?: boolean;
   /** Whether to report the outcome without writing anything. */
@@ -180,8 +181,8 @@ function timersFrom(definition: RegisteredFunction, timers: readonly StateTimer[
 }
 
 /**
- * Validates and returns the `whileConnected` setting of an imported timer. Such timers have limits
- * of their own.
+ * Validates an imported timer's `whileConnected` setting, and returns it as the lease that ties the
+ * timer to a client's connection. Such a timer cannot repeat, and its input is limited in size.
  */
 function leaseOf(
   { id, every, whileConnected }: StateTimer,

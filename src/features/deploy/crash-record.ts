@@ -46,8 +46,8 @@ export class CrashRecord {
   }
 
   /**
-   * Whether loading the release must wait because it keeps crashing the node. The wait lasts
-   * `holdMs` from the first call that finds this.
+   * Whether loading the release must wait because it keeps crashing the node. The wait ends
+   * `holdMs` after this method first returns true.
    */
   holds(release: Release): boolean {
     if (!this.keepsDyingOf(release)) return false;
@@ -56,7 +56,7 @@ export class CrashRecord {
     return now < this.#heldUntil;
   }
 
-  /** Starts counting a death of this process against the release. */
+  /** Starts monitoring the release: if this process now dies, the release's crash score rises. */
   watch(release: Release): void {
     const { id, bundle } = release;
     if (id === this.#watchedId) return;

@@ -1,4 +1,7 @@
-/** Deploys. Every node stores and guards code; only those with the `deploy` option run it. */
+/**
+ * Deploys code to a running cluster. Every node stores the code and restricts access to it, but
+ * only nodes with the `deploy` option run it.
+ */
 import { noop } from "../../model/empty.ts";
 import { readableText } from "../../platform/readable-fields.ts";
 import type { FeatureOptions, Runtime } from "../../runtime/feature.ts";

@@ -18,11 +18,14 @@ export class Probation {
   readonly #platform: Platform;
   /** The first fault of each bundle that has had one, by the bundle's id. */
   readonly #faults = new Map<string, string>();
-  /** Faults other than a bundle's first. They may recur, so they are not logged again. */
+  /**
+   * The descriptions of faults other than each bundle's first. They are remembered so that a
+   * recurring fault is not logged every time.
+   */
   readonly #recurring = new Set<string>();
   /**
-   * The `kindOf` each recurring fault, so that a newer bundle is not blamed for it even if its
-   * message varies.
+   * The descriptions of recurring faults, without their varying details (see `kindOf`). They keep a
+   * newer bundle from being blamed for an old fault whose message varies.
    */
   readonly #recurringKinds = new Set<string>();
   /** The bundles that this process has loaded for a deploy or a rollback, the newest first. */

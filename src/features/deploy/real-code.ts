@@ -72,8 +72,8 @@ export async function realCode(
 }
 
 /**
- * Creates the bundle loader. A bundle that fails slowly is retried only after a pause, which leaves
- * time for a rollback.
+ * Creates the bundle loader. If a bundle takes long to load and then fails, it is retried only
+ * after a pause, which leaves time for a rollback.
  */
 function loaderOf(modules: OwnModules, { timers, clock }: Platform): CodeWorld["load"] {
   let failed: { readonly id: string; readonly at: number; readonly error: unknown } | undefined;

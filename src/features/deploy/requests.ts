@@ -1,7 +1,7 @@
 /**
- * The requests between nodes about deployed code. No request carries code or says which to run,
- * because a restored key can send any request, and restoring does not need the `deploy` grant. Only
- * answers are trusted.
+ * The requests between nodes about deployed code. Only answers are trusted: no request carries code
+ * or says which to run. Otherwise a user without the `deploy` grant could deploy by restoring a
+ * crafted backup, because a restored key can send any request.
  */
 import type { NodeId } from "../../model/ids.ts";
 import type { Runtime } from "../../runtime/feature.ts";
@@ -15,13 +15,16 @@ export const deployOperation: RequestName<string, string | Uint8Array> = "(deplo
  */
 export interface Requests {
   /**
-   * Asks a node to load a bundle, or with `null` to check its start code. The answer is the
-   * problem, or "".
+   * Asks a node to load a bundle or, with `null`, to check the code that it was started with. The
+   * answer describes the problem, or is "" if there is none.
    */
   readonly verify: readonly [Bundle | null, string];
   /** Asks a node to read the release history and switch to the newest release. */
   readonly look: readonly [null, { readonly release: number; readonly problem: string }];
-  /** Asks for the release history that a node runs. The answer is `null` until it runs any code. */
+  /**
+   * Asks a node for the release history whose newest release it runs. The answer is `null` if the
+   * node runs no code yet.
+   */
   readonly history: readonly [null, History | null];
   /** Asks for one piece of the bundle that a node runs. */
   readonly piece: readonly [readonly [bundleId: string, index: number], Uint8Array | null];

@@ -37,7 +37,7 @@ export interface CodeWorld {
 
 export interface Running {
   readonly history: History;
-  /** The bundle of the newest release. Empty if the node runs its start code. */
+  /** The bundle of the newest release. Empty if the node runs the code that it was started with. */
   readonly source: Uint8Array;
 }
 
@@ -147,8 +147,9 @@ export class RunningCode {
   }
 
   /**
-   * Logs that a deployed release overrides the start file. This happens at every start, because the
-   * node cannot tell whether that file's imports have changed.
+   * Logs that a deployed release overrides the file that the node was started with, so local edits
+   * have no effect. This is logged at every start, because the node cannot tell whether that file's
+   * imports have changed.
    */
   #mentionOverride(): void {
     const bundle = this.history[0]?.bundle;
@@ -161,7 +162,8 @@ export class RunningCode {
 
   /**
    * Checks a release's crash record before the release is loaded.
-   * @throws Error if the release keeps crashing this node, which must stay up to accept a rollback
+   * @throws Error if the release keeps crashing this node. Not loading it keeps the node up, so
+   *   that it can accept a rollback.
    */
   async #checkCrashes(release: Release): Promise<void> {
     const { crashes } = this.#world;

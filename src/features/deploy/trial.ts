@@ -13,7 +13,10 @@ import type { CodeWorld } from "./running-code.ts";
 export const defaultTrialMs = { cluster: 10_000, alone: 1_000 };
 
 const lookEveryMs = 100;
-/** The trial of new code is extended while memory grows by more than this per period. */
+/**
+ * If memory grows by more than this during one period of a new bundle's trial run, the trial is
+ * extended.
+ */
 const growthBytesMax = 32 * 2 ** 20;
 const extensionMs = 5_000;
 const extensionsMax = 4;

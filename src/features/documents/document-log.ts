@@ -15,8 +15,8 @@ export class DocumentLog {
   readonly id: string;
   readonly #updates: { readonly at: number; readonly update: Uint8Array }[] = [];
   /**
-   * The latest awareness entry of each client. Dropping one never forces editors to rejoin: each
-   * join adds an entry, so that would never end.
+   * The latest awareness (presence) entry of each client. Evicting an entry does not force editors
+   * to rejoin. If it did, each rejoin would add an entry and evict another, in an endless loop.
    */
   readonly #awareness = new Map<number, { readonly at: number; readonly entry: AwarenessEntry }>();
   #first = 0;

@@ -31,8 +31,8 @@ import { requireYjs } from "../../state/yjs.ts";
 export type RequestOf<T> = Extract<DocumentRequest, { readonly type: T }>;
 
 /**
- * The state that editors see: the entity's committed state, or its fork's while there is no
- * majority.
+ * The state that editors see: the entity's committed state, plus the changes made locally while
+ * there is no majority.
  */
 export interface Shown {
   readonly entity: Entity;
@@ -119,7 +119,10 @@ export class DocumentRoom {
     };
   }
 
-  /** Answers each of these editors' polls that has changes to report or began before `dueAt`. */
+  /**
+   * Answers the pending long polls of these editors. A poll is answered only if there are changes
+   * to report or it began before `dueAt`.
+   */
   answer(editors: Iterable<Editor>, dueAt = -Infinity): void {
     const { log, subject } = this.#look();
     const now = this.#platform.clock.now();
@@ -142,8 +145,8 @@ export class DocumentRoom {
   }
 
   /**
-   * Whether the document's rules allow the editor to write at this moment.
-   * @throws LatticeError if the rules are quarantined
+   * Whether the document's access rules allow the editor to write at this moment.
+   * @throws LatticeError if the watchdog has disabled (quarantined) the rules' code
    */
   mayWrite(editor: Editor): boolean {
     const canWrite = this.#canWrite(editor, this.#look().subject);
@@ -193,8 +196,9 @@ export class DocumentRoom {
   }
 
   /**
-   * Reads the visible state, and starts a new log if the document object was replaced. Call it
-   * before every answer, because the old object may hold changes that are not visible yet.
+   * Reads the state that editors may see, and starts a new update log if the document object was
+   * replaced. Call it before every answer to an editor, because the replaced object may hold
+   * changes that editors must not see yet.
    */
   #look(): { readonly shown: Shown; readonly log: DocumentLog; readonly subject: Subject } {
     const { address, registered } = this;

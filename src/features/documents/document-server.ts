@@ -39,8 +39,8 @@ const pollMs = 4_000;
 /** An editor that has not polled for this long is removed. */
 const silenceMs = 15_000;
 /**
- * How long the parts of a large update are kept while the next is awaited. This is longer than an
- * editor on a slow network tries to send one.
+ * How long the received parts of a large update are kept while waiting for the next part. It
+ * exceeds the time for which an editor on a slow network keeps trying to send a part.
  */
 const partsMs = 180_000;
 /** While nodes are unreachable, the idle time before compaction is multiplied by this factor. */
@@ -80,8 +80,8 @@ export class DocumentServer {
   }
 
   /**
-   * Schedules the compaction of a document with a long history, which handlers can cause without
-   * any editor.
+   * Schedules the compaction of a document whose edit history is long. Handlers also change
+   * documents, so the history can grow while no editor is connected.
    */
   noteHistory({ name, documents }: Entity): void {
     const { registry, addresses, partitions, settings } = this.#runtime;

@@ -90,8 +90,9 @@ function checked(schema: StandardSchema, type: string, data: unknown): unknown {
 }
 
 /**
- * Subscribes to a source's events. The source is notified twice: by an ask, which the turn can
- * await, and by a send, which survives a crash along with the turn's commit.
+ * Subscribes to a source's events. The source is notified twice: by a direct call, which the
+ * handler can await, and by an outbox message, which is committed with the handler's changes and so
+ * survives a crash.
  */
 function follow(turn: Turn, services: TurnServices, source: EntityName): Promise<void> {
   const { registry, platform } = services;

@@ -6,8 +6,9 @@ import type { EventStats } from "./event-stats.ts";
 import { followerOfRelay, relayFunction } from "./messages.ts";
 
 /**
- * Returns event statistics by function. A relay counts toward the function that it delivers to.
- * This scans the entities if any wanted function uses events.
+ * Returns event statistics by function. Events held by a relay, an internal entity that forwards
+ * them, count toward the receiving function. This scans the entities if any function in `wanted`
+ * uses events.
  */
 export function eventStatsOf(
   { registry, partitions }: Pick<Runtime, "registry" | "partitions">,

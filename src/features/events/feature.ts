@@ -12,7 +12,10 @@ import { pump, type EventServices } from "./pump.ts";
 const eventWindowDefault = 128;
 
 interface EventHooks extends Hooks, Pick<EventServices, "missedBy"> {
-  /** Adds a rule that returns the hybrid time from which the events of a turn's entity must be kept. */
+  /**
+   * Adds an event retention rule. Given a turn, the rule returns a hybrid logical clock time, and
+   * the entity keeps its events from that time on.
+   */
   readonly addKeepRule: (rule: (turn: Turn) => number) => void;
   /** Returns the `ctx.emit` function of a turn. */
   readonly emitOf: (turn: Turn) => unknown;

@@ -18,7 +18,10 @@ export class FeedDriver {
    * The entities whose events are being forwarded, and whether each has changed in the meantime.
    */
   readonly #busy = new Map<EntityName, boolean>();
-  /** Entities whose events wait for the end of a quarantine. */
+  /**
+   * The entities whose events cannot be forwarded yet, because the code that chooses their
+   * recipients is quarantined.
+   */
   readonly #held = new Set<EntityName>();
 
   constructor(runtime: Runtime, services: EventServices) {

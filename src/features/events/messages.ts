@@ -30,7 +30,9 @@ export const enrolOperation = "(enrol)";
 export type Enrol = readonly [source: EntityName, member: string, from: number, id: string];
 
 /**
- * The call by which a relay tells its source that it has no followers left after a given `Enrol`.
+ * The call by which an event relay tells its source that it has no followers left. It names the
+ * last `Enrol` (subscription change) that the relay applied, so that the source can ignore it if it
+ * has sent a later one.
  */
 export const vacantOperation = "(vacant)";
 export type Vacant = readonly [relayKey: string, id: string];
@@ -50,7 +52,10 @@ export type Heard = readonly [source: EntityName, token: string, data: Uint8Arra
 
 /** The names of the tables that an event feed stores. */
 export const tables = {
-  /** A source's table that maps each relay's key to the id of the last `Enrol` sent to it. */
+  /**
+   * Names the table in which an event source stores, for each of its relays, the id of the last
+   * subscription change (`Enrol`) sent to that relay.
+   */
   relays: (follower: string) => `relays ${follower}`,
   /**
    * A source's table of subscriptions not yet sent to their relays, each with the relay's key and
@@ -58,14 +63,15 @@ export const tables = {
    */
   enrolments: (follower: string) => `enrolments ${follower}`,
   /**
-   * A source's table that maps a following function to the gap event that is being delivered to it.
+   * The table in which an event source stores, for each subscribing function, the gap event (a
+   * notice of missed events) that is being delivered to it.
    */
   gaps: "gaps",
   /** A relay's table that maps each subscription to the number of its first event. */
   members: "members",
   /**
-   * A restored key's table of sources that it has yet to subscribe to again, each with the
-   * subscription's token.
+   * The table in which a key restored from a backup lists the event sources that it has yet to
+   * subscribe to again, each with the subscription's token.
    */
   untold: "untold",
 };

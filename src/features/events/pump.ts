@@ -104,10 +104,12 @@ export function needsPump(
 }
 
 /**
- * Subscribes a restored key to its event sources again, because backups of format 1 hold no feeds.
- * Subscriptions that do not fit into the outbox wait in the feed.
+ * Subscribes a restored key to its event sources again, because backups of format 1 lack the event
+ * feeds in which sources store their subscribers. Subscription calls that do not fit into the
+ * outbox wait in the key's own feed.
  * @param followed the subscription token for each source
- * @throws LatticeError `unavailable` if they would have to wait in a fork
+ * @throws LatticeError `unavailable` if calls would have to wait while the key is served without a
+ *   majority
  */
 export function followAgain(
   turn: Turn,
@@ -249,8 +251,8 @@ class Delivery {
   }
 
   /**
-   * Moves a follower past events that were dropped before it got them. A follower that handles gaps
-   * gets one gap event instead of its whole backlog.
+   * Moves a follower past events that were dropped before it got them. If the follower handles gap
+   * events (notices of missed events), it gets one such notice instead of its whole backlog.
    */
   #skip(from: number): boolean {
     const { feed } = this.#draft;

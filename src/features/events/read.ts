@@ -95,8 +95,8 @@ function pageOf(feed: Feed, first: number, values: ValueCodec): EventPage {
 }
 
 /**
- * Returns the number of the first event at or after `stamp`. Older events are hidden until the next
- * commit drops them.
+ * Returns the number of the first event whose timestamp is at least `stamp`. Reads start there to
+ * skip older events, which stay in the feed until the next commit drops them.
  */
 function firstSince(feed: Feed, stamp: number): number {
   let { first } = feed;

@@ -19,8 +19,8 @@ export interface Route {
   /** Whether the code that chooses the recipients is quarantined, so the events must wait. */
   readonly isQuarantined: boolean;
   /**
-   * Returns the calls that deliver an event, by recipient. The names are stable, because delivering
-   * one event may take several commits.
+   * Returns the calls that deliver an event, keyed by recipient name. The names must be stable,
+   * because a delivery that takes several commits resumes after the last name that it sent to.
    */
   calls(feed: Feed, event: StoredEvent, number: number): ReadonlyMap<string, () => SendRequest>;
 }
@@ -32,8 +32,9 @@ export function routesOf(address: EntityAddress, services: RouteServices): reado
 }
 
 /**
- * Returns whose share of the outbox a call counts toward: the receiving function for an event,
- * `followOperation` for a subscription, and `undefined` for other calls.
+ * Returns the name of the outbox quota (flow-control window) that a call counts toward. That is the
+ * receiving function's name for an event, `followOperation` for a subscription, and `undefined` for
+ * any other call.
  */
 export function windowOf({ functionName, key, operation }: SendRequest): string | undefined {
   if (functionName === relayFunction) return messages.followerOfRelay(key);

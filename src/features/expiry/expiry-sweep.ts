@@ -129,7 +129,10 @@ export class ExpirySweep {
     return due;
   }
 
-  /** When the sweep must next mark the entity as lapsed or delete it, or `Infinity` for never. */
+  /**
+   * Returns when the expiry sweep must next act on an entity, either to mark it as expired or to
+   * delete it. `Infinity` means never.
+   */
   #nextStepAt(partition: PartitionId, entity: Entity): number {
     const { expireAt = Infinity, lapsedAt } = entity;
     if (expireAt === Infinity) return Infinity;

@@ -1,7 +1,7 @@
 /**
  * Applies expiry to turns and timers. An expired entity appears empty. `onExpire` runs as a timer
- * derived from the expiry time; its commit marks the entity as lapsed, so it takes effect once. A
- * call that arrives before that commit makes `onExpire` run first.
+ * derived from the expiry time. Its commit also records that the expiry was handled, so it takes
+ * effect only once. A call that arrives before that commit makes `onExpire` run first.
  */
 import { checkLifetime, expireOperation } from "../../definition/expiry.ts";
 import type { LatticeError } from "../../model/error.ts";

@@ -38,8 +38,8 @@ export function migrationFeature({
 }
 
 /**
- * Builds the error for a failed `migrate`. It is retryable for sends and timers, which wait for
- * fixed code, and final for other callers.
+ * Builds the error for a failed `migrate`. For sends and timers the error is retryable, so that
+ * they run once a fix is deployed. For other calls it is final.
  */
 function migrationFailed(
   turn: Turn,

@@ -20,8 +20,8 @@ export function nameOf(run: CodeRun): CallName {
 }
 
 /**
- * Whether a run belongs to a key. Code without a key is never quarantined, because one bad request
- * would lock out all callers.
+ * Whether a run of user code belongs to an entity's key. Only such code can be quarantined:
+ * quarantining code that all callers share would let one bad request lock them all out.
  */
 export function hasKey(run: CodeRun): boolean {
   return run instanceof Turn ? !isWebhook(run) : run.entity !== undefined;

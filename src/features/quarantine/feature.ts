@@ -1,4 +1,7 @@
-/** Holds back calls that have blocked a node. `watchdog-hooks.ts` finds them. */
+/**
+ * Quarantines (refuses to run) calls that have blocked a node's event loop. `watchdog-hooks.ts`
+ * detects them.
+ */
 import { ofNodes } from "../../runtime/clients/access.ts";
 import type { FeatureOptions, Runtime } from "../../runtime/feature.ts";
 import type { Hooks } from "../../runtime/hooks.ts";
@@ -16,7 +19,10 @@ declare module "../../runtime/hooks.ts" {
 
 declare module "../../runtime/feature.ts" {
   interface FeatureOptions {
-    /** Without a watchdog, the node holds back only the calls that other nodes report. */
+    /**
+     * Options for the watchdog, which detects calls that block the event loop. Without one, the
+     * node quarantines only the calls that other nodes report.
+     */
     readonly watchdog?: WatchdogOptions | undefined;
   }
 }

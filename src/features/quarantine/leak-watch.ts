@@ -1,8 +1,8 @@
 /**
  * Detects a call that fills memory between awaits, and so never blocks the event loop. A process
- * that runs out of memory cannot warn other nodes, so the suspect is reported in advance, as a
- * forecast. The call may just be producing a lot of garbage, so a forecast quarantines nothing
- * while this node is up.
+ * that has run out of memory cannot warn other nodes, so they get an advance warning (a forecast)
+ * that names the call. The call may just be producing a lot of garbage, so it is quarantined only
+ * if this node then goes down.
  */
 import { entityName } from "../../model/ids.ts";
 import type { AllocationMeter } from "../../platform/allocation-meter.ts";
@@ -16,8 +16,8 @@ import type { RunningCode } from "./running-code.ts";
 
 const lookEveryMs = 100;
 /**
- * Memory use counts as growing while it tops its previous peak by this fraction of the limit at
- * least once every `quietMs`.
+ * The smallest rise above the previous peak of memory use that counts as growth, as a fraction of
+ * the memory limit. Growth has stopped once there is no such rise for `quietMs`.
  */
 const riseShare = 0.01;
 const quietMs = 300_000;

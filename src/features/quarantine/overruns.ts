@@ -12,8 +12,8 @@ import type { CallName } from "./quarantine-table.ts";
 const missesMin = 3;
 const overrunsMax = 256;
 /**
- * A call that has not been retried for this long was cancelled or has moved. It exceeds the longest
- * retry delay.
+ * A call that has not been retried for this long is assumed to have been cancelled or moved to
+ * another node. The value exceeds the longest retry delay.
  */
 const silenceMs = 30_000;
 

@@ -9,22 +9,28 @@ import type { NodeId } from "../../model/ids.ts";
 /** The maximum number of stall records. Beyond it, the oldest are forgotten. */
 export const stallsMax = 256;
 const endedMax = 1_024;
-/** A stall of this age is not an ordinary computation: other nodes have taken over by then. */
+/**
+ * How old an event loop stall must be before its operation can be quarantined for all keys. By then
+ * other nodes have taken over, so the stall is no ordinary computation.
+ */
 const seriousMs = 3_000;
 /**
- * How long a call is paused after its second strike (a run that blocked its node until a takeover).
- * Each further strike quadruples the pause.
+ * How long a call is quarantined after the second time that it blocks its node until another takes
+ * over. Each further time quadruples the pause.
  */
 const firstPauseMs = 60_000;
 const pauseMsMax = 3_600_000;
-/** How long after its pause a strike still counts against a call. */
+/**
+ * How long a strike (the penalty record of a call that blocked its node) is remembered after its
+ * quarantine ends. Another strike within this time gets a longer quarantine.
+ */
 const strikeKeptMs = 600_000;
 
 /** The record of one run of user code that blocked or crashed its node. */
 export interface StallRecord {
   readonly id: string;
   readonly node: NodeId;
-  /** The boot id of the process that was blocked. */
+  /** Identifies the process that was blocked. The id changes each time its node starts. */
   readonly boot: number;
   readonly functionName: string;
   readonly key: string;
@@ -51,15 +57,15 @@ export interface StallRecord {
    */
   readonly hasExited?: boolean;
   /**
-   * Whether this is an advance warning that the code seems to be exhausting memory. It takes effect
-   * only once the process has gone.
+   * Whether this record is an advance warning that the code seems to be exhausting memory. Such a
+   * record quarantines the call only once the warning process is gone.
    */
   readonly isForecast?: boolean;
   /** Whether the stalled run continues when another node takes over its key, as a task does. */
   readonly survivesTakeover?: boolean;
   /**
-   * If set, the record is a strike: its run was lost to a takeover and is over, and its call is
-   * held back only until this cluster time.
+   * The cluster time at which the call's quarantine ends. It is set only on a strike: the penalty
+   * record left by a finished run that blocked its node until another took over.
    */
   readonly pausedUntil?: number;
 }
@@ -81,7 +87,10 @@ export interface QuarantineChange extends QuarantineNews {
 export type CallName = Pick<StallRecord, "functionName" | "key" | "operation">;
 
 export class QuarantineTable {
-  /** The open stall records, oldest first, followed by the strikes. */
+  /**
+   * The stall records that have not ended, oldest first, followed by the strikes (penalty records
+   * for past stalls).
+   */
   #stalls: readonly StallRecord[] = [];
   readonly #ended = new Set<string>();
 
@@ -120,7 +129,7 @@ export class QuarantineTable {
 }
 
 /**
- * Returns the record that holds a call back, if any.
+ * Returns the stall record because of which a call is quarantined, if any.
  * @param stalls the records that apply to the current code, oldest first
  */
 export function causeOf(
@@ -135,8 +144,8 @@ export function causeOf(
 }
 
 /**
- * Whether an operation is held back for all keys. If two keys have blocked nodes, the fault is not
- * specific to one.
+ * Whether an operation is quarantined for all keys. That happens once it has blocked nodes with two
+ * different keys, which shows that the fault is not specific to one key.
  */
 export function isWide(stalls: readonly StallRecord[], call: CallName, now: number): boolean {
   const [oldest, ...later] = ofOperation(stalls, call).filter((stall) => !isStrike(stall));
@@ -148,7 +157,10 @@ export function isStrike({ pausedUntil }: StallRecord): boolean {
   return pausedUntil !== undefined;
 }
 
-/** Returns the id of the strike that a run would leave. All nodes derive the same id. */
+/**
+ * Derives, from a stall record, the id of the strike (penalty record) that the stall may result in.
+ * All nodes derive the same id.
+ */
 export function strikeIdOf({ id }: StallRecord): string {
   return `${id}/strike`;
 }
@@ -171,8 +183,8 @@ export function strikeBefore(
 }
 
 /**
- * Creates the strike (penalty record) for a run that was lost with its node. A call's first strike
- * causes no pause.
+ * Creates the strike (penalty record) for a run that blocked its node until the node was replaced
+ * or killed. A call is quarantined for a while after each strike except its first.
  */
 export function strikeFor(
   stalls: readonly StallRecord[],
@@ -195,8 +207,9 @@ function ofOperation(stalls: readonly StallRecord[], call: CallName): readonly S
 }
 
 /**
- * Encodes quarantine records as JSON. Strikes get a separate list, which version 0.2 ignores,
- * because it would hold their calls back forever.
+ * Encodes quarantine records as JSON. Strikes (records of time-limited quarantines) go in a
+ * separate list, which version 0.2 ignores. That version would otherwise quarantine their calls
+ * forever.
  */
 export function encodeNews({ stalls, ended }: QuarantineNews): string {
   const strikes = stalls.filter(isStrike);

@@ -1,6 +1,7 @@
 /**
- * Holds back the calls that have blocked a node, and keeps their records the same on all nodes.
- * Each node forwards the records that are new to it, and sends its whole table over every new link.
+ * Refuses to run the calls that have blocked a node's event loop, and keeps their records the same
+ * on all nodes. Each node forwards the records that are new to it, and sends its whole table over
+ * every new link.
  */
 import { connectorKindOf } from "../../definition/connector.ts";
 import { isLive } from "../../membership/member.ts";
@@ -55,16 +56,16 @@ export interface QuarantineFile {
 export class Quarantine {
   readonly #runtime: Runtime;
   readonly #table = new QuarantineTable();
-  /** The stall records that currently hold calls back on this node. */
+  /** The stall records whose calls are currently quarantined on this node. */
   #active: readonly StallRecord[] = [];
   /**
-   * The records of suspected memory leaks in the code that this node runs, whether or not they hold
-   * calls back yet.
+   * The stall records that forecast a crash, because code that this node also runs seems to be
+   * leaking memory. They are listed whether or not their calls are quarantined yet.
    */
   #forecasts: readonly StallRecord[] = [];
   /**
-   * The ids of the stall records whose run is lost, because another node took over from the blocked
-   * one.
+   * The ids of the stall records whose blocking call has lost its work, because another node took
+   * over from the blocked one.
    */
   readonly #lost = new Set<string>();
   readonly #pauseEnd = newJob(() => this.#update());
@@ -74,7 +75,7 @@ export class Quarantine {
     this.#runtime = runtime;
   }
 
-  /** The calls that this node holds back, oldest first. */
+  /** The stall records of the calls that are quarantined on this node, oldest first. */
   get calls(): readonly (StallRecord & { readonly isWide: boolean })[] {
     this.#checkForecasts();
     const now = this.#runtime.clusterNow();
@@ -131,7 +132,10 @@ export class Quarantine {
     }
   }
 
-  /** Marks the stalled runs of a partition as lost, because this node has taken it over. */
+  /**
+   * Notes that this node has taken over a partition, so the partition's calls that blocked the
+   * previous primary have lost their work.
+   */
   tookOver(partition: PartitionId): void {
     for (const { id, functionName, key } of this.#active) {
       const name = entityName(functionName, key);
@@ -183,10 +187,11 @@ export class Quarantine {
   }
 
   /**
-   * Releases the calls that are still held back after a reload, because the fix may be in code that
-   * the fingerprint does not cover. Other records stay for the nodes that have yet to reload.
-   * @param releasedAt when the code was deployed. Later records stay, so that a node which starts
-   *   and fetches the current release ends no quarantine.
+   * Releases the calls that are still quarantined after a code reload. Their function's source is
+   * unchanged, but the fix may be in code that it calls. Records about replaced code stay, for the
+   * nodes that have yet to reload.
+   * @param releasedAt when the code was deployed. Later records stay, so that a node does not end a
+   *   quarantine merely by starting and fetching the current release.
    */
   reloaded(releasedAt = Infinity): void {
     this.#update();
@@ -194,8 +199,9 @@ export class Quarantine {
   }
 
   /**
-   * Writes the quarantine table to its file, together with any `news` that only the watchdog has so
-   * far.
+   * Writes the quarantine table to its file.
+   * @param news further records to write, which the watchdog has created but which are not in the
+   *   table yet
    */
   store(news: QuarantineNews = { stalls: [], ended: [] }): void {
     const { logger } = this.#runtime.platform;
@@ -226,7 +232,10 @@ export class Quarantine {
     }
   }
 
-  /** Ends stall records in such a way that no node counts them as strikes against their calls. */
+  /**
+   * Ends stall records without a penalty, so that no node counts these stalls toward a later
+   * quarantine of the same calls.
+   */
   #forgive(stalls: readonly StallRecord[]): Promise<void> {
     return this.end(stalls.flatMap((stall) => [stall.id, strikeIdOf(stall)]));
   }
@@ -260,8 +269,8 @@ export class Quarantine {
   }
 
   /**
-   * Holds back calls suspected of a memory leak if their node is gone, and lets them run if it is
-   * back.
+   * Acts on forecasts, a node's warnings that a call seems to be exhausting its memory. The call is
+   * quarantined while that node is gone, and may run again if it is back.
    */
   #checkForecasts(): void {
     for (const stall of this.#forecasts) {
@@ -276,7 +285,7 @@ export class Quarantine {
     return member?.boot === boot && isLive(member) && requests.peers.includes(node);
   }
 
-  /** Recomputes which calls are held back, and announces the changes. */
+  /** Recomputes which calls are quarantined, and announces the changes. */
   #update(): void {
     const before = this.#active;
     this.#select();
@@ -290,8 +299,8 @@ export class Quarantine {
   }
 
   /**
-   * Selects the records that apply to this node. Stalls of this very process are ignored, because
-   * it is evidently not blocked.
+   * Selects the quarantine records that apply to this node. Records of stalls in this very process
+   * are ignored: if this method runs, the process is no longer blocked.
    */
   #select(): void {
     const { registry, scheduler, self, boot } = this.#runtime;
@@ -335,9 +344,9 @@ export class Quarantine {
   }
 
   /**
-   * Returns the retry delay for a quarantined call. It is short for sends and timers, and while the
-   * blocking run may still end. Otherwise it uses up the caller's deadline, so that the call fails
-   * now with this error rather than with a timeout.
+   * Returns the retry delay for a quarantined call. The delay is short for sends and timers, or if
+   * the run that caused the quarantine may still finish. Otherwise it is all the time left to the
+   * deadline, so that the caller gives up now with the quarantine error instead of timing out.
    */
   #retryAfterMs(deadlineAt: number, cause: StallRecord): number {
     if (deadlineAt === Infinity) return retryMs;

@@ -69,7 +69,10 @@ interface Suspect {
   missCount: number;
   /** The most recently sampled stack trace that contained user code. */
   stack: readonly string[] | undefined;
-  /** The run's stall record, once the run has been blamed. */
+  /**
+   * The stall record of this run of user code, set once the run is identified as a cause of the
+   * stall.
+   */
   record: StallRecord | undefined;
   /** Whether a majority of nodes received the last warning about this run. */
   isHeard: boolean;
@@ -81,7 +84,10 @@ export class Watchdog implements StallWatcher {
   readonly #logger: Logger;
   readonly #suspects = new Map<CodeRun, Suspect>();
   #recordCount = 0;
-  /** The ids of the current stall's records whose runs have stopped blocking. */
+  /**
+   * The ids of the stall records of calls that have stopped blocking during the current event loop
+   * stall.
+   */
   #ended: string[] = [];
   #warnAtMs = 0;
   #isForeignLogged = false;
@@ -202,8 +208,9 @@ export class Watchdog implements StallWatcher {
   }
 
   /**
-   * How long a run may block the node. It depends on the function's deadline, because a caller
-   * could otherwise get a node killed with a short one.
+   * How long a run of user code may block the node before the process may be killed. This uses the
+   * function's deadline rather than the call's, so that a caller cannot get a node killed by
+   * choosing a short deadline.
    */
   #patienceMsOf(run: CodeRun): number {
     const deadlineMs = this.#options.runtime.registry.deadlineMsOf(nameOf(run).functionName);
@@ -217,7 +224,10 @@ export class Watchdog implements StallWatcher {
     this.#tell("began", record);
   }
 
-  /** Saves a suspect's stall record, and makes the next warning to other nodes due immediately. */
+  /**
+   * Saves the stall record of a run that is suspected of blocking the event loop, and makes the
+   * next warning to other nodes due immediately.
+   */
   #publish(suspect: Suspect, record: StallRecord): void {
     suspect.record = record;
     this.#warnAtMs = 0;
@@ -262,8 +272,8 @@ export class Watchdog implements StallWatcher {
   }
 
   /**
-   * Warns the other nodes of the stall. Warnings are repeated, because nodes restart, and only
-   * those that still answer can take over.
+   * Warns the other nodes that this node is blocked. The warning is repeated, both to reach nodes
+   * that have restarted and to learn which nodes still answer and could take over.
    */
   #warn(sample: StallSample): void {
     const news = this.#news();

@@ -22,8 +22,8 @@ import type { Entity } from "../../state/entity.ts";
 import { PartitionIndex, type IndexEvents } from "./partition-index.ts";
 
 /**
- * How many keys are indexed per slice. The first pause batches changes; a search does not wait for
- * it.
+ * The pace of background indexing: how many keys are indexed at a time, and the pauses in between.
+ * The initial pause lets changes accumulate into a batch, but does not delay searches.
  */
 const pace: Pace = { sliceSize: 512, pauseMs: 0, firstPauseMs: 50 };
 /**
@@ -178,8 +178,8 @@ export class Indexes {
   }
 
   /**
-   * Returns a partition's index if it is complete and belongs to this definition. A search may have
-   * begun before a reload.
+   * Returns a partition's index if it is complete and was built for the definition `registered`.
+   * The definitions can differ if the code was reloaded after the search began.
    */
   #builtIndex(registered: RegisteredFunction, partition: PartitionId): PartitionIndex | undefined {
     const indexed = this.#indexed.get(registered.name);

@@ -1,6 +1,7 @@
 /**
- * Runs watched searches, which the feature `watch` treats as watched queries. A few times per
- * second, it asks all nodes which searches their changes affect.
+ * Runs the searches that clients watch for live results. The `watch` feature handles them like
+ * watched queries. A few times per second, this module asks every node which of the searches are
+ * affected by changes on that node.
  */
 import { decodeValue } from "../../codec/value-bytes.ts";
 import type { SearchInput } from "../../definition/search.ts";
@@ -46,7 +47,10 @@ export class LiveSearches {
   readonly #changed: (name: EntityName) => void;
   readonly #watched = new Map<string, Watched>();
 
-  /** @param changed is called when the searches watched under a name must run again */
+  /**
+   * @param changed is called when a watched search must run again, with the entity name under which
+   *   the watch is registered
+   */
   constructor(runtime: Runtime, indexes: Indexes, changed: (name: EntityName) => void) {
     this.#runtime = runtime;
     this.#indexes = indexes;

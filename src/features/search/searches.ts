@@ -15,7 +15,7 @@ import type { Indexes } from "./indexes.ts";
 import { queryOf } from "./query-of.ts";
 
 export const scanOperation: RequestName<Scan, Scanned> = "(scan)";
-/** A scan yields to calls after running for this long. */
+/** After running for this long, a search's scan pauses so that the node can serve other calls. */
 const sliceMs = 8;
 const againMs = 100;
 /**
@@ -186,7 +186,8 @@ export class Searches {
 }
 
 /**
- * Checks a query against the types in the index, provided that every partition has reported them.
+ * Checks that the value types that a query expects match those in the index. The check is skipped
+ * unless every partition has reported its types.
  */
 function checkFit(query: Query, { types, missing }: Gathering): void {
   if (missing.length > 0 || !types.every((told) => told !== undefined)) return;

@@ -30,7 +30,9 @@ import {
  */
 export const cancelTaskOperation = "(cancel-task)";
 
-/** The bytes that each turn has added to its entity's task records so far. */
+/**
+ * The bytes that each turn (one run of a handler) has added to its entity's task records so far.
+ */
 const addedBytes = new WeakMap<Turn, number>();
 
 export function taskMembers(runtime: Runtime): Record<string, ContextMember> {
@@ -53,8 +55,8 @@ export function taskMembers(runtime: Runtime): Record<string, ContextMember> {
 }
 
 /**
- * Creates the operation that cancels a task. Unlike `ctx.cancelTask`, it also cancels a finished
- * task that waits for a missing `onEnd` handler.
+ * Creates the operation that cancels a task. Unlike `ctx.cancelTask`, it also cancels a task that
+ * has finished but is stuck because its `onEnd` handler is missing.
  */
 export function cancellation({ registry, clusterNow }: Runtime): TurnOperation {
   return draftOperation(registry, ({ entity, taskRecords }, { request }) => {
@@ -138,7 +140,8 @@ function cancel(tasks: readonly StoredTask[]): boolean {
 }
 
 /**
- * Returns the unfinished tasks with this id. There are two if both sides of a split started one.
+ * Returns the unfinished tasks with this id. There are two if both sides of a network split started
+ * one.
  */
 function underWay({ taskRecords }: Draft, id: string): StoredTask[] {
   checkName(id, "the id of a task");

@@ -1,4 +1,7 @@
-/** Tasks: `tasks` of a function, `ctx.start`, `ctx.notify`, `ctx.cancelTask` and `ctx.tasks`. */
+/**
+ * The feature for durable background tasks. It implements a function's `tasks`, as well as
+ * `ctx.start`, `ctx.notify`, `ctx.cancelTask` and `ctx.tasks`.
+ */
 import { hybridTicksPerMs } from "../../model/time.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Goal, Hooks } from "../../runtime/hooks.ts";

@@ -31,7 +31,7 @@ export interface Report extends RunName {
 export type Change =
   | { readonly type: "step"; readonly name: string; readonly record: StepRecord }
   | { readonly type: "event"; readonly name: string; readonly data: Uint8Array }
-  /** Suspends the task. Like `end`, this gives up the run's claim. */
+  /** Suspends the task. Like `end`, this gives up the current run's exclusive claim on the task. */
   | { readonly type: "suspend"; readonly wake: Wake }
   | { readonly type: "end"; readonly outcome: Outcome };
 
@@ -46,14 +46,27 @@ export interface HandlerCall extends RunName {
 
 export type Heartbeat = RunName & Pick<Report, "awaited">;
 
-/** Records a run's progress. The answer is `null` if the run has lost its claim. */
+/**
+ * The request that records a running task's progress. The answer is `null` if the sender has lost
+ * its exclusive claim on the task.
+ */
 export const reportOperation: RequestName<Report, Notes | null> = "(task-report)";
-/** Runs a handler for `task.call`. The answer is `null` if the run has lost its claim. */
+/**
+ * The request that runs a handler for `task.call`. The answer is `null` if the sender has lost its
+ * exclusive claim on the task.
+ */
 export const callOperation: RequestName<HandlerCall, Outcome | null> = "(task-call)";
-/** Keeps claims alive. The answer says for each run whether it should send a report to receive news. */
+/**
+ * The request that tells a primary which task runs are still alive. The answer says for each run
+ * whether it should report to the primary, because it has a notification or has lost its claim on
+ * the task.
+ */
 export const heartbeatOperation: RequestName<readonly Heartbeat[], readonly boolean[]> =
   "(task-heartbeat)";
-/** Notifies the node of a run that the claim with this id has ended. */
+/**
+ * The request that tells the node running a task that its claim on the task has ended. The input is
+ * the claim's id.
+ */
 export const nudgeOperation: RequestName<string, null> = "(task-nudge)";
 
 export const heartbeatMs = 1_000;

@@ -1,7 +1,8 @@
 /**
  * One execution of a task by the node that has claimed it. Sends the task's changes to the primary
- * in order, and suspends the task when it is only waiting. A run that has ended leaves its promises
- * pending, because user code could catch a rejection.
+ * in order, and suspends the task when it is only waiting. A run that has ended stops the task's
+ * code by leaving its promises pending. If it rejected them, the code could catch the error and
+ * continue.
  */
 import { LatticeError } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
@@ -24,11 +25,11 @@ import type { Outcome } from "./stored-task.ts";
 /** How long a task's events are batched. A commit for each streamed token would be costly. */
 const eventDelayMs = 50;
 /**
- * A task is suspended only for a wait of at least this long. For a shorter one, claiming and
- * replaying it would cost more.
+ * A task is suspended only for a wait of at least this long. For a shorter wait, keeping the task
+ * in memory is cheaper than restarting it and replaying its steps.
  */
 const suspendMsMin = 1_000;
-/** A run's report takes no more changes once it exceeds this size. */
+/** Once a task's progress report exceeds this size, further changes go into the next report. */
 const reportBytes = 1024 * 1024;
 const changeOverheadBytes = 128;
 
@@ -57,7 +58,9 @@ export class Run {
   #activeCount = 0;
   #eventTimer: Timer | undefined;
   #isSending = false;
-  /** Whether another report must follow the one being sent. */
+  /**
+   * Whether another progress report must be sent to the primary as soon as the current one is done.
+   */
   #isUrged = false;
   #isLeaving = false;
   /** The run's phase. `closing` means that its last report is queued. */
@@ -104,7 +107,10 @@ export class Run {
     else this.#eventTimer ??= this.#runtime.scheduler.after(eventDelayMs, () => this.#sendSoon());
   }
 
-  /** Resolves when all changes so far are committed, and `notes` is up to date. */
+  /**
+   * Resolves when all of the task's changes so far are committed, and the notifications in `notes`
+   * are up to date.
+   */
   flush(): Promise<void> {
     return new Promise((resolve) => {
       if (this.isOver) return;
@@ -193,7 +199,10 @@ export class Run {
     this.#sendSoon();
   }
 
-  /** Ends the run without reporting, because it has lost its claim or its node has stopped. */
+  /**
+   * Ends this run of the task without telling the primary, because the run has lost its claim on
+   * the task or its node has stopped.
+   */
   drop(): void {
     this.#phase = "dropped";
     this.#abandon();
@@ -217,8 +226,8 @@ export class Run {
   }
 
   /**
-   * Schedules a report for after the next I/O poll, so that the task's code gets as far as it can
-   * and calls are served first.
+   * Schedules a progress report for after the event loop's next I/O poll. The delay lets the task
+   * add more changes to the report, and lets incoming calls be served first.
    */
   #sendSoon(): void {
     this.#isUrged = this.#isSending;

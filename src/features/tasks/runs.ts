@@ -1,6 +1,6 @@
 /**
- * Manages the tasks running on this node, whichever node is their key's primary, and sends their
- * heartbeats.
+ * Manages the tasks running on this node, and sends their heartbeats. This includes tasks whose key
+ * now has another node as its primary.
  */
 import { LatticeError } from "../../model/error.ts";
 import { splitEntityName, type NodeId } from "../../model/ids.ts";
@@ -18,7 +18,10 @@ import { Run } from "./run.ts";
 import { execute } from "./steps.ts";
 import type { StoredTask } from "./stored-task.ts";
 
-/** The name under which the watchdog tracks a task's steps and the code between them. */
+/**
+ * Returns the name that identifies a task's code to the watchdog, which detects code that blocks
+ * the event loop. The name covers the task's steps and the code between them.
+ */
 export function taskSite(entity: string, task: string): CodeSite {
   return { entity, operation: `[task ${task}]` };
 }
@@ -42,7 +45,7 @@ export class Runs {
     return this.#isLeaving;
   }
 
-  /** Whether any run is sending a report, or is about to. */
+  /** Whether any running task is sending a progress report to its primary, or is about to. */
   get isBusy(): boolean {
     return [...this.#runs.values()].some((run) => run.isReporting);
   }
@@ -52,7 +55,7 @@ export class Runs {
   }
 
   /**
-   * Reads a task's records in the turn that claims it.
+   * Prepares to run a task by reading its records while this node is claiming it.
    * @returns a function that starts the run; call it once the claim is committed
    */
   prepare(name: RunName, task: StoredTask): () => void {

@@ -257,8 +257,8 @@ class Execution {
   }
 
   /**
-   * Returns the failure of a step that has no attempts left, because a crash interrupted the last
-   * one or newer code allows fewer.
+   * Returns the failed outcome of a step that is resumed with no attempts left. This happens if a
+   * crash interrupted its last attempt, or if newly deployed code allows fewer attempts.
    */
   #exhausted(name: string, { state, error }: OpenStep): Outcome {
     if (state === "retrying" && error !== undefined) return { state: "failed", error };

@@ -1,11 +1,12 @@
 /**
  * One task in the task records of its entity. The entries are a stored format: only add to them.
  *
- *     start, cancel, note:<name>    requests, which handlers add, also on forks
+ *     start, cancel, note:<name>    requests, which handlers add, even without a majority
  *     claim, wake, end, output      the task's status, written only by primaries
  *     step:<name>                   a step, sleep, wait or call, written only by primaries
  *
- * Requests have names of their own, so merging a fork never overwrites a primary's entry.
+ * Requests have names of their own, so merging changes that were made without a majority never
+ * overwrites a primary's entry.
  */
 import type { TaskError, TaskView } from "../../definition/task-view.ts";
 import { noBytes } from "../../model/empty.ts";
@@ -35,9 +36,11 @@ export interface Claim {
   readonly id: string;
   readonly node: NodeId;
   readonly boot: BootId;
-  /** The number of the last report recorded under this claim. */
+  /**
+   * The sequence number of the last progress report recorded from the run that holds this claim.
+   */
   readonly reportCount: number;
-  /** How many consecutive earlier claims were lost without recording anything. */
+  /** How many consecutive earlier runs of the task were lost before they recorded any progress. */
   readonly lostCount: number;
 }
 
@@ -88,8 +91,8 @@ export class StoredTask {
   }
 
   /**
-   * Finds a task by its token. Entries without a `start` do not count: a fork can leave those for a
-   * task that has already ended.
+   * Finds a task by its token, ignoring records that lack a `start` entry. Such leftovers arise
+   * when changes made during a network split are merged after the task has ended.
    */
   static find(taskRecords: TaskRecords, token: string): StoredTask | undefined {
     const start = taskRecords.get(token, "start") as Start | undefined;
@@ -224,8 +227,8 @@ export function decoded(bytes: Uint8Array): Value | undefined {
 }
 
 /**
- * Matches valid names. Control characters would break logs, and lone surrogates have no UTF-8 form,
- * so two names could become one.
+ * Matches valid names. It excludes control characters, which would break logs, and lone surrogates,
+ * which could give two different names the same UTF-8 encoding.
  */
 const printable = /^[^\p{Cc}\p{Cs}]+$/u;
 

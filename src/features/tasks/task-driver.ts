@@ -1,8 +1,8 @@
 /**
- * Drives the tasks of the entities that this node leads: claims those that are due, replaces silent
- * runs, and ends tasks. It acts only on committed task records, so a new primary can continue from
- * them. Silence is counted in heartbeat rounds rather than time, so a pause of this node loses no
- * run.
+ * Drives the tasks of the entities that this node leads: claims those that are due, replaces runs
+ * that stop sending heartbeats, and ends tasks. It acts only on committed task records, so a new
+ * primary can continue from them. It counts missed heartbeat rounds rather than elapsed time, so a
+ * pause of this node does not make runs seem dead.
  */
 import { isLive } from "../../membership/member.ts";
 import type { LatticeError } from "../../model/error.ts";
@@ -28,8 +28,8 @@ const silentRoundsMax = 5;
  */
 const lostClaimsMax = 10;
 /**
- * After its quarantine ends, a run that blocked its node has this long to report before it is
- * replaced.
+ * A task that blocks its node's event loop is quarantined. When the quarantine ends, the existing
+ * run has this long to contact the primary before a new run replaces it.
  */
 const comebackMs = 3_000;
 /** How many tasks a node may be claiming or ending concurrently. */
@@ -60,8 +60,8 @@ interface Watched {
   readonly claim: Claim;
   silentCount: number;
   /**
-   * The cluster time, in milliseconds, before which the task is not reassigned, because it was
-   * quarantined.
+   * The cluster time, in milliseconds, before which the task is not reassigned. This gives a run
+   * that was quarantined for blocking its node time to resume.
    */
   keptUntil?: number;
 }
@@ -74,7 +74,10 @@ export class TaskDriver {
   readonly #byPartition = new LedEntities();
   /** The claims whose heartbeats are monitored, by entity and claim id. */
   readonly #watched = new Map<EntityWithTasks, ReadonlyMap<string, Watched>>();
-  /** The tasks that are being claimed or ended, each as its entity's name and its token. */
+  /**
+   * The tasks that are being claimed or ended. Each entry combines the entity's name and the task's
+   * token.
+   */
   readonly #busy = new Set<string>();
   readonly #actions: WorkQueue<() => Promise<void>>;
   #isCounting = false;
@@ -304,7 +307,10 @@ export class TaskDriver {
     });
   }
 
-  /** Updates the monitored claims of an entity, and notifies the runs whose claims have ended. */
+  /**
+   * Updates which of an entity's task runs are monitored for heartbeats, and notifies the runs that
+   * have lost their claim on a task.
+   */
   #watch(led: EntityWithTasks, tasks: readonly StoredTask[]): void {
     const before = this.#watched.get(led);
     const claims = new Map<string, Watched>();

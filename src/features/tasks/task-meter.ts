@@ -28,9 +28,9 @@ export class TaskMeter {
   }
 
   /**
-   * Calls `settle` to settle a promise, and times the code that resumes as a result. Microtasks run
-   * in the order in which they were queued, so exactly that code runs between the two microtasks
-   * that read the clock.
+   * Calls `settle` to settle a promise, and times the code that resumes as a result. It queues a
+   * microtask that reads the clock before `settle`, and another after it. Microtasks run in order,
+   * so only the resumed code runs between the two.
    */
   timeContinuation(settle: () => void): void {
     let beganAt = 0;

@@ -1,6 +1,6 @@
 /**
- * The turns in which a primary changes task records, to record progress or end a task. They never
- * run on a fork.
+ * The turns (atomic updates of an entity) in which a primary records a task's progress or ends the
+ * task. They never run on a replica that is serving without a majority.
  */
 import type { Caller } from "../../definition/contexts.ts";
 import type { TaskError } from "../../definition/task-view.ts";
@@ -34,8 +34,8 @@ import {
 export const taskRecordsOperation = "(journal)";
 
 /**
- * The trigger of a turn that runs for a task. Its callbacks change the task records in that turn's
- * commit.
+ * Marks a turn (an atomic update of an entity) as started by a task. Its callbacks change the task
+ * records in that turn's commit.
  */
 export class TaskTrigger implements Trigger {
   readonly caller: Caller;
@@ -52,8 +52,8 @@ export class TaskTrigger implements Trigger {
 }
 
 /**
- * Creates the operation for turns that only update task records. It has no handler: the turn's
- * `TaskTrigger` makes the changes.
+ * Creates an internal operation for updating only an entity's task records. The operation itself
+ * does nothing: the `TaskTrigger` that accompanies each call makes the changes.
  */
 export function taskRecordsTurn({ registry }: Runtime): TurnOperation {
   return draftOperation(registry, () => undefined);

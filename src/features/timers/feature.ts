@@ -1,4 +1,7 @@
-/** Timers: `ctx.schedule`, `ctx.whileConnected`, and the turns that they start. */
+/**
+ * The timers feature. It implements `ctx.schedule` and `ctx.whileConnected`, and runs the timers'
+ * handlers when they fire.
+ */
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Goal, Hooks } from "../../runtime/hooks.ts";
 import { answering } from "../../runtime/operations.ts";

@@ -1,6 +1,7 @@
 /**
- * Holds back the timers of imported keys until no more keys have arrived for a while. Many are
- * overdue, and their calls would otherwise create keys that the import has yet to write.
+ * Delays the timers of imported keys until no more keys have arrived for a while. Many imported
+ * timers are already overdue. If they fired at once, their handlers could call, and thereby create,
+ * keys that the import has yet to write.
  */
 import type { EntityName } from "../../model/ids.ts";
 import type { Platform } from "../../platform/platform.ts";
@@ -14,7 +15,9 @@ export class HeldTimers {
   #names = new Set<EntityName>();
   #lastAt = 0;
 
-  /** @param release is called for each held key when its timers may fire */
+  /**
+   * @param release is called for each imported key once the import is over and its timers may fire
+   */
   constructor(platform: Pick<Platform, "clock" | "timers">, release: (name: EntityName) => void) {
     this.#platform = platform;
     this.#release = release;

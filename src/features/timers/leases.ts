@@ -1,9 +1,9 @@
 /**
- * Holds back the timers of `ctx.whileConnected` while their clients are connected. Every second it
- * looks for each client among this node's connections, and asks the other nodes about the rest.
- * Nothing is committed for a client that stays, so a new primary restarts the grace period.
+ * Keeps the timers of `ctx.whileConnected` from firing while their clients are connected. Every
+ * second it looks for each client among this node's connections, and asks the other nodes about
+ * the rest. The results are not replicated, so a new primary restarts each client's grace period.
  *
- * It counts rounds rather than time, so a pause of this node does not make clients seem absent.
+ * It counts checks rather than time, so a pause of this node does not make clients seem absent.
  */
 import type { EntityName } from "../../model/ids.ts";
 import type { Runtime } from "../../runtime/feature.ts";
@@ -47,8 +47,9 @@ export class Leases {
   }
 
   /**
-   * Updates an entity's leases from its committed timers, and returns the timers that may fire:
-   * those with no client lease, or an expired one.
+   * Updates an entity's leases from its committed timers, and returns the timers that are free to
+   * fire. A lease blocks a timer while a client stays connected, so a timer is free if it has no
+   * lease or its lease has expired.
    */
   free(name: EntityName, timers: readonly EntityTimer[]): readonly EntityTimer[] {
     const known = this.#entities.get(name);

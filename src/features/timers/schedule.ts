@@ -74,7 +74,7 @@ function schedule(turn: Turn, services: TurnServices, request: ScheduleRequest):
 }
 
 /**
- * Sets a timer that is due immediately, but is held back while the calling client is connected.
+ * Sets a timer that fires only once the calling client is no longer connected.
  * @throws LatticeError as `schedule` does; `failed_precondition` if the caller is not a connected
  *   client
  */

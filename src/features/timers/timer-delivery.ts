@@ -33,7 +33,10 @@ export interface TimerDeliveryOptions {
   readonly scheduler: Scheduler;
   readonly clusterNow: () => number;
   readonly random: Random;
-  /** Fires or drops a timer, then calls `done` once: without an error if the turn was committed. */
+  /**
+   * Fires or drops a timer, then calls `done` once. `done` receives no error if the change was
+   * committed.
+   */
   perform(task: TimerTask, done: (error: LatticeError | undefined) => void): void;
   /** Called once for a timer whose handler failed with a final error. */
   refused(task: TimerTask, error: LatticeError): void;
@@ -113,7 +116,8 @@ export class TimerDelivery {
 
   /**
    * Schedules a new or changed timer.
-   * @param before the earlier entry with the same id, which is reused if it is only waiting
+   * @param before the earlier entry with the same id, which is reused if it is still waiting to
+   *   fire
    */
   #set(all: EntityTimers, timer: EntityTimer, before: Pending | undefined): Pending {
     const isWaiting = before !== undefined && before.dueAt < Infinity && !before.isRefused;
@@ -135,8 +139,9 @@ export class TimerDelivery {
   }
 
   /**
-   * Queues a due timer. Each entity fires one at a time, because its handlers run serially anyway,
-   * and a slow entity then cannot delay the others.
+   * Queues a due timer. Each entity fires only one timer at a time, so that a slow entity cannot
+   * delay the timers of others. This costs nothing, because an entity's handlers run serially
+   * anyway.
    */
   readonly #due = (pending: Pending): void => {
     const { all } = pending;

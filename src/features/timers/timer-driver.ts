@@ -1,6 +1,6 @@
 /**
- * Tells `TimerDelivery` which committed timers are free to fire, and runs those that are due as turns of
- * this node.
+ * Tells `TimerDelivery` which committed timers may fire, and runs their handlers on this node when
+ * they are due.
  */
 import type { Runtime } from "../../runtime/feature.ts";
 import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
@@ -17,8 +17,8 @@ import { LedEntities } from "./led-entities.ts";
 import { callOfTimer } from "./timer-turn.ts";
 
 /**
- * How long a due timer waits for a handler that this node lacks. Newer code may have set it, during
- * a deploy or before a rollback.
+ * How long a due timer waits for a handler that this node lacks. The handler may yet be deployed,
+ * because the timer may have been set by newer code, during a deploy or before a rollback.
  */
 const missingHandlerMs = 24 * 3_600_000;
 
@@ -65,7 +65,10 @@ export class TimerDriver {
     this.#rules.push(rule);
   }
 
-  /** Holds back an entity's timers until the import that is about to write it has finished. */
+  /**
+   * Keeps an entity's timers from firing until the import that is about to write the entity has
+   * finished.
+   */
   hold(name: EntityName): void {
     this.#held.add(name);
   }

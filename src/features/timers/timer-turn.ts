@@ -20,8 +20,8 @@ class TimerTrigger implements Trigger {
   }
 
   /**
-   * Identifies one firing of the timer. Each period is written by its own commit, so it has its own
-   * identity.
+   * Identifies one firing of the timer, by the timer's id and the commit that scheduled it. A
+   * periodic timer is rescheduled by a new commit each time, so each firing has its own identity.
    */
   get identity(): Trigger["identity"] {
     return ["timer", this.timer.id, this.timer.writer, this.timer.sequence];
@@ -29,8 +29,9 @@ class TimerTrigger implements Trigger {
 }
 
 /**
- * Builds the call that a timer makes, on behalf of the principal who set it. It starts a new trace,
- * because the original turn may be long over, and periodic timers never end.
+ * Builds the call that a timer makes, on behalf of the principal who set it. The call starts a new
+ * trace, because the call that set the timer may be long over, and a periodic timer would extend
+ * that call's trace forever.
  */
 export function callOfTimer(timer: EntityTimer): OwnCall {
   const { operation, input, principal } = timer;

@@ -1,6 +1,7 @@
 /**
- * `ctx.transact`: transactions among keys with the same tag. `runtime/turns/transaction.ts` makes them
- * one commit, which replication keeps atomic (rule 32).
+ * Implements `ctx.transact`: transactions among keys with the same tag, such as `{shop}` in
+ * `{shop}ann`. `runtime/turns/transaction.ts` makes each transaction one commit, which is
+ * replicated atomically (rule 32 of `replication/README.md`).
  */
 import type { AnyFunction } from "../../definition/function-definition.ts";
 import { LatticeError, observeErrors } from "../../model/error.ts";

@@ -8,7 +8,10 @@ import type { Hooks } from "../../runtime/hooks.ts";
 import { readSleep, writeSleep, type Sleep } from "./sleep-file.ts";
 import type { UsageWindows } from "./usage-windows.ts";
 
-/** Returns a hook that bills the last sleep when the node starts, and records the next when it has left. */
+/**
+ * Returns a hook that bills storage for the time that a standalone node was down (its "sleep"). The
+ * hook records the stored bytes when the node stops, and bills them at the next start.
+ */
 export function billSleep(
   runtime: Runtime,
   windows: UsageWindows,

@@ -7,7 +7,9 @@ import path from "node:path";
 import type { BootId } from "../../model/ids.ts";
 
 export interface Sleep {
-  /** The boot id of the process that stopped. */
+  /**
+   * The boot id of the process that stopped, which tells it apart from other runs of the same node.
+   */
   readonly boot: BootId;
   /** When the node stopped, in milliseconds since the epoch. */
   readonly since: number;

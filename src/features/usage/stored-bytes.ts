@@ -3,10 +3,16 @@ import { splitEntityName, type PartitionId } from "../../model/ids.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import { PacedScan } from "../../runtime/scheduler/paced-scan.ts";
 
-/** The scan pauses for calls after about this many keys. */
+/**
+ * The scan pauses for `pauseMs` after about every `sliceSize` keys, so that the node can serve
+ * calls.
+ */
 const pace = { sliceSize: 4_096, pauseMs: 1 };
 
-/** Sums each function's stored bytes in one pass over all keys, pausing for calls. */
+/**
+ * Sums each function's stored bytes in one pass over all keys. It pauses regularly so that the node
+ * can serve calls.
+ */
 export class StoredBytesScan {
   readonly #runtime: Runtime;
   readonly #done: (bytes: ReadonlyMap<string, number>) => void;

@@ -19,8 +19,8 @@ export class Tally {
   }
 
   /**
-   * Adds the counters of another tally's row. `storedBytes` is a level, not a counter, and is left
-   * out.
+   * Adds the counters of another tally's row. `storedBytes` is left out, because it is a gauge
+   * rather than a counter.
    */
   add(row: Counters, principal = row.principal): void {
     const sum = this.of(row.function, principal);

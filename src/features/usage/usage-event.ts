@@ -21,11 +21,17 @@ export interface UsageEvent {
   readonly type: "latticework.usage";
   /** The reporting node, as `/latticework/CLUSTER/NODE`. */
   readonly source: string;
-  /** The event's id, as `BOOT-WINDOW-ROW`. A redelivered event has the same `source` and `id`. */
+  /**
+   * The event's id, as `BOOT-WINDOW-ROW`: it identifies the node's process, the reporting window,
+   * and the event within that window. A redelivered event has the same `source` and `id`.
+   */
   readonly id: string;
   /** The end of the reporting window, in ISO 8601. */
   readonly time: string;
-  /** The principal, or `(none)`: metering services refuse events without a subject. */
+  /**
+   * The id of the billed principal. If there is none, it is `(none)`, because metering services
+   * refuse events without a subject.
+   */
   readonly subject: string;
   readonly datacontenttype: "application/json";
   readonly data: UsageData;
@@ -55,7 +61,10 @@ export interface UsageData {
   readonly cpuMs: number;
   readonly bytesIn: number;
   readonly bytesOut: number;
-  /** The size of the state that the node led at the end of the window. Copies are not counted. */
+  /**
+   * The size of the state for which the node was primary at the end of the reporting window.
+   * Replicas are not counted.
+   */
   readonly storedBytes: number;
   /**
    * `storedBytes` times the window's length in hours. Windows differ in length, so sum this field

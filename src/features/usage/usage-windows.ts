@@ -1,6 +1,6 @@
 /**
- * Counts the resources that turns use, and reports them in windows that end at multiples of
- * `everyMs`.
+ * Counts the resources that handlers and queries use, and reports them in time windows that end at
+ * multiples of `everyMs`.
  */
 import { connectorKindOf } from "../../definition/connector.ts";
 import { isoTime } from "../../platform/iso-time.ts";
@@ -22,8 +22,8 @@ export interface UsageSettings {
 /** A usage window is closed early when it reaches this many rows. */
 const rowsMax = 50_000;
 /**
- * While more than this many events await delivery, the current window stays open, which loses only
- * time resolution.
+ * While more than this many usage events await delivery, the current reporting window is extended
+ * instead of closed. No usage is lost; it is only reported over a longer period.
  */
 const backlogToWait = 10_000;
 /**
@@ -177,8 +177,9 @@ function isBilled({ hasRun, operation }: Turn): boolean {
 }
 
 /**
- * Whether the turn is a connector's timer, which fires even without messages and is not counted as
- * a call. Each message counts at its receiver.
+ * Whether this handler run was started by a connector's polling timer. Polls happen even when there
+ * are no messages, so they are not billed as calls. Each message is billed to the function that
+ * receives it instead.
  */
 function isPolling({ request, operation }: Turn): boolean {
   if (request.trigger?.caller.type !== "timer") return false;

@@ -12,7 +12,7 @@ import type { SnapshotMessage, WatchEndMessage, WatchMessage } from "../../wire/
 import { SharedWatches, type Follower } from "./shared-watches.ts";
 
 export interface ForwardedWatchesOptions {
-  /** A prefix for versions that is unique to this process. */
+  /** A prefix, unique to this process, for the version strings of watched values. */
   readonly tag: string;
   readonly follow: HandleCallee["watch"];
   /** Sends a message to a client. Returns false if the connection is now congested. */

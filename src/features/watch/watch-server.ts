@@ -46,7 +46,10 @@ const messagesAtOnce = 128;
 /** How many watch requests are processed before yielding to calls. */
 const arrivalsAtOnce = 64;
 
-/** A function that computes a watched query's result directly, instead of running a query turn. */
+/**
+ * A function that computes a watched query's result directly, instead of going through the normal
+ * execution of queries.
+ */
 export type QueryRunner = (selection: Selection) => Promise<QueryOutcome>;
 
 type WatchNews = SnapshotMessage | ChangeMessage | WatchEndMessage;
@@ -80,8 +83,8 @@ export class WatchServer {
   }
 
   /**
-   * Registers `run` to answer the watches of an internal operation, initially and after each
-   * change.
+   * Registers `run` to compute the result for watchers of a built-in query. It is called when a
+   * watch starts and after each change.
    */
   addRunner(operation: string, run: QueryRunner): void {
     this.#runners.set(operation, run);
@@ -282,8 +285,9 @@ export class WatchServer {
   }
 
   /**
-   * Returns an entity's migrated state, or `undefined` if the stored state is to be shown. A
-   * failing `migrate` fails calls, but for watches it is only logged.
+   * Returns an entity's state migrated to the current version, or `undefined` if watchers should
+   * see the state as stored. If `migrate` throws, the error is only logged here, whereas a call
+   * would fail.
    */
   #broughtUp(
     entity: Entity,
@@ -399,8 +403,8 @@ function queryOutcome(outcome: TurnOutcome): QueryOutcome {
 }
 
 /**
- * Call metadata that records whether a watched query reads its principal, directly or by asking
- * other keys. If it does not, all watchers share one result.
+ * Call metadata that records whether a watched query uses its caller's principal, by reading it or
+ * by calling other keys. If it does not, all watchers share one result.
  */
 interface WatcherMetadata extends CallMetadata {
   /** Whether the query has read its caller's principal. */

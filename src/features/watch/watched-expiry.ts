@@ -1,6 +1,7 @@
 /**
- * Notices when watched entities expire, so that their watchers are updated. If a write extends the
- * expiry, the entity is rechecked at the old time instead of being rescheduled on every write.
+ * Notices when watched entities expire, so that their watchers are updated. A write that extends
+ * the expiry does not move the scheduled check, which avoids rescheduling on every write. The check
+ * runs at the old time, and the next one is scheduled then.
  */
 import type { EntityName } from "../../model/ids.ts";
 import type { Runtime } from "../../runtime/feature.ts";

@@ -1,5 +1,6 @@
 /**
- * Consistent backups (`features/backup/README.md`). The keys of a cut are read through `transfer-route.ts`.
+ * The HTTP routes for consistent backups (`features/backup/README.md`). A cut is a consistent
+ * snapshot of the whole cluster. Its keys are read through `transfer-route.ts`.
  *
  *   POST /admin/cut                   takes a cut; answers with its id and who holds each partition
  *   POST /admin/cut/ID                keeps it for another minute
@@ -21,7 +22,7 @@ type TakenCut = Omit<Cut, "at"> & { readonly at: string };
 const backupIdLengthMax = 64;
 
 /**
- * Takes a backup snapshot or, given an id, renews or frees one.
+ * Takes a cut (a consistent snapshot for a backup) or, given an id, renews or frees one.
  * @throws LatticeError as `takeCut` does; `failed_precondition` until an upgrade is finished
  */
 export async function answerCut(

@@ -1,6 +1,7 @@
 /**
- * Deletes a key whose function has been removed, so that no handler can delete it. It overwrites
- * the key by importing an empty state, which primaries of every version support.
+ * Deletes a key whose function has been removed, and which therefore has no handler that could
+ * delete it. The key is overwritten by importing an empty state, which primaries of every version
+ * support.
  */
 import { isRecord } from "../../definition/checks/options.ts";
 import { adoptOperation, type AdoptInput } from "../../features/backup/adopt-operation.ts";

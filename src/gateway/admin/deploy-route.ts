@@ -20,7 +20,8 @@ import { demand, type AdmittedRequest } from "../authorization.ts";
 
 const nameLengthMax = 256;
 /**
- * The longest allowed trial of new code. HTTP clients would not wait much longer for the answer.
+ * The longest time for which one node may try out new code before the others load it. The deploy
+ * request stays open meanwhile, and HTTP clients would not wait much longer.
  */
 const trialMsMax = 120_000;
 
@@ -53,8 +54,8 @@ export function rollBack(node: LatticeNode, request: AdmittedRequest): Promise<D
 }
 
 /**
- * Requires permission to deploy if a key holds deployed code. Call it before importing, restoring
- * or deleting a key.
+ * Checks for permission to deploy if `functionName` is the internal function whose keys store
+ * deployed code. Call it before importing, restoring or deleting a key.
  * @returns whether the key holds code
  */
 export function demandForKey(
@@ -102,9 +103,9 @@ function isOfThisMachine(request: HttpRequest): boolean {
 }
 
 /**
- * Whether a request shows signs of a proxy. By default nginx adds no forwarding header, but it uses
- * HTTP/1.0 or replaces `Connection`, which `fetch` sets to keep-alive. A proxy that changes nothing
- * cannot be detected.
+ * Whether a request appears to have passed through a proxy. By default nginx adds no forwarding
+ * header, so this also looks for HTTP/1.0, and for a `Connection` header other than the keep-alive
+ * that `fetch` sends. A proxy that changes nothing cannot be detected.
  */
 function showsProxy({ headers, httpVersion }: HttpRequest): boolean {
   if (hasRelayHeader(headers) || "x-real-ip" in headers || "x-forwarded-proto" in headers)

@@ -28,8 +28,8 @@ interface Page {
 const operation: RequestName<string, Page> = "(export)";
 const pageBytes = 256 * 1024;
 /**
- * The timeout for one page of an export. It is longer than a primary waits for its partition to
- * commit.
+ * The timeout for fetching one page of an export. The primary may first wait for the partition's
+ * changes to commit, so the timeout is longer than that wait.
  */
 const timeoutMs = 15_000;
 /** An export is closed if its next page is not requested within this time. */
@@ -82,7 +82,7 @@ function explained(error: LatticeError, leader: NodeId): LatticeError {
   );
 }
 
-/** Lets other nodes read the partitions that this one leads. */
+/** Makes this node answer other nodes' requests to export the partitions that it leads. */
 export function answerExports(node: LatticeNode): void {
   const { hooks, scheduler } = node.parts;
   const open = new Map<

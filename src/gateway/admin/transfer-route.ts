@@ -37,7 +37,10 @@ export interface WrittenLines {
    */
   readonly time: string;
   readonly written: number;
-  /** The number of lines whose key already had that state. */
+  /**
+   * The number of imported lines that changed nothing, because the key already had the state in the
+   * line.
+   */
   readonly same: number;
   /** The numbers of the lines that were skipped because their key has a later change. */
   readonly later: readonly number[];

@@ -1,14 +1,15 @@
 /**
- * Verifies tokens with the keys that their issuer publishes (JWKS). A token is refused only by a set
- * that was fetched after the token arrived, so a key that has just been rotated in works at once.
+ * Verifies tokens with the key set that their issuer publishes (JWKS). Before a token is refused
+ * for an unknown key, the set is fetched again, so a key that has just been rotated in works at
+ * once.
  */
 import type * as jose from "jose";
 import { LatticeError } from "../../model/error.ts";
 import { sleep } from "../../platform/node/real-time.ts";
 
 /**
- * The minimum time between fetches of the key set for unknown keys, however many forged tokens
- * arrive.
+ * The minimum time between refetches of the key set. A token with an unknown key causes a refetch,
+ * so forged tokens could otherwise flood the issuer.
  */
 const refetchPauseMs = 1_000;
 

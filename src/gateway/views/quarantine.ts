@@ -8,8 +8,8 @@ import type { QuarantineView } from "../../views/views.ts";
 import { survey } from "./survey.ts";
 
 /**
- * Collects the quarantined calls of all nodes. Their lists differ during a deploy, because nodes
- * with new code hold nothing back.
+ * Collects from all nodes the calls that are quarantined for blocking a node. The nodes' lists can
+ * differ during a deploy, because a quarantine does not apply on nodes that run new code.
  */
 export async function quarantineOf(
   node: LatticeNode,

@@ -1,4 +1,7 @@
-/** Builds the view of refused sends by merging the pages of all nodes, oldest first. */
+/**
+ * Builds the view of `ctx.send` calls that their targets refused, by merging the pages of all
+ * nodes, oldest first.
+ */
 import { LatticeError } from "../../model/error.ts";
 import { splitEntityName } from "../../model/ids.ts";
 import { denial, type Principal } from "../../model/principal.ts";

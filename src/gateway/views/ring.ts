@@ -4,8 +4,8 @@ import type { RingView } from "../../views/views.ts";
 import { survey } from "./survey.ts";
 
 /**
- * The membership events that move partitions, and how long before this node sees each event the
- * moves may begin.
+ * The membership events that cause partitions to move. The moves can begin before this node sees
+ * the event; each value is the longest head start to allow for.
  */
 const headStartsMs = new Map([
   ["member.joined", 0],

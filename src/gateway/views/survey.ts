@@ -6,7 +6,9 @@ import type { MemberUpdate } from "../../wire/membership-messages.ts";
 /** Each node's report on a topic, in order of node id. Nodes that did not answer are missing. */
 export type Survey<T extends Topic> = ReadonlyMap<string, Report<T>>;
 
-/** Returns the members that have not left the cluster, sorted by id. */
+/**
+ * Returns the latest membership record of each member that has not left the cluster, sorted by id.
+ */
 export function membersOf({ parts }: LatticeNode): readonly MemberUpdate[] {
   return [...parts.cluster.members.values()]
     .filter(({ status }) => status !== "left" && status !== "gone")

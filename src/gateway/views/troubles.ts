@@ -112,7 +112,10 @@ function troublesOfNode(
   return [...awaited, ...others, ...otherProblemsOf(status)];
 }
 
-/** Reports the `problem` of any other field that a feature has added to the status. */
+/**
+ * Reports the `problem` texts in the status fields that features have added, skipping the fields
+ * that have their own dedicated check.
+ */
 function otherProblemsOf(status: NodeStatus): readonly Remark[] {
   return Object.entries(status).flatMap(([name, field]) => {
     const problem = (field as { readonly problem?: unknown } | null)?.problem;

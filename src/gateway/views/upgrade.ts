@@ -18,8 +18,8 @@ export function versionOf({ version = "0.1.0" }: NodeStatus): string {
 }
 
 /**
- * Describes the nodes' versions, with advice while an upgrade is unfinished. That is not a problem
- * in itself, because operators may want to be able to go back.
+ * Describes the nodes' versions, and adds advice if an upgrade is unfinished. An unfinished upgrade
+ * is not reported as a problem, because operators may want to keep the option of downgrading.
  */
 export function upgradeFindingOf(stages: FormatStages, health: Survey<"health">): Finding {
   const versions = versionsText(health);

@@ -1,6 +1,6 @@
 /**
- * Implements `ctx.get` for one run of a webhook. Its calls are top-level calls of the node, because
- * calls nested in a turn cannot have an idempotency key.
+ * Implements `ctx.get` for one run of a webhook. The webhook's calls are made as top-level calls of
+ * the node, so that they can have an idempotency key. Calls nested in a handler cannot have one.
  */
 import { callRules, type CallOptions } from "../../definition/calling/call-options.ts";
 import { lazyObjects } from "../../definition/calling/lazy-objects.ts";
@@ -69,7 +69,7 @@ export class WebhookCaller {
 
   /**
    * Waits for the calls that the webhook's `handle` did not await, and rejects if any of them
-   * fails, because a provider that gets a 200 never resends the event.
+   * fails. Otherwise the provider would get a 200 despite the failure, and never resend the event.
    */
   async finish(): Promise<void> {
     for (const call of this.#calls) if (!call.isAwaited || !this.#ended.has(call)) await call;

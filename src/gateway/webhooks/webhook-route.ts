@@ -1,7 +1,7 @@
 /**
- * `/webhooks/{name}`: the one way to users' code that needs no token. It reads the request and
- * submits it as a turn on this node (`webhook-turn.ts`), which gives it the deadline, limits, metrics
- * and trace of any call.
+ * The route `/webhooks/{name}`, the only way to run users' code without a token. It reads the
+ * request and runs it like a handler call on this node (`webhook-turn.ts`), so the usual deadline,
+ * limits, metrics and tracing apply.
  */
 import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
 import { quote } from "../../definition/checks/known-names.ts";
@@ -16,7 +16,10 @@ import type { HttpAnswer, HttpHeaders } from "../../transport/http.ts";
 import { checkMethod, type RoutedRequest } from "../router.ts";
 import { senderHeader, webhookOperation, webhookTurn, type Delivery } from "./webhook-turn.ts";
 
-/** The placeholder key of webhook turns. Every turn needs a key, but a webhook stores nothing. */
+/**
+ * The placeholder key under which webhooks run. The runtime needs a key for every handler run,
+ * although a webhook stores nothing.
+ */
 const key = "webhook";
 
 export class WebhookRoute {

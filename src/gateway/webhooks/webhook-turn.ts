@@ -19,7 +19,7 @@ export const webhookOperation = "(webhook)";
 /** The header in which a sender of CloudEvents names itself. */
 export const senderHeader = "webhook-request-origin";
 
-/** A webhook's HTTP request as plain data, which is the input of its turn. */
+/** A webhook's HTTP request as plain data, so that it can be passed as the input of a call. */
 export interface Delivery extends Pick<WebhookRequest, "method" | "target"> {
   /** The headers as pairs rather than an object, because their names are untrusted. */
   readonly headers: readonly (readonly [string, string])[];
@@ -29,8 +29,8 @@ export interface Delivery extends Pick<WebhookRequest, "method" | "target"> {
 
 const decoder = new TextDecoder();
 /**
- * Headers that are dropped from a webhook's `Response`. If it came from `fetch`, they describe that
- * transfer and not ours.
+ * Headers that are dropped from the `Response` that a webhook returns. If the webhook got it from
+ * `fetch`, they describe the upstream transfer and would be wrong for this node's response.
  */
 const ofTransfer = ["connection", "content-encoding", "content-length", "transfer-encoding"];
 
@@ -127,8 +127,8 @@ function consentTo(request: WebhookRequest): HttpAnswer {
 }
 
 /**
- * Rethrows an invalid key or value as a bug of the webhook. It would otherwise give a 4xx, and the
- * provider might not send the event again.
+ * Rethrows an "invalid key or value" error as a bug in the webhook's code. Otherwise the response
+ * would be a 4xx, and the provider might not send the event again.
  */
 function rethrowAsBug(thrown: unknown): never {
   throw DataError.is(thrown) ? new TypeError(thrown.message, { cause: thrown }) : thrown;

@@ -8,7 +8,8 @@ import { ByteWriter } from "../../codec/byte-writer.ts";
 import { isDocumentId, type AwarenessEntry } from "../../model/documents.ts";
 
 /**
- * The Yjs sync messages by code: a state vector, the updates that answer one, and a single update.
+ * The types of Yjs sync messages, indexed by wire code: a state vector, the updates that a vector's
+ * sender is missing, and a single update.
  */
 const syncTypes = ["vector", "missing", "update"] as const;
 const codes = { sync: 0, awareness: 1, auth: 2 };

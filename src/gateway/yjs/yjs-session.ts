@@ -79,8 +79,8 @@ export class YjsSession implements ConnectionHandlers, LinkOwner {
   #own: AwarenessEntry | undefined;
   #hasJoined = false;
   /**
-   * Whether the client has answered a state vector. Its earlier updates can be ignored, because
-   * that answer includes them.
+   * Whether the client has replied to this node's state vector with the updates that the node
+   * lacks. Updates that arrive before that reply are ignored, because the reply includes them.
    */
   #isSynced = false;
   #askedCount = 0;
@@ -215,8 +215,8 @@ export class YjsSession implements ConnectionHandlers, LinkOwner {
   }
 
   /**
-   * Publishes the client's own awareness entry, and ignores those that it echoes. Its own is the
-   * first that it sends, unless that one came from this node.
+   * Publishes the client's own awareness (presence) entry, and ignores other clients' entries that
+   * it echoes back. The first entry that is not such an echo tells which id is the client's own.
    */
   #aware(entry: AwarenessEntry): void {
     const [client] = entry;
@@ -229,8 +229,9 @@ export class YjsSession implements ConnectionHandlers, LinkOwner {
   }
 
   /**
-   * Publishes a rejoining client's awareness. Editors that saw it leave accept only a later clock,
-   * so the client is sent its own removal, which makes it advance the clock.
+   * Publishes a rejoining client's awareness (presence) entry. Editors that saw the client leave
+   * ignore the entry until its clock increases. This therefore tells the client that its entry was
+   * removed, which makes it resend the entry with a higher clock.
    */
   #renew(entry: AwarenessEntry): void {
     this.#link?.tell(entry);

@@ -36,8 +36,8 @@ export const slewMsPerMs = 0.001;
  */
 const roundTripMsMax = 2_000;
 /**
- * A wrong clock jumps to the median only with at least this many members: two cannot tell which of
- * them is wrong.
+ * The minimum number of members for a wrong clock to jump to the members' median time. Two members
+ * cannot tell which of their clocks is wrong.
  */
 const membersToAdopt = 3;
 /**
@@ -104,8 +104,9 @@ export class ClusterClock {
   }
 
   /**
-   * Observes another node's timestamp, so that later local timestamps come after it, and returns 0.
-   * A timestamp too far in the future is ignored, and the result is its lead in milliseconds.
+   * Observes another node's timestamp, so that later local timestamps come after it. A timestamp
+   * that is too far in the future is ignored.
+   * @returns 0, or how many milliseconds an ignored timestamp is ahead of this clock
    */
   observe(time: HybridTime, now: number): number {
     if (time <= this.#last) return 0;

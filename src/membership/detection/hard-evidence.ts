@@ -16,24 +16,30 @@ import { shuffle } from "./shuffled-cycle.ts";
 
 /**
  * How a link ended. `goodbye`: the peer announced it. `refused`: a redial found nothing listening.
- * `replaced`: another node answered, or a later boot of the same node. `unreachable`: the redial
+ * `replaced`: another node answered, or the same node after a restart. `unreachable`: the redial
  * got no answer at all.
  */
 export type LinkEvidence = "goodbye" | "refused" | "replaced" | "unreachable";
 
 const witnessesWanted = 2;
 /**
- * In clusters of up to this many members, one witness of a lost link is enough to declare a death.
+ * In clusters of up to this many members, one node's report of a lost link is enough to declare the
+ * peer dead.
  */
 const smallClusterMax = 3;
 /**
- * How long a death verdict waits, so that a restarted node or a new listener can still be dialled.
+ * How long to wait before declaring a member dead after its link was lost. Meanwhile a redial may
+ * still reach it, if it has restarted or is listening again.
  */
 const delayMs = 1000;
-/** How long a report of a lost link is kept while it has too few witnesses. */
+/**
+ * How long a report of a lost link is kept while too few nodes have confirmed it to declare the
+ * peer dead.
+ */
 const lifeMs = 10_000;
 /**
- * How many members a witness notifies of a lost link. Half of them are the same for all witnesses.
+ * How many members a node notifies when it finds a peer's process gone. Half of them are chosen by
+ * id order, so that different nodes' reports about that peer reach the same members.
  */
 const audienceCount = 4;
 
@@ -45,9 +51,15 @@ interface Subject {
 interface Case {
   readonly boot: BootId;
   readonly openedAt: number;
-  /** The distinct nodes that reported the lost link, up to the number that a verdict needs. */
+  /**
+   * The distinct nodes that reported losing their link to the member, up to the number needed to
+   * declare it dead.
+   */
   readonly witnesses: NodeId[];
-  /** When the death verdict is due; Infinity until there are enough witnesses. */
+  /**
+   * When the member is to be declared dead. It is Infinity until enough nodes have reported losing
+   * their link to it.
+   */
   dueAt: number;
 }
 
@@ -89,7 +101,7 @@ export class HardEvidence {
     this.#cases.delete(node);
   }
 
-  /** Forgets old reports of lost links that have too few witnesses. */
+  /** Forgets old reports of lost links that too few nodes have confirmed. */
   expire(now: number): void {
     for (const [node, known] of this.#cases) if (isStale(known, now)) this.#cases.delete(node);
   }
@@ -101,8 +113,8 @@ export class HardEvidence {
   }
 
   /**
-   * Removes the evidence whose verdict is due, and returns the accused members that have stayed
-   * silent.
+   * Removes the lost-link reports whose waiting time is over. Returns the members to declare dead:
+   * those not heard from since they were first reported.
    */
   takeDue(now: number): readonly NodeId[] {
     const { table } = this.#parts;

@@ -66,8 +66,9 @@ export class Pace {
   }
 
   /**
-   * How long this node waits for a ping made on another node's behalf before it sends a nack. The
-   * nack must arrive before the asker times out, so this node's health does not lengthen the wait.
+   * How long this node waits for the ack when it pings on another node's behalf, before it sends
+   * that node a nack. Unlike the probe timeout, this does not grow when this node is unhealthy,
+   * because the nack must arrive before the requester times out.
    */
   get relayMs(): number {
     return 0.8 * this.#healthyTimeoutMs;

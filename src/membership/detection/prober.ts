@@ -1,16 +1,16 @@
 /**
- * One probe at a time: ping the next member; if it does not answer in time, ask helpers to ping it;
- * if nobody gets an answer, accuse it (SWIM, Das et al. 2002, §3.1, with Lifeguard's nacks). Over
- * streams packets are not lost, but paths break and sockets get stuck.
+ * Probes one member at a time: pings it, asks helpers to ping it if it does not answer in time, and
+ * accuses it of having failed if nobody gets an answer (SWIM, Das et al. 2002, §3.1, with
+ * Lifeguard's nacks). Helpers are useful even over streams, which lose no packets, because paths
+ * break and sockets get stuck.
  *
  *     start ── timeoutAt: ask helpers ── verdictAt: accuse
  *       └───────── any frame of the target since the start: success ─────────┘
  *
- * Every second probe goes to everybody in turn, the others to a few that this node watches. With
- * turns alone, it can take many seconds at a hundred nodes until anybody probes a member that was
- * lost silently. So every member is also watched by a fixed few: those before it on a circle of
- * hashed ids. Hashed, because nodes with consecutive ids are often in the same rack, and fail
- * together.
+ * Probes alternate between a round-robin over all members and a few members that this node watches.
+ * With round-robin alone, a silent failure among a hundred nodes can go unprobed for many seconds.
+ * So every member is also watched by a fixed few: its predecessors on a circle of hashed ids. The
+ * ids are hashed because nodes with consecutive ids are often in the same rack, and fail together.
  */
 import type { NodeId } from "../../model/ids.ts";
 import type { ClockProbes } from "../clock/clock-probes.ts";
@@ -30,8 +30,8 @@ import type { Statements } from "../statements.ts";
 const helperCount = 3;
 /**
  * How many fixed members each node probes regularly. Every member is thus probed by this many
- * others within `2 × watchedCount` intervals. Below three, it is left to chance whether a suspicion
- * is confirmed soon.
+ * others within `2 × watchedCount` probe intervals. Three are enough for one node to suspect a
+ * failure and two to confirm it; with fewer, quick confirmation is left to chance.
  */
 const watchedCount = 3;
 

@@ -72,7 +72,8 @@ export class Suspicions {
   }
 
   /**
-   * The suspects whose time to refute is over. They are returned until `clear` is called for them.
+   * Returns the members that are suspected of having failed and did not refute that in time. Each
+   * is returned again until `clear` is called for it.
    */
   due(now: number): readonly NodeId[] {
     const nodes: NodeId[] = [];

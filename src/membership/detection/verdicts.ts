@@ -36,7 +36,8 @@ export class Verdicts {
   }
 
   /**
-   * When the next verdict on a member is due; Infinity while verdicts wait for sockets to be read.
+   * When the failure detector's next decision about a member is due. It is Infinity while decisions
+   * are postponed after a stall, until the sockets have been read.
    */
   get dueAt(): number {
     return this.#postponed ? Infinity : this.#nextDueAt;

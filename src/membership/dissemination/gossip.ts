@@ -1,12 +1,12 @@
 /**
- * Passes news on: immediately, then in rounds, and piggybacked on every probe and ack. Rounds go
- * through the members in a fixed cycle rather than at random, so that nobody is left out in small
- * clusters. Only rounds count as retransmissions: a probe may well reach a member that already
- * knows.
+ * Spreads membership updates: immediately, then in rounds, and piggybacked on every probe and ack.
+ * Rounds go through the members in a fixed cycle rather than at random, so that nobody is left out
+ * in small clusters. Only rounds count as retransmissions, because a probe may well reach a member
+ * that already has the update.
  *
- * Each statement is sent a limited number of times, the least often sent first, so that fresh news
- * never waits behind old. They are kept in tiers by how often they were sent, so that filling a
- * message costs no more than what it takes.
+ * Each update is sent a limited number of times, the least often sent first, so that new updates
+ * never wait behind old ones. Updates are grouped by how often they were sent, so the cost of
+ * filling a message depends only on how many go into it.
  */
 import type { NodeId } from "../../model/ids.ts";
 import type { MemberUpdate } from "../../wire/membership-messages.ts";
@@ -20,17 +20,17 @@ const intervalMs = 200;
 /** How many members receive gossip in one round. */
 const fanOut = 3;
 /**
- * The maximum number of statements queued for gossip. Beyond it, the most often sent one is
- * dropped, and push/pull makes up for the loss.
+ * The maximum number of membership updates queued for gossip. Beyond it, the most often sent one is
+ * dropped. The periodic comparison of member tables makes up for the loss.
  */
 export const newsCountMax = 4096;
 
 /**
- * How often one node sends one piece of news: `4 × ceil(log10(n + 1))`, as in memberlist, but at
- * least `ln n + 9`, because a rumour that everybody tells L times misses about `n × e^−L` members:
- * the first term alone misses a member in a few percent of all cases at 100 members. That never
- * asks for more than n − 1 times, which reach everybody, since rounds go through the members in a
- * cycle.
+ * How many times a node gossips each membership update, given n members. The base is memberlist's
+ * `4 × ceil(log10(n + 1))`, which at 100 members misses someone in a few percent of cases. An
+ * update that every node sends L times misses about `n × e^−L` members, so the limit is raised to
+ * at least `ln n + 9`. That minimum is capped at n − 1: gossip cycles through the members, so n − 1
+ * sends reach them all.
  */
 export function retransmitLimit(memberCount: number): number {
   const enough = Math.min(memberCount - 1, Math.ceil(Math.log(memberCount) + 9));
@@ -45,9 +45,15 @@ interface News {
 export class Gossip {
   readonly #table: MemberTable;
   readonly #sink: EffectSink;
-  /** The queued statements, grouped by how often they have been sent, which is the array index. */
+  /**
+   * The membership updates queued for gossip. The map at index i holds those that have been sent i
+   * times.
+   */
   readonly #tiers: Map<NodeId, MemberUpdate>[] = [];
-  /** How often the queued statement about each member has been sent: its index in `#tiers`. */
+  /**
+   * How often the queued update about each member has been sent, which is also its index in
+   * `#tiers`.
+   */
   readonly #tierOf = new Map<NodeId, number>();
   #nextAt = -Infinity;
 
@@ -62,7 +68,7 @@ export class Gossip {
     return this.#tierOf.size > 0 && others > 0 ? this.#nextAt : Infinity;
   }
 
-  /** Queues a statement for gossip, replacing any older one about the same member. */
+  /** Queues a membership update for gossip, replacing any older one about the same member. */
   add(statement: MemberUpdate): void {
     this.#remove(statement.id);
     if (this.#tierOf.size >= newsCountMax) this.#dropMostRepeated();
@@ -75,12 +81,17 @@ export class Gossip {
     this.#tell(fanOut);
   }
 
-  /** Sends all retransmissions of the queued news at once, because this node is about to leave. */
+  /**
+   * Sends all retransmissions of the queued membership updates at once, because this node is about
+   * to leave.
+   */
   spreadNow(): void {
     this.#tell(this.#sentCountMax);
   }
 
-  /** The news to attach to a ping or ack that is going to this member anyway. */
+  /**
+   * Returns the membership updates to attach to a ping or ack that is going to this member anyway.
+   */
   piggyback(to: NodeId): readonly MemberUpdate[] {
     const accusation = this.#accusationOf(to);
     return withFirst(accusation, this.#fitting(accusation));
@@ -104,8 +115,8 @@ export class Gossip {
   }
 
   /**
-   * The statement that `to` is suspect or dead, if this node believes so. It goes first in a
-   * message to that member, which can then refute it (Lifeguard's buddy system).
+   * Returns an update saying that `to` is suspected or dead, if this node believes so. It goes
+   * first in a message to that member, which can then refute it (Lifeguard's buddy system).
    */
   #accusationOf(to: NodeId): MemberUpdate | undefined {
     const receiver = this.#table.members.get(to);
@@ -113,7 +124,10 @@ export class Gossip {
     return isAccused ? statementOf(receiver, this.#table.self.id) : undefined;
   }
 
-  /** The queued news that fits into one message after `first`, the least often sent first. */
+  /**
+   * Returns the queued membership updates that fit into one message together with `first`, starting
+   * with the least often sent.
+   */
   #fitting(first: MemberUpdate | undefined): readonly News[] {
     const room = new MessageRoom();
     if (first !== undefined) room.take(first);

@@ -1,12 +1,12 @@
 /**
  * Compares whole member tables, because gossip can die out before it has reached everybody, and
  * because the two sides of a healed partition have much to tell each other. If the digests differ,
- * only the differences are exchanged:
+ * the nodes exchange records:
  *
- *     A ── digest ───────────▶ B    equal: over
- *     A ◀─ state, all living ─ B    (in parts; the last asks for a reply)
- *     A ── state ────────────▶ B    what A knows better, and the living that B did not name
- *     A ◀─ state ───────────── B    what B knows better of those, deaths above all
+ *     A ── digest ───────────▶ B    if the digests are equal, nothing follows
+ *     A ◀─ all live members ── B    (in parts; the last asks for a reply)
+ *     A ── state ────────────▶ B    A's newer records, and live members that B did not list
+ *     A ◀─ state ───────────── B    B's newer records of those members, mainly deaths
  */
 import type { NodeId } from "../../model/ids.ts";
 import type { MemberUpdate } from "../../wire/membership-messages.ts";
@@ -22,8 +22,9 @@ import type { Statements } from "../statements.ts";
  */
 export const pushPullIntervalMs = 30_000;
 /**
- * The maximum number of table comparisons that await an answer. Dropping one only makes the reply
- * to its answer longer.
+ * The maximum number of unfinished member table comparisons that are tracked. Beyond it, the oldest
+ * is forgotten. That is harmless: this node may then send that partner records which it already
+ * has.
  */
 const openCountMax = 16;
 /** A request to compare tables with the same member again within this time is ignored. */

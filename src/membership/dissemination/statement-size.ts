@@ -11,16 +11,17 @@ import type { MemberUpdate } from "../../wire/membership-messages.ts";
  * target and frame header.
  */
 const overheadBytes = 384;
-/** An upper bound on the size of one member statement without its strings. */
+/** An upper bound on the encoded size of one membership update, excluding its strings. */
 const fixedBytes = 50;
 
 /**
- * Tracks the space left in one membership message. A valid statement (`isSound`) always fits alone.
+ * Tracks the space left in one membership message. Any valid update (see `isSound`) fits into an
+ * empty message.
  */
 export class MessageRoom {
   #bytesLeft = limits.controlMessageBytesMax - overheadBytes;
 
-  /** Reserves space in the message for the statement. Returns false if it does not fit. */
+  /** Reserves space in the message for a membership update. Returns false if it does not fit. */
   take({ id, address, zone, from }: MemberUpdate): boolean {
     const texts = utf8Length(id) + utf8Length(address) + utf8Length(zone) + utf8Length(from);
     const bytesLeft = this.#bytesLeft - fixedBytes - texts;

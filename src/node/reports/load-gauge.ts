@@ -31,7 +31,10 @@ interface Reading {
 const spanMsMin = 1_000;
 /** The maximum age of a reading from which the current load is computed. */
 const spanMsMax = 5_000;
-/** How many keys of each function are read, those with the most CPU time since the start first. */
+/**
+ * How many keys per function a load measurement covers. It picks those that have used the most CPU
+ * time since the node started.
+ */
 const keysRead = 50;
 
 export class LoadGauge {

@@ -11,7 +11,10 @@ import type { NodeParts } from "../node-parts.ts";
 import { refusedSendOf, showsState } from "./sends.ts";
 import { Visibility } from "./visibility.ts";
 
-/** The sort key of a refused send, which orders it among those of the whole cluster. */
+/**
+ * The sort key of a refused send (a failed outbox call). It defines one order across the whole
+ * cluster.
+ */
 export interface SendPlace extends TimedSend {
   readonly sender: EntityName;
 }
@@ -45,8 +48,8 @@ export function comparePlaces(a: SendPlace, b: SendPlace): number {
 }
 
 /**
- * Returns one page of refused sends. It takes one pass over their senders, and memory for two
- * pages.
+ * Returns one page of refused sends (failed outbox calls). It scans the sending entities once, and
+ * holds at most two pages in memory.
  */
 export function refusedSendsOf(
   parts: NodeParts,
@@ -90,7 +93,10 @@ function filterOf(wanted: string): (sender: EntityName) => boolean {
 class Oldest {
   readonly #limit: number;
   #found: Found[] = [];
-  /** Sends that sort after this place cannot be among the oldest, and are rejected. */
+  /**
+   * The cutoff for the page of oldest sends. A send that sorts after it is too new for the page and
+   * is ignored.
+   */
   #bound: SendPlace | undefined;
 
   constructor(limit: number) {
@@ -98,8 +104,8 @@ class Oldest {
   }
 
   /**
-   * Adds a send as a candidate. Returns false if it is too new for the page, as all later sends
-   * then are.
+   * Adds a send as a candidate for the page of oldest sends. Returns false if it is too new for the
+   * page, in which case the caller can skip all newer sends.
    */
   offer(found: Found): boolean {
     if (this.#bound !== undefined && comparePlaces(found.place, this.#bound) > 0) return false;

@@ -34,9 +34,9 @@ export type Topic = keyof Reporters;
 export type Report<T extends Topic> = Awaited<ReturnType<Reporters[T]>>;
 
 /**
- * The operation for the topics that the first release knows. That release treats an unknown topic
- * as its own defect, and stays unhealthy until it restarts. It simply refuses an unknown operation,
- * so later topics use another one.
+ * The operation that requests the report topics known to Latticework's first release. A node of
+ * that release treats an unknown topic as an internal bug and stays unhealthy until it restarts.
+ * Newer topics therefore use a different operation, which such a node harmlessly refuses.
  */
 const firstOperation: ReportRequest = "(report)";
 const laterOperation: ReportRequest = "(inquire)";
@@ -47,8 +47,8 @@ const firstTopics: ReadonlySet<Topic> = new Set<Topic>([
 
 const timeoutMs = 5_000;
 /**
- * The timeout of reports that are requested while answering another request, which must not time
- * out itself.
+ * The timeout for fetching a report while answering another request. It is short so that the outer
+ * request does not time out first.
  */
 const shortTimeoutMs = 2_000;
 const lackingLooks = 5;

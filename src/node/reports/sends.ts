@@ -1,6 +1,6 @@
 /**
- * Converts sends to the form in which nodes report them. Only inputs are withheld here;
- * `Visibility` hides the rest.
+ * Converts sends (outbox calls) to the form shown to operators. This file withholds only their
+ * inputs; `Visibility` removes the other details that an operator may not see.
  */
 import { decodeValue } from "../../codec/value-bytes.ts";
 import { valueToJson } from "../../codec/value-json.ts";
@@ -15,8 +15,8 @@ import type { OutboxEntry } from "../../state/envelope/outbox.ts";
 import type { RefusedSendView, SendView } from "../../views/views.ts";
 
 /**
- * The size of the largest input that is decoded for display. Inputs may have megabytes, and the
- * console polls.
+ * Inputs above this size are not decoded for display. An input can be megabytes long, and would
+ * otherwise be decoded each time the console polls.
  */
 const inputBytesMax = 4_096;
 const inputLengthMax = 200;

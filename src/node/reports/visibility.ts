@@ -1,7 +1,8 @@
 /**
- * Decides what an operator may see of users' keys and data. The grant `observe` alone shows counts
- * and codes. Anything more needs the grant that reveals the same data elsewhere. `operate` can
- * export every key, so it sees all names and messages.
+ * Decides what an operator may see of users' keys and data. The `observe` permission alone shows
+ * only counts and error codes. Other data is shown only if the operator's permissions already allow
+ * reading it another way. For example, `operate` allows exporting every key, so it shows all key
+ * names and error messages.
  */
 import type { Registry } from "../../runtime/registry/registry.ts";
 import { splitEntityName, type EntityName } from "../../model/ids.ts";
@@ -61,8 +62,8 @@ export class Visibility {
   }
 
   /**
-   * Removes the message of a task's last error unless the principal has `operate`, because it is
-   * the text of an exception.
+   * Removes the message of a task's last error unless the principal has the `operate` permission.
+   * The message comes from an exception, so it may contain sensitive data.
    */
   task(task: PendingTaskView): PendingTaskView {
     const { lastError } = task;

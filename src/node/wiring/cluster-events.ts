@@ -1,4 +1,4 @@
-/** Passes the events of membership to the parts of a node. */
+/** Forwards cluster membership events to a node's components. */
 import { isFinal } from "../../membership/member.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { NodeId } from "../../model/ids.ts";
@@ -54,7 +54,10 @@ export function clusterEvents(parts: NodeParts): ClusterEvents {
   };
 }
 
-/** Drops the peers that membership has forgotten, unless a copy of a partition still names them. */
+/**
+ * Drops the peers that are no longer in the member list, unless a partition replica on this node
+ * still refers to them.
+ */
 function forgetPeers({ cluster: { members }, peers, partitions }: NodeParts): void {
   // The members include this node, and the peers do not.
   if (peers.count < members.size) return;
@@ -63,8 +66,8 @@ function forgetPeers({ cluster: { members }, peers, partitions }: NodeParts): vo
 }
 
 /**
- * Forgets the functions of nodes that have left permanently. Those of a crashed node still count,
- * because calls sent before the crash may be waiting for it.
+ * Forgets which functions were defined by nodes that have left permanently. A crashed node's
+ * functions stay known, because calls sent before the crash may be waiting for that node to return.
  */
 function forgetFunctions(parts: NodeParts): void {
   const { members } = parts.cluster;

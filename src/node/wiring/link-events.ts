@@ -1,4 +1,4 @@
-/** Passes the events of links to the parts of a node. */
+/** Forwards the events of network connections to a node's components. */
 import { LatticeError } from "../../model/error.ts";
 import { processId } from "../../model/ids.ts";
 import type { LinkEvents } from "../../runtime/links/link-events.ts";

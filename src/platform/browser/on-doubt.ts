@@ -1,8 +1,8 @@
 /**
- * Decides when a page has to check its connections. Browsers do not report dead ones, and cannot
- * ping. So they are checked at intervals, and at once when the page becomes visible again, perhaps
- * after a night, or is back online. Without such events (workers, other runtimes) only the interval
- * applies.
+ * Decides when a page has to check its connections. Browsers do not report dead connections, and
+ * cannot send WebSocket pings. So connections are checked at intervals, and immediately when the
+ * page comes back online or becomes visible again, possibly after hours. Where these events do not
+ * exist (workers, other runtimes), only the periodic checks run.
  */
 import type { Timer, Timers } from "../platform.ts";
 

@@ -16,7 +16,10 @@ export interface WitnessOptions {
    * Decides whether an exit is a crash. Called in `process.exit` or after an uncaught exception.
    */
   readonly isCrash: (exitCode: number) => boolean;
-  /** Whether being killed while blocked or low on memory also counts as a crash. Needs a thread. */
+  /**
+   * Whether it also counts as a crash if the process is killed while its event loop is blocked or
+   * its memory is low. Enabling this starts a watchdog thread.
+   */
   readonly watchesHealth: boolean;
 }
 

@@ -2,7 +2,8 @@
 
 export interface ExitGuard {
   /**
-   * Decides whether `process.exit` throws `call` instead of exiting. Its stack shows the caller.
+   * Decides whether to block a call of `process.exit`. `call` is an error whose stack shows the
+   * caller. If this returns true, `process.exit` throws that error instead of exiting.
    */
   readonly refuses: (call: Error) => boolean;
   /** Called with each error that would otherwise have ended the process. */

@@ -24,7 +24,10 @@ export interface FolderHold {
   end(): Promise<void>;
 }
 
-/** Opens a plain descriptor. A `FileHandle` would close, and unlock, when garbage-collected. */
+/**
+ * Opens a file as a numeric descriptor. A `FileHandle` is avoided because garbage collection would
+ * close it, which releases the file's lock.
+ */
 const open = promisify(fs.open);
 const close = promisify(fs.close);
 const fstat = promisify(fs.fstat);

@@ -23,7 +23,10 @@ const createFlags =
   (syncsItself ? constants.O_DSYNC : 0);
 
 const heldCodes: ReadonlySet<string> = new Set(["EPERM", "EACCES", "EBUSY"]);
-/** The pause between retries on a locked file grows by this step, for about 2 s in total. */
+/**
+ * The backoff step for retrying an operation on a locked file. Each pause is this much longer than
+ * the last, and all pauses add up to about 2 s.
+ */
 const heldPauseMs = 10;
 const heldAttemptsMax = 20;
 

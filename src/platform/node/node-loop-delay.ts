@@ -1,6 +1,7 @@
 /**
  * Measures how late Node runs callbacks. `monitorEventLoopDelay` records the time between two
- * firings of its sampling timer, so an idle process shows its resolution, which is subtracted here.
+ * firings of its sampling timer, so even an idle process reports a delay of one sampling interval.
+ * That interval is subtracted here.
  */
 import { monitorEventLoopDelay, type IntervalHistogram } from "node:perf_hooks";
 import type { LoopDelay } from "../platform.ts";
@@ -14,9 +15,9 @@ export interface NodeLoopDelay extends LoopDelay {
 }
 
 /**
- * Creates an event-loop delay monitor, which starts sampling at the first `takeP99`. Clients never
- * call that method, and a thousand sampling clients would wake their process 100,000 times a
- * second.
+ * Creates an event-loop delay monitor. Sampling starts only at the first `takeP99`, so that
+ * clients, which never call it, do not sample. Otherwise a thousand clients in one process would
+ * wake it 100,000 times a second.
  */
 export function nodeLoopDelay(): NodeLoopDelay {
   let histogram: IntervalHistogram | undefined;

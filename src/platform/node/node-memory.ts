@@ -18,12 +18,15 @@ export interface MemoryUse {
   readonly containerMax: number;
 }
 
-/** V8 semi-spaces up to this size in bytes, the default of Node.js 20, need no heap reserve. */
+/**
+ * If V8's young semi-space is at most this many bytes, no room is reserved in the old generation
+ * for objects promoted from it. This is the default size in Node.js 20.
+ */
 const harmlessSemiSpace = 16 * 1024 * 1024;
 /**
- * The room to reserve in the old generation when semi-spaces are large, in semi-spaces. Their
- * survivors are not counted yet, and once they no longer fit, V8 collects continuously and then
- * aborts.
+ * The room to reserve in V8's old generation when the young semi-spaces are large, as a multiple of
+ * the semi-space size. It is for young objects that will be promoted, which the measured usage does
+ * not include yet. If they do not fit, V8 collects garbage continuously and then aborts.
  */
 const reservedSemiSpaces = 1.5;
 const reserveShareMax = 0.5;

@@ -25,19 +25,25 @@ const dying = -2;
 const dyingMs = 1_000;
 /** The shared-array index of the flag that says the watchdog is connected to the inspector. */
 const connected = 1;
-/** The shared-array index of the flag that says the watchdog has finished its exit task. */
+/**
+ * The index of a flag in the array shared with the watchdog thread. The thread sets it after
+ * finishing the task that the exiting main thread is waiting for.
+ */
 const taskDone = 2;
 const exitTaskMs = 3_000;
 /**
- * A stall counts as filling the memory once it has used this fraction of the free heap, or
- * `fillingBytes` if that is less.
+ * Code that blocks the event loop is reported as filling the memory once it has used this fraction
+ * of the previously free heap, or `fillingBytes` if that is less.
  */
 const fillingShare = 0.25;
 const fillingBytes = 512 * 1024 * 1024;
 /** The exit code of a process whose event loop is stuck: `EX_SOFTWARE` of sysexits.h. */
 const stuckExitCode = 70;
 
-/** The watchdog thread's code, as text so that it survives bundling. It contains no policy. */
+/**
+ * The watchdog thread's code, as text so that it survives bundling. The thread detects event-loop
+ * stalls, but does not decide what to do about them.
+ */
 const threadSource = `
 const { Session } = require("node:inspector");
 const { parentPort, workerData } = require("node:worker_threads");
@@ -79,14 +85,16 @@ setInterval(() => {
 type Numbered = readonly [id: number, value?: unknown];
 
 /**
- * The stall monitors by task URL. Nodes in one process share them, as they share the event loop.
+ * The stall monitors, keyed by the URL of the module that their watchdog thread runs tasks from.
+ * Nodes in one process share the monitors, because they share the event loop.
  */
 const monitors = new Map<string | undefined, StallMonitor>();
 
 /**
- * Returns the process's stall monitor, or `undefined` in a worker thread, which another thread's
- * inspector cannot reach.
- * @param taskUrl the URL of a module that exports `runTask`; without one, every task fails
+ * Returns the process's monitor of event-loop stalls. Returns `undefined` in a worker thread,
+ * because the watchdog thread can only inspect the main thread.
+ * @param taskUrl the URL of a module whose `runTask` export the watchdog thread runs on request;
+ *   without a module, every such request fails
  */
 export function nodeStallMonitor(taskUrl: string | undefined): StallMonitor | undefined {
   if (!isMainThread) return undefined;

@@ -51,7 +51,10 @@ function sleep(delayMs: number, timer: NodeTimer): NodeJS.Timeout {
   return setTimeout(fire, Math.min(Math.ceil(delayMs), longestSleepMs), timer);
 }
 
-/** The `setTimeout` callback of all timers. An argument is cheaper than a closure per timer. */
+/**
+ * The `setTimeout` callback shared by all timers. Passing the timer as an argument is cheaper than
+ * creating a closure for each one.
+ */
 function fire(timer: NodeTimer): void {
   timer.fire();
 }

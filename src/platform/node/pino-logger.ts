@@ -1,7 +1,8 @@
 /**
- * Logs of a real node: JSON lines on stderr by pino. They are written synchronously, so that the
- * last lines before a crash are not lost. Calls log nothing above `debug`, so this does not slow
- * them down. A line that cannot be written throws: see `../steady-logger.ts`.
+ * The logger of a real node, which uses pino to write JSON lines to stderr. Lines are written
+ * synchronously, so that the last ones before a crash are not lost. This does not slow down
+ * function calls, which log nothing above `debug`. Logging throws if a line cannot be written;
+ * `../steady-logger.ts` handles that.
  */
 import { writeSync } from "node:fs";
 import { pino, type DestinationStream, type Logger as Pino } from "pino";
@@ -54,7 +55,8 @@ class LineWriter implements DestinationStream {
   /** Whether the last log line was only partly written. */
   #isTorn = false;
   /**
-   * Whether waiting for the pipe's reader timed out. Writes do not wait again until one succeeds.
+   * Whether a log write timed out waiting for a full pipe to drain. While this is set, writes skip
+   * the wait. A successful write clears it.
    */
   #isStuck = false;
 

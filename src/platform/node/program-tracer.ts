@@ -9,7 +9,10 @@ type Api = typeof OpenTelemetry;
 /** The global key under which every copy of the OpenTelemetry API keeps registered providers. */
 const registered = Symbol.for("opentelemetry.js.api.1");
 
-/** The program's tracer, or `undefined`, without loading OpenTelemetry, if none is registered. */
+/**
+ * Returns a tracer for the program's OpenTelemetry provider. If no provider is registered, returns
+ * `undefined` without loading OpenTelemetry.
+ */
 export async function programTracer(): Promise<Tracer | undefined> {
   const found = (globalThis as Record<symbol, { readonly trace?: unknown } | undefined>)[
     registered

@@ -5,8 +5,8 @@
 import type { Timer } from "../platform.ts";
 
 /**
- * The simulated node that an event belongs to. It runs the event when due, or holds it back while
- * paused.
+ * The simulated node that an event belongs to. The node runs the event when it is due, or queues it
+ * if the node is paused.
  */
 export interface EventOwner {
   dispatch(event: VirtualEvent): void;
@@ -44,7 +44,10 @@ export class VirtualEvent implements Timer {
   }
 }
 
-/** Cancelled events are swept only from heaps of at least this length. */
+/**
+ * The event heap is compacted to remove cancelled events only if it holds at least this many
+ * events.
+ */
 const sweepLengthMin = 256;
 
 /**
@@ -82,8 +85,9 @@ export class VirtualEventHeap {
   }
 
   /**
-   * Counts a cancelled event, and compacts the heap once half of it is cancelled. The count is an
-   * upper bound: it includes events that have left the heap and are held back by their node.
+   * Counts a cancelled event, and compacts the heap once half of it is cancelled. The count may be
+   * too high, because it includes events that had already moved from the heap to the queue of a
+   * paused or busy node.
    */
   noteCancelled(): void {
     this.#cancelledCount += 1;

@@ -297,8 +297,8 @@ export class VirtualTime {
   }
 
   /**
-   * The earliest time limit of the active runs. With no events left, runs with a condition are
-   * ignored.
+   * The earliest `untilAt` among the pending `run` calls. If the event queue is empty, calls that
+   * wait for a condition are ignored.
    */
   #limitAt(isEmpty: boolean): number {
     let limitAt = noLimit;
@@ -309,8 +309,8 @@ export class VirtualTime {
   }
 
   /**
-   * Ends the runs when no event is left. Runs with a condition first get a few turns of the real
-   * event loop, in case work outside the simulation fulfils it.
+   * Ends the pending `run` calls when no event is left. Those that wait for a condition first get a
+   * few turns of the real event loop, in case work outside the simulation fulfils it.
    */
   #idle(): void {
     let isHoping = false;

@@ -1,12 +1,12 @@
 /**
- * One process's copy of a partition: the known-committed part of every entity, and above it the
- * *log* of uncommitted entries, whose position is known but not their fate. Watchers and replica
- * reads see the committed part, degraded service starts from it, and a new primary takes both.
+ * One process's copy of a partition. It holds each entity's committed state, plus a *log* of
+ * entries that are ordered but not yet known to be committed. Watchers and replica reads see only
+ * the committed state, and degraded service starts from it. A new primary also takes the log.
  *
  *   entities ──────────────▶ committed (a count) ── log ──▶ position
  *
- * For partial images the copy remembers in which stream and where each entity was touched last, and
- * through which streams (*lineage*) its history ran.
+ * To build incremental snapshots (partial images), the copy remembers the term and position of each
+ * entity's last change, and the terms in its own history (its *lineage*).
  */
 import { hashText } from "../../model/hash-text.ts";
 import type { EntityName, ProcessId } from "../../model/ids.ts";
@@ -41,8 +41,8 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   readonly calls = new CallMemory<E>();
   #journal: Journal | undefined;
   /**
-   * The copy's position at the last `passivate`. Entities unchanged since then may be packed as
-   * bytes.
+   * The copy's position when `passivate` last ran. Entities unchanged since then count as idle, and
+   * may be stored as bytes to save memory.
    */
   #idleSince: StreamPosition | undefined = undefined;
   #genesis: string;
@@ -69,7 +69,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   /** The point-in-time views of this copy that backups or the journal are reading; usually none. */
   #frozen: readonly FrozenCopy<E>[] | undefined = undefined;
 
-  /** An empty copy at the start of a partition's first term (rule 19). */
+  /** Creates an empty copy at the start of a partition's first term (rule 19). */
   constructor(factory: EntityFactory<E>, genesis: string, term: Term, owner: ProcessId) {
     this.#factory = factory;
     this.#slots = new Slots(factory, this.calls);
@@ -128,8 +128,8 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     return this.#owners;
   }
   /**
-   * The incarnation that new entities start with. It is above that of every entity that this copy
-   * has reaped.
+   * The incarnation number that new entities start with. It exceeds that of every deleted entity
+   * that this copy has permanently removed.
    */
   get newIncarnation(): number {
     return this.#newIncarnation;
@@ -138,7 +138,7 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   get at(): StreamPosition {
     return { synced: this.#synced, position: this.#position };
   }
-  /** The number of commits in the log, which are not yet known to be committed. */
+  /** The number of log entries that are not yet known to be committed. */
   get logLength(): number {
     return this.#log.length - this.#logHead;
   }
@@ -146,8 +146,8 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     return this.#slots.size === 0;
   }
   /**
-   * Whether every position of this copy is known to be committed, and no replaced owner set still
-   * counts.
+   * Whether every position of this copy is known to be committed, and quorums no longer involve an
+   * earlier owner set.
    */
   get isFullyCommitted(): boolean {
     return this.#committed > this.#position && this.#owners.previous.length === 0;
@@ -167,16 +167,19 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   entity(name: EntityName): E | undefined {
     return this.#slots.get(name)?.committed;
   }
-  /** The size of the entity's known-committed state. A packed entity stays packed. */
+  /** The size of the entity's committed state. An entity stored as bytes stays in that form. */
   stateBytes(name: EntityName): number {
     return this.#slots.stateBytes(name);
   }
-  /** The entity's known-committed state, for a brief read. A packed entity stays packed. */
+  /**
+   * The entity's committed state, for a brief read. An entity stored as bytes stays in that form.
+   */
   glance(name: EntityName): E | undefined {
     return this.#slots.glance(name);
   }
   /**
-   * The entity's slot, which is unpacked if necessary; `undefined` if this copy lacks the entity.
+   * The slot that holds the entity, or `undefined` if this copy lacks the entity. An entity stored
+   * as bytes is decoded first.
    */
   slot(name: EntityName): Slot<E> | undefined {
     return this.#slots.get(name);
@@ -194,7 +197,10 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     }
     return slot;
   }
-  /** A read-only view of the entities' slots that leaves packed entities packed. */
+  /**
+   * A read-only view of the entities' slots. Using it does not decode entities that are stored as
+   * bytes.
+   */
   slots(): Pick<Slots<E>, "peek" | "packedBytes" | typeof Symbol.iterator> {
     this.readPacked();
     return this.#slots;
@@ -239,8 +245,8 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   }
 
   /**
-   * Lets every frozen view save the entity. It must be called before the entity's known-committed
-   * state changes.
+   * Lets every open point-in-time view of this copy save the entity's current state. Call this
+   * before changing the entity's committed state.
    */
   #preserve(name: EntityName): void {
     if (this.#frozen !== undefined) for (const frozen of this.#frozen) frozen.preserve(name);
@@ -268,8 +274,8 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   }
 
   /**
-   * A checksum of the contents of the entities whose names hash to `share`, out of
-   * `limits.contentShares`.
+   * A checksum of the contents of the entities in bucket number `share`. Entity names are hashed
+   * into `limits.contentShares` buckets.
    */
   contentOf(share: number): number {
     let sum = 0;
@@ -283,10 +289,11 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   }
 
   /**
-   * Packs a limited number of the entities that have not changed since the last call. It costs one
-   * pass.
+   * Saves memory by storing as bytes a limited number of the entities that have not changed since
+   * the last call. It costs one pass over the entities.
    * @param isBusy whether the entity is in use
-   * @param unite drops the primary's separate newest state of the entity (see `Tips`)
+   * @param unite makes the primary keep one object for the entity's newest and committed state (see
+   *   `Tips`)
    */
   passivate(isBusy: (name: EntityName) => boolean, unite: (name: EntityName) => void): void {
     this.readPacked();
@@ -305,7 +312,10 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     this.#slots.tidy();
   }
 
-  /** Ends the replay from disk, and packs the entities that it had to decode. */
+  /**
+   * Ends the replay from disk. Entities that it had to decode are stored as bytes again where
+   * possible.
+   */
   endReplay(): void {
     this.#isReplaying = false;
     for (const [name, slot] of this.#slots) {
@@ -316,8 +326,9 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   }
 
   /**
-   * Inspects the entities that a replay from disk left undecoded. Any operation over all entities
-   * must call this first. Only the first call costs a pass.
+   * Computes the digests of the entities that a replay from disk left as bytes, and decodes those
+   * that cannot stay in that form. Call this before any operation over all entities. Only the first
+   * call does any work.
    */
   readPacked(): void {
     if (this.#packedDigest !== undefined) this.#slots.read(this.#packedDigest);
@@ -390,7 +401,10 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
     return this.#position;
   }
 
-  /** Appends a later dedupe watermark at the next position of the stream. */
+  /**
+   * Appends a stream entry that advances the watermark, the time before which call deduplication
+   * records count as expired.
+   */
   appendWatermark({ time, deliveryDeadline }: Watermark): void {
     this.#position++;
     this.calls.set({ time, deliveryDeadline, position: this.#position });
@@ -536,8 +550,8 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   }
 
   /**
-   * The position on which a replacement should build, for an image that could not be installed;
-   * `undefined` if a full image is needed.
+   * After an image could not be installed, returns the position from which to request a new
+   * incremental image, or `undefined` if a full image is needed.
    */
   basisFor({ from }: CopyImage): StreamPosition | undefined {
     return from !== undefined && this.#isPast(from) ? undefined : this.at;
@@ -552,11 +566,11 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   }
 
   /**
-   * Replaces this copy by an image (rule 2): entities that differ are overwritten, and those that
-   * the sender lacks are dropped. Adds the changed entities to `touched`, and returns true if any
-   * other may have changed too.
-   * @param promised the promised term, if it is above the image's: on disk, a full image replaces
-   *   earlier promises
+   * Replaces this copy's contents with an image (rule 2). Entities that differ are overwritten, and
+   * those that the sender lacks are dropped. Adds the changed entities to `touched`, and returns
+   * true if that list may be incomplete.
+   * @param promised the term that this process has promised, if above the image's term. It is
+   *   journaled again, because a full image supersedes the earlier promises on disk.
    */
   install(image: CopyImage, touched: EntityName[] = [], promised?: Term): boolean {
     const { from } = image;
@@ -610,8 +624,8 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   }
 
   /**
-   * Decodes and returns the entities of an image. For a full image, packable entities go straight
-   * into `slots` instead.
+   * Decodes and returns the entities of an image. For a full image, those that can be kept as bytes
+   * are stored in `slots` rather than returned.
    */
   #decode(
     { entities, from, synced, position }: CopyImage,
@@ -692,8 +706,9 @@ export class Copy<E extends ReplicatedEntity<E> = AnyEntity> {
   }
 
   /**
-   * Removes a deleted entity for good, and restarts the lineage: partial images do not list
-   * removals, so they cannot update a copy that may still hold the entity.
+   * Permanently removes a deleted entity. Incremental snapshots cannot express removals, so this
+   * also resets the copy's history: any copy that may still hold the entity then gets a full
+   * snapshot.
    */
   #reap(name: EntityName, slot: Slot<E>, position: number): void {
     this.#preserve(name);
@@ -711,8 +726,8 @@ export function addCommit<E extends ReplicatedEntity<E>>(entity: E, commit: Comm
 }
 
 /**
- * Adapts a fork's commit to the current state of `entity`, because the state that it was based on
- * may be gone (`ReplicatedEntity.refit`).
+ * Adapts a commit made in degraded service to the current state of `entity`, because the state that
+ * it was based on may be gone (`ReplicatedEntity.refit`).
  */
 export function refitCommit<E extends ReplicatedEntity<E>>(
   entity: E | undefined,

@@ -9,7 +9,7 @@ import { addCommit, refitCommit, type Copy } from "./copy.ts";
 import type { EntityFactory, ReplicatedEntity } from "../replicated-entity.ts";
 import { limits } from "../timing.ts";
 
-/** Names one commit of a fork. */
+/** Identifies a commit that was made in degraded service, for merging by a primary. */
 export interface CommitId {
   readonly entity: EntityName;
   readonly writer: WriterId;
@@ -67,9 +67,10 @@ export class Fork<E extends ReplicatedEntity<E>> {
   }
 
   /**
-   * Turns a whole copy, including its log, into commits of this fork, because a separately
-   * bootstrapped cluster has won (rule 20). They go first, as the fork's other commits build on
-   * them. No limit applies: the copy took as much memory. `writer` must be a fresh id.
+   * Queues a whole copy, including its log, for merging into the separately bootstrapped cluster
+   * that this process is joining (rule 20). Each entity becomes one commit, placed before the
+   * existing commits, which build on it. Size limits are not checked, because these commits replace
+   * a copy that used as much memory. `writer` must be a fresh id.
    */
   addCopy(copy: Copy<E>, writer: WriterId): void {
     const logs = new Map<EntityName, Commit[]>();
@@ -145,14 +146,14 @@ export class Fork<E extends ReplicatedEntity<E>> {
   }
 }
 
-/** The id by which the primary confirms that it has merged a fork's commit. */
+/** The id by which the primary confirms that it has merged a commit made in degraded service. */
 export function commitId({ entity, writer, sequence }: Commit): CommitId {
   return { entity, writer, sequence };
 }
 
 /**
- * Marks a fork's commit as creating its entity, so that the primary does not mistake it for a
- * change to an entity that was deleted and reaped.
+ * Marks a commit made in degraded service as creating its entity. Otherwise the primary would
+ * mistake it for a late change to an entity that was permanently removed.
  */
 function beginning({ entity, writer, sequence, delta }: Commit): Commit {
   return { entity, writer, sequence, delta, kind: "begin" };

@@ -23,8 +23,8 @@ export interface FrozenCopyOptions<E extends ReplicatedEntity<E>> {
 export class FrozenCopy<E extends ReplicatedEntity<E>> {
   readonly #options: FrozenCopyOptions<E>;
   /**
-   * The saved images of entities that changed after the freeze; `undefined` if the entity did not
-   * exist then, or was already taken.
+   * The encoded state at the time of the snapshot, for each entity that has changed since. A value
+   * is `undefined` if the entity did not exist then, or `takeImages` has already returned it.
    */
   readonly #images = new Map<EntityName, Uint8Array | undefined>();
 
@@ -74,7 +74,7 @@ export class FrozenCopy<E extends ReplicatedEntity<E>> {
     if (!this.#images.has(name)) this.set(name, this.#options.slots.glance(name));
   }
 
-  /** Saves `entity` as the state that this name had at the freeze. */
+  /** Records `entity` as this snapshot's version of the entity `name`. */
   set(name: EntityName, entity: E | undefined): void {
     // A view would keep the whole buffer of the encoder alive.
     const image = entity?.encode().slice();

@@ -85,8 +85,9 @@ export interface Journal {
 }
 
 /**
- * The maximum number of positions that wait for a disk sync, which a failed disk never completes.
- * At the limit, a new position replaces the latest one.
+ * The maximum number of stream positions tracked while they wait for a disk sync. Without a limit,
+ * the list would grow forever on a failed disk. At the limit, a new position replaces the latest
+ * one.
  */
 const askedMax = 256;
 
@@ -106,7 +107,10 @@ export class OwnDisk {
     this.#journal = journal;
   }
 
-  /** Requests confirmation, through `advance`, once the copy's current position `at` is on disk. */
+  /**
+   * Starts waiting for the copy's current position `at` to reach the disk. `advance` reports when
+   * it has.
+   */
   ask(at: StreamPosition): void {
     if (this.#journal === undefined) return;
     this.awaited = at;

@@ -8,7 +8,7 @@ import { limits } from "../timing.ts";
 
 interface Stretch {
   readonly synced: Term;
-  /** The earliest position of this term on which a partial image can build. */
+  /** The earliest position in this term from which another copy can be updated incrementally. */
   readonly since: number;
   /** The last position of this term that the next term inherited; unused for the newest term. */
   end: number;

@@ -16,8 +16,8 @@ import type { EntityFactory, ReplicatedEntity } from "../replicated-entity.ts";
 import type { Touched } from "./slot.ts";
 
 /**
- * One stored part of a packed entity: a commit or, if `writer` is 0, the whole encoded entity in
- * `delta`.
+ * One part of an entity that is stored as bytes. It is a commit, unless `writer` is 0, in which
+ * case `delta` holds the whole encoded entity.
  */
 export interface PackedPart extends Pick<Commit, "writer" | "sequence" | "delta"> {
   /**
@@ -102,7 +102,7 @@ export class PackedStore<E extends ReplicatedEntity<E>> {
     if (below !== undefined) this.free(below);
   }
 
-  /** The number of stacked parts that make up the entity at `offset`. */
+  /** The number of stored parts (snapshot and commits) that make up the entity at `offset`. */
   height(offset: number): number {
     const below = this.#below(offset);
     return below === undefined ? 1 : 1 + this.height(below);

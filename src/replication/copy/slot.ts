@@ -1,8 +1,8 @@
 /**
- * A slot holds an entity that is in use, and records who serves it. It stays valid until the entity
- * is packed or the partition's copy is replaced, so calls can cache it. With ten thousand keys in a
- * thousand partitions, most of the cost of a call is memory access, so the path from a key to its
- * state is kept short.
+ * A slot holds an entity that is in use, and records who serves it. Calls can cache a slot: it
+ * stays valid until the entity goes idle and is stored as bytes, or the partition's copy is
+ * replaced. This keeps the path from a key to its state short. With ten thousand keys in a thousand
+ * partitions, memory access is most of the cost of a call.
  */
 import type { WriterId } from "../../model/ids.ts";
 import { compareTerms, type Term } from "../../model/term.ts";
@@ -34,7 +34,7 @@ export function touchedAfter({ touchedIn, touchedAt }: Touched, at: StreamPositi
 }
 
 export class Slot<E> {
-  /** The entity's known-committed state; `undefined` until its first commit is committed. */
+  /** The entity's committed state; `undefined` until its first change is known to be committed. */
   committed: E | undefined = undefined;
   /**
    * The entity's newest state, including uncommitted changes, if a primary keeps it apart from
@@ -42,13 +42,13 @@ export class Slot<E> {
    */
   tip: E | undefined = undefined;
   /**
-   * Whether `tip` will replace `committed` once no commit is pending, so that each commit is
-   * applied only once.
+   * Whether the entity's newest state (`tip`) is kept separately only while commits are pending. It
+   * then replaces `committed`, which saves applying each commit to both.
    */
   isTipBrief = false;
   /**
-   * The number of this entity's commits in the uncommitted log. The slot cannot be packed unless it
-   * is 0.
+   * The number of this entity's entries in the uncommitted log. The entity can be stored as bytes
+   * only while this is 0.
    */
   pending = 0;
   /**
@@ -71,14 +71,14 @@ export class Slot<E> {
   }
 
   /**
-   * Ties the slot to the current primary's leadership. Callers may cache the slot while that
-   * `isServing`.
+   * Ties the slot to the current primary's leadership. Callers may cache the slot while
+   * `leadership.isServing` is true.
    */
   serveBy(leadership: Service<E>): void {
     this.#leadership = leadership;
   }
 
-  /** The entity's newest state; `undefined` if it has no commit or has been reaped. */
+  /** The entity's newest state; `undefined` if it has no commit or has been permanently removed. */
   get newest(): E | undefined {
     return this.tip ?? (this.isGone ? undefined : this.committed);
   }
@@ -109,7 +109,8 @@ export class Slot<E> {
     return this.leadership.usedUp;
   }
   /**
-   * Always false while the slot is served, because degraded service uses a fork instead of slots.
+   * Whether the entity is served in degraded mode. Always false while calls may use this slot,
+   * because degraded mode keeps its state elsewhere, in a `Fork`.
    */
   get degraded(): boolean {
     return this.#leadership === undefined;
@@ -117,7 +118,10 @@ export class Slot<E> {
   get copiesMax(): number {
     return this.leadership.livingCount;
   }
-  /** Protected calls that expire before this cluster time are refused as late. */
+  /**
+   * Deduplicated calls that expire before this cluster time are refused as late, because their
+   * records may be gone.
+   */
   get watermark(): number {
     return this.leadership.watermark;
   }
@@ -127,8 +131,9 @@ export class Slot<E> {
   }
 
   /**
-   * Whether an answer about this entity needs no wait: there is one owner, everything is committed,
-   * and nothing has been made durable.
+   * Whether calls to this entity can be answered without waiting for replicas or disks. This holds
+   * if this process is the only owner, everything is committed, and no log position has been
+   * confirmed as durable.
    */
   get isAlone(): boolean {
     return this.isServed && this.leadership.canCommitLocally && this.leadership.durable === 0;

@@ -1,9 +1,10 @@
 /**
- * The entities of a copy, by name. A packed entity (`packed-store.ts`) gets a slot on demand.
+ * The entities of a partition's copy, by name. Idle entities are *packed*: stored as bytes
+ * (`packed-store.ts`), and decoded into a slot on demand.
  *
- * The store holds only entities that may be packed, except while it is *unread*: a replay stacks
- * the bytes from disk there without decoding them. A follower is ready sooner that way, and needs
- * few entities at first.
+ * Normally only eligible entities are packed. A replay from disk, however, stores any entity's
+ * bytes without decoding them, and the store is *unread* until they are checked. This lets a
+ * follower start sooner, as it needs few entities at first.
  */
 import type { EntityName } from "../../model/ids.ts";
 import type { Commit, CopyImage, StreamPosition } from "../../wire/replication-messages.ts";
@@ -15,7 +16,7 @@ import { Slot, touchedAfter, type Touched } from "./slot.ts";
 
 /**
  * Computes the digest of an entity that consists of this one commit, without building the entity.
- * It returns `undefined` unless the entity can certainly stay packed.
+ * Returns `undefined` unless it is certain that the entity can be kept as bytes.
  */
 export type PackedDigest = (commit: Commit) => number | undefined;
 
@@ -29,7 +30,7 @@ const stackedPartBytesMax = 1024;
 export class Slots<E extends ReplicatedEntity<E>> {
   readonly #factory: EntityFactory<E>;
   readonly #calls: CallMemory<E>;
-  /** Each entity's slot or, if the entity is packed, its offset in the packed store. */
+  /** Each entity's slot or, if the entity is stored as bytes, its offset in the `PackedStore`. */
   readonly #places = new Map<EntityName, Slot<E> | number>();
   #store: PackedStore<E> | undefined = undefined;
   #packedSum = 0;
@@ -44,8 +45,8 @@ export class Slots<E extends ReplicatedEntity<E>> {
     return this.#places.size;
   }
   /**
-   * The packed entities' contribution to `Copy.digest`. After a replay, it is valid only once
-   * `read` has run.
+   * The part of `Copy.digest` that comes from packed entities (those stored as bytes). After a
+   * replay from disk, it is valid only once `read` has run.
    */
   get packedSum(): number {
     return this.#packedSum;
@@ -58,18 +59,18 @@ export class Slots<E extends ReplicatedEntity<E>> {
     return this.#places.keys();
   }
 
-  /** Iterates over the slots of the entities that are not packed. */
+  /** Iterates over the entities' slots, skipping entities that are stored as bytes. */
   *[Symbol.iterator](): IterableIterator<readonly [EntityName, Slot<E>]> {
     for (const [name, place] of this.#places) if (typeof place !== "number") yield [name, place];
   }
 
-  /** The entity's slot. A packed entity is unpacked first. */
+  /** The entity's slot. An entity stored as bytes is decoded first. */
   get(name: EntityName): Slot<E> | undefined {
     const place = this.#places.get(name);
     return typeof place === "number" ? this.#unpack(name, place) : place;
   }
 
-  /** The entity's slot; `undefined` if the entity is missing or packed. */
+  /** The entity's slot; `undefined` if the entity is missing or stored as bytes. */
   peek(name: EntityName): Slot<E> | undefined {
     const place = this.#places.get(name);
     return typeof place === "number" ? undefined : place;
@@ -80,26 +81,28 @@ export class Slots<E extends ReplicatedEntity<E>> {
     this.#places.set(name, slot);
   }
 
-  /** Drops the entity's slot. A packed entity is not affected. */
+  /** Drops the entity's slot. Does nothing if the entity is stored as bytes. */
   delete(name: EntityName): void {
     if (this.peek(name) !== undefined) this.#places.delete(name);
   }
 
-  /** The entity's known-committed state, for a brief read. A packed entity stays packed. */
+  /**
+   * The entity's committed state, for a brief read. An entity stored as bytes stays in that form.
+   */
   glance(name: EntityName): E | undefined {
     const place = this.#places.get(name);
     if (typeof place === "number") return this.#store!.entity(name, place);
     return place?.committed;
   }
 
-  /** The size of the entity's known-committed state. A packed entity stays packed. */
+  /** The size of the entity's committed state. An entity stored as bytes stays in that form. */
   stateBytes(name: EntityName): number {
     const place = this.#places.get(name);
     if (typeof place === "number") return this.#store!.stateBytes(name, place);
     return place?.committed?.stateBytes ?? 0;
   }
 
-  /** The entity's known-committed state, encoded. A packed entity stays packed. */
+  /** The entity's committed state, encoded. An entity stored as bytes stays in that form. */
   image(name: EntityName): Uint8Array | undefined {
     const place = this.#places.get(name);
     return typeof place === "number" ? this.#store!.image(name, place) : place?.committed?.encode();
@@ -131,8 +134,8 @@ export class Slots<E extends ReplicatedEntity<E>> {
   }
 
   /**
-   * Packs an entity as bytes and invalidates its slot, which must have no tip and no pending
-   * commits.
+   * Stores an entity as bytes and invalidates its slot. The slot must have no pending commits and
+   * no separate newest state (`tip`).
    */
   passivate(name: EntityName, slot: Slot<E>): void {
     const entity = slot.committed!;
@@ -161,8 +164,8 @@ export class Slots<E extends ReplicatedEntity<E>> {
   }
 
   /**
-   * Computes the digests of the entities that a replay left undecoded, and unpacks those that may
-   * not stay packed.
+   * Computes the digests of the entities that a replay from disk left as bytes, and decodes those
+   * that cannot stay in that form.
    */
   read(packedDigest: PackedDigest): void {
     if (!this.#isUnread) return;
@@ -188,8 +191,8 @@ export class Slots<E extends ReplicatedEntity<E>> {
   }
 
   /**
-   * Builds an entity from its stored parts. If it is packable, repacks it as one image and returns
-   * its digest.
+   * Builds an entity from its stored parts. If it can be kept as bytes, stores it again as a single
+   * part and returns its digest.
    */
   #rebuild(name: EntityName, offset: number): number | undefined {
     const slot = this.#unpack(name, offset);
@@ -199,7 +202,7 @@ export class Slots<E extends ReplicatedEntity<E>> {
     return entity.digest;
   }
 
-  /** Frees unused memory in the store of packed entities, compacting it if it is sparse. */
+  /** Frees unused memory in the buffer of encoded entities, compacting it if it is sparse. */
   tidy(): void {
     const old = this.#store;
     if (old?.isSparse === true && !this.#isUnread) {

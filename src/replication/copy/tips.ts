@@ -1,12 +1,15 @@
 /**
- * The *tip* of an entity is its newest state on a primary: the committed part plus the log.
- * Handlers run on it. Most entities have nothing in the log, and one object serves as both.
+ * The *tip* of an entity is its newest state on a primary: its committed state plus its uncommitted
+ * log entries. Handlers run on the tip. Most entities have nothing in the log, so one object serves
+ * as both tip and committed state.
  *
- * The object that handlers were given keeps its identity when it moves ahead; the *committed* side
- * gets a clone. A small entity has a *brief* tip: the clone is dropped once the tip is committed,
- * so each commit is applied once. A larger entity keeps both objects, because cloning it costs more
- * than applying twice. A tip is stored in its entity's slot, so one lookup finds both. It is
- * dropped when the leadership that made it ends.
+ * When the two diverge, the object that handlers were given stays the tip, and a clone holds the
+ * committed state. A small entity has a *brief* tip: the clone is dropped once the tip is
+ * committed, so each commit is applied once. A larger entity keeps both objects, because cloning it
+ * costs more than applying each commit twice.
+ *
+ * A tip is stored in its entity's slot, so one lookup finds both states. It is dropped when the
+ * primary stops leading.
  */
 import type { EntityName } from "../../model/ids.ts";
 import type { Commit } from "../../wire/replication-messages.ts";
@@ -19,8 +22,8 @@ export class Tips<E extends ReplicatedEntity<E>> {
   readonly #factory: EntityFactory<E>;
   readonly #copy: Copy<E>;
   /**
-   * The slots whose newest state stays separate from their committed state between commits, oldest
-   * first.
+   * The slots that keep separate objects for their newest and committed state even while no commit
+   * is pending, oldest first.
    */
   readonly #ahead = new Map<EntityName, Slot<E>>();
   /** The slots whose entity is being reaped (finally removed) by a commit in the log. */
@@ -29,8 +32,8 @@ export class Tips<E extends ReplicatedEntity<E>> {
   #aheadCount = 0;
   readonly #nascent = new Map<EntityName, E>();
   /**
-   * The lowest incarnation for a new entity: above that of every entity reaped in this term,
-   * committed or not.
+   * The lowest incarnation number for a new entity. It exceeds that of every entity permanently
+   * removed in this term, even if the removal is not committed yet.
    */
   #newIncarnation = 0;
 
@@ -42,8 +45,8 @@ export class Tips<E extends ReplicatedEntity<E>> {
   }
 
   /**
-   * The number of entities whose newest state stays separate from their committed state between
-   * commits.
+   * The number of entities that keep separate objects for their newest and committed state even
+   * while no commit is pending.
    */
   get aheadCount(): number {
     return this.#aheadCount;
@@ -79,14 +82,17 @@ export class Tips<E extends ReplicatedEntity<E>> {
     return this.#held(commit.entity)?.includes(commit.writer, commit.sequence) ?? false;
   }
 
-  /** Whether a fork's commit changes an entity that has since been deleted and reaped. */
+  /**
+   * Whether a commit made in degraded service comes too late, because its entity has since been
+   * deleted and permanently removed.
+   */
   isLate({ kind, entity }: Commit): boolean {
     return kind === undefined && this.#held(entity) === undefined;
   }
 
   /**
-   * Adapts a fork's commit to the newest state of its entity, which may have changed since the
-   * fork.
+   * Adapts a commit made in degraded service to the newest state of its entity, which may have
+   * changed in the meantime.
    */
   refit(commit: Commit): Commit {
     return refitCommit(this.#held(commit.entity), commit);
@@ -119,7 +125,8 @@ export class Tips<E extends ReplicatedEntity<E>> {
   }
 
   /**
-   * Drops the separate newest states that are no longer needed, after log entries were committed.
+   * After log entries were committed, drops the extra entity objects that held uncommitted state
+   * and are no longer needed.
    */
   dropUnneeded(): void {
     if (this.#aheadCount === 0) return;
@@ -182,8 +189,8 @@ export class Tips<E extends ReplicatedEntity<E>> {
   }
 
   /**
-   * Drops the separate newest states of idle entities, oldest first, down to half of
-   * `limits.idleTips`.
+   * Frees the extra objects that idle entities keep for uncommitted state, oldest first, until half
+   * of `limits.idleTips` remain.
    */
   #evict(): void {
     let excess = this.#ahead.size - limits.idleTips / 2;

@@ -1,6 +1,6 @@
 /**
- * A candidate's record of one election: whom it asked, and what they promised (rules 6–8, and 28
- * for a leap, in which the disks of dead owners vote).
+ * A candidate's record of one election: whom it asked, and what they promised (rules 6–8). If most
+ * owners are dead, the processes that now have their disks vote for them (rule 28).
  */
 import type { ProcessId } from "../../model/ids.ts";
 import { compareTerms, type Term } from "../../model/term.ts";
@@ -39,8 +39,9 @@ export class Election {
    */
   refused = false;
   /**
-   * The journal mark of the candidate's own promise, which must be on disk before it wins a leap
-   * (rule 28). It is `undefined` before the promise is written, and 0 once it is on disk.
+   * The journal position of the candidate's promise to itself. To win an election after most owners
+   * died, that promise must be on disk (rule 28). The value is `undefined` before the promise is
+   * written, and 0 once it is on disk.
    */
   ownMark: number | undefined;
   /**

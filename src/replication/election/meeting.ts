@@ -1,6 +1,6 @@
 /**
- * Handles `hello` messages, in which processes compare a partition's term, owners, primary and
- * genesis (rules 12 and 20).
+ * Handles `hello` messages, in which processes compare a partition's term, owners and primary, and
+ * check that they come from the same cluster bootstrap (rules 12 and 20).
  */
 import { compareTerms } from "../../model/term.ts";
 import type { ProcessId } from "../../model/ids.ts";
@@ -71,8 +71,9 @@ export function learnPrimary(s: PartitionState, from: ProcessId, standing: Stand
 }
 
 /**
- * Whether the sender's knowledge of the primary is older than this process's. Hearsay may be as old
- * as the sender's copy, whatever it has promised since.
+ * Whether the sender's knowledge of the primary is older than this process's. This is so if the
+ * sender has promised a lower term. It is also so if the sender is not the primary and its copy is
+ * from an earlier term, because its knowledge may be as old as that copy.
  */
 function isOlder(
   s: PartitionState,
@@ -84,9 +85,9 @@ function isOlder(
 }
 
 /**
- * Checks that the sender belongs to the same bootstrap of the cluster. If not, the smaller genesis
- * id wins (rule 20): either this process switches over, or the sender must, and the result is
- * false.
+ * Checks that the sender comes from the same cluster bootstrap, which `genesis` identifies. If the
+ * ids differ, the smaller one wins (rule 20). If the sender's wins, this process adopts it and
+ * returns true. Otherwise it tells the sender and returns false.
  */
 export function sameGenesis(
   s: PartitionState,
@@ -104,8 +105,8 @@ export function sameGenesis(
 }
 
 /**
- * Joins the history of a separately bootstrapped cluster. This process's copy becomes a fork, to be
- * merged (rule 20).
+ * Joins the separately bootstrapped cluster that `genesis` identifies. This process's data is
+ * queued for merging into that cluster (rule 20).
  */
 function switchGenesis(s: PartitionState, genesis: string, now: number): void {
   endLeadership(s, now);

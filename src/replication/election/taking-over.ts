@@ -1,6 +1,6 @@
 /**
- * Rules 6–9, 11 and 12: elections. Who becomes primary when there is none, and who promises or
- * refuses.
+ * Elections: who becomes a partition's primary when there is none, and when a process promises or
+ * refuses to follow a candidate (rules 6–9, 11 and 12).
  */
 import { nodeOf, type NodeId, type ProcessId } from "../../model/ids.ts";
 import { compareTerms, eraOf, nextEra, sameTerm, type Term } from "../../model/term.ts";
@@ -53,8 +53,9 @@ function refuse(s: PartitionState, from: ProcessId, { term, leap }: Message<"pre
 }
 
 /**
- * Whether this process is a candidate in a leap (rule 28) for a term above `term`. It then
- * withholds its promise, or two candidates would yield to each other.
+ * Whether this process is a candidate for a term above `term`, in an election held after most
+ * owners died (rule 28). It then refuses to promise `term`; otherwise two candidates could yield to
+ * each other.
  */
 function standsAbove({ election }: PartitionState, term: Term): boolean {
   return election?.leap === true && compareTerms(term, election.term) < 0;
@@ -80,8 +81,9 @@ function promise(
 }
 
 /**
- * The factor by which to lengthen the wait for the candidate of a leap (rule 28). It grows with
- * each failed leap, or slow candidates would take promises from each other forever.
+ * The factor by which to lengthen the wait for the candidate of a leap, an election held after most
+ * owners died (rule 28). It grows with each failed attempt; otherwise slow candidates would preempt
+ * each other forever.
  */
 function patienceWith({ copy }: PartitionState, leap: Term): number {
   const failed = Math.max(0, eraOf(leap) - eraOf(copy?.synced) - 1);
@@ -106,8 +108,8 @@ function writePromise({ options: { journal } }: PartitionState, term: Term): num
 }
 
 /**
- * Sends the promises that are now on disk, up to `mark`, and resumes an election that waited for
- * its own.
+ * Sends the election promises that are durable now that the journal is on disk up to `mark`. If
+ * this process is a candidate whose own promise is among them, resumes its election.
  */
 export function tellPromises(s: PartitionState, mark: number, now: number): void {
   const { election } = s;
@@ -300,8 +302,8 @@ export function isHeir(s: PartitionState): boolean {
 }
 
 /**
- * The nodes whose disks are missing after most owners died. The partition cannot serve until one of
- * them is back or given up, as they may hold newer data.
+ * The nodes whose disks are unavailable after most owners died. Those disks may hold newer data, so
+ * the partition cannot serve until one of the nodes returns or is declared lost.
  */
 export function awaitedNodes(s: PartitionState): readonly NodeId[] {
   const { peers } = s.options;
@@ -483,10 +485,10 @@ function ask(s: PartitionState, election: Election, process: ProcessId): void {
 }
 
 /**
- * Extends an election to the reachable processes on the nodes of the owner sets and the placement
- * table. If dead members complete the majority (rule 8), those who promised may not know that this
- * process was removed while cut off, and that another one leads.
- * @returns whether all reachable ones have answered
+ * Extends an election to every reachable process on a node named by the owner sets or the placement
+ * table. This guards a majority that counts dead owners (rule 8): its few live voters may not know
+ * that this candidate was removed while unreachable, and that another process leads.
+ * @returns whether all reachable processes have answered
  */
 function askWitnesses(s: PartitionState, election: Election, owners: Owners): boolean {
   const nodes = new Set([...everyOwner(owners).map(nodeOf), ...s.table]);
@@ -532,9 +534,10 @@ function takeOver(s: PartitionState, copy: Copy, election: Election, now: number
 }
 
 /**
- * The owner set of the new term. Without disks, proven dead owners are dropped. With disks they
- * stay in the set (rule 26), except that in a leap each is replaced by the process with its disk,
- * if that has promised.
+ * The owner set of the new term. If no owner uses a disk, owners that are proven dead are dropped.
+ * Otherwise they stay in the set (rule 26). In an election held after most owners died, however,
+ * each dead owner is replaced by the process that now has its disk, provided that process has
+ * promised.
  */
 function heirs(
   { options: { peers } }: PartitionState,

@@ -1,7 +1,8 @@
 /**
- * The watermark of a partition is a time in its stream that only increases. No primary runs a
- * protected call that expires before it, so once it is committed, such calls can be forgotten. It
- * stays some seconds behind the primary's clock; safety does not depend on any clock.
+ * Tracks when a partition may forget the records that deduplicate calls. Its *watermark* is a
+ * replicated time that only increases. No primary runs a deduplicated call that expires before it,
+ * so once it is committed, such calls can be forgotten. It stays some seconds behind the primary's
+ * clock; safety does not depend on any clock.
  *
  * A primary retries the calls in an entity's outbox for as long as it takes. So that targets can
  * eventually forget them, each attempt expires: a minute after the sending commit or at the
@@ -21,19 +22,25 @@ export class CallMemory<E extends ReplicatedEntity<E>> {
   #committed = 0;
   #committedDeliveryDeadline = 0;
   #retryBytes = 0;
-  /** Whether advancing the watermark could free something: a call record or a deleted entity. */
+  /**
+   * Whether advancing the watermark, the expiry cutoff for calls, could free a deduplication record
+   * or a deleted entity.
+   */
   isDue = false;
   /** The entities that keep retry records for more than their last call. */
   readonly #remembering = new Map<EntityName, Slot<E>>();
 
-  /** The newest watermark with its stream position, whether committed or not. */
+  /**
+   * The newest watermark (the expiry cutoff for deduplicated calls) with its log position, whether
+   * committed or not.
+   */
   get watermark(): WatermarkEntry {
     return this.#watermark;
   }
 
   /**
-   * The newest watermark, in milliseconds of cluster time. Protected calls that expire before it do
-   * not run.
+   * The newest watermark, in milliseconds of cluster time. Deduplicated calls that expire before it
+   * do not run.
    */
   get time(): number {
     return this.#watermark.time;
@@ -45,8 +52,8 @@ export class CallMemory<E extends ReplicatedEntity<E>> {
   }
 
   /**
-   * The newest committed delivery deadline: the cluster time to which outbox deliveries may be
-   * extended.
+   * The newest committed delivery deadline, in cluster time. Attempts to deliver outbox calls may
+   * be given an expiry as late as this.
    */
   get committedDeliveryDeadline(): number {
     return this.#committedDeliveryDeadline;
@@ -74,7 +81,7 @@ export class CallMemory<E extends ReplicatedEntity<E>> {
     } else this.#remembering.delete(name);
   }
 
-  /** Drops the call records that expired while the entity was packed. */
+  /** Drops the deduplication records that expired while the entity was idle and stored as bytes. */
   catchUp(name: EntityName, slot: Slot<E>): void {
     if (slot.committed!.retryBytes === 0) return;
     slot.committed!.expireCalls(this.#committed);

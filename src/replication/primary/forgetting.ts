@@ -56,7 +56,10 @@ function deletedIn(slot: Slot<AnyEntity>, before: HybridTime): AnyEntity | undef
   return newest?.mayBeReaped(before) === true ? newest : undefined;
 }
 
-/** Advances the watermark to `time`, if that lets call records or deleted entities be forgotten. */
+/**
+ * Advances the watermark, the expiry cutoff for calls, to `time` if that lets deduplication records
+ * or deleted entities be forgotten.
+ */
 export function forgetCalls({ leadership, copy }: PartitionState, time: number, now: number): void {
   if (leadership === undefined || copy === undefined) return;
   const { isDue, watermark } = copy.calls;

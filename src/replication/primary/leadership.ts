@@ -66,29 +66,31 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
    */
   isServing = false;
   /**
-   * Whether a commit is committed at once and has no other effect, because there is one owner and
-   * nothing is pending. The replica updates it after every event; such commits keep it true.
+   * Whether a change can be committed at once, with no replication or other effects, because there
+   * is one owner and nothing is pending. The replica updates this flag after every event. Local
+   * commits need no update, as they leave it true.
    */
   canCommitLocally = false;
   /**
-   * Protected calls that expire before this cluster time are refused. The replica updates it after
-   * every event.
+   * Deduplicated calls that expire before this cluster time are refused. The replica updates it
+   * after every event.
    */
   watermark: number;
   /**
-   * Whether most owners are dead and their disks must decide, which rules out degraded service. The
-   * replica updates it after every event.
+   * Whether most owners are dead, so that the partition must wait for a quorum of their disks. It
+   * may not serve without a majority meanwhile. The replica updates this flag after every event.
    */
   awaitsDisks = false;
   /**
-   * The highest sequence number that `writer` used on any entity that has since been reaped. New
-   * entities continue above it, so no number names two commits.
+   * The highest sequence number that this term's writer id used on any entity that has since been
+   * permanently removed. New entities start above it, so that a recreated entity never reuses a
+   * number.
    */
   usedUp = 0;
   readonly waiters = new Waiters();
   /**
-   * The position that each process with a copy last reported in `hello`. Its first snapshot can
-   * build on that.
+   * The log position at which each process's copy stands, as last reported in `hello`. The first
+   * snapshot sent to that process can omit what it already has.
    */
   readonly stands = new Map<ProcessId, StreamPosition>();
   readonly tips: Tips<E>;
@@ -137,8 +139,8 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
    */
   #hasDeadSeats = false;
   /**
-   * Whether every delta must request a disk sync, because committing, or dropping a replaced owner
-   * set, depends on disks.
+   * Whether every delta must ask followers to sync their disks. This is needed while the primary
+   * depends on disk confirmations to commit or to retire a replaced owner set.
    */
   #needsDisks = false;
   #setsDroppedUpTo: number | undefined;
@@ -167,7 +169,10 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
   get committed(): number {
     return this.#copy.committed;
   }
-  /** Whether nothing is pending: no answer, no merge of a fork and no uncommitted position. */
+  /**
+   * Whether nothing is pending: no answer is waiting, no writes made without a majority are being
+   * merged, and the whole log is committed.
+   */
   get isQuiet(): boolean {
     return this.waiters.size === 0 && this.#merges.length === 0 && this.isCommitted;
   }
@@ -234,8 +239,9 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
   }
 
   /**
-   * Whether this term began on a failing disk and is not on disk yet. A crash would leave no trace
-   * of it, so no other process may get a copy (rule 30).
+   * Whether this term began while the disk was failing, and is not on disk yet. No other process
+   * may get a copy meanwhile (rule 30): after a crash, this node would not know of the term, which
+   * could then outrank its next one.
    */
   get #isInMemory(): boolean {
     return this.#beganInMemory && this.#ownPosition < 0;
@@ -289,7 +295,7 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
     }
   }
 
-  /** Rule 2: sends a snapshot that brings a copy at `have` up to date. */
+  /** Sends a follower a snapshot that brings its copy up to date from position `have` (rule 2). */
   sendSnapshot(link: FollowerLink, have: StreamPosition | undefined, now: number): void {
     const copy = this.#copy.image(have);
     this.#outlet.send(link.process, { type: "snapshot", term: this.term, copy });
@@ -431,8 +437,8 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
   }
 
   /**
-   * Appends those commits of a fork that the stream lacks. `to` is notified once all are committed
-   * (rule 17).
+   * Merges commits that were made without a majority, by appending those that the log lacks. The
+   * process `to` is notified once all are committed (rule 17).
    */
   merge(to: ProcessId, commits: readonly Commit[], ids: readonly CommitId[], now: number): void {
     if (this.#merges.some((merge) => merge.to === to)) return;
@@ -455,12 +461,15 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
     return this.#merges.some(({ to }) => to === from);
   }
 
-  /** Whether any commits from forks still wait to be confirmed as merged. */
+  /** Whether any commits that were made without a majority still wait to be confirmed as merged. */
   get hasMerges(): boolean {
     return this.#merges.length > 0;
   }
 
-  /** Removes and returns the fork merges whose commits are now all committed. */
+  /**
+   * Removes and returns the merges that are now fully committed. A merge is a batch of commits that
+   * were first made without a majority.
+   */
   takeMerged(): readonly Merge[] {
     if (this.#merges.length === 0) return noEffects;
     const done = this.#merges.filter(({ position }) => position < this.committed);
@@ -525,8 +534,8 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
   }
 
   /**
-   * The highest position of this term on the owner's disk, or −1. A dead owner's successor reports
-   * for it.
+   * The highest position of this term on the owner's disk, or −1. For a dead owner, the process
+   * that took over its disk reports the position.
    */
   #onDisk(owner: ProcessId): number {
     const voice = voiceOf(owner, this.#peers);
@@ -545,16 +554,16 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
   }
 
   /**
-   * Whether enough disks hold `position`, in an owner set that was replaced or is mostly dead (rule
-   * 29).
+   * Whether enough disks of the owners in `set` hold `position` to form a quorum (rule 29). Used
+   * for sets that were replaced or whose members are mostly dead.
    */
   #disksHold(set: readonly ProcessId[], position: number): boolean {
     return disksAgree(set, (owner) => this.#isKept(owner, position), this.#peers);
   }
 
   /**
-   * Drops the replaced owner sets whose replacement is committed and on enough of their disks (rule
-   * 27).
+   * Stops counting replaced owner sets in quorums. A set is dropped once the change that replaced
+   * it is committed and is on enough of its members' disks (rule 27).
    */
   #dropSets(committed: number): void {
     const { previous } = this.#copy.owners;
@@ -625,8 +634,8 @@ export class Leadership<E extends ReplicatedEntity<E> = AnyEntity> implements Pr
   }
 
   /**
-   * How many positions can be committed: a majority of the owners holds them, and each replaced set
-   * that still counts agrees.
+   * How many log positions can be committed. Each must be held by a majority of the current owners,
+   * and by a quorum of every replaced owner set that is still in force.
    */
   #committedCount(): number {
     if (this.#isInMemory) return this.#copy.position + 1;

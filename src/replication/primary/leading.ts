@@ -1,6 +1,7 @@
 /**
  * What a primary does: it commits and answers, steps down, hands over, changes and dismisses
- * owners, and merges forks (rules 4, 5, 10, 11, 13, 14 and 17).
+ * owners, and merges writes that were made without a majority (rules 4, 5, 10, 11, 13, 14 and 17 in
+ * `README.md`).
  */
 import type { ProcessId } from "../../model/ids.ts";
 import { sameTerm } from "../../model/term.ts";
@@ -119,8 +120,8 @@ export function lead(s: PartitionState, now: number): void {
 }
 
 /**
- * Confirms finished fork merges to their senders, and continues merging this primary's own fork
- * (rule 17).
+ * Advances the merging of forks, the commits made without a majority (rule 17). It confirms
+ * finished merges to their senders, and continues merging this primary's own fork.
  */
 function mergeForks(s: PartitionState, leadership: Leadership, now: number): void {
   if (leadership.hasMerges) {
@@ -138,7 +139,10 @@ function mergeForks(s: PartitionState, leadership: Leadership, now: number): voi
   leadership.advance(now);
 }
 
-/** Rule 13: makes the next change of the owner set if there is one to make. */
+/**
+ * Makes the next change that moves the owner set towards the placement table, if there is one to
+ * make (rule 13).
+ */
 export function moveOwners(s: PartitionState, now: number): void {
   const { leadership, copy, table } = s;
   const { peers, replicas = 0 } = s.options;
@@ -171,8 +175,8 @@ function mayChange(s: PartitionState, leadership: Leadership, next: readonly Pro
 }
 
 /**
- * The processes that have taken over dead owners' disks. They follow the stream too, as a quorum
- * may need those disks.
+ * The processes that vote for dead owners because they have taken over their disks. The primary
+ * replicates to them too, as a quorum may need those disks.
  */
 function voices({ processes, previous }: Owners, peers: Peers): readonly ProcessId[] {
   const found: ProcessId[] = [];
@@ -225,7 +229,8 @@ export function tickPrimary(s: PartitionState, now: number): void {
 }
 
 /**
- * Whether most owners are dead and their disks must decide. There is no degraded service meanwhile.
+ * Whether most owners are dead, so that the partition must wait for a quorum of their disks. It may
+ * not serve without a majority meanwhile.
  */
 function isAwaitingDisks(s: PartitionState): boolean {
   return s.copy !== undefined && s.disksDecide(s.copy.owners);
@@ -283,8 +288,8 @@ export function onNeed(
 }
 
 /**
- * Sends the primary's checksum to all caught-up followers, for anti-entropy, and repeats
- * `sets-dropped`. It costs a pass over the entities.
+ * Sends the primary's checksum to all caught-up followers, for anti-entropy. It also reminds them
+ * which replaced owner sets no longer count in quorums. It costs a pass over the entities.
  */
 export function sendDigests(s: PartitionState, share: number | undefined): void {
   const { leadership, copy } = s;

@@ -26,8 +26,8 @@ export interface Surroundings {
   /** The configured number of owners per partition. */
   readonly replicas: number;
   /**
-   * Whether the primary serves degraded. It may then only drop proven dead owners, and only from a
-   * set without disks.
+   * Whether the primary is serving without a majority. The only change allowed then is to remove
+   * proven dead owners from an owner set that has no disks.
    */
   readonly degraded: boolean;
 }
@@ -84,9 +84,12 @@ function nextOwners(
 }
 
 /**
- * Whether the owner set `next` is safe despite failing disks, which may lack their process's id
- * (rule 30). Adding such a member requires half of the set to have sound disks. No other change may
- * take the set below that half, or further below it.
+ * Whether the owner set `next` has enough healthy disks to do without its failing ones (rule 30). A
+ * failing disk may not have recorded its process's id, and then cannot count for that process after
+ * a crash.
+ *
+ * A member with a failing disk may be added only if half of the new set has healthy disks. While a
+ * set has such a member, no other change may take it below that half, or further below it.
  */
 function sparesFailing(
   present: readonly ProcessId[],
@@ -151,8 +154,9 @@ function isStaying(
 }
 
 /**
- * Whether an owner with a disk stays in a set that has no surplus owners. It may return with that
- * disk, so it stays unless an operator has given it up (rule 26).
+ * Whether an owner stays in the owner set because it may return with its disk (rule 26). This is
+ * false if it has no disk, an operator has given it up, or the set has more than `replicas`
+ * members.
  */
 function keepsSeat(
   process: ProcessId,

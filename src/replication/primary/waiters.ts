@@ -1,7 +1,8 @@
 /**
- * Answers that wait for their position (rule 5), in the order in which they were computed. Most
- * need a majority and leave from the front. Those that asked for more copies wait in a second list,
- * and those that wait for disks (rule 23) in a third.
+ * Queues the answers to calls until their log positions are replicated (rule 5), in the order in
+ * which they were computed. Most need a majority, and are released from the front of the main
+ * queue. Those that asked for more copies wait in a second list, and those that wait for disks
+ * (rule 23) in a third.
  */
 import { majority, type Acks } from "../../model/acks.ts";
 import type { Outlet } from "../outlet.ts";
@@ -49,8 +50,8 @@ export class Waiters {
   #front: Entry[] = [];
   #head = 0;
   /**
-   * False only if all lists except `#front` are empty. They usually are, and the flag saves reading
-   * them.
+   * Whether any answers may be waiting outside the main queue, `#front`. The other lists are
+   * usually empty, and this flag saves reading them.
    */
   #hasOthers = false;
   #greedy: Entry[] = [];
@@ -153,8 +154,8 @@ export class Waiters {
   }
 
   /**
-   * Reports overdue answers as indeterminate. They keep waiting while their queue advances, as
-   * retries would only lengthen it.
+   * Reports overdue answers as indeterminate. An answer does not time out while its queue is
+   * advancing, because the caller's retry would only lengthen the queue.
    */
   expire(now: number, outlet: Outlet, { committedAt, durableAt }: Movement): void {
     if (now < this.#earliestDeadlineAt) return;

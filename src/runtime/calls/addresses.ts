@@ -19,7 +19,8 @@ const generationSize = 32_768;
 export class Addresses {
   readonly #partitionCount: number;
   /**
-   * The young generation's addresses with short keys, indexed for lookup while a frame is decoded.
+   * The recently cached entity addresses that have short keys, indexed so that the decoder can look
+   * them up while it reads a frame.
    */
   readonly keys = new KeyTable<EntityAddress>();
   #young: Generation = new Map();

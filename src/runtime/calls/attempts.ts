@@ -42,8 +42,8 @@ export class Attempts {
   }
 
   /**
-   * The pending attempts that run handlers, which other nodes would abort if this node left.
-   * Searches and polls are excluded.
+   * The unanswered calls from this node that run handlers on other nodes. Those handlers would be
+   * aborted if this node left. Internal requests, such as searches and polls, are excluded.
    */
   get ofHandlers(): readonly object[] {
     return this.#pending.values().filter(({ runsHandler }) => runsHandler);

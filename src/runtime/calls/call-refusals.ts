@@ -20,7 +20,7 @@ interface NotServed {
   readonly self: NodeId;
   /** The partition's owners according to the routing table. */
   readonly owners: readonly NodeId[];
-  /** The nodes whose disks the partition needs before it can elect a primary. */
+  /** The nodes that must return with their stored data before the partition can elect a primary. */
   readonly awaited: readonly NodeId[];
   /** Whether too many calls are already waiting on this node. */
   readonly isCrowded: boolean;
@@ -51,8 +51,8 @@ export function notServed(
 }
 
 /**
- * The error for a call to a key of which no reachable node has a copy. No node may start over with
- * an empty copy (rule 19).
+ * The error for a call to a key of which no reachable node has a copy. The call must fail, because
+ * no node may replace the missing data with empty state.
  * @param holders the nodes last known to hold the key
  */
 export function noCopy(call: Named, self: NodeId, holders: readonly NodeId[]): LatticeError {

@@ -37,7 +37,7 @@ export interface Serving extends Copies {
   isServing(partition: PartitionId): boolean;
   isOwner(partition: PartitionId): boolean;
   isPrimary(partition: PartitionId): boolean;
-  /** The nodes whose disks the partition needs before it can elect a primary. */
+  /** The nodes that must return with their stored data before the partition can elect a primary. */
   awaitedNodes(partition: PartitionId): readonly NodeId[];
   /** Gives the partition priority in a failover, because a call is waiting for it. */
   hurry(partition: PartitionId): void;
@@ -140,7 +140,10 @@ export class CallServer {
     return this.#prefetch.run(calls);
   }
 
-  /** Ends the metering of a frame, after all its calls have been served. */
+  /**
+   * Stops measuring resource usage for the calls that arrived in one network frame, after all of
+   * them have been served.
+   */
   endFrame(): void {
     this.#options.turns.meter.endFrame();
   }
@@ -186,7 +189,8 @@ export class CallServer {
   }
 
   /**
-   * Checks that the principal may make this call, including every stage of a chain.
+   * Checks that the principal may make this call and, if it is a chain of calls (`pipe`), every
+   * call in the chain.
    * @throws LatticeError `permission_denied`, `not_found`, `invalid_argument`
    */
   checkGrants(call: CallMessage, principal: Principal): void {
@@ -200,7 +204,10 @@ export class CallServer {
     this.#options.operations.authorize(call, principal);
   }
 
-  /** Whether the call runs as an ordinary turn, so that a local caller can bypass `serve`. */
+  /**
+   * Whether the call is an ordinary single run of a handler (a turn). A caller on this node can
+   * submit such a call directly, bypassing `serve`.
+   */
   isTurn(call: Named): boolean {
     return this.#internal(call)?.runsOn !== "key";
   }
@@ -267,9 +274,10 @@ export class CallServer {
   }
 
   /**
-   * Answers one owner's part of a multi-owner query from the local copy. It waits until every entry
-   * that the copy held on arrival is committed, so that any majority includes an answer with all
-   * writes that a majority had acknowledged by then.
+   * Answers this owner's part of a multi-owner query from the local copy. It first waits until all
+   * log entries that the copy held when the query arrived are committed. Among any majority of
+   * owners, at least one answer then includes every write that a majority had acknowledged by that
+   * time.
    */
   #readHere(
     call: CallMessage,

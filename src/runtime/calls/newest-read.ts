@@ -45,7 +45,10 @@ const spareAfterMs = 100;
  */
 const patienceShare = 0.9;
 
-/** Gives access to this node's partition replicas, and performs their effects. */
+/**
+ * Gives access to this node's partition replicas, and carries out the actions that they request,
+ * such as sending messages.
+ */
 export interface Copies {
   replica(
     partition: PartitionId,
@@ -286,7 +289,10 @@ class NewestRead implements CallUnderWay {
     this.#origin.answer(failureOf(id, error, self));
   }
 
-  /** Performs read repair: asks each owner whose answer was outdated to catch up to `mark`. */
+  /**
+   * Performs read repair: asks each owner whose answer was outdated to catch up to the log position
+   * `mark`.
+   */
   #tell(mark: LogPosition, shown: ReplyMessage | undefined): void {
     const { self, serving, clock, attempts, told } = this.#options;
     for (const { node, reply, shown: before, isCounted } of this.#answers) {
@@ -299,8 +305,8 @@ class NewestRead implements CallUnderWay {
   }
 
   /**
-   * Converts an owner's reply into the reply for the original caller, with the hop count to this
-   * node.
+   * Converts an owner's reply into the reply for the original caller. The reported hop count is the
+   * number of hops that the call took to reach this node.
    */
   #passedOn({ reply }: OwnerAnswer): ReplyMessage {
     const { id, hop, metadata } = this.#call;

@@ -4,12 +4,18 @@ import type { CallName, CallMetadata } from "../../model/call-metadata.ts";
 import type { NodeId, PartitionId } from "../../model/ids.ts";
 import type { LogPosition, SeenPosition } from "../../model/log-position.ts";
 
-/** A source of call numbers. Every call with a number below `settled` has its outcome. */
+/**
+ * The issuer of the sequence numbers by which calls are deduplicated. All its calls with a number
+ * below `settled` have ended.
+ */
 export interface Numbers {
   readonly settled: number;
 }
 
-/** The identity of the call for one stage of a chain, with the source of its call number. */
+/**
+ * The deduplication identity of one call (stage) in a `pipe` chain, together with the issuer of its
+ * sequence number.
+ */
 export type StageName = CallName & { readonly numbers: Numbers };
 
 export interface NodeCallRequest {
@@ -17,14 +23,20 @@ export interface NodeCallRequest {
   readonly key: string;
   readonly operation: string;
   readonly isQuery: boolean;
-  /** Whether the call starts a chain, in which case its input holds the remaining stages. */
+  /**
+   * Whether the call starts a chain of calls (`pipe`), in which case its input also holds the
+   * remaining calls.
+   */
   readonly isPiped?: boolean | undefined;
   readonly isOrdered?: boolean | undefined;
   /** The call's encoded input. */
   readonly input: Uint8Array;
   readonly metadata: CallMetadata;
   readonly timeoutMs: number;
-  /** The source of the call's number: this node's call engine, an asking call, or an outbox. */
+  /**
+   * The issuer of the call's sequence number: this node's call engine, the parent call whose
+   * handler makes this call, or an outbox.
+   */
   readonly numbers: Numbers;
   /** Whether an earlier attempt of this call may already have run. */
   readonly isRetry: boolean;

@@ -39,8 +39,8 @@ export interface NodeCallOwner {
   readonly timers: Timers;
   now(): number;
   /**
-   * Stamps a root call with its start time as its age. Wait–die needs the same age on every
-   * attempt.
+   * Records the start time of a top-level call (one not made by a handler) as its age. Deadlock
+   * prevention (wait–die) favours older calls, and needs the same age on every attempt.
    */
   giveAge(call: NodeCall): void;
   /**
@@ -48,14 +48,18 @@ export interface NodeCallOwner {
    * @param time the current cluster time, if another node has stated it
    */
   endAfter(remainingMs: number, time?: number): number;
-  /** Returns the function's `whenSplit` setting. */
+  /**
+   * Returns the function's `whenSplit` setting, which decides whether its calls may run without a
+   * majority of the owners.
+   */
   whenSplitOf(functionName: string): WhenSplit;
   /** Returns the best node that the call has not tried yet, if any. */
   chooseTarget(call: NodeCall): NodeId | undefined;
   /** Builds the error that explains why no node can serve the call. */
   unavailable(call: NodeCall): LatticeError;
   /**
-   * Whether the call runs as an ordinary turn, so that it can go to `submit` instead of `serve`.
+   * Whether the call is an ordinary single run of a handler (a turn), which can go directly to
+   * `submit` instead of through `serve`.
    */
   isTurn(call: NodeCall): boolean;
   submit(call: TurnRequest): SubmittedTurn;
@@ -241,8 +245,8 @@ export class NodeCall implements Call<NodeCall, NodeId>, Attempt, WheelEntry, Tu
   }
 
   /**
-   * Whether a local attempt is still running. This is a method because the compiler cannot see that
-   * submitting a call may reset the field.
+   * Whether an attempt is still running on this node. This wraps `#isLocal` in a method to avoid
+   * TypeScript's narrowing, which misses that submitting a call may reset the field.
    */
   #isWithTurns(): boolean {
     return this.#isLocal;
@@ -333,7 +337,10 @@ export class NodeCall implements Call<NodeCall, NodeId>, Attempt, WheelEntry, Tu
     }
   }
 
-  /** Handles a refusal by a node whose clock, at `time`, was already past the call's deadline. */
+  /**
+   * Handles a node's refusal of the call as past its deadline.
+   * @param time the cluster time according to that node
+   */
   #late(time: number): void {
     this.#lateAt = time;
     this.#lastFailure = "by the clock of another node it had already ended";
@@ -446,7 +453,10 @@ export class NodeCall implements Call<NodeCall, NodeId>, Attempt, WheelEntry, Tu
     this.#done(end.type === "failed" && this.isProtected ? this.#named(end) : end);
   }
 
-  /** Adds the call's id to a failure, which lacks it if the call never reached a turn. */
+  /**
+   * Adds the call's id to its error. The error has no id yet if the call failed before it reached
+   * its entity.
+   */
   #named(end: NodeCallEnd & { readonly type: "failed" }): NodeCallEnd {
     const { caller, number, path } = this.metadata;
     return { ...end, error: ofCall(end.error, callId(caller, number, path)) };

@@ -284,7 +284,10 @@ export class NodeCaller implements Calls, NodeCallOwner {
     });
   }
 
-  /** Derives the call identity of a chain's next stage from the current stage. */
+  /**
+   * Derives the deduplication identity of the next call (stage) in a `pipe` chain from that of the
+   * current call.
+   */
   nextStage({ metadata, settled }: CallMessage, timeoutMs: number): StageName {
     const { caller, number, path, endsAt } = metadata;
     if (caller === "") return { ...this.#nextName(timeoutMs, true), numbers: this.engine };
@@ -415,7 +418,10 @@ export interface Behalf {
   readonly session?: CallSession | undefined;
   /** The id of the calling principal. @default none */
   readonly principal?: string | undefined;
-  /** Whether the calls came by HTTP, so that no connection shows when their caller has gone. */
+  /**
+   * Whether the calls came by HTTP. Their caller then has no lasting connection whose closing would
+   * show that it has gone.
+   */
   readonly isUnconnected?: boolean | undefined;
   /** The extra time for which calls with an idempotency key are remembered. @default 0 */
   readonly repeatsForMs?: number | undefined;
@@ -444,8 +450,8 @@ function aborted(
 }
 
 /**
- * The `seenOf` of calls that a handler makes: they report what they see to the session, but require
- * no log position.
+ * Implements `CallSession.seenOf` for calls made by a handler. Such calls report the log positions
+ * that they see to the session, but demand no minimum position themselves, so this returns none.
  */
 function unseen(): undefined {
   return undefined;

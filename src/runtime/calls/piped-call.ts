@@ -31,14 +31,17 @@ import type { Addresses } from "./addresses.ts";
 import type { NodeCallEnd, NodeCallRequest, StageName } from "./node-call-request.ts";
 import { failureOf, type CallUnderWay, type Origin } from "./served-call.ts";
 
-/** Calls the remaining stages of a chain. */
+/** Makes the remaining calls (stages) of a `pipe` chain. */
 export interface StageCaller {
   /** Makes a call; `done` is called once. */
   call(
     request: NodeCallRequest,
     done: (end: NodeCallEnd) => void,
   ): { cancel(error: LatticeError): void };
-  /** Derives the call identity of a chain's next stage from the current stage. */
+  /**
+   * Derives the deduplication identity of the next call (stage) in a `pipe` chain from that of the
+   * current call.
+   */
   nextStage(stage: CallMessage, timeoutMs: number): StageName;
 }
 
@@ -58,14 +61,19 @@ interface PipedCallOptions extends PipesOptions {
 
 export class Pipes {
   readonly #options: PipedCallOptions;
-  /** The number of times that this node has called the next stage of a chain. */
+  /**
+   * The number of times that this node has passed a result on to the next call in a `pipe` chain.
+   */
   passedOnCount = 0;
 
   constructor(options: PipesOptions) {
     this.#options = { ...options, passedOn: () => (this.passedOnCount += 1) };
   }
 
-  /** Runs a chain's first remaining stage, and reports the chain's outcome to `origin`, once. */
+  /**
+   * Runs the first remaining call of a `pipe` chain, and reports the whole chain's outcome to
+   * `origin`, once.
+   */
   begin(call: CallMessage, address: EntityAddress, origin: Origin): CallUnderWay | undefined {
     const { registry, addresses, self } = this.#options;
     try {
@@ -107,7 +115,7 @@ interface PipedCallParts {
   readonly address: EntityAddress;
   readonly origin: Origin;
   readonly input: Value | undefined;
-  /** The position of this stage in the whole chain, counted from 1. */
+  /** The position of this call in its whole `pipe` chain, counted from 1. */
   readonly at: number;
   readonly here: KnownStage;
   readonly next: KnownStage;
@@ -190,7 +198,10 @@ class PipedCall implements CallUnderWay {
     };
   }
 
-  /** Answers the caller by combining this stage's reply with the outcome of the later stages. */
+  /**
+   * Answers the caller of a `pipe` chain by combining this call's reply with the outcome of the
+   * later calls in the chain.
+   */
   #ended(reply: ReplyMessage, end: NodeCallEnd): void {
     const { call, rest, next, at } = this.#parts;
     if (end.type === "failed") {
@@ -213,8 +224,9 @@ class PipedCall implements CallUnderWay {
   }
 
   /**
-   * Converts a later stage's error into a failure. Without deduplication the failure must not be
-   * retryable, because this stage has taken effect.
+   * Converts the error of a later call in a `pipe` chain into a failure message. Unless the chain
+   * is deduplicated, the failure must not be retryable: the current call has taken effect, and a
+   * retry would repeat it.
    */
   #failureOf(error: LatticeError): FailureMessage {
     const { id, metadata } = this.#parts.call;

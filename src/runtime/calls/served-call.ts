@@ -134,8 +134,8 @@ export class ServedCall implements TurnRequest {
 }
 
 /**
- * Builds the failure for a call whose deadline does not fit `time`, the current cluster time. The
- * failure carries that time.
+ * Builds the `late` failure for a call whose deadline is not acceptable at `time`, the current
+ * cluster time. The failure carries that time, so that the caller can compute a new deadline.
  */
 export function lateFailure(id: number, time: number, node: NodeId): FailureMessage {
   return notRun(
@@ -144,7 +144,10 @@ export function lateFailure(id: number, time: number, node: NodeId): FailureMess
   );
 }
 
-/** Builds a failure for a call that did not run, which the caller's call engine handles itself. */
+/**
+ * Builds a failure message for a call that did not run. Such a failure is meant for the caller's
+ * retry logic rather than for the application.
+ */
 function notRun(
   failure: Pick<FailureMessage, "id" | "code" | "message" | "node">,
   data: Uint8Array = noBytes,

@@ -31,8 +31,8 @@ export interface WaitingCallsOptions {
 }
 
 /**
- * A call that waits for a primary. Once it is served, it passes a cancellation on to the running
- * call.
+ * A call that waits for its partition to get a primary. Once the call is running, cancelling this
+ * object cancels the running call.
  */
 export class WaitingCall implements CallUnderWay {
   readonly call: CallMessage;

@@ -134,8 +134,9 @@ const passingErrors =
 const causesMax = 4;
 
 /**
- * Whether an error from the `auth` function is transient. Any other error is a final refusal,
- * because libraries throw for an invalid token.
+ * Whether an error from the `auth` function is transient, so that the client should retry. All
+ * other errors refuse the client for good, because throwing is how authentication libraries report
+ * an invalid token.
  */
 function isPassing(error: unknown, depth = 0): boolean {
   if (error instanceof LatticeError) return error.retryable || error.code === "deadline_exceeded";

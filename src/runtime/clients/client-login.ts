@@ -12,8 +12,8 @@ import { credentialsFeature, type HelloMessage, type Message } from "../../wire/
 import type { Access } from "./access.ts";
 
 /**
- * Credentials are renewed in the last tenth of their lifetime, but no earlier than this before they
- * expire.
+ * Credentials are renewed in the last tenth of their lifetime, but at most this many milliseconds
+ * before they expire.
  */
 const renewMsMax = 60_000;
 const renewShare = 0.1;

@@ -1,7 +1,7 @@
 /**
- * The clients of this node: each has one connection, receives the routing table and its changes,
- * and can call. Its other messages go to the features. A client that has stopped reading loses its
- * connection.
+ * Manages the clients of this node. Each has one connection, over which it makes calls and receives
+ * the routing table and its changes. Its other messages are passed to feature modules, such as
+ * watches. A client that has stopped reading is disconnected.
  */
 import { LatticeError } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
@@ -80,8 +80,9 @@ export class ClientSessions {
   }
 
   /**
-   * Whether a client is connected and still answers echoes. A connection can die unnoticed.
-   * @param patienceMs how long the client has to answer the echo that an earlier check sent
+   * Whether a client is connected and still answers pings. Pings are needed because a connection
+   * can die unnoticed.
+   * @param patienceMs how long the client has to answer the ping that an earlier check sent
    */
   isConnected(caller: string, principal: string, patienceMs: number): boolean {
     const now = this.#options.platform.clock.now();

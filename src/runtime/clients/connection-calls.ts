@@ -49,8 +49,8 @@ export class ConnectionCalls implements Origin {
   /** The last caller name that passed `checkClientCall`, which need not be checked again. */
   #trustedCaller = "";
   /**
-   * The latest deadline that a client's call may state, in cluster time. It is recomputed when a
-   * call exceeds it.
+   * A cached upper limit on the deadline of a client's call, in cluster time. The true limit
+   * advances with the clock, so it is recomputed when a call exceeds the cached one.
    */
   #latestEnd = 0;
 
@@ -94,7 +94,7 @@ export class ConnectionCalls implements Origin {
   }
 
   /**
-   * Serves one call, unless it must be held for a slow reader or refused.
+   * Serves one call, unless it is refused or must wait until the caller has read earlier answers.
    * @param known the entity's address, if it was already looked up
    */
   serve(call: CallMessage, known?: EntityAddress, arrivedAt = this.#server.now()): void {
@@ -207,8 +207,8 @@ export class ConnectionCalls implements Origin {
 }
 
 /**
- * The error for a call that reuses the id of an unanswered call. The two could not be
- * distinguished.
+ * The error for a call that reuses the id of an unanswered call. It is refused because the answers
+ * to the two calls could not be told apart.
  */
 function idInUse(id: number): LatticeError {
   const message = `call ${id} of this connection is not answered yet: ids must differ`;
@@ -241,8 +241,8 @@ function mayCallAll(principal: Principal): boolean {
  */
 const nodeMadeFirst = new Set(["@", "="]);
 /**
- * Matches characters that are reserved for the caller names of calls made by handlers
- * (`state/envelope/dedupe.ts`).
+ * Matches characters that clients may not use in a caller name. Nodes use them in the names that
+ * deduplicate calls made by handlers (`state/envelope/dedupe.ts`).
  */
 const nodeMadeInside = /[\t\n]/;
 

@@ -14,8 +14,8 @@ import type { Platform, Timer } from "../../platform/platform.ts";
 
 const recheckMs = 100;
 /**
- * The longest time that a cluster needs to admit a joining node. A server that takes longer is
- * assumed not to be a node.
+ * The longest time that a starting node waits to be admitted by a server that answered at a join
+ * address. A server that takes longer is assumed not to be a cluster node.
  */
 const judgementMsMax = 10_000;
 /** How often a node logs that it is still waiting for a cluster. */
@@ -47,11 +47,17 @@ export interface BootstrapOptions {
    * Creates the cluster with the id `genesis`. Called once, and only if this node is the founder.
    */
   create(genesis: string): void;
-  /** Called once, if this node was refused for a mismatch and has no cluster to join. */
+  /**
+   * Called once, if this node has no cluster to join because it was refused for an incompatible
+   * configuration or protocol.
+   */
   giveUp(error: LatticeError): void;
 }
 
-/** Extracts a cluster's creation time from its genesis id, in milliseconds since the epoch. */
+/**
+ * Extracts a cluster's creation time, in milliseconds since the epoch, from `genesis`, the id that
+ * it got when it was created.
+ */
 export function createdAtOf(genesis: string): number {
   return Number.parseInt(genesis, 36);
 }
@@ -60,7 +66,10 @@ export class Bootstrap {
   readonly #options: BootstrapOptions;
   /** The join addresses, except those found to point to this node itself. */
   readonly #elsewhere: Set<string>;
-  /** The join addresses that refused this node for a mismatch, each with its error. */
+  /**
+   * The join addresses that refused this node for an incompatible configuration or protocol, each
+   * with its error.
+   */
   readonly #misfits = new Map<string, LatticeError>();
   #timer: Timer | undefined;
   /** Whether the cluster exists, as far as this node knows. */
@@ -151,8 +160,8 @@ export class Bootstrap {
   }
 
   /**
-   * Gives up if this node was refused for a mismatch and has met no compatible node. Returns
-   * whether it gave up.
+   * Gives up joining if this node was refused as incompatible and has met no compatible node.
+   * Returns whether it gave up.
    */
   #giveUp(): boolean {
     const [error] = this.#misfits.values();
@@ -183,8 +192,8 @@ export class Bootstrap {
   }
 
   /**
-   * Creates the cluster. Its id begins with the time, because the smaller id wins when two clusters
-   * meet, and that should be the older one.
+   * Creates the cluster. When two clusters merge, the one with the smaller id wins. The id
+   * therefore begins with the creation time, so that the older cluster wins.
    */
   #create(): void {
     const { clock, ids } = this.#options.platform;

@@ -24,13 +24,18 @@ import type { Links } from "../links/links.ts";
 const placementDebounceMs = 200;
 /** How often the event-loop delay is reported to membership, and the wall clock is checked. */
 const lookIntervalMs = 1_000;
-/** The pause after a membership tick that threw, because the cause may persist. */
+/**
+ * How long to wait before running the membership protocol again after it threw. An immediate retry
+ * might hit the same error.
+ */
 const failedTickPauseMs = 1_000;
 
 export interface ClusterEvents {
   /** Called when a member is added or changes. `previous` is absent for a new member. */
   memberChanged(member: Member, previous: Member | undefined): void;
-  /** Called when this node has refuted a claim that it is suspect or dead. */
+  /**
+   * Called when this node has refuted another node's report that it has failed or may have failed.
+   */
   refuted(accuser: NodeId): void;
   /** Called when `node` answers other members' probes, but not this node's. */
   linkDoubtful(node: NodeId): void;
@@ -101,8 +106,9 @@ export class ClusterDriver {
   }
 
   /**
-   * Starts the membership timers, without computing a placement. A placement with only this node
-   * would make it drop the other owners of every partition that it comes to lead.
+   * Starts the membership timers, but does not yet compute which nodes should own each partition.
+   * This node may know only itself so far, and would then remove the other owners from every
+   * partition that it comes to lead.
    */
   start(): void {
     this.#look();
@@ -110,7 +116,8 @@ export class ClusterDriver {
   }
 
   /**
-   * Fixes the cluster's time and computes the first placement, when this node creates the cluster.
+   * Called when this node creates the cluster. Makes its clock the cluster's time, and computes the
+   * first assignment of partitions to nodes.
    */
   created(): void {
     this.#options.clock.markSynchronized();
@@ -146,7 +153,10 @@ export class ClusterDriver {
     return judgement;
   }
 
-  /** Compares member tables with `node`, after one of its calls showed a different placement. */
+  /**
+   * Compares member tables with `node`, after a call from it showed that the two nodes disagree on
+   * who should own the partitions.
+   */
   compareWith(node: NodeId): void {
     this.#perform(this.#membership.compareWith(node, this.#now()));
   }

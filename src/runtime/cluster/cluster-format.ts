@@ -1,10 +1,11 @@
 /**
- * The format of the cluster: what its nodes may write into commits and onto disks. A link agrees on a
- * protocol for itself, but a commit is encoded once for all copies, so the format is the same on all
- * nodes, and rises only when the operator finishes an upgrade (`finish-upgrade.ts`).
+ * The cluster format determines what nodes may write into commits and onto disks. Each connection
+ * negotiates its own protocol version, but a commit is encoded once for all replicas. The format is
+ * therefore the same on all nodes, and rises only when the operator finishes an upgrade
+ * (`finish-upgrade.ts`).
  *
- * A node passes a new stage to its disk and its links before anything else, so neither gets bytes of a
- * format before it has heard of that format.
+ * When a node reaches a new stage of an upgrade, it first tells its disk and its peers, so that
+ * neither receives data in a format that it has not been told about.
  */
 import { LatticeError } from "../../model/error.ts";
 import type { NodeId } from "../../model/ids.ts";
@@ -92,8 +93,8 @@ export class ClusterFormat {
   }
 
   /**
-   * Adopts the upgrade stages of a node that is about to be linked. Returns a refusal if their
-   * formats are incompatible.
+   * Merges a connecting node's progress in upgrading the cluster format into this node's own.
+   * Returns a refusal if their formats are incompatible.
    */
   admit({ node, protocol, features }: Greeting): RefusedMessage | undefined {
     const theirs = stagesIn(features);
@@ -108,8 +109,8 @@ export class ClusterFormat {
   }
 
   /**
-   * Sends a linked node the upgrade stages, which may have changed since the handshake. This must
-   * be the first message on a link.
+   * Tells a newly connected node how far the upgrade of the cluster format has got, which may have
+   * changed since the handshake. This must be the first message on a link.
    */
   linkUp(node: NodeId): void {
     const link = this.#options.links.link(node);
@@ -118,16 +119,16 @@ export class ClusterFormat {
   }
 
   /**
-   * Adopts the upgrade stages that a linked node reports, or drops the link if they are
-   * incompatible.
+   * Adopts a connected node's reported progress in upgrading the cluster format, or drops the link
+   * if it is incompatible with this node's.
    */
   heard(node: NodeId, stages: FormatStages): void {
     if (!this.advance(stages)) this.#options.links.link(node)?.terminate();
   }
 
   /**
-   * Advances this node's upgrade stages, never backward, then stores and announces them. Returns
-   * false if `to` is incompatible.
+   * Advances this node's progress in upgrading the cluster format, then stores and announces it.
+   * Progress never goes backward. Returns false if `to` is incompatible.
    */
   advance(to: Partial<FormatStages>): boolean {
     const before = this.#stages;
@@ -143,7 +144,10 @@ export class ClusterFormat {
   }
 }
 
-/** The upgrade stages of a node without data. A simulation may begin in an older format. */
+/**
+ * Returns the initial format-upgrade state of a node without data. Simulations can pass an older
+ * `format` to start in.
+ */
 function firstStages(format: Format = newestFormat): FormatStages {
   return {
     stage: format >= 9 ? "fresh" : "upgrading",
@@ -152,8 +156,9 @@ function firstStages(format: Format = newestFormat): FormatStages {
 }
 
 /**
- * Builds the refusal for a node of the last release. Only a finished upgrade reports a mismatch,
- * because that makes a joining node exit.
+ * Builds the refusal for a node that runs the previous release. A `protocol_mismatch` makes a
+ * joining node exit, so it is sent only once the upgrade is finished. While the upgrade is being
+ * finished, the refusal is `not_ready`.
  */
 function refuseOlder({ stage10 }: FormatStages): RefusedMessage | undefined {
   if (stage10 === "finished") {

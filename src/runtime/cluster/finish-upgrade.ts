@@ -18,7 +18,7 @@ import { newestFormat } from "./format-stage.ts";
 
 const operation: RequestName<AskedStages, NodeId[]> = "(format)";
 type AskedStages = FormatStage | Partial<FormatStages>;
-/** How long a node has to write an upgrade stage to its disk and answer. */
+/** How long a node has to write its upgrade progress to disk and answer the coordinator. */
 const timeoutMs = 10_000;
 
 /** The parts of a node that are needed to finish an upgrade. */
@@ -64,8 +64,8 @@ export async function finishUpgrade(node: Upgrading): Promise<FinishedUpgrade> {
 }
 
 /**
- * Registers the request by which any node advances this node's upgrade stages. The answer lists the
- * members that this node knows.
+ * Registers the handler for requests to move this node to a later stage of a cluster format
+ * upgrade. The answer lists the members that this node knows.
  */
 export function answerUpgrades(node: Upgrading, operations: Operations): void {
   const { format, foundation } = node;
@@ -109,8 +109,8 @@ async function checkMembers(node: Upgrading): Promise<void> {
 }
 
 /**
- * Makes every member promise to refuse the last release. This includes members that only other
- * nodes know, because a node may be joining.
+ * Makes every member promise to refuse nodes that run the previous release. Members that only other
+ * nodes know are asked too, because this node may not yet have heard of one that is joining.
  */
 async function gatherPromises(node: Upgrading): Promise<void> {
   // A cluster in format 9 keeps its first stage, so that what needs format 9 works throughout.
@@ -135,8 +135,8 @@ async function gatherPromises(node: Upgrading): Promise<void> {
 }
 
 /**
- * Asks a member to store these upgrade stages, and resolves with the members that it knows once
- * they are on its disk.
+ * Asks a member to store this upgrade progress on its disk. Once it has, resolves with the ids of
+ * all members that it knows.
  */
 async function ask(
   node: Upgrading,
@@ -152,7 +152,9 @@ async function ask(
   return node.requests.ask(member, operation, stages, { timeoutMs, isWanted });
 }
 
-/** The members that have neither left nor been forgotten, including this node. */
+/**
+ * The members that have neither left nor been declared gone by an operator, including this node.
+ */
 function membersOf({ cluster }: Upgrading): NodeId[] {
   const present = [...cluster.members.values()].filter(({ status }) => !isFinal(status));
   return [...present.map(({ id }) => id), ...cluster.unheard].sort();

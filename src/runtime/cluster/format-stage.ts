@@ -1,14 +1,16 @@
 /**
- * How far a node is on the way to the newest cluster format. There are two steps, from 8 to 9 and from 9
- * to 10, and each passes through the same stages. Nodes that meet both take the later of their stages, so
- * a split or a crash can only delay a change.
+ * Tracks a node's progress in upgrading to the newest cluster format. There are two upgrades, from
+ * 8 to 9 and from 9 to 10, and each passes through the stages below. When two nodes connect, both
+ * adopt the later of their stages, so a network split or a crash can only delay a change.
  *
  *   fresh ──▶ upgrading ──▶ promised ──▶ finished
  *     └─────▶ native ───────────────────────┘
  *
- * An empty node cannot know whether it founds a cluster or replaces a member of an older one that has
- * not dialled it yet. So it stays `fresh`, and writes nothing new, until a feature needs the step's
- * format. After that it is `native`, and must not finish the upgrade of a cluster that it happens to meet.
+ * An empty node cannot know whether it is founding a cluster or replacing a member of an older one
+ * that has not dialled it yet. So it stays `fresh`, and avoids the new format, until a feature
+ * needs
+ * that format. It then becomes `native`: it uses the format without having been upgraded. Unlike
+ * `finished`, this stage must not complete the upgrade of a cluster that the node happens to meet.
  */
 import { formatStages, type FormatStage, type FormatStages } from "../../wire/messages.ts";
 
@@ -42,8 +44,8 @@ export function formatDemandedAt({ stage, stage10 }: FormatStages): Format {
 }
 
 /**
- * Fills in stored or received upgrade stages. A step that is missing, because an older release did
- * not know it, defaults to `upgrading`.
+ * Completes a stored or received record of progress in upgrading the cluster format. Older releases
+ * omit the upgrades that they do not know, which default to the stage `upgrading`.
  */
 export function stagesOf(stated: {
   readonly [Step in keyof FormatStages]?: FormatStage | undefined;

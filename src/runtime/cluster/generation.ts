@@ -1,10 +1,12 @@
 /**
- * Keeps a restored cluster apart from the cluster that its data came from. Clusters that meet normally
- * merge (rule 20 of `replication/README.md`), and the same history would then count twice.
+ * Keeps a restored cluster apart from the cluster that its data came from. Clusters that meet
+ * normally
+ * merge (rule 20 of `replication/README.md`), which would apply their shared history twice.
  *
- * Filling a cluster from a copy begins a generation, which every node stores and passes on. From then on
- * the cluster links only with its own nodes, with empty ones, and with clusters that were created later:
- * a node that is restarted without data and without join addresses creates one of those.
+ * Restoring a backup or an export begins a *generation*: a record of the restore, which every node
+ * stores and passes on. From then on the cluster links only with its own nodes, with empty nodes,
+ * and with clusters created after the restore. Those are allowed because one of its own nodes
+ * creates such a cluster if it restarts without data and without join addresses.
  */
 import type { NodeId } from "../../model/ids.ts";
 import type { Platform } from "../../platform/platform.ts";
@@ -47,8 +49,8 @@ export class GenerationFence {
   readonly #refusals: RefusalLog;
   #generation: Generation | undefined;
   /**
-   * The genesis id of the first cluster that this node met. It keeps an empty node from connecting
-   * two clusters.
+   * The id of the first cluster that this node met. An empty node counts as part of that cluster,
+   * so that it cannot bridge two clusters that must stay apart.
    */
   #joined: string | undefined;
 
@@ -66,9 +68,10 @@ export class GenerationFence {
   }
 
   /**
-   * Starts a generation, which shuts out nodes from before a restore. Call this before restoring.
-   * It does nothing if the cluster already has a generation, or has not finished its upgrade,
-   * because the last release would not enforce it.
+   * Marks the cluster as restored, so that it refuses the nodes of the cluster that the data came
+   * from. Call this before restoring. It does nothing if the cluster is already marked. It also
+   * does nothing during an unfinished upgrade, because nodes of the previous release would not
+   * enforce it.
    */
   begin(): void {
     const { format, platform } = this.#options;
@@ -79,8 +82,8 @@ export class GenerationFence {
   }
 
   /**
-   * Logs and returns a refusal if the peer belongs to an incompatible generation of the cluster;
-   * otherwise returns `undefined`.
+   * Logs and returns a refusal if a restore from backup separates the peer's cluster from this one,
+   * so that they must not merge. Otherwise returns `undefined`.
    */
   refuse({ id, address }: NodeIdentity, features: readonly string[]): RefusedMessage | undefined {
     if (mayLink(this.#origin, originIn(features))) return undefined;
@@ -89,7 +92,10 @@ export class GenerationFence {
     return refusal("cluster_mismatch", refusalText);
   }
 
-  /** Adopts the genesis id and generation of a node that is about to be linked. */
+  /**
+   * Adopts the cluster id and the time of any restore from a connecting node's handshake, unless
+   * this node already has them.
+   */
   admitted(features: readonly string[]): void {
     const { genesis, restoredAt } = originIn(features);
     this.#joined ??= genesis;
@@ -97,7 +103,8 @@ export class GenerationFence {
   }
 
   /**
-   * Sends a newly linked node the cluster's generation, which may have begun since the handshake.
+   * If the cluster was restored from a backup or an export, tells a newly connected node so. The
+   * restore may have begun since the handshake.
    */
   linkUp(node: NodeId): void {
     const { links, format } = this.#options;
@@ -106,8 +113,8 @@ export class GenerationFence {
   }
 
   /**
-   * Adopts the generation that a linked node reports. Linked nodes are one cluster, even while they
-   * merge.
+   * Adopts a connected node's report that the cluster was restored. The report applies to this node
+   * too, because connected nodes count as one cluster even while their data is still being merged.
    */
   heard({ genesis, restoredAt }: Generation): void {
     this.#adopt({ genesis, restoredAt });
@@ -132,8 +139,8 @@ export class GenerationFence {
   }
 
   /**
-   * Whether this node is alone and has no data. A node that started before the others may have
-   * created such an empty cluster.
+   * Whether this node knows no other member and has no data. This can be true even if it has
+   * created a cluster, as it may when it starts before the other nodes.
    */
   get #bringsNothing(): boolean {
     if (!this.#options.isAlone()) return false;

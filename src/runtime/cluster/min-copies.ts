@@ -1,7 +1,8 @@
 /**
- * Enforces the number of copies that `minNodes` promises. A new cluster has one owner for every
- * partition (rule 19), so its founder neither serves nor hands over a partition until it has
- * `min(minNodes, replicas)` owners. No node is ready before its own partitions have that many.
+ * Enforces the number of copies that `minNodes` promises. The node that creates a cluster is at
+ * first the only owner of every partition (rule 19 of `replication/README.md`). It neither serves
+ * nor hands over a partition until the partition has `min(minNodes, replicas)` owners. No node is
+ * ready before its own partitions have that many.
  */
 import type { NodeId, PartitionId } from "../../model/ids.ts";
 import type { Clock, Timers } from "../../platform/platform.ts";
@@ -43,8 +44,8 @@ export class MinCopies {
   }
 
   /**
-   * Holds back every partition until it has enough copies. Call this just before creating the
-   * cluster.
+   * Blocks each partition's calls and handovers until it has enough copies. Call this just before
+   * creating the cluster.
    */
   founding(): void {
     if (this.#wanted === 1) return;
@@ -54,16 +55,17 @@ export class MinCopies {
   }
 
   /**
-   * Whether a new partition's calls and handovers are held back until it has the minimum number of
-   * copies.
+   * Whether a new partition's calls and handovers must still wait for it to reach the minimum
+   * number of copies.
    */
   holds(partition: PartitionId): boolean {
     return this.#held.size > 0 && this.#held.has(partition);
   }
 
   /**
-   * Whether this node's partitions have reached the minimum number of copies, or stopped making
-   * progress. Read this only while `minNodes` nodes are alive.
+   * Whether this node can stop waiting for its partitions to be replicated: either they have the
+   * minimum number of copies, or copying has stalled. Read this only while at least `minNodes`
+   * nodes are alive.
    */
   get hasShare(): boolean {
     if (this.#hasShare) return true;

@@ -1,8 +1,8 @@
 /**
  * Tells every linked node which partitions this process leads, so that they can send calls there in
- * one hop. The first change is announced at the end of its turn of the event loop, and those that
- * follow soon share one message: a node that takes over gains hundreds of partitions, one after
- * another.
+ * one hop. The first change is announced at the end of the current event-loop iteration. Changes
+ * that follow soon after are batched into one message, because a node that takes over gains
+ * hundreds of partitions in quick succession.
  */
 import type { NodeId, PartitionId } from "../../model/ids.ts";
 import type { Timers } from "../../platform/platform.ts";

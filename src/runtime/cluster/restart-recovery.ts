@@ -1,14 +1,14 @@
 /**
  * Orders the work after all nodes have restarted. The phases compete for the processor, and each
- * ends sooner if the next one waits. Only speed depends on this.
+ * ends sooner if the next one waits. The order affects only speed, not correctness.
  *
- *   gathering ──▶ elections ──▶ the calls that have waited ──▶ whole copies, comparisons
- *                 └────────────── the rush ──────────────┘
+ *   gathering nodes ──▶ elections ──▶ queued calls ──▶ full snapshots, replica comparisons
+ *                       └─────── the "rush" ─────┘
  *
  * Elections wait for nodes that are still reading their disks. Otherwise the first two nodes would
- * lead all that they can, and add the others one owner change at a time. Clients are admitted when
- * every partition has a primary, or when elections stall: some partitions may be waiting for a
- * missing disk.
+ * lead every partition that they can, and add the other nodes one owner change at a time. Clients
+ * are admitted when every partition has a primary. They are also admitted when elections stall,
+ * because some partitions may be waiting for a missing disk.
  */
 import type { NodeId } from "../../model/ids.ts";
 import type { Clock } from "../../platform/platform.ts";
@@ -17,7 +17,7 @@ import type { NodeDisk } from "../disk/node-disk.ts";
 import type { Bootstrap } from "./bootstrap.ts";
 import type { Routes } from "./routes.ts";
 
-/** The longest time that each phase of recovery lasts after its last progress. */
+/** Each phase of recovery after a restart ends once it has made no progress for this long. */
 const waitMsMax = { gathering: 5_000, elections: 1_500, rush: 10_000 } as const;
 /**
  * The election phase ends once this fraction of the partitions has a primary. The remaining
@@ -43,12 +43,13 @@ export class RestartRecovery {
   readonly #endsAt: number;
   /**
    * Whether this node restored data from its disk. If not, it cannot distinguish a restart from a
-   * new cluster, and only clients wait.
+   * new cluster, so it delays only the admission of clients, not elections or copying.
    */
   readonly #isRestored: boolean;
   /**
-   * Limits each recovery phase to twice the time that this node took to read its disk. Other nodes
-   * need about as long, so little data means little waiting.
+   * How long a recovery phase may wait without progress: twice the time that this node took to read
+   * its disk. Other nodes need about as long to read theirs, so a cluster with little data waits
+   * only briefly.
    */
   readonly #waitMs: number;
   /** The other members that this node knew before it restarted. */
@@ -103,8 +104,9 @@ export class RestartRecovery {
   }
 
   /**
-   * Whether a replica's timeouts are suspended during recovery. Otherwise primaries would repeat
-   * snapshots and refuse calls, and candidates would disrupt each other's elections.
+   * Whether a replica's timeouts are suspended while the cluster recovers from a restart. If they
+   * fired while nodes are merely busy, primaries would resend snapshots and refuse calls, and
+   * candidates would disrupt each other's elections.
    */
   holdsTicks(isPrimary: boolean): boolean {
     return isPrimary ? this.isRush : this.isGathering || this.#isElecting;
@@ -124,7 +126,8 @@ export class RestartRecovery {
   }
 
   /**
-   * Whether copies for new owners have to wait.
+   * Whether copying a partition to a new owner must wait, because the cluster is still recovering
+   * from a restart.
    * @param isWhole whether the new owner needs a full snapshot
    */
   holdsCopies(isWhole: boolean): boolean {

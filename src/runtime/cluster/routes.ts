@@ -106,7 +106,8 @@ export class Routes {
 
   /**
    * Forgets which partitions a node led before it restarted; its new process announces its own.
-   * This is needed because, after a majority was lost, the current primary may have a lower term.
+   * After the loss of a majority, a new primary may have a lower term than the old one, so a stale
+   * entry would cause its announcement to be ignored.
    */
   started(node: NodeId): void {
     for (const [partition, lead] of this.#leads.entries()) {

@@ -1,7 +1,8 @@
 /**
- * Implements `await ctx.get(…).operation(input)`, a call from inside a turn. It goes through the
- * `Calls` interface and carries the turn's age and its chain of locked entities, so that the
- * receiver can detect possible deadlocks. Aborting the turn ends the call.
+ * Implements `await ctx.get(…).operation(input)`, with which a running handler calls another entity
+ * through the `Calls` interface. The call carries the timestamp of the outermost call and the chain
+ * of entities locked so far, so that the receiver can detect possible deadlocks. Aborting the
+ * handler ends the call.
  */
 import type { AskOptions } from "../../definition/calling/call-options.ts";
 import { noBytes } from "../../model/empty.ts";
@@ -60,8 +61,8 @@ export function ask(turn: Turn, services: TurnServices, call: TurnAsk): Promise<
 }
 
 /**
- * Prepares an ask's failure for the handler. `aborted` breaks a deadlock, so it also rolls the turn
- * back, even if the handler catches it.
+ * Prepares the error of a nested call for the handler that made the call. An `aborted` error serves
+ * to break a deadlock, so it also rolls back the handler's changes, even if the handler catches it.
  */
 function passOnFailure(turn: Turn, error: LatticeError): LatticeError {
   const canCommit = !turn.isStateless && !turn.operation.isQuery;
@@ -100,9 +101,9 @@ function noteSeenBy(turn: Turn): AskRequest["noteSeen"] {
 }
 
 /**
- * Derives an ask's identity from the call that makes it: the path `2` is that call's second ask,
- * and `2.1` the first ask nested in it. A turn that runs again after a crash thus repeats its asks
- * with the same identities.
+ * Derives the identity of an ask (a nested call) from the call that makes it. The path `2` is that
+ * call's second ask, and `2.1` is the first ask nested in that one. A handler that runs again after
+ * a crash thus repeats its asks with the same identities, so they can be deduplicated.
  */
 function nameOfAsk(turn: Turn, { registry }: TurnServices, call: TurnAsk): CallName {
   const { caller, number, path, endsAt } = turn.request.metadata;
@@ -129,8 +130,8 @@ function checkOperation(turn: Turn, { registry }: TurnServices, call: TurnAsk): 
 }
 
 /**
- * Throws if an ask would re-enter a held entity or nest too deeply. The receiver checks this too,
- * but a round trip later.
+ * Throws if a nested call would re-enter an entity that its call chain has locked, or would nest
+ * too deeply. The receiver checks this too, but checking here saves a round trip.
  */
 function checkChain(turn: Turn, call: TurnAsk, chain: readonly string[]): void {
   const target = entityName(call.functionName, call.key);
@@ -154,7 +155,10 @@ export function tooDeep(label: string): LatticeError {
   );
 }
 
-/** Gives a root call its age for deadlock prevention (wait–die), if it has none yet. */
+/**
+ * Gives an outermost call a timestamp, if it has none yet. Wait–die deadlock prevention uses it to
+ * decide which of two calls is older.
+ */
 function giveAge(turn: Turn, services: TurnServices): void {
   if (turn.ageTime !== 0) return;
   const { caller, number } = turn.request.metadata;

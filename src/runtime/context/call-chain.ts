@@ -1,7 +1,7 @@
 /**
- * A call chain lists the entities of the turns that led to a call, outermost first. A stateless
- * function locks no entity, so nobody waits for it: its entry is marked, and only counts towards
- * the chain's depth.
+ * A call chain lists the entities whose handlers led to a nested call, outermost first. A stateless
+ * function locks no entity, so nobody waits for it. Its entry has a special prefix, and counts only
+ * towards the chain's depth.
  */
 import type { CallMetadata } from "../../model/call-metadata.ts";
 import type { EntityName } from "../../model/ids.ts";
@@ -12,14 +12,20 @@ import type { EntityName } from "../../model/ids.ts";
  */
 const holdsNothing = "~";
 
-/** The parts of a turn that determine the call chain of its asks. */
+/**
+ * The parts of a turn (one run of a handler) that determine the call chain of the nested calls that
+ * it makes.
+ */
 export interface AskingTurn {
   readonly name: EntityName;
   readonly isStateless: boolean;
   readonly request: { readonly metadata: Pick<CallMetadata, "chain"> };
 }
 
-/** Returns the call chain for a turn's asks: the turn's own chain, followed by its entity. */
+/**
+ * Returns the call chain for a handler's nested calls: the entities whose calls led to the handler,
+ * followed by its own entity.
+ */
 export function chainFrom({ name, isStateless, request }: AskingTurn): readonly string[] {
   return [...request.metadata.chain, isStateless ? `${holdsNothing}${name}` : name];
 }

@@ -1,7 +1,8 @@
 /**
- * `ctx.callId`: a name for a call that is the same in all its runs, on all nodes and in all versions.
- * It is a hash of what the call carries, so it fits the idempotency keys of outside services and reveals
- * no key or principal. SHA-256, because callers choose a part of it and must not find collisions.
+ * Implements `ctx.callId`, an id that stays the same whenever a call is run again, on any node and
+ * in any version. It is a hash of the call's identifying fields, so it can serve as an idempotency
+ * key for outside services and reveals no key or principal. The hash is SHA-256, because callers
+ * choose part of its input and must not be able to find collisions.
  */
 import { sha256 } from "@noble/hashes/sha2.js";
 import { bytesToHex, utf8ToBytes } from "@noble/hashes/utils.js";

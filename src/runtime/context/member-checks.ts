@@ -1,6 +1,6 @@
 /**
- * The checks that members of `ctx` make before they act. Each check of a turn returns the turn, so
- * that checks can be nested.
+ * The checks that members of `ctx` make before they act. A check that takes a turn (the current run
+ * of a handler) also returns it, so that checks can be nested.
  */
 import { losesArguments, tooManyArguments } from "../../definition/calling/one-input.ts";
 import { refusalCodes, type RefusalCode } from "../../definition/contexts.ts";
@@ -40,7 +40,10 @@ export function ofHandler(turn: Turn, member: string): Turn {
   );
 }
 
-/** Returns the turn if it may change its entity, as `ctx[member]` does. Throws otherwise. */
+/**
+ * Checks that the running handler may change its entity, which `ctx[member]` requires. Returns
+ * `turn` if so, and throws otherwise.
+ */
 export function writing(turn: Turn, member: string): Turn {
   return ofHandler(withState(turn, member), member);
 }

@@ -193,8 +193,8 @@ export class TurnContext implements Partial<HandlerContext<Shape>> {
   }
 
   /**
-   * Returns the turn unless it was aborted. Members that only describe the call use this, so that
-   * they still work in `afterCommit`.
+   * Returns the current handler run, or throws if it was aborted. A completed run is accepted, so
+   * that `ctx` members that only describe the call still work in `afterCommit`.
    */
   #notAborted(): Turn {
     return this.#turn.wasAborted ? active(this.#turn) : this.#turn;

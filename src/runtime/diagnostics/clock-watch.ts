@@ -36,14 +36,17 @@ export class ClockWatch {
   }
 
   /**
-   * The last reported lead of the wall clock over cluster time, in milliseconds; 0 while the skew
-   * is within tolerance.
+   * How many milliseconds the wall clock was ahead of cluster time when last reported; 0 while the
+   * skew is within tolerance.
    */
   get wallSkewMs(): number {
     return this.#wallToldMs;
   }
 
-  /** Compares the wall clock with cluster time, and reports excessive skew or its end. */
+  /**
+   * Compares the wall clock with cluster time. Reports when they are too far apart, and when they
+   * agree again.
+   */
   look(): void {
     const { clock, clusterClock } = this.#options;
     const now = clock.now();

@@ -35,7 +35,7 @@ export class Defects {
   readonly #logger: Logger;
   readonly #places = new Map<string, Place>();
   #count = 0;
-  /** Called whenever a defect is logged. */
+  /** Called whenever a defect (an unexpected internal exception) is logged. */
   onTold: ((defect: Defect) => void) | undefined;
 
   constructor(clock: Clock, logger: Logger) {

@@ -1,6 +1,6 @@
 /**
- * Distributes a node's events to all readers. The feed survives when the node has to raise its boot
- * id and rebuild its components.
+ * Distributes a node's events to all readers. Readers stay subscribed even when the node restarts
+ * internally, rebuilding its components under a higher boot id (its incarnation number).
  */
 import { LatticeError } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";

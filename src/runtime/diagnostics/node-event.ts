@@ -13,8 +13,8 @@ import type { ErrorCode } from "../../model/error.ts";
  */
 export type NodeEvent =
   /**
-   * A node has joined: it is new, has returned after leaving, or has restarted with a higher
-   * `boot`.
+   * A node has joined: it is new, has returned after leaving, or has restarted. Each restart raises
+   * its `boot` number.
    */
   | {
       readonly type: "member.joined";
@@ -23,7 +23,10 @@ export type NodeEvent =
       readonly boot: number;
       readonly address: string;
     }
-  /** A member does not answer. Suspicion alone moves no data. */
+  /**
+   * A member does not answer and is suspected of having failed. No data is moved on suspicion
+   * alone.
+   */
   | { readonly type: "member.suspected"; readonly at: number; readonly node: string }
   /**
    * A member that was suspected or declared dead has proved to be alive, without having restarted.
@@ -53,7 +56,9 @@ export type NodeEvent =
   /** A member that kept crashing has stayed up long enough to get partitions again. */
   | { readonly type: "member.rested"; readonly at: number; readonly node: string }
   | { readonly type: "member.left"; readonly at: number; readonly node: string }
-  /** An operator has declared that this boot of the member will never return. */
+  /**
+   * An operator has declared that the member's process, identified by `boot`, will never return.
+   */
   | {
       readonly type: "member.forgotten";
       readonly at: number;
@@ -61,8 +66,8 @@ export type NodeEvent =
       readonly boot: number;
     }
   /**
-   * Another node reported this node as suspect or dead, and this node has refuted it. Either this
-   * node stalls, or a network path is bad.
+   * Another node reported that this node has failed or may have, and this node has refuted it.
+   * Either this node is stalling, or a network path is bad.
    */
   | { readonly type: "node.accused"; readonly at: number; readonly accuser: string }
   /** A second process tried to join with the id of a running node, and was refused. */
@@ -87,8 +92,8 @@ export type NodeEvent =
       readonly movedCount: number;
     }
   /**
-   * This process has become primary of the partition, with a majority. Term 1 is the bootstrap of
-   * the cluster.
+   * This process has become primary of the partition, backed by a majority of its owners. Term 1
+   * means that the cluster has just been created.
    */
   | {
       readonly type: "primary.began";
@@ -102,7 +107,10 @@ export type NodeEvent =
       readonly partition: number;
       readonly term: number;
     }
-  /** A partition that this process leads has new owners; processes are written `node#boot`. */
+  /**
+   * A partition that this process leads has new owners. Each is written as `node#boot`, where
+   * `boot` identifies one run of that node.
+   */
   | {
       readonly type: "owners.changed";
       readonly at: number;
@@ -131,8 +139,9 @@ export type NodeEvent =
       readonly commitCount: number;
     }
   /**
-   * While it had no majority, `node` changed entities that the rest of the cluster had deleted and
-   * since forgotten. These changes are dropped. Emitted by the partition's primary.
+   * While cut off from the majority, `node` changed entities that the rest of the cluster had
+   * deleted, and whose tombstones are now gone. These changes are dropped. Emitted by the
+   * partition's primary.
    */
   | {
       readonly type: "fork.refused";
@@ -171,7 +180,10 @@ export type NodeEvent =
       readonly at: number;
       /** The sending entity, as `function/key`. */
       readonly sender: string;
-      /** The id of the refused call among its sender's sends. */
+      /**
+       * The id of the refused call, unique among the calls that the sending entity made with
+       * `ctx.send`.
+       */
       readonly id: string;
       readonly target: string;
       readonly operation: string;

@@ -23,10 +23,13 @@ import type { CopyImage } from "../../wire/replication-messages.ts";
 
 /** The format tag in the first byte of every journal entry. */
 const format = 1;
-/** The format tag in the first byte of every part of a partition image. */
+/**
+ * The format tag in the first byte of every part of a partition snapshot that spans several log
+ * records.
+ */
 const partFormat = 2;
 
-/** One log record of a partition image that is too large for a single record. */
+/** One part of a partition image (a snapshot) that is too large for a single log record. */
 export type ImagePart =
   /** The first part of a partition image: everything but its entities and its log. */
   | { readonly type: "first"; readonly head: ImageEntry }

@@ -14,7 +14,10 @@ import {
 } from "../partitions/image-pieces.ts";
 import { encodePart, type ImagePart } from "./entry-codec.ts";
 
-/** The size of one part of a partition image on disk. A larger commit makes a larger part. */
+/**
+ * The target size of the parts in which a partition image (snapshot) is written to disk. Commits
+ * are never split, so a part with a large commit can exceed this size.
+ */
 export const partBytes = 256 * 1024;
 
 export interface LogRecord {

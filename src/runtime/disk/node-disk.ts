@@ -1,6 +1,7 @@
 /**
- * The disk of a node: restores what its earlier processes wrote, and logs the changes to this
- * process's copies (rules 22–25 and 30 of `replication/README.md`).
+ * Manages a node's data on disk: restores what was written before a restart, and logs the changes
+ * to the node's partition replicas. The durability rules are 22–25 and 30 in
+ * `replication/README.md`.
  */
 import { decodeValue, encodeValue } from "../../codec/value-bytes.ts";
 import { LatticeError } from "../../model/error.ts";
@@ -21,7 +22,10 @@ import { PartPacer } from "./part-pacer.ts";
 import { PartitionJournal, type JournalHost } from "./partition-journal.ts";
 import { PartitionRecords } from "./partition-records.ts";
 
-/** How long to batch writes that no caller is waiting for. One sync costs as much as many calls. */
+/**
+ * How long to batch writes that no caller is waiting for. Batching pays because one disk sync is as
+ * expensive as handling many calls.
+ */
 const lingerMs = 20;
 /** After a disk failure, the node tries to start a new log at this interval. */
 const restartMs = 5_000;
@@ -30,10 +34,14 @@ const imagesAtOnce = 8;
 const imagePauseMs = 10;
 /** How often a starting node logs its progress in reading the disk. */
 const progressMs = 2_000;
-/** The number of recent boot ids that the disk remembers even if no copy refers to them. */
+/**
+ * How many of the node's most recent runs (lives) the disk remembers by boot id, even if no stored
+ * replica refers to them.
+ */
 const livesMin = 16;
 /**
- * The log version for each cluster format. Releases that predate a format refuse to open its log.
+ * Maps each cluster format version to the version of the disk log. A release that predates a format
+ * refuses to open a log written in it.
  */
 const logVersions = { 8: 1, 9: 2, 10: 3 };
 
@@ -51,16 +59,17 @@ export interface DiskIdentity extends Partial<FormatStages> {
 
 /** The callbacks from the disk to the running node. */
 export interface DiskEvents {
-  /** Called when everything that the partition wrote up to `mark` is on disk. */
+  /** Called when everything that the partition wrote up to the log position `mark` is on disk. */
   synced(partition: PartitionId, mark: number): void;
   /**
-   * Writes a full image of the partition, or a record that there is no copy. If that is not
-   * possible yet, the disk asks again later.
+   * Asks the node to write a full image of the partition, or a record that it holds no copy of it.
+   * If the node cannot do so yet, it is asked again later.
    */
   writeImage(partition: PartitionId): void;
   /**
-   * Claims the cluster format needed to write images in parts. Returns false until the upgrade is
-   * finished.
+   * Returns whether a partition image may be split over several log records, which is false until
+   * the cluster's upgrade is finished. If it may, this also records that the newer format is in
+   * use.
    */
   allowParts(): boolean;
   /** Called with the error when the disk fails, and with `undefined` when it recovers. */
@@ -86,11 +95,11 @@ export class NodeDisk {
   #readMs = 0;
   #syncedMark = 0;
   /**
-   * The log mark of the record with this process's id. Until it is on disk nothing counts as
-   * synced, not even restored data.
+   * The log position of the record that holds this process's id. Until that record is on disk, no
+   * data is reported as synced, not even restored data.
    */
   #firstMark = 0;
-  /** The log mark of the latest `DiskIdentity` record. */
+  /** The log position of the latest `DiskIdentity` record, which names the disk's owner. */
   #ownerMark = 0;
   /** The latest disk failure. It is cleared once a new log has replaced the failed one. */
   #failure: LatticeError | undefined;
@@ -141,8 +150,8 @@ export class NodeDisk {
   }
 
   /**
-   * The identity stored on the disk, or `undefined` for a new disk. Its `lives` are empty if the
-   * log was damaged.
+   * The identity stored on the disk, or `undefined` for a new disk. Its list of earlier runs
+   * (`lives`) is empty if the log was damaged.
    */
   get owner(): DiskIdentity | undefined {
     return this.#owner;
@@ -176,8 +185,8 @@ export class NodeDisk {
   }
 
   /**
-   * The latest watermark of the restored partitions: the cluster time, in milliseconds, before
-   * which a protected call's deadline is refused.
+   * The highest deduplication watermark of the restored partitions, in milliseconds of cluster
+   * time. A partition refuses a deduplicated call whose deadline is before its watermark.
    */
   get watermark(): number {
     let latest = 0;
@@ -196,8 +205,9 @@ export class NodeDisk {
   }
 
   /**
-   * Makes this process the disk's writer. Resolves when its id is on disk (rule 25), or when the
-   * disk turns out to be full: the process then starts with a failed disk (rule 30).
+   * Makes this process the disk's writer, and resolves when its id is on disk. If the disk is full,
+   * it also resolves, and the process starts with the disk marked as failed. See rules 25 and 30 in
+   * `replication/README.md`.
    * @throws LatticeError `failed_precondition` for other failures, and for a full disk that no
    *   earlier process has used
    */
@@ -213,8 +223,9 @@ export class NodeDisk {
   }
 
   /**
-   * Returns the earlier boot ids that this process may have to answer for: those that a restored
-   * copy lists as owners, and the most recent.
+   * Returns the boot ids of this node's earlier runs that must be remembered, because this process
+   * may have to act in their place. These are the most recent runs, and any that a restored replica
+   * lists as an owner.
    */
   livesToKeep(node: NodeId): readonly BootId[] {
     const lives = this.#owner?.lives ?? [];
@@ -416,8 +427,8 @@ export class NodeDisk {
   }
 
   /**
-   * Reports that the disk works again. This waits for the new log's first sync, because otherwise
-   * durable calls might run in vain.
+   * Reports that the disk works again. It is called only after the new log's first sync. Otherwise
+   * calls that need durability might run, only to find that their changes cannot be saved.
    */
   #recovered(): void {
     this.#failure = undefined;

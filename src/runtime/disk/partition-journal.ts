@@ -31,7 +31,7 @@ export interface JournalHost {
    * be split.
    */
   allowParts(): boolean;
-  /** Requests a notification for the journal when `mark` is on disk. */
+  /** Asks for the journal to be notified once the log is on disk up to the position `mark`. */
   ask(journal: PartitionJournal, mark: number): void;
   /** Schedules calls of the journal's `writeQueued` until its queue is empty. */
   queued(journal: PartitionJournal): void;
@@ -53,14 +53,14 @@ export class PartitionJournal implements Journal {
   /** The bytes queued for writing, used to detect a disk that cannot keep up. */
   #waitingBytes = 0;
   /**
-   * No sync is reported to the replica until the log is synced up to this mark, because earlier
-   * marks do not cover entries that were queued. It is `undefined` while the queue holds data that
-   * the log lacks.
+   * The log position that must be on disk before any sync is reported to the replica. An earlier
+   * position would miss entries that waited in the write queue. It is `undefined` while that queue
+   * still holds new data.
    */
   #barrier: number | undefined = 0;
   /**
-   * The earliest mark whose sync the replica has asked about. It is cleared once all requested
-   * marks are on disk.
+   * The earliest log position for which the replica has requested a sync notification. It is
+   * cleared once all requested positions are on disk.
    */
   firstAsked: number | undefined = undefined;
   lastAsked = 0;
@@ -83,7 +83,7 @@ export class PartitionJournal implements Journal {
     return this.#barrier === undefined;
   }
 
-  /** Whether a sync of the log up to this mark may be reported to the replica. */
+  /** Whether the replica may be told that the log is synced up to the position `mark`. */
   mayTell(mark: number): boolean {
     return this.#barrier !== undefined && this.#barrier <= mark;
   }
@@ -148,8 +148,8 @@ export class PartitionJournal implements Journal {
   }
 
   /**
-   * Whether an image of this size is written in parts. The threshold is lower while the disk is
-   * behind, as when a node joins.
+   * Whether an image of this size is written in parts. The size threshold is lower while the disk
+   * has a backlog of writes, such as when a node joins.
    */
   #needsParts(bytes: number): boolean {
     const bytesMax = this.#host.log.isBehind ? partBytes : singleRecordBytesMax;

@@ -1,8 +1,8 @@
 /**
- * Rebuilds the copies of partitions from the records of a log. The records are grouped by partition
- * and replayed one partition at a time: what a later image replaces is never decoded, and the
- * entities in use fit into the processor's cache. Most entities are not even built
- * (`replication/copy/slots.ts`).
+ * Rebuilds partition replicas from the records of a log. The records are grouped by partition and
+ * replayed one partition at a time. This way, records that a later image supersedes are never
+ * decoded, and the entities in use fit into the processor's cache. Most entities stay encoded as
+ * bytes (`replication/copy/slots.ts`).
  */
 import { ByteWriter } from "../../codec/byte-writer.ts";
 import type { ImageEntry } from "../../replication/copy/journal.ts";

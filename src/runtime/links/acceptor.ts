@@ -40,9 +40,10 @@ export interface AcceptorOptions {
   readonly hasSecret: boolean;
   local(): LocalIdentity;
   /**
-   * Returns a refusal if the peer belongs to another generation of the cluster. This is checked
-   * before its node id, because two clusters may use the same ids, and a node that is refused for
-   * its id exits.
+   * Returns a refusal if the peer belongs to another generation of the cluster, such as the
+   * original of a restored cluster. This check comes before that of the node id. Both clusters may
+   * use the same ids, so the peer could otherwise be refused as a duplicate, which would make it
+   * exit.
    */
   refuseOrigin(peer: NodeIdentity, features: readonly string[]): RefusedMessage | undefined;
   /** Decides whether a connecting node may use the node id in its hello. */

@@ -77,8 +77,8 @@ export function refuseMisfit(
 }
 
 /**
- * Returns a refusal if a node advertises an address that other hosts cannot dial. It would be
- * linked to only some members.
+ * Returns a refusal if a node advertises an address that other hosts cannot dial. If it were
+ * admitted, only some members could connect to it.
  */
 export function refuseAddress(
   peer: NodeIdentity | undefined,
@@ -96,7 +96,10 @@ export function refuseAddress(
   );
 }
 
-/** Builds the refusal message for a node whose id or boot id membership has rejected. */
+/**
+ * Builds the refusal message for a peer after the membership protocol has rejected its node id, or
+ * the id of its current run (boot id).
+ */
 export function refusalOf(
   judgement: HelloJudgement & { readonly type: "refuse" },
   local: NodeIdentity,

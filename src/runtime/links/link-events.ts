@@ -24,7 +24,10 @@ export interface LinkEvents {
   message(peer: NodeIdentity, message: Message): void;
   /** Called when the data channel to `node` has room for messages again. */
   drained(node: NodeId): void;
-  /** Called when a peer refuses this node because it remembers a higher boot id for it. */
+  /**
+   * Called when a peer refuses this node because its boot id, which must increase with every
+   * restart, is lower than one that the peer remembers.
+   */
   bootTooLow(remembered: BootId): void;
   /** Called when a second process is refused for trying to join with the id of a running node. */
   duplicateNode(refused: DuplicateNode): void;

@@ -39,8 +39,8 @@ const lingerMs = 2_000;
 /** A link that still has only one of its two channels after this long is dropped. */
 const halfLinkMs = 10_000;
 /**
- * How long after a refusal this node still counts as awaiting admission. It dials again within this
- * time.
+ * How long this node still counts as awaiting admission after a peer has refused its handshake.
+ * This covers the pause until it dials again.
  */
 const judgedMs = 2_000;
 /**
@@ -114,8 +114,8 @@ export class Links {
   }
 
   /**
-   * Whether a dialled peer has answered without admitting this node: its decision is pending, or it
-   * has just refused.
+   * Whether this node is waiting to be admitted by a peer that it dialled. The peer has either not
+   * answered the handshake yet, or has just refused it.
    */
   get isBeingJudged(): boolean {
     return this.#dialler.isGreeting || this.#options.platform.clock.now() < this.#judgedUntil;
@@ -279,8 +279,8 @@ export class Links {
   }
 
   /**
-   * Finds or creates the link to this boot of a peer. It replaces a link to an earlier boot, or one
-   * that the peer has lost.
+   * Finds or creates the link to a peer's process. An existing link is replaced if the peer has
+   * restarted, or if a new dial from the peer shows that it has lost that link.
    */
   #linkFor(peer: NodeIdentity, isDialledByPeer: boolean): PeerLink {
     const known = this.#links.get(peer.id);

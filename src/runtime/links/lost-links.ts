@@ -18,12 +18,18 @@ export class LostLinks {
     this.#byAddress.delete(address);
   }
 
-  /** Removes and returns the lost peers that are no longer dialled. */
+  /**
+   * Removes and returns the disconnected peers that are not in `wanted`, and so will not be
+   * redialled.
+   */
   takeUnwanted(wanted: ReadonlyMap<NodeId, unknown>): readonly WantedPeer[] {
     return this.#take(({ id }) => !wanted.has(id));
   }
 
-  /** Removes and returns the lost peers that are earlier boots of this node id. */
+  /**
+   * Removes and returns the disconnected peers that are earlier runs of the given node, from before
+   * it restarted.
+   */
   takeEarlierLives({ id, boot }: NodeIdentity): readonly WantedPeer[] {
     return this.#take((lost) => lost.id === id && lost.boot < boot);
   }

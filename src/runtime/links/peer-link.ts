@@ -1,11 +1,11 @@
 /**
- * All connections between this node and one boot of another: a control channel (probes, gossip) and
- * a data channel (calls, replication). The link is up while both are open; losing either ends the
- * link, because with a control channel alone, probes would succeed on a node that no call can
- * reach.
+ * All connections between this node and one process of another node: a control channel (probes,
+ * gossip) and a data channel (calls, replication). The link is up while both are open. Losing
+ * either ends the link, because with a control channel alone, probes would succeed on a node that
+ * no call can reach.
  *
- * If both nodes dialled, one of the two channels of a kind is superseded. It is still read for a
- * while, because the peer may keep using it until it hears of the other one.
+ * If both nodes dialled at once, a channel exists twice, and one duplicate is superseded. It is
+ * still read for a while, because the peer may keep using it until it hears of the other one.
  */
 import type { MessageChannel } from "../../transport/message-channel.ts";
 import type { Message, NodeIdentity } from "../../wire/messages.ts";
@@ -48,7 +48,8 @@ export class PeerLink {
   }
 
   /**
-   * Whether the link is old enough that a new dial from the peer means that the peer has lost it.
+   * Whether the link has been open for longer than any dial takes. A new dial from the peer then
+   * means that the peer has lost this link, not that both sides dialled at once.
    */
   isOld(now: number): boolean {
     return this.announced && now - this.openedAt >= oldLinkMs;

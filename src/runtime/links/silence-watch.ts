@@ -14,7 +14,10 @@ import type { Clock, Timers } from "../../platform/platform.ts";
 import { silentSuspectMs } from "../partitions/peer-book.ts";
 import type { Links } from "./links.ts";
 
-/** The interval between echo requests to a member that is suspect or considered dead. */
+/**
+ * The interval between echo requests, which test the link to a member that is suspected of having
+ * failed or is considered dead.
+ */
 const echoIntervalMs = 500;
 
 export interface SilenceWatchOptions {
@@ -22,11 +25,11 @@ export interface SilenceWatchOptions {
   readonly timers: Pick<Timers, "after">;
   readonly links: Pick<Links, "link" | "upLinks" | "send">;
   readonly members: () => Iterable<Member>;
-  /** Whether the process counts as lost, even if its link is still open. */
+  /** Whether this node treats a peer's process as failed, although the link to it is still open. */
   isLost(process: ProcessId): boolean;
   /**
-   * Called periodically while there are suspects, because their silence may now make them count as
-   * lost.
+   * Called periodically while members are suspected of having failed, to recheck whether they have
+   * now been silent long enough to be treated as failed.
    */
   suspectsWaited(): void;
 }

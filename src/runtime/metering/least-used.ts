@@ -1,7 +1,7 @@
 /**
- * The number of histogram buckets for picking the least used items in linear time, without sorting.
- * An item's bucket is the upper 16 bits of its usage as a 32-bit float. These bits sort like the
- * positive numbers they encode, with a precision of 1 %.
+ * The number of buckets in the histogram that finds the least used items in linear time, without
+ * sorting. To get an item's bucket, its usage is written as a 32-bit float, and the upper 16 bits
+ * are taken. These bits sort like the positive numbers they encode, with a precision of 1 %.
  */
 const bucketCount = 0x8000;
 

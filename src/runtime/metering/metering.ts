@@ -48,8 +48,8 @@ export class Metering {
   /** The summed counters of keys that are no longer metered individually, by function id. */
   readonly #others: Float64Array[] = [];
   /**
-   * Incremented when rows are reassigned, which invalidates the row positions that addresses have
-   * cached. A new address has generation 0.
+   * Incremented when rows of counters are reassigned, which invalidates the row position cached in
+   * each `EntityAddress`. It starts at 1 because a new address has generation 0.
    */
   #generation = 1;
 

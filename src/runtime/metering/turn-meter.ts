@@ -1,12 +1,13 @@
 /**
- * Measures the CPU time of turns. Turns run one after the other, so it is the time from the start
- * to the end of a turn, and one reading of the clock serves as the end of one turn and the start of
- * the next.
+ * Measures the CPU time of turns (runs of handlers). Turns run one after the other, so a turn's CPU
+ * time is its elapsed time, and one reading of the clock serves as the end of one turn and the
+ * start of the next.
  *
  * Reading the clock makes the processor wait for all pending memory accesses, which takes longer
- * than some turns. So turns of one frame whose operations have been quick lately are timed in small
- * groups, and share the time equally. If an operation turns out to be slow, its time is shared that
- * once; then it is timed alone until it has been quick for a while. No time is lost either way.
+ * than some turns. So turns that arrived in one network frame are timed in small groups if their
+ * operations have been quick lately, and share the time equally. If an operation turns out to be
+ * slow, its time is still spread over that one group. After that it is timed alone until it has
+ * been quick for a while. The total is exact either way.
  */
 import type { LatticeError } from "../../model/error.ts";
 import type { Clock } from "../../platform/platform.ts";
@@ -20,11 +21,14 @@ import type { TurnServices } from "../turns/turn-services.ts";
 const groupMax = 8;
 /** A turn that takes less than this counts as quick, and may share a clock reading with others. */
 const quickMs = 0.02;
-/** After this many consecutive quick runs, an operation's turns are timed in groups. */
+/**
+ * After an operation has run quickly this many times in a row, its runs are timed in groups, which
+ * saves clock readings.
+ */
 const quickRunsMin = 64;
 /**
- * A turn with a larger result ends its timing group, so that other turns are not charged for
- * sending the result.
+ * Quick calls are timed in groups and share the measured time. A result larger than this ends the
+ * group, so that other calls are not charged for sending it.
  */
 export const largeResultBytes = 16 * 1024;
 
@@ -36,7 +40,7 @@ export class TurnMeter {
   #beganAt = 0;
   /** When the last turn ended. */
   #freeAt = 0;
-  /** Whether the calls of one frame are currently running back to back. */
+  /** Whether calls that arrived in one network frame are currently running back to back. */
   #isFrame = false;
   /** The number of turns that have ended but have not been charged their time yet. */
   #groupSize = 0;
@@ -100,7 +104,10 @@ export class TurnMeter {
     this.#isFrame = true;
   }
 
-  /** Charges the current group of turns its time, before other work runs. */
+  /**
+   * Divides the elapsed time among the turns that are being timed together. Call it before other
+   * work runs, so that they are not charged for that work.
+   */
   endGroup(): void {
     if (this.#groupSize > 0) this.#charge(this.#clock.now());
   }

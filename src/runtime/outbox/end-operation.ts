@@ -6,8 +6,10 @@ import { draftOperation, type TurnOperation } from "../operations.ts";
 import type { TurnServices } from "../turns/turn-services.ts";
 
 /**
- * The name of the operation that lets an entity forget settled calls. Its input is a list of
- * `[caller, below, until]`. It is safe to repeat at any time, so it needs no deduplication.
+ * The name of the operation that lets an entity drop finished calls from its dedupe table. Its
+ * input is a list of `[caller, below, until]`: the caller's calls with numbers less than `below`
+ * will not be retried after the time `until`. The operation is idempotent, so it needs no
+ * deduplication itself.
  */
 export const endOperation = "(end)";
 

@@ -1,6 +1,7 @@
 /**
- * The caller id of a call from an outbox: the sending entity and the writer that numbers its sends,
- * in one string (`@k3f…:cart/alice`).
+ * Builds and parses the caller id of a call from an outbox, such as `@k3f…:cart/alice`. It combines
+ * the id of the writer that numbered the call (usually one term of a primary) with the name of the
+ * sending entity.
  */
 import type { EntityName, WriterId } from "../../model/ids.ts";
 import type { SendId } from "../../state/envelope/send.ts";
@@ -8,8 +9,8 @@ import type { SendId } from "../../state/envelope/send.ts";
 const mark = "@";
 
 /**
- * Caches the caller-id prefix of each recent writer. A node has one writer for each partition that
- * it leads.
+ * Caches the caller-id prefix for each recent writer id. A writer id identifies a source of
+ * commits, and a node has one for each partition that it leads.
  */
 const prefixes = new Map<WriterId, string>();
 const prefixesMax = 4_096;

@@ -36,9 +36,9 @@ export interface OutboxPort {
     done: (end: DeliveryEnd) => void,
   ): void;
   /**
-   * Commits on the sending entity that the outbox calls in `over` have finished. `refused` lists
-   * those that must be kept for inspection. `done` gets the number of copies that hold the commit,
-   * or `undefined` if it is not known to have succeeded.
+   * Commits the removal of the finished calls in `over` from the sender's outbox. `refused` lists
+   * those that their targets refused, which are kept for inspection. `done` gets the number of
+   * replicas that hold the commit, or `undefined` if it is not known to have succeeded.
    */
   confirm(
     sender: SendingEntity,
@@ -47,8 +47,9 @@ export interface OutboxPort {
     done: (copies: number | undefined) => void,
   ): void;
   /**
-   * Called when the removal of these calls from the outbox is committed on `copies` copies, and
-   * none was redelivered in the meantime.
+   * Called once the finished calls in `over` have been removed from the outbox, unless they may
+   * have been redelivered in the meantime. `copies` is the number of replicas that hold the
+   * removal.
    */
   settled(sender: SendingEntity, over: readonly OutboxEntry[], copies: number): void;
   /** Reports that a target has permanently refused a sent call (the event `outbox.failed`). */
@@ -319,11 +320,14 @@ interface Lane {
   readonly sender: Sender;
   readonly target: EntityName;
   readonly waiting: Sent[];
-  /** The number of attempts made to deliver the lane's first call. */
+  /** The number of attempts made to deliver the first call in this queue. */
   attempt: number;
 }
 
-/** Returns a lane's next call, skipping calls that have since been removed from the outbox. */
+/**
+ * Returns the next call in a lane (the queue from one sender to one target), skipping calls that
+ * have been removed from the outbox.
+ */
 function nextWaiting(lane: Lane): Sent | undefined {
   for (;;) {
     const sent = lane.waiting[0];

@@ -37,13 +37,13 @@ import type { NodeCaller } from "../calls/node-caller.ts";
 import { SettledSends } from "./settled-sends.ts";
 
 /**
- * The waiting time that one delivery attempt gets on top of its target's `deadlineMs`. Attempts are
- * repeated indefinitely.
+ * The timeout of one delivery attempt is the target function's `deadlineMs` plus this allowance for
+ * waiting. Attempts are repeated indefinitely.
  */
 const deliveryWaitMs = 10_000;
 /**
- * Delivery attempts must end within this time of the commit that sent the call. Later attempts
- * first extend the partition's delivery deadline.
+ * How long after its commit an outbox call may be delivered. To deliver it later, the sender's
+ * partition must first commit an extended delivery deadline.
  */
 const deliveryWindowMs = 60_000;
 
@@ -245,8 +245,9 @@ export class OutboxDriver {
   }
 
   /**
-   * Waits until the sender's commit is on disk. If a send's effect survived a crash and its cause
-   * did not, the sender's caller would retry and send it twice (rule 31).
+   * Delays a delivery until the commit that sent the call is on disk. Otherwise a crash could lose
+   * that commit but keep the call's effect. The sending handler would then be retried, and send the
+   * call again (rule 31 of `replication/README.md`).
    */
   #whenDurable(
     replica: Replica<Entity>,
@@ -298,8 +299,9 @@ export class OutboxDriver {
   }
 
   /**
-   * Queues notices to the targets of settled sends. Once a majority has removed a send and all its
-   * attempts have ended, it cannot arrive again.
+   * Queues notices that tell the targets of finished outbox calls when they can stop deduplicating
+   * them. A call cannot arrive again once a majority has removed it from the outbox and all its
+   * attempts have ended.
    */
   #noteSettled(sender: SendingEntity, over: readonly OutboxEntry[], copies: number): void {
     const replica = this.#options.partitions.replica(sender.partition);
@@ -335,7 +337,8 @@ function safeguardsOf(
 }
 
 /**
- * Returns the call number below which the committed outbox has no more calls of the entry's writer.
+ * Returns a call number such that all lower-numbered calls with the same `writer` id have been
+ * removed from the committed outbox.
  */
 function settledBelow({ writer, number }: OutboxEntry, committed: Entity | undefined): number {
   const oldest = committed?.outbox.entries.find((entry) => entry.writer === writer);
@@ -343,9 +346,10 @@ function settledBelow({ writer, number }: OutboxEntry, committed: Entity | undef
 }
 
 /**
- * Returns the reason why an outbox entry must not be delivered now, if any. Without a majority, or
- * while a predecessor's log is uncommitted, the call may already have been delivered and forgotten
- * by its target.
+ * Returns the reason why an outbox entry must not be delivered now, if any. For example, an
+ * inherited entry must wait until this node has a majority and has committed the previous primary's
+ * log. Until then the entry may be stale: its target may have run and forgotten the call, and would
+ * run it again.
  */
 function obstacleTo(
   sender: EntityName,

@@ -1,10 +1,11 @@
 /**
- * Notifies targets of settled sends. Until then a target remembers the last call of each sender,
- * because a later primary of the sender may repeat it at any time. A send is settled when a
- * majority holds the sender's outbox without it, and its last attempt has ended.
+ * Tells the targets of outbox calls which calls are settled, so that they can stop deduplicating
+ * them. A call is settled when a majority has removed it from the sender's outbox, and its last
+ * attempt has ended. Until notified, a target remembers the last call of each sender, because a
+ * later primary of the sender may repeat it at any time.
  *
  * One commit per notice would cost as much as the call itself, so notices are batched by target. A
- * batch is sent only once: if that fails, the target forgets the calls by their age.
+ * batch is sent only once. If that fails, the target forgets the calls when they are old enough.
  */
 import { WorkQueue } from "../scheduler/work-queue.ts";
 import { endInput, endOperation, type EndedCalls } from "./end-operation.ts";
@@ -12,7 +13,10 @@ import type { EntityName } from "../../model/ids.ts";
 import type { Logger, Timers } from "../../platform/platform.ts";
 import type { NodeCaller } from "../calls/node-caller.ts";
 
-/** A target is notified as soon as this many of its senders have settled sends. */
+/**
+ * The batch size for notices that tell a target entity which calls it can stop deduplicating. A
+ * batch is sent as soon as it covers this many senders.
+ */
 const settledMin = 256;
 /** An incomplete batch of notices is sent after one to two times this delay. */
 const patienceMs = 10_000;
@@ -26,7 +30,8 @@ export interface SettledSendsOptions {
   readonly timers: Pick<Timers, "after">;
   readonly logger: Logger;
   /**
-   * The number of senders with settled sends at which a target is notified immediately.
+   * The number of senders whose notices of finished calls make a full batch, which is sent to its
+   * target immediately.
    * @default settledMin
    */
   readonly atOnce?: number | undefined;
@@ -62,7 +67,10 @@ export class SettledSends {
     return maps.flatMap((map) => [...map.values()]).reduce((sum, { size }) => sum + size, 0);
   }
 
-  /** Records that a sender's calls to `target` are settled, for the next batch of notices. */
+  /**
+   * Queues a notice that tells `target` which of a sender's calls are finished, so that it can stop
+   * deduplicating them. Notices are sent in batches.
+   */
   note(target: EntityName, ended: EndedCalls): void {
     const known = this.#waiting.get(target) ?? this.#patient.get(target);
     const senders: Senders = known ?? new Map<string, Ended>();

@@ -1,8 +1,8 @@
 /**
- * Anti-entropy: at intervals every primary compares digests with its followers, which replaces
- * copies that differ, and copies that hear from no primary ask who leads. A round over all
- * partitions is cut into slices, because a digest costs a pass over the entities and must not block
- * the event loop.
+ * Anti-entropy: every primary periodically compares digests with its followers, and replaces copies
+ * that differ. Replicas that hear from no primary ask who leads. A round over all partitions is
+ * split into slices, because a digest costs a pass over the entities and must not block the event
+ * loop.
  */
 import { LatticeError } from "../../model/error.ts";
 import type { PartitionId } from "../../model/ids.ts";

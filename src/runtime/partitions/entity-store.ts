@@ -1,7 +1,7 @@
 /**
- * The store that turns run on: reads the newest state of an entity from its replica and appends
- * commits to its stream. The replica decides whether calls can be served, and when an answer may be
- * sent.
+ * The store that running handlers and queries use. It reads an entity's newest state from the
+ * partition's replica, and appends commits to the replication stream. The replica decides whether
+ * calls can be served, and when an answer may be sent.
  */
 import type { Acks } from "../../model/acks.ts";
 import { LatticeError } from "../../model/error.ts";

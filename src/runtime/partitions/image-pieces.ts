@@ -26,7 +26,10 @@ const imagePiecesMax = 65_536;
 /** The estimated encoding overhead of one entity or commit. */
 const itemBytes = 32;
 
-/** The first protocol version in which one entity may be split across pieces. */
+/**
+ * The first protocol version in which one entity may be split across several messages of a
+ * partition snapshot.
+ */
 export const cutEntitiesSince = 8;
 
 /** Whether a message carries the image of a partition. */

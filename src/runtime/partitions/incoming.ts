@@ -1,10 +1,12 @@
 /**
- * The messages from replicas of other processes. Nearly all are the two steps of the steady state
- * (`replication/steady.ts`): a batch of deltas, which gets one receipt (`receipts.ts`), and the
- * receipt for a batch of this process. Everything else goes to its replica one by one.
+ * Handles the messages from replicas of other processes. Nearly all belong to steady-state
+ * replication (`replication/steady.ts`): either a batch of deltas, which is acknowledged with one
+ * receipt (`receipts.ts`), or the receipt for a batch that this process sent. Other messages go to
+ * their replicas one by one.
  *
- * Each entry concerns another partition and entity, so most of its time would be spent waiting for
- * memory. Entries are therefore prefetched in groups, as calls are (`calls/prefetch.ts`).
+ * Each entry of a batch concerns a different partition and entity, so CPU cache misses would
+ * dominate its cost. Entries are therefore prefetched in groups, as calls are
+ * (`calls/prefetch.ts`).
  */
 import type { PartitionId, ProcessId } from "../../model/ids.ts";
 import type { HybridTime } from "../../model/time.ts";
@@ -77,7 +79,7 @@ export class Incoming {
     if (latest > 0) this.#options.stamped(from, latest);
   }
 
-  /** Discards the unfinished images from a process whose link has broken. */
+  /** Discards the partly received partition snapshots from a process whose link has broken. */
   drop(process: ProcessId): void {
     this.#images.drop(process);
   }

@@ -7,10 +7,10 @@
  *       │                     expired make room       refused as well
  *       └────────── 65 % ───────┴────────────────────────┘
  *
- * Used memory includes garbage. V8 collects it at the latest when half of what was free after the
- * last full collection is used up. So a node with 85 % in use needs at least 70 %, and one that
- * falls below 65 % needs no more than that. Between the two the level does not fall, so it does not
- * flap with each collection.
+ * Used memory includes garbage. V8 collects it, at the latest, once half of the memory left free by
+ * the last full collection is used up. So a node with 85 % in use has at least 70 % of live data,
+ * while one below 65 % has less than 65 %. Between these thresholds the level does not fall, so it
+ * does not flap with each collection.
  */
 import type { NodeId, PartitionId } from "../../model/ids.ts";
 import type { MemoryGauge } from "../../platform/platform.ts";
@@ -21,8 +21,8 @@ export const tightShare = 0.8;
 export const fullShare = 0.85;
 export const ampleShare = 0.65;
 /**
- * The fraction of memory in use at which even caches accept no new keys, because evicted keys do
- * not free their memory immediately.
+ * The fraction of memory in use at which even caches refuse new keys. A cache normally makes room
+ * by evicting other keys, but their memory is not freed immediately.
  */
 const brimShare = 0.9;
 /** If the fraction of memory in use falls by this much, a garbage collection is assumed. */

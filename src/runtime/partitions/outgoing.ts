@@ -1,14 +1,14 @@
 /**
- * The messages from replicas of this process to others. Those of one turn of the event loop are
- * sent together, in messages of bounded size, and only as fast as the receiver reads: a joining
- * node is sent all its partitions at once, and writing them all into its connection would make that
- * break for reading too slowly.
+ * Sends the messages from this process's replicas to other processes. Messages from one turn of the
+ * event loop go out together, in batches of bounded size, and only as fast as the receiver reads.
+ * Otherwise a joining node, which is sent all its partitions at once, would be disconnected for
+ * reading too slowly.
  *
- * The order is kept within each partition. Across partitions small messages overtake large ones;
- * otherwise commits of all partitions would queue behind the snapshots of a few, and miss their
- * majority. Images are sent in pieces (`image-pieces.ts`); a newer one replaces whatever of its
- * partition has not been sent yet. If a link breaks, what waits for it is dropped: replicas send it
- * again, or something newer, when the link is back.
+ * The order is kept within each partition. Across partitions, small messages overtake large ones;
+ * otherwise commits of all partitions would queue behind the snapshots of a few, and not reach a
+ * majority in time. Snapshots are sent in pieces (`image-pieces.ts`), and a newer one replaces its
+ * partition's unsent data. If a link breaks, its queue is dropped. When it is back, replicas resend
+ * those messages, or newer ones.
  */
 import { deltaBytesOf } from "../../wire/transaction.ts";
 import type { LatticeError } from "../../model/error.ts";

@@ -1,6 +1,6 @@
 /**
- * Turns parsed state that has not been used for a while back into bytes, because it takes several
- * times their memory. Entities without parsed state cost nothing here.
+ * Turns parsed entity state back into bytes once it has been unused for a while, because the parsed
+ * form takes several times as much memory. Entities without parsed state cost nothing here.
  */
 import type { Timers } from "../../platform/platform.ts";
 import type { Entity, Parsed } from "../../state/entity.ts";

@@ -64,7 +64,7 @@ export interface PartitionsOptions {
   readonly isTight: (partition: PartitionId) => boolean;
   /**
    * Whether the partition may be handed over to a new primary now. If not, `Partitions.look` is
-   * called once it may.
+   * called to retry the handover once it is allowed.
    */
   readonly mayHandOver: (partition: PartitionId) => boolean;
   /** Returns the recovery state that delays elections and copies after all nodes have restarted. */
@@ -89,8 +89,8 @@ const failedActPauseMs = 1_000;
 const recoveryPollMs = 100;
 const noNodes: readonly NodeId[] = Object.freeze([]);
 /**
- * The empty list of changed entities that followers report. Only a primary passes entities to
- * features.
+ * The empty list that a follower reports in place of the names of changed entities. The names are
+ * needed only on the primary, which passes those entities to the features' hooks.
  */
 const noNames: readonly EntityName[] = Object.freeze([]);
 
@@ -175,7 +175,10 @@ export class Partitions implements Serving {
     this.#rounds.start();
   }
 
-  /** Creates replicas from the copies that were read from the disk (rule 24). */
+  /**
+   * Creates replicas from the partition copies that were read from disk at startup (rule 24 of
+   * `replication/README.md`).
+   */
   restore(): void {
     const { disk, partitionCount } = this.#options;
     for (const [partition, restored] of disk?.restored ?? []) {
@@ -290,8 +293,9 @@ export class Partitions implements Serving {
   }
 
   /**
-   * Returns an entity as watchers may see it: its committed state, or its forked state while the
-   * partition is served without a majority.
+   * Returns an entity as watchers may see it. This is normally its committed state. While the
+   * partition is served without a majority (`degraded`), it includes the local changes that are
+   * still to be merged.
    */
   visible(
     partition: PartitionId,
@@ -398,8 +402,8 @@ export class Partitions implements Serving {
   }
 
   /**
-   * Confirms with the other owners that this process still leads the partition, then notifies
-   * `token`. The process must have a replica of the partition.
+   * Confirms with the other owners that this process still leads the partition, then passes the
+   * outcome to `token.confirmed`. The process must have a replica of the partition.
    */
   confirmTerm(partition: PartitionId, acks: Acks, token: Confirmed): void {
     const now = this.#now();

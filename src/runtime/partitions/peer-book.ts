@@ -1,9 +1,11 @@
 /**
- * What this process knows of others: who is linked, who is held suspect or dead, who is proven
- * dead. Shared by all partitions: links and membership write it, replicas read it.
+ * What this process knows about its peers: which are connected, which are suspected or believed to
+ * be dead, and which are proven dead. All partitions share this record: links and membership write
+ * it, and replicas read it.
  *
- * Two rules of the protocol live here because they are facts about links and not about one
- * partition: when a primary counts as lost (rule 6) and when a process is proven dead (rule 8).
+ * Two rules of `replication/README.md` are implemented here, because they concern links rather than
+ * one partition: when a primary counts as lost (rule 6), and when a process is proven dead (rule
+ * 8).
  */
 import type { LinkEvidence } from "../../membership/detection/hard-evidence.ts";
 import { bootOf, nodeOf, type BootId, type NodeId, type ProcessId } from "../../model/ids.ts";
@@ -14,12 +16,15 @@ import type { DiskMessage, DiskState } from "../../wire/messages.ts";
 /** A process whose link broke counts as lost once the redial has gone unanswered for this long. */
 export const unansweredRedialMs = 250;
 /**
- * A suspect member counts as lost once its data channel has been silent for this long, despite echo
- * requests.
+ * A member that the failure detector suspects counts as lost once its data channel has been silent
+ * for this long, despite echo requests.
  */
 export const silentSuspectMs = 2_000;
 
-/** The number of boots per node whose disk state is remembered. */
+/**
+ * A peer's disk state is remembered for this many of its most recent runs. Each restart begins a
+ * new run.
+ */
 const livesRemembered = 16;
 
 /** The size limit of the cache of parsed process ids. */
@@ -55,11 +60,11 @@ interface PeerRecord {
   status: MemberStatus;
   leaving: boolean;
   /**
-   * The peer's earlier boots whose disk data its current process has inherited; `undefined` until
-   * it reports them.
+   * The boot ids of the peer's earlier processes, whose disk data its current process has
+   * inherited; `undefined` until it reports them.
    */
   lives: readonly BootId[] | undefined;
-  /** The disk state that each boot of the node has reported. */
+  /** The disk state that each run of the peer node has reported, by boot id. */
   readonly disks: Map<BootId, DiskState>;
   /**
    * The boot id up to which an operator has declared the node's processes permanently gone, or 0 if
@@ -91,7 +96,7 @@ export class PeerBook implements Peers {
     this.#dataHeardAt = dataHeardAt;
   }
 
-  /** Records a new link. Returns whether this boot of the node is linked for the first time. */
+  /** Records a new link to a peer process. Returns true if it is the first link to that process. */
   linkUp(process: ProcessId): boolean {
     const record = this.#record(nodeOf(process));
     const isNew = bootOf(process) > record.newestBoot;
@@ -236,8 +241,8 @@ export class PeerBook implements Peers {
   }
 
   /**
-   * Whether a node is linked and has reported its disk. Its messages about partitions follow
-   * immediately.
+   * Whether a node is connected and has reported its disk state. If so, its messages about
+   * partitions have arrived or are about to, since it sends them right after that report.
    */
   hasSpoken(node: NodeId): boolean {
     const record = this.#records.get(node);

@@ -1,9 +1,9 @@
 /**
- * Lets handlers finish before their partition is handed over: on the next primary they would run
- * again.
+ * Lets handlers finish before their partition is handed over, because they would otherwise run
+ * again on the next primary.
  *
- * A handover waits for a moment in which none runs. Where slow handlers overlap, that moment may
- * never come, so the partition _closes_: a call that would outlast the running ones is asked to
+ * A handover waits for a moment in which no handler runs. If slow handlers overlap, that moment may
+ * never come, so the partition _closes_: a new call that would outlast the running ones is asked to
  * retry, and then finds the next primary. All other calls run as usual.
  */
 import type { Moves } from "../turns/ports.ts";
@@ -18,7 +18,8 @@ const patienceMs = 10_000;
 /** The longest retry delay for a call that is refused because of a pending handover. */
 const retryMsMax = 250;
 /**
- * The time that a call must have left, beyond its handler's usual duration, to be asked to retry.
+ * Before a handover, a slow call is asked to retry on the next primary only if it can afford to.
+ * Its remaining time must exceed its handler's estimated duration by this margin.
  */
 const marginMs = 2_000;
 /** The factor by which the estimate of a handler's longest run shrinks with each shorter run. */

@@ -1,9 +1,9 @@
 /**
- * Paces the snapshots that this node sends to processes that join owner sets: a limited number is
- * in flight to each process, and the next is sent when one is answered. Encoding hundreds of
- * snapshots at once would block this node, and reading them the other one.
+ * Paces the snapshots that this node sends to future owners of partitions. A limited number are in
+ * flight to each process, and the next is sent when one is answered. Encoding hundreds of snapshots
+ * at once would block this node, and decoding them would block the receiver.
  *
- *   mayInvite? ──yes──▶ sent ──▶ answered ──▶ look again at one that had to wait
+ *   mayInvite? ──yes──▶ sent ──▶ answered ──▶ retry a partition that had to wait
  *       └──no──▶ waits ◀───────────────────────────────┘
  */
 import type { PartitionId, ProcessId } from "../../model/ids.ts";
@@ -91,8 +91,8 @@ export class SnapshotFlow {
   }
 
   /**
-   * Whether the partition's snapshot is unanswered while the process is still making progress on
-   * others.
+   * Whether the partition's snapshot is unanswered, but process `to` has recently answered others.
+   * The snapshot is then probably waiting its turn rather than lost.
    */
   isMoving(to: ProcessId, partition: PartitionId): boolean {
     const flow = this.#flows.get(to);

@@ -8,8 +8,8 @@ import { PacedScan, type Pace } from "../scheduler/paced-scan.ts";
 
 const pace: Pace = { sliceSize: 16, pauseMs: 4 };
 /**
- * The pace for partitions with waiting calls. Its slices are small, so that the first calls need
- * not wait for the last.
+ * The pace at which partitions with waiting calls are updated after a cluster change. Only a few
+ * are updated between pauses, so that their calls can run before the remaining partitions are done.
  */
 const awaitedPace: Pace = { sliceSize: 4, pauseMs: 1, firstPauseMs: 0 };
 

@@ -1,12 +1,15 @@
-/** Wraps a state change made by the runtime itself as an operation that a turn can run. */
+/**
+ * Wraps a state change made by the runtime itself as an operation, so that it runs on an entity
+ * like a user's handler.
+ */
 import type { Draft } from "../../state/draft.ts";
 import type { RegisteredFunction, RegisteredOperation, Registry } from "./registry.ts";
 import type { Turn } from "../turns/turn.ts";
 import { UserCode } from "./user-code.ts";
 
 /**
- * Wraps an internal change as an operation that a turn can run, even if this node lacks the
- * entity's function.
+ * Wraps an internal state change as an operation that runs on an entity like a handler. This works
+ * even if this node lacks the entity's function.
  */
 export function internalOperation(
   registry: Registry,

@@ -1,7 +1,7 @@
 /**
- * The functions that other nodes report. During a deploy they run different code. Calling a
- * function that only they have is not the caller's mistake, and works once all nodes run the same
- * version.
+ * Tracks the functions that other nodes report, since nodes run different code during a deploy.
+ * Calling a function that only other nodes have is not the caller's mistake, and works once all
+ * nodes run the same version.
  */
 import type { NodeId } from "../../model/ids.ts";
 import type { FunctionOfNode } from "./function-listing.ts";

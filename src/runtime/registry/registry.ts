@@ -39,16 +39,16 @@ export class Registry {
   readonly userCode = new UserCode();
   #functions: ReadonlyMap<string, RegisteredFunction>;
   /**
-   * The names of all operations that any function hides from clients. Most calls pass the check
-   * with one lookup in this set.
+   * The names of all operations that any function hides from clients. For most calls, one lookup in
+   * this set shows that the operation is not hidden.
    */
   #hidden: ReadonlySet<string>;
   readonly #showsStates: boolean;
   /** The functions that other nodes have reported. */
   readonly #others = new OtherFunctions();
   /**
-   * The name of each definition. Replaced definitions keep theirs, because running turns still
-   * refer to them.
+   * The name of each function definition. Replaced definitions keep their names, because running
+   * handlers still refer to them.
    */
   readonly #names = new WeakMap<AnyFunction, string>();
 
@@ -122,8 +122,9 @@ export class Registry {
   }
 
   /**
-   * Returns a function's `whenSplit` setting, or "serve" if this node lacks the function. That is
-   * safe, because its owners offer degraded service only if the setting allows it.
+   * Returns a function's `whenSplit` setting: whether to serve or refuse calls without a majority.
+   * If this node lacks the function, it returns "serve". That default is safe, because the
+   * partition's owners still enforce the real setting.
    */
   whenSplitOf(functionName: string): WhenSplit {
     return this.#functions.get(functionName)?.settings.whenSplit ?? "serve";
@@ -318,7 +319,10 @@ export interface RegisteredFunction {
    * this node lacks.
    */
   readonly definition: Partial<AnyFunction> & Connections;
-  /** Runs the definition's callbacks under the quarantine's watchdog, on behalf of features. */
+  /**
+   * Lets features run the definition's callbacks under the watchdog, which quarantines code that
+   * hangs or crashes the process.
+   */
   readonly userCode: UserCode;
   readonly handlers: readonly string[];
   readonly queries: readonly string[];
@@ -332,8 +336,8 @@ export interface RegisteredOperation {
   readonly name: string;
   readonly isQuery: boolean;
   /**
-   * Whether the operation is built in rather than user code. If so, `run` receives the draft and
-   * the turn.
+   * Whether the operation is built in rather than user code. If so, `run` receives the entity's
+   * mutable `Draft` and the `Turn` that represents the running call.
    */
   readonly isInternal: boolean;
   /** Whether clients can call the operation. False if it is built in or marked with `internal`. */
@@ -346,7 +350,7 @@ export interface RegisteredOperation {
   readonly schema: StandardSchema | undefined;
   /**
    * The number of consecutive quick runs of this operation. After enough of them, `TurnMeter` times
-   * its turns in groups.
+   * several runs together, to save clock readings.
    */
   quickRuns: number;
 }

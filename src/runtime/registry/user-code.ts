@@ -1,6 +1,7 @@
 /**
- * Runs user code other than handlers and queries, such as a task or an `index`, under the watchdog.
- * The quarantine plugs in here; without it, the code simply runs.
+ * Runs user code other than handlers and queries, such as a task or an `index`. The quarantine
+ * feature plugs its watchdog in here, to detect code that hangs or crashes the process. Without
+ * that feature, the code simply runs.
  */
 import type { LatticeError } from "../../model/error.ts";
 
@@ -14,8 +15,8 @@ export interface CodeSite {
    */
   readonly operation: `[${string}]`;
   /**
-   * Tracks when asynchronous code ends. Callbacks that it leaves behind are not blamed on it after
-   * that.
+   * Tracks whether asynchronous user code has finished. After that, the watchdog no longer blames
+   * it for a hang or crash in a callback that it left behind.
    */
   readonly lifetime?: { readonly isOver: boolean };
 }

@@ -28,8 +28,8 @@ export function newJob(run: () => void): Job {
 }
 
 /**
- * The longest time that the scheduler sleeps. The cluster's clock may drift by a thousandth of this
- * in the meantime.
+ * The longest time that the scheduler sleeps before it checks the cluster time again. This bounds
+ * the error from clock drift, which can be a thousandth of the time slept.
  */
 const sleepMsMax = 60_000;
 /**

@@ -42,7 +42,8 @@ export class WorkQueue<T> {
   }
 
   /**
-   * Starts queued items, up to the concurrency limit. A nested call leaves that to the outer one.
+   * Starts queued items, up to the concurrency limit. A reentrant call does nothing, because the
+   * outer call will start them.
    */
   run(): void {
     if (this.#isRunning) return;

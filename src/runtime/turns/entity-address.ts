@@ -14,7 +14,10 @@ export class EntityAddress {
   readonly partition: PartitionId;
   /** The entity as the store last opened it, cached to save a lookup. */
   opened: ServedEntity | undefined = undefined;
-  /** The generation of the metering table in which `meterPlace` is valid, or 0 for none. */
+  /**
+   * The generation of the usage counter table when this entity's row offset was cached in
+   * `meterPlace`, or 0 if it never was. The offset is valid only in that generation.
+   */
   meterGeneration = 0;
   meterPlace = 0;
 
@@ -40,7 +43,9 @@ export interface OpenEntity {
    */
   readonly usedUp: number;
   readonly degraded: boolean;
-  /** Protected calls whose deadline is before this cluster time, in milliseconds, are refused. */
+  /**
+   * Deduplicated calls are refused if their deadline is before this cluster time, in milliseconds.
+   */
   readonly watermark: number;
   /** The number of owners that hold this state. It is set only on a follower's read-only copy. */
   readonly heldBy?: number;

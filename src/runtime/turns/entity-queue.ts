@@ -15,7 +15,8 @@ export class EntityQueue {
   running: Turn | undefined = undefined;
   readonly #all = new Line();
   /**
-   * The waiting nested turns. Each may wait only behind younger ones, so the first is the youngest.
+   * The queued turns that were called from other handlers. To prevent deadlock, such a turn may
+   * wait only behind younger call chains, so the first in line is the youngest.
    */
   readonly #nested = new Line();
 
@@ -67,8 +68,9 @@ export class EntityQueue {
   }
 
   /**
-   * Removes and returns the waiting nested turns that are younger than `asking`, the running turn.
-   * Now that it has made a nested call, they must be refused to prevent deadlock.
+   * Removes and returns the queued nested calls whose call chains are younger than that of
+   * `asking`, the running turn. `asking` now waits for another entity, so they must be refused to
+   * prevent deadlock (wait–die).
    */
   takeYounger(asking: Turn): readonly Turn[] {
     let younger: Turn[] | undefined;
@@ -125,5 +127,8 @@ class Line {
 }
 
 const nobody: readonly Turn[] = [];
-/** The number of gaps that a line of turns may always have without being compacted. */
+/**
+ * Removed turns leave gaps in their queue. Up to this many gaps never cause the queue to be
+ * compacted.
+ */
 const unusedMax = 64;

@@ -102,9 +102,9 @@ export interface Moves {
   /** Records that a call has ended. Does nothing unless `began` was called for it. */
   ended(partition: PartitionId, call: object): void;
   /**
-   * How long a call should wait before retrying so that it does not delay a move, or 0 if it may
-   * begin.
-   * @param deadlineAt the call's deadline; a call that cannot wait may begin
+   * Returns how long a call should wait before retrying, so that it does not delay its partition's
+   * move to another node. Returns 0 if it may begin now.
+   * @param deadlineAt the call's deadline; if it leaves no time to wait, the call may begin now
    */
   retryAfterMs(partition: PartitionId, handler: object, deadlineAt: number): number;
 }
@@ -165,8 +165,8 @@ export type TurnOutcome =
     }
   | { readonly type: "failed"; readonly error: LatticeError }
   /**
-   * The call did not run, because only degraded service is available. The caller may agree to that
-   * and resend it.
+   * The call did not run, because no majority of the owners is reachable. The caller may resend it
+   * with permission to run without one (degraded service).
    */
   | { readonly type: "degraded_offered" }
   /**

@@ -5,8 +5,8 @@ import { outboxSender } from "../outbox/outbox-caller.ts";
 /** How long after its deadline a call with an idempotency key may still be repeated. */
 export const idempotencyKeyMs = 10 * 60 * 1_000;
 /**
- * How long after its deadline a target remembers a sent call if the sender never reports it as
- * settled, for example because the sender's node died.
+ * How long past its deadline an outbox call is remembered for deduplication if its sender never
+ * confirms that retries have ended, for example because the sender's node died.
  */
 export const untoldSendMs = 24 * 60 * 60 * 1_000;
 
@@ -19,15 +19,16 @@ export function comesUntil({ caller, number, path, endsAt, outbox }: CallMetadat
 }
 
 /**
- * How far ahead a client's deadline may be, since the call must be remembered until then. A client
- * that states a later one is sent the cluster's time.
+ * How far in the future the deadline of a client's call may be. It is limited because the call must
+ * be remembered for deduplication until then. A call with a later deadline is refused, and the
+ * refusal tells the client the cluster's time.
  */
 export const endsAheadMsMax = 60 * 60 * 1_000;
 
 /**
  * Returns the cluster time until which a call's failure is remembered. The record only has to stop
- * attempts already in flight: a webhook's idempotency key lasts for days, and its provider's later
- * retries must run.
+ * attempts already in flight, so it may expire before the call's idempotency key does. Otherwise a
+ * failed webhook, whose key lasts for days, would not run when its provider retries it.
  */
 export function failsUntil(metadata: CallMetadata, now: number): number {
   const until = comesUntil(metadata);

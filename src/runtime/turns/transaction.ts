@@ -48,8 +48,9 @@ export class Transactions {
 
   /**
    * Adds an entity to the transaction of a running turn.
-   * @returns the stand-in that has the entity's draft
-   * @throws LatticeError `aborted` if the entity is locked, or the error that a call to it would get
+   * @returns a placeholder turn that holds the entity's uncommitted changes
+   * @throws LatticeError `aborted` if the entity is locked, or the error that a call to it would
+   *   get
    */
   join(turn: Turn, address: EntityAddress): Turn {
     if (this.#turns.holderOf(turn.name) === turn) throw awaitsWhileJoined(turn);
@@ -65,7 +66,10 @@ export class Transactions {
     return standIn;
   }
 
-  /** Fails a transaction whose handler returned a promise: other turns could change its entities meanwhile. */
+  /**
+   * Fails a transaction whose handler returned a promise. Transactions take no locks, so other
+   * turns could change their entities while the promise is pending.
+   */
   refusePromise(turn: Turn, result: PromiseLike<unknown>): never {
     Promise.resolve(result).catch(() => undefined);
     throw turn.refuse(awaitsWhileJoined(turn));
@@ -75,7 +79,10 @@ export class Transactions {
     for (const standIn of turn.joined!) checkUnsaved(standIn, this.#services);
   }
 
-  /** Finishes the drafts of a turn's stand-ins, and adds their commits to the turn's own. */
+  /**
+   * Builds the commits of the other entities in a turn's transaction, and combines them with the
+   * turn's `own` commit.
+   */
   finish(turn: Turn, own: StateCommit | undefined): Change | undefined {
     const others = turn.joined!.flatMap((standIn) => {
       for (const beforeCommit of this.#hooks.beforeCommit) beforeCommit(standIn, noBytes);
@@ -111,7 +118,10 @@ export class Transactions {
     return this.#turns.turnOf(request, operation);
   }
 
-  /** Gives a stand-in its draft, after the checks that any turn of its entity must pass. */
+  /**
+   * Starts `standIn`, the placeholder turn of an entity that joins a transaction. Runs the checks
+   * that any turn must pass, then creates the draft that collects the entity's changes.
+   */
   #begin(standIn: Turn): void {
     const { store, platform } = this.#services;
     const now = platform.clock.now();

@@ -31,8 +31,8 @@ export function failed(error: LatticeError): TurnOutcome {
 }
 
 /**
- * Adds the call's id to a failed outcome, and says if the turn's nested calls may have taken
- * effect.
+ * Adds the call's id to the error of a failed outcome. If the turn's nested calls may have taken
+ * effect, the error says so too.
  */
 export function named(turn: Turn, outcome: TurnOutcome): TurnOutcome {
   if (outcome.type !== "failed") return outcome;
@@ -174,9 +174,9 @@ export function stopped(turn: Turn): LatticeError {
 }
 
 /**
- * Builds the error for a value that `ctx.state` or another context member rejected; such values
- * often come from the input. The value's path may reveal state, so, as with other handler errors,
- * callers see it only with `exposeErrors`.
+ * Builds the error for a value that `ctx.state` or another context member rejected. Such values
+ * often come from the call's input. Callers see the value's property path only with `exposeErrors`,
+ * as with other handler errors, because the path may reveal state.
  */
 export function dataRefused(turn: Turn, thrown: DataError, exposeErrors: boolean): LatticeError {
   const { code, message, problem } = thrown;
@@ -248,7 +248,10 @@ function textOf(thrown: unknown): string {
   return thrown === null || typeof thrown !== "object" ? String(thrown) : "an object";
 }
 
-/** Why a turn of the node's own did not succeed. Such a turn has no caller to accept degraded service. */
+/**
+ * Returns the error for an unsuccessful turn that the node itself started. An offer to run without
+ * a majority becomes `unavailable`, because there is no caller to accept it.
+ */
 export function ownTurnError(outcome: Exclude<TurnOutcome, { type: "ok" }>): LatticeError {
   if (outcome.type === "failed") return outcome.error;
   return new LatticeError("unavailable", "no majority of the owners is reachable");

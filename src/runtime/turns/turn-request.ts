@@ -112,8 +112,8 @@ export function ownTurn({
 }
 
 /**
- * Whether a call was sent or triggered. No caller waits for such a call, and it is retried until
- * answered.
+ * Whether a call comes from an outbox or from a trigger such as a timer. No caller waits for such a
+ * call, and it is retried until answered.
  */
 export function isUnattended({ metadata, trigger }: TurnRequest): boolean {
   return metadata.outbox || trigger !== undefined;

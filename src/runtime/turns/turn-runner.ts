@@ -42,7 +42,10 @@ export interface TurnEnds {
   settle(turn: Turn, outcome: TurnOutcome): void;
   /** Reports that a turn has run and is waiting for replication. */
   isConfirming(turn: Turn): void;
-  /** Runs `prelude` on the turn's entity, and then starts `turn` again. */
+  /**
+   * Runs `prelude`, a preparatory call such as `onExpire`, on the turn's entity, and then starts
+   * `turn` again.
+   */
   runFirst(turn: Turn, prelude: Prelude): void;
   /**
    * Meters the parts of a turn that run outside the runner's `begin`, `complete` and `fail`
@@ -71,7 +74,8 @@ export class TurnRunner {
 
   /**
    * Starts a turn. If the operation is asynchronous, this returns its promise, whose outcome must
-   * be passed to `complete` or `fail`. Otherwise the entity is free again.
+   * be passed to `complete` or `fail`. If this returns `undefined`, the entity is already free for
+   * the next turn.
    * @param now the time on the monotonic clock
    */
   begin(turn: Turn, now: number): Promise<unknown> | undefined {
@@ -310,8 +314,8 @@ export class TurnRunner {
   }
 
   /**
-   * Fails a turn once the state that it read is confirmed, because the refusal depends on that
-   * state.
+   * Fails a turn with `error`, but only after the state that the turn read is replicated, because
+   * the error depends on that state.
    */
   #failWhenConfirmed(turn: Turn, error: LatticeError, commit: StateCommit | undefined): void {
     const hasCommit = commit !== undefined;
@@ -396,16 +400,17 @@ export class TurnRunner {
   }
 
   /**
-   * The acknowledgments that a turn without a commit waits for. `acks: 1` covers only a call's own
-   * change, so other calls' changes that it has read must still be confirmed.
+   * Returns the acknowledgments that a turn without a commit waits for. `acks: 1` is replaced by
+   * the node's default: it waives replication only for a call's own change, not for other calls'
+   * changes that the turn has read.
    */
   #confirmAcks(turn: Turn): Acks {
     return turn.acks === 1 ? this.#services.settings.acksDefault : this.#commitAcks(turn);
   }
 
   /**
-   * The acknowledgments that a commit waits for. Durable queries and sends fall back to the default
-   * if too few owners have disks.
+   * Returns the acknowledgments that a commit waits for. For queries and outbox calls, `"durable"`
+   * falls back to the node's default if too few owners have disks.
    */
   #commitAcks(turn: Turn): Acks {
     const { store, settings } = this.#services;
@@ -489,8 +494,8 @@ function recordOf(turn: Turn, outcome: Outcome): Parameters<Draft["recordResult"
 }
 
 /**
- * The name of a call in the dedupe table. Idempotency keys cannot collide with callers, and each
- * principal has its own.
+ * Returns the name under which a call is deduplicated: its caller id or its idempotency key. Keys
+ * are prefixed so that they collide neither with caller ids nor with other principals' keys.
  */
 function dedupeName({ request }: Turn): string {
   const { caller, number, principal } = request.metadata;
@@ -506,9 +511,9 @@ function isInPhase(turn: Turn, phase: TurnPhase): boolean {
 const nothingSeen: readonly SeenPosition[] = Object.freeze([]);
 
 /**
- * Whether an answer without a commit needs proof that this node still led when the call arrived.
- * Linearizable reads do, and so do nested calls in a session, which do not know what the session
- * has seen.
+ * Whether a turn that commits nothing must prove, before answering, that this node was still the
+ * primary when the call arrived. Linearizable reads must. So must nested calls in a session: they
+ * do not know what the session has seen, and could otherwise return older state.
  */
 function mustBeFresh({ request, operation }: Turn): boolean {
   const { readFrom, inSession, chain } = request.metadata;
@@ -527,8 +532,9 @@ function noteStanding(turn: Turn, { store }: TurnServices): void {
 }
 
 /**
- * The log positions that a turn's answer reflects, for the caller's session. If the answer will be
- * compared with other owners', the list starts with the positions of its copy and its owner set.
+ * Returns the log positions that a turn's answer reflects, for the caller's session. If the answer
+ * will be compared with those of other replicas, two extra positions come first: that of the state
+ * which was read, and that of the latest change of owners.
  */
 function seenBy(turn: Turn, services: TurnServices): readonly SeenPosition[] {
   const { standing } = turn;

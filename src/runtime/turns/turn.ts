@@ -76,7 +76,7 @@ interface Rollback {
 /** A call to another entity that has not been answered yet. */
 export interface OpenAsk {
   call: Ask | undefined;
-  /** The index of this ask in its turn's list of open asks. */
+  /** The index of this nested call in its turn's list of unanswered nested calls. */
   place: number;
 }
 
@@ -84,8 +84,8 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
   readonly request: TurnRequest;
   readonly operation: RegisteredOperation;
   /**
-   * The deadline on the monotonic clock. A sent or triggered call gets a new one when it starts to
-   * run.
+   * The deadline on the monotonic clock. A call from an outbox or a trigger, such as a timer, gets
+   * a new deadline when it starts to run.
    */
   deadlineAt: number;
   readonly #watcher: TurnWatcher;
@@ -112,8 +112,8 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
    */
   heldBy = 0;
   /**
-   * The position of the copy when the query began, if its answer will be compared with other
-   * owners'.
+   * How up to date the local copy was when the query began. It is set only if the answer will be
+   * compared with those of other replicas.
    */
   standing: CopyStanding | undefined = undefined;
   /** Whether the turn's CPU time is being measured right now. */
@@ -165,8 +165,8 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
   }
 
   /**
-   * Whether the system or a trigger started the turn, so that no caller could agree to degraded
-   * service.
+   * Whether the node itself started the turn, internally or through a trigger such as a timer. Such
+   * a turn has no caller who could agree to run it without a majority.
    */
   get isOwn(): boolean {
     return this.operation.isInternal || this.request.trigger !== undefined;
@@ -214,7 +214,10 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
     return caller === "" ? this.trace.spanId : callId(caller, number, path);
   }
 
-  /** Whether a hook has had another turn run before this one. */
+  /**
+   * Whether this turn was already postponed for a prelude: a preparatory turn, such as `onExpire`,
+   * that a hook asked to run first.
+   */
   get hadPrelude(): boolean {
     return this.#extras?.hadPrelude === true;
   }
@@ -226,7 +229,8 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
   }
 
   /**
-   * The stand-ins for the other entities in this turn's transaction, if any. See `transaction.ts`.
+   * The placeholder turns that hold the changes to the other entities in this turn's transaction,
+   * if any. See `transaction.ts`.
    */
   get joined(): readonly Turn[] | undefined {
     return this.#extras?.joined;
@@ -309,8 +313,8 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
   }
 
   /**
-   * Tells joined turns and listeners that this turn's context is revoked. With a `reason`, also
-   * aborts its signal and cancels its nested calls.
+   * Revokes the other turns of this turn's transaction, and calls the `onRevoke` listeners. With a
+   * `reason`, also aborts this turn's signal and cancels its nested calls.
    */
   #tell(extras: TurnExtras, reason: LatticeError | undefined): void {
     if (extras.joined !== undefined) for (const other of extras.joined) other.revoke(reason);
@@ -437,8 +441,9 @@ export class Turn implements SubmittedTurn, WheelEntry, Age, Confirmed {
   }
 
   /**
-   * Like `passOn`, for a send, timer or task that was refused for temporary lack of capacity. Also
-   * rolls back the handler's changes so far, which may depend on it.
+   * Handles the error of a refused send, timer or task, and returns it. A retryable error, such as
+   * a lack of capacity, may reach the caller unchanged (see `passOn`). It also rolls back any
+   * changes that the handler has made, because they may rely on the refused work.
    */
   passOnRefusedWrite<E>(error: E): E {
     const isTemporary = error instanceof LatticeError && error.retryable;

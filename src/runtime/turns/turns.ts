@@ -57,7 +57,10 @@ export class Turns implements TurnWatcher, TurnEnds {
   readonly #statelessRunner: TurnRunner;
   /** The queues of the entities that an asynchronous turn has locked. Other entities have none. */
   readonly #queues = new TransientMap<EntityName, EntityQueue>();
-  /** All unsettled turns that can be aborted: waiting, running asynchronously or confirming. */
+  /**
+   * All unanswered turns that can be aborted: those that are queued, running asynchronously or
+   * waiting for replication.
+   */
   readonly #open = new TransientMap<number, Turn>();
   #openedCount = 0;
   #inFlightCount = 0;
@@ -70,7 +73,10 @@ export class Turns implements TurnWatcher, TurnEnds {
   readonly #arrivals: Turn[] = [];
   readonly #freed: EntityQueue[] = [];
   #pauseCount = 0;
-  /** The continuations of the handlers that returned during a pause. */
+  /**
+   * The callbacks that finish the asynchronous handlers which returned while turns were paused.
+   * They run when turns resume.
+   */
   readonly #returned: (() => void)[] = [];
 
   constructor(services: TurnServices, hooks: HookLists) {
@@ -169,8 +175,8 @@ export class Turns implements TurnWatcher, TurnEnds {
   }
 
   /**
-   * Commits an internal change, in the entity's order like any handler's, but exempt from all
-   * limits, because no caller waits for it. `change` must not use the draft after it returns.
+   * Commits an internal change to an entity. It is queued like a handler call, but is exempt from
+   * all limits, because no caller waits for it. `change` must not use the draft after it returns.
    */
   runInternal(
     address: EntityAddress,
@@ -365,8 +371,9 @@ export class Turns implements TurnWatcher, TurnEnds {
   }
 
   /**
-   * Begins a turn unless it would delay a move of its partition. A nested call always begins,
-   * because the move may be waiting for its caller.
+   * Begins a turn, or tells the caller to retry if the turn would delay its partition's move to
+   * another node. A nested call always begins, because the move may be waiting for the handler that
+   * made the call.
    */
   #beginUnlessMoving(turn: Turn, queue: EntityQueue | undefined, now: number): void {
     const { request, operation } = turn;
@@ -517,8 +524,9 @@ export class Turns implements TurnWatcher, TurnEnds {
 }
 
 /**
- * A turn's initial deadline. A sent or triggered call waits only while all of `deadlineMs` is left
- * for its run; otherwise, behind a long queue, every attempt would begin too late to finish.
+ * Returns a turn's initial deadline. A call from an outbox or a trigger times out in the queue once
+ * less than `deadlineMs` would remain for running it. Otherwise, behind a long queue, every attempt
+ * would start too late to finish.
  */
 function deadlineOf(request: TurnRequest, deadlineMs: number): number {
   const { arrivedAt, deadlineAt } = request;

@@ -14,9 +14,9 @@ const advice = "write it back, or make a copy if the change is not meant for the
 const warned = new WeakSet<RegisteredOperation>();
 
 /**
- * Refuses a call that changed a value from a register, set or map without writing it back. A value
- * that is built on each read only causes a warning, because `list.toArray().sort()` is ordinary
- * use.
+ * Fails a call that mutated a value read from a register, set or map without writing it back.
+ * Mutating a temporary copy only logs a warning, because code such as `list.toArray().sort()` is
+ * legitimate.
  * @throws DataError `invalid_argument`
  */
 export function checkUnsaved(turn: Turn, { platform }: TurnServices): void {

@@ -44,7 +44,10 @@ export class CausalVector {
     return this.#pairs === undefined ? 1 : this.#pairs.length / 2;
   }
 
-  /** The record of writers that were retired from this vector. Usually `undefined`. */
+  /**
+   * The record of former primaries' writer ids that were removed (retired) from this vector to keep
+   * it small. Usually `undefined`.
+   */
   get past(): PastWriters | undefined {
     return this.#past;
   }
@@ -65,20 +68,27 @@ export class CausalVector {
     return 0;
   }
 
-  /** Whether the vector includes the given commit, or lists its writer as recently retired. */
+  /**
+   * Whether the vector includes the given commit. All commits of a writer that was recently retired
+   * (pruned from the vector) count as included.
+   */
   covers(writer: WriterId, sequence: number): boolean {
     return this.get(writer) >= sequence || this.hasLeft(writer);
   }
 
-  /** Whether `writer` was recently retired, which implies that all its commits are included. */
+  /**
+   * Whether `writer` was recently retired (pruned from the vector after its term ended). If so,
+   * this copy has all its commits.
+   */
   hasLeft(writer: WriterId): boolean {
     return this.#past !== undefined && this.#past.left.includes(writer);
   }
 
   /**
-   * Whether the vector includes a commit that some operation is known to have seen. Unlike
-   * `covers`, this assumes that an unlisted primary's writer was retired long ago: such commits are
-   * seen only in the replication stream, where this copy has already passed them.
+   * Whether this copy has a commit that an incoming operation has seen. Unlike `covers`, this
+   * assumes that a primary's writer id that is missing from a pruned vector was pruned long ago.
+   * That is safe because primaries' commits are replicated in order, so this copy received the
+   * commit before the operation.
    */
   includes(writer: WriterId, sequence: number): boolean {
     if (this.get(writer) >= sequence) return true;
@@ -115,7 +125,7 @@ export class CausalVector {
     this.#keep(pairsOf(pairs, (writer) => !writers.includes(writer)));
   }
 
-  /** Permanently stops writers from being retired from this vector. */
+  /** Permanently turns off the pruning (retirement) of old writers from this vector. */
   keepAll(): void {
     if (this.#past?.stays !== true) this.#past = { ...(this.#past ?? noPast), stays: true };
   }

@@ -31,7 +31,8 @@ export class Contents {
   #node: StateNode | undefined = undefined;
   #more: (string | StateNode)[] | undefined = undefined;
   /**
-   * The token of the nodes that this copy may change in place. It is assigned on the first change.
+   * The copy-on-write token that marks the state nodes which this copy owns and may change in
+   * place. It is assigned on the first change.
    */
   #token: CopyOnWriteToken = noToken;
   #bytes = 0;
@@ -149,7 +150,10 @@ export class Contents {
     this.#drop(field);
   }
 
-  /** Moves retired writers' counter totals to the current writer. Visits every counter. */
+  /**
+   * In every counter, moves the totals of retired writers (ended terms of primaries) to the current
+   * writer.
+   */
   fold(folding: Folding): void {
     for (const [field, node] of this.entries(false)) {
       if (leafOf(field) !== "counter") continue;

@@ -1,7 +1,7 @@
 /**
- * Tells which copy of an entity may change a node of state in place: the one that created it. A
- * clone shares all nodes, so from then on neither side owns them. A number rather than an object,
- * to save memory and references.
+ * Identifies the copy of an entity that created a node of the state tree. Only that copy may change
+ * the node in place. After cloning, all nodes are shared, so neither the original nor the clone
+ * owns them. It is a number rather than an object, to save memory and references.
  */
 export type CopyOnWriteToken = number;
 

@@ -28,7 +28,10 @@ export class CounterRun implements RunFields {
   readonly floor: number;
   readonly floorTotal: number;
   readonly next: CounterRun | undefined;
-  /** The token of the copy that may add to this run in place; `noToken` if no copy may. */
+  /**
+   * The copy-on-write token of the entity copy that may update this part of the counter in place;
+   * `noToken` if no copy may.
+   */
   token: CopyOnWriteToken = noToken;
 
   constructor(run: RunFields, next: CounterRun | undefined) {
@@ -70,8 +73,9 @@ export interface RunFields {
 const runBytes = 24;
 
 /**
- * Adds in place to a counter that the caller owns. Returns false, without adding, unless the
- * counter consists of just the run that `change` continues.
+ * Adds `change.by` in place to a counter that the caller owns. This works only if the counter
+ * consists of a single run of additions, which `writer` began at sequence `change.first`. Otherwise
+ * it changes nothing and returns false.
  */
 export function addToOwnCounter(
   counter: CounterRun,
@@ -139,7 +143,10 @@ export function isCounterPresent(counter: CounterRun): boolean {
   return false;
 }
 
-/** The first sequence of the counter run that `writer` can add to, or 0 if it needs a new run. */
+/**
+ * Returns the starting sequence number of the run of additions that `writer` can continue in this
+ * counter, or 0 if it must start a new run.
+ */
 export function openRun(counter: CounterRun | undefined, writer: WriterId): number {
   let first = 0;
   for (let run = counter; run !== undefined; run = run.next) {
@@ -178,24 +185,33 @@ export function removeFromCounter(
 }
 
 /**
- * The retired writers whose counter totals are to be combined, and the commit that retires them.
+ * Describes a compaction of counters: the writers of ended terms whose totals are combined, and the
+ * commit that combines them.
  */
 export interface Folding {
   readonly writers: ReadonlySet<WriterId>;
-  /** The writer of the retiring commit, which takes over the retired writers' counter totals. */
+  /**
+   * The writer of the commit that compacts the counters. It takes over the totals of the writers
+   * that are removed.
+   */
   readonly writer: WriterId;
   readonly sequence: number;
 }
 
 /**
- * Moves the totals of the retired writers' runs into the run of the writer that retires them.
- * @returns the same counter if no run belongs to a retired writer, `undefined` if nothing is left
+ * Compacts a counter by moving the totals of retired writers (ended terms of primaries) to
+ * `folding.writer`.
+ * @returns the same counter if it holds nothing from those writers, `undefined` if nothing is left
  */
 export function foldRuns(counter: CounterRun, folding: Folding): CounterRun | undefined {
   const { writers, writer, sequence } = folding;
   const kept: RunFields[] = [];
   let isSame = true;
-  /** `undefined` differs from 0 here, because adding 0 would make a map's key appear. */
+  /**
+   * The total to carry over from the removed writers, or `undefined` if all their additions were
+   * deleted. 0 cannot stand for that, because even adding 0 makes a counter's key appear in its
+   * map.
+   */
   let by: number | undefined;
   for (const run of runsOf(counter)) {
     if (!writers.has(run.writer)) {
@@ -218,7 +234,10 @@ export interface CounterCopy {
   readonly vector: CausalVector;
 }
 
-/** Merges two copies of a counter. A run that one side has seen but lacks stays removed. */
+/**
+ * Merges two copies of a counter. If one copy has seen a run of additions but no longer holds it,
+ * the run was removed, and the result omits it.
+ */
 export function mergeCounters(a: CounterCopy, b: CounterCopy): CounterRun | undefined {
   const merged: RunFields[] = [];
   const others = runsOf(b.counter);
@@ -248,8 +267,8 @@ export function runsOf(counter: CounterRun | undefined): RunFields[] {
 }
 
 /**
- * Sorts runs and links them into a counter, omitting fully deleted runs whose writer has a later
- * one.
+ * Builds a counter as a sorted linked list of runs (each sums one writer's consecutive additions).
+ * A fully deleted run is omitted if its writer has started a later run.
  */
 export function linked(runs: RunFields[]): CounterRun | undefined {
   runs.sort((a, b) => a.writer - b.writer || a.first - b.first);

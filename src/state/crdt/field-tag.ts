@@ -27,15 +27,24 @@ export const timersField = "v/";
 export const taskRecordsField = "mmr/";
 /** The key of the hidden field that holds the version of the code that last wrote the state. */
 export const versionField = "n/";
-/** The key of the hidden field that maps the name of each followed entity to a token. */
+/**
+ * The key of the hidden field that holds an entity's event subscriptions. It maps the name of each
+ * followed entity to the subscription's unique token.
+ */
 export const followedField = "mr/";
 /** The key of the field that holds an entity's event feed, which is stored apart from its state. */
 export const feedField = "mv/";
-/** The key of a hidden field. Writing it starts a fresh Yjs document, identified by that commit. */
+/**
+ * The key of the hidden field that identifies an entity's current Yjs document. A commit that
+ * writes this field starts a new document, and serves as that document's identity.
+ */
 export const documentField = "f/";
 /** The key of the hidden field that records which principal owns each editor's Yjs client id. */
 export const authorsField = "mf/";
-/** The key of the hidden field that marks an entity which a restore has yet to fill. */
+/**
+ * The key of the hidden field that marks an entity as a placeholder whose state has yet to be
+ * restored from a backup.
+ */
 export const reservedField = "x/";
 
 const letters: Readonly<Record<KindName, string>> = {
@@ -102,7 +111,8 @@ export function sharedFieldKey(name: string, plain: Value): string {
 }
 
 /**
- * The length of a path to a leaf of `field`, counting the field itself; 0 unless it holds scalars.
+ * The number of segments in a path from `field` to one of its leaf values, including the field
+ * itself. Returns 0 for fields without such leaves, such as Yjs documents.
  */
 export function pathLengthOf(field: string): number {
   const tag = field.slice(0, Math.max(0, field.indexOf("/")));

@@ -1,9 +1,10 @@
 /**
- * A map that is cheap to fork: a fork shares the base and keeps its own changes on top. When these
- * exceed about the square root of the base, the fork makes its own base, so n writes with a fork
- * before each cost n · √size and not n · size.
+ * A map that is cheap to copy. A copy made by `fork` shares a base map with the original and keeps
+ * its own changes in an overlay. When the overlay exceeds about the square root of the base's size,
+ * the copy builds its own base. So n writes, each to a new copy, cost n · √size rather than n ·
+ * size.
  *
- * Iterates like a `Map`, but keys that are new in a fork come last until it has its own base.
+ * Iterates like a `Map`, but keys that are new in a copy come last until it has its own base.
  */
 export class LayeredMap<V extends object> {
   #base: Map<string, V>;
@@ -103,6 +104,7 @@ export class LayeredMap<V extends object> {
 }
 
 /**
- * A forked map keeps at least this many changes in its overlay before it copies the shared base.
+ * A copy of a layered map can collect at least this many changes on top of the shared base map
+ * before it builds a base of its own.
  */
 const changesMin = 8;

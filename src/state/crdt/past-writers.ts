@@ -10,28 +10,35 @@ import type { WriterId } from "../../model/ids.ts";
 import { entityDigest } from "../encoding/digest.ts";
 
 export interface PastWriters {
-  /** The recently retired writers, ascending; never empty after the first retirement. */
+  /**
+   * The writer ids most recently removed (retired) from the version vector, in ascending order.
+   * Never empty once any writer has been removed.
+   */
   readonly left: readonly WriterId[];
   /**
-   * A digest of all retired writers' commits, so that a replica that missed one of them can still
-   * be told apart.
+   * A digest of all entries that were removed from the version vector. Without it, a replica that
+   * missed a commit of a removed writer would look up to date.
    */
   readonly digest: number;
   /**
-   * Whether retiring writers is disabled. It is set after a merge with a separately bootstrapped
-   * cluster, whose other copies may still refer to any writer.
+   * Whether old writer ids must stay in the version vector instead of being pruned. It is set after
+   * a merge with a separately bootstrapped cluster, whose other replicas may still refer to any
+   * writer.
    */
   readonly stays: boolean;
 }
 
-/** When the list of retired writers would exceed this length, only the latest batch is kept. */
+/**
+ * Limits the list of writers recently removed from a version vector. If adding a batch would make
+ * it longer than this, only that batch is kept.
+ */
 const leftMax = 64;
 
 export const noPast: PastWriters = { left: [], digest: 0, stays: false };
 
 /**
- * Returns `past` with more writers recorded as retired.
- * @param pairs flat (writer, sequence) pairs of the writers to retire, ascending; at least one
+ * Returns `past` with more writers recorded as removed from the version vector.
+ * @param pairs flat (writer, sequence) pairs of the removed writers, ascending; at least one
  */
 export function pastAfter(past: PastWriters, pairs: readonly number[]): PastWriters {
   const leaving = pairs.filter((_, index) => index % 2 === 0);
@@ -41,8 +48,8 @@ export function pastAfter(past: PastWriters, pairs: readonly number[]): PastWrit
 }
 
 /**
- * Merges two copies' records of retired writers. Keeps the larger digest, so that merging the same
- * copy again changes nothing.
+ * Merges two replicas' records of the writers removed from their version vectors. Of the two
+ * digests it keeps the numerically larger, so that repeating the merge changes nothing.
  */
 export function joinedPast(a: PastWriters, b: PastWriters): PastWriters {
   return {

@@ -12,12 +12,16 @@ import { LayeredMap } from "./layered-map.ts";
 import type { RetireOperation } from "../operation.ts";
 import type { CopyOnWriteToken } from "./copy-on-write.ts";
 
-/** The writers of ended terms are retired once an entity's version vector has this many of them. */
+/**
+ * By default, the writer ids of past primary terms are removed (retired) from an entity's version
+ * vector once it has this many of them.
+ */
 export const retireAtDefault = 32;
 
 /**
- * The operation that retires the writers of ended terms from a version vector. Returns `undefined`
- * if there are fewer than `retireAt`, retirement is disabled, or `writer` is a fork.
+ * Returns the operation that removes the writer ids of past primary terms from a version vector.
+ * Returns `undefined` if there are fewer than `retireAt` of them, removal is disabled, or `writer`
+ * is writing without a majority.
  */
 export function retirementBy(
   writer: WriterId,
@@ -35,8 +39,9 @@ export function retirementBy(
 }
 
 /**
- * Moves retired writers' totals to the current writer, in all counters at and below a node.
- * @param token the owner of any dicts that are created
+ * Folds the counter totals of writers that are being removed from the version vector into the
+ * current writer's total. Applies to all counters at and below `node`.
+ * @param token the copy-on-write owner of any map nodes that are created
  * @returns the node itself if there is nothing to fold, `undefined` if nothing is left
  */
 export function foldNode(

@@ -54,8 +54,8 @@ export interface Removal {
   readonly sequence: number;
   readonly seen: Seen;
   /**
-   * The counter totals that the removal subtracts: what it had seen other writers add, by
-   * `floorKey`.
+   * For the counters being removed, the totals that the removing commit had seen other writers add,
+   * keyed by `floorKey`. Only these amounts are subtracted, so concurrent additions survive.
    */
   readonly floors: ReadonlyMap<string, number> | undefined;
 }

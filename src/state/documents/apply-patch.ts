@@ -130,8 +130,8 @@ function editList(
 }
 
 /**
- * Whether the `nth` element that a list edit removes is already gone. Any equal element in the list
- * is then a duplicate that must stay.
+ * Whether the `nth` element that a list edit removes is already gone from the list. If so, any
+ * equal element still in the list is a different one, and must not be removed in its place.
  * @param index the current start of the edited range
  */
 function hasGone(prints: readonly number[], index: number, edit: ListEdit, nth: number): boolean {

@@ -32,8 +32,8 @@ const updatesMax = 64;
 const slackBytes = 8 * 1024;
 
 /**
- * A Yjs document borrowed by a turn for editing, with the section it came from and that section's
- * version at the time.
+ * A Yjs document that a handler run has borrowed for editing. It records the `DocumentSection` that
+ * stores the document, and that section's version at the time.
  */
 export interface WorkingDocument {
   readonly document: Doc;
@@ -43,7 +43,8 @@ export interface WorkingDocument {
 
 export class DocumentSection {
   /**
-   * Called with each Yjs update, or `undefined` when the document is replaced. It is not cloned.
+   * Called with each Yjs update, or with `undefined` when the document is replaced. Clones of this
+   * object do not inherit the listener.
    */
   listener: ((update: Uint8Array | undefined) => void) | undefined;
   readonly #guid: string;
@@ -52,7 +53,8 @@ export class DocumentSection {
   /** The stored document's size after its last compaction, or 0 if it has had none. */
   #compactBytes = 0;
   /**
-   * Counts changes, to detect whether a document that was lent to a turn is outdated on its return.
+   * Counts the changes to the stored document. When a handler run returns the parsed document that
+   * it borrowed, this shows whether that document is outdated.
    */
   #version = 0;
   #parsed: WeakRef<Doc> | undefined;

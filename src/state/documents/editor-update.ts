@@ -1,7 +1,7 @@
 /**
- * Validates updates from editors, who are not trusted. An editor with write access can delete a
- * whole document, but must not be able to harm the node, or silence other writers by using up their
- * clocks.
+ * Validates Yjs updates from editing clients, which are not trusted. An editor with write access
+ * can delete a whole document, but must not be able to harm the node. Nor may it write under
+ * another writer's client id, since Yjs would then ignore that writer's own edits as duplicates.
  */
 import type { Doc, Item } from "yjs";
 import { editorLimits, editorIdsEnd, isDocumentId, rejection } from "../../model/documents.ts";
@@ -26,9 +26,10 @@ export interface Author {
 }
 
 /**
- * Validates an editor's update without applying it, since Yjs would allocate whatever the update
- * claims to hold. Claims the update's new client ids for `author`.
- * @throws LatticeError `invalid_argument`, or a `rejection`
+ * Validates an editor's Yjs update before it is applied, because applying it would allocate
+ * whatever sizes it declares. Registers `author` as the owner of the update's new client ids.
+ * @throws LatticeError `invalid_argument`, or `failed_precondition` with a `Rejection` as the
+ *   reason
  */
 export function checkUpdate({ store }: Doc, update: Uint8Array, author: Author): void {
   const ends = [...readable(() => clockEndsOf(update))];
@@ -89,8 +90,10 @@ function checkDepth(value: unknown, depth: number): void {
 }
 
 /**
- * Applies an update that has passed `checkUpdate`. If this throws, the document must be discarded.
- * @throws LatticeError `invalid_argument`, or a `rejection`
+ * Applies a Yjs update that has passed `checkUpdate`. If this throws, the document must be
+ * discarded.
+ * @throws LatticeError `invalid_argument`, or `failed_precondition` with a `Rejection` as the
+ *   reason
  */
 export function applyChecked(step: Step, update: Uint8Array, documentId: number): void {
   const yjs = requireYjs();
@@ -136,7 +139,8 @@ function checkPlace({ left, right, parent, parentSub }: Item): void {
 }
 
 /**
- * Whether everything that `step` inserted into the root `name` is valid in a Yjs type of `type`.
+ * Whether everything that the changes in `step` inserted into the document's root `name` is valid
+ * content for the given Yjs type, such as a text or an array.
  */
 export function fitsRoot(step: Step, name: string, type: TypeName): boolean {
   const root = step.document.share.get(name);

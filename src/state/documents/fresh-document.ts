@@ -22,23 +22,35 @@ import { requireYjs } from "../yjs.ts";
 export const historyBytesDefault = 24 * 1024;
 /** The name of the Yjs root that stands in for discarded history. No user's field has this name. */
 const pastName = "";
-/** The maximum number of earlier editors' client ids that a fresh document carries over. */
+/**
+ * When a document is rebuilt without its edit history, it remembers the Yjs client ids of at most
+ * this many past editors.
+ */
 const retiredEditorsMax = 1_024;
 
 export interface HistoryRule {
-  /** A document's history is discarded once its size exceeds three times its content plus this. */
+  /**
+   * The allowance for edit history, in bytes. A document's history is discarded once the stored
+   * document is larger than three times its content plus this allowance.
+   */
   readonly historyBytes: number;
-  /** Whether editors may have the document open, in which case ordinary turns keep its history. */
+  /**
+   * Whether editing clients may have the document open. If so, commits normally keep its edit
+   * history, which those clients' edits refer to.
+   */
   readonly hasEditors?: boolean;
 }
 
-/** Caches each document's content bytes minus its Yjs length, as last measured. */
+/**
+ * For each document, the last measured difference between its content size in bytes and its Yjs
+ * length. Adding it to the current length gives a cheap estimate of the content size.
+ */
 const surplus = new WeakMap<Doc, number>();
 
 /**
- * Whether a document whose stored size is `bytes` has too much history for its content. Owners let
- * a section grow by half before they drop deleted text, and a turn may rewrite the whole text, so
- * up to three times the size of the content is normal.
+ * Whether a document whose stored size is `bytes` has too much edit history for its content. Up to
+ * three times the content's size is normal: rewriting the whole text doubles the stored size, and
+ * replicas let it grow by half before they drop deleted text.
  */
 export function outweighs(bytes: number, document: Doc, historyBytes: number): boolean {
   const isMore = (contentBytes: number): boolean => bytes > 3 * contentBytes + historyBytes;
@@ -73,16 +85,16 @@ export function freshDocument(old: Doc, writer: WriterId, hasEditors: boolean): 
   return yjs.encodeStateAsUpdate(document);
 }
 
-/** Whether a Yjs client id was used in an earlier document that this fresh document replaced. */
+/** Whether a Yjs client id was used before the document was rebuilt without its edit history. */
 export function isRetired({ store, share }: Doc, client: number): boolean {
   const first = store.clients.get(client)?.[0];
   return first instanceof requireYjs().Item && first.parent === share.get(pastName);
 }
 
 /**
- * The Yjs client ids and clocks to carry over into a fresh document. A client with just one deleted
- * piece is kept only if it is an editor, so that on reconnecting it learns which of its edits
- * arrived.
+ * Returns the Yjs client ids and clocks to keep when a document is rebuilt without its history. A
+ * client of which only a single deleted item remains is dropped, unless it is `writer` or an
+ * editor. A reconnecting editor needs its clock to learn which of its edits arrived.
  */
 function clientsOf(
   { store }: Doc,

@@ -57,7 +57,10 @@ export interface Place {
 }
 
 export interface ElementPlace extends Place {
-  /** Words that the list element has and its neighbours lack, to recognize it after other edits. */
+  /**
+   * Words that occur in this list element but not in its neighbours. They help to find the element
+   * again after other edits.
+   */
   readonly traits: readonly string[];
 }
 
@@ -65,7 +68,8 @@ export interface ElementPlace extends Place {
 export interface ListEdit extends Place {
   readonly inserted: readonly Part[];
   /**
-   * For each removed element, the number of equal ones that stay. Older stored patches lack this.
+   * For each element that the edit removes, the number of equal elements that remain in the list.
+   * Absent in patches stored by older versions.
    */
   readonly twinCounts?: readonly number[];
 }
@@ -133,7 +137,10 @@ export function cellsOf(type: SharedType, past?: Past): readonly Cell[] {
   return cells;
 }
 
-/** Whether a cell is a list element or embed that existed before the change. */
+/**
+ * Whether a piece of Yjs content is a list element or embedded object that already existed before
+ * the change being described.
+ */
 export function isElement({ change, content: { type } }: Cell): boolean {
   return change !== "inserted" && type !== "string" && type !== "format";
 }

@@ -1,8 +1,9 @@
 /**
- * Merges a fork's edits of a document that has since been replaced. The fork's update refers to
- * neighbours that no longer exist, so the primary that merges the commit applies the same plain
- * edits to the present document, and puts the resulting update into the stream. Followers apply it
- * like any other. Merging never refuses, so the text may become larger than a call could make it.
+ * Merges document edits that were made without a majority, if the document has since been rebuilt
+ * without its history. Their Yjs update refers to items that no longer exist. So the primary redoes
+ * the edits on the current document, locating them by content, and replicates the resulting update.
+ * Followers apply it like any other. A merge is never refused, so the text may exceed the size
+ * limit that applies to calls.
  */
 import type { Doc } from "yjs";
 import { editorIdsEnd } from "../../model/documents.ts";
@@ -48,8 +49,9 @@ export function documentIdOf({ name, incarnation, contents }: EntityParts): numb
 }
 
 /**
- * Rewrites a fork's commit so that its edits apply to the entity's current document. Returns the
- * new delta, or `undefined` if the commit is to be applied unchanged.
+ * Rewrites a commit that was made without a majority, so that its edits apply even though the
+ * entity's Yjs document has since been replaced. Returns the new delta, or `undefined` if the
+ * commit is to be applied unchanged.
  */
 export function refitted(entity: EntityParts, commit: CommitLike): Uint8Array | undefined {
   const decoded = StateCommit.decode(commit);
@@ -74,9 +76,9 @@ export function refitted(entity: EntityParts, commit: CommitLike): Uint8Array | 
 }
 
 /**
- * Rewrites an incoming copy of a whole entity that has a different document, so that it inserts the
- * content which the local document lacks. Returns `undefined` if the copy is to be merged
- * unchanged.
+ * Prepares an incoming copy of a whole entity for merging when its Yjs document has a different
+ * identity from the local one. The copy's document is replaced by an update that inserts only the
+ * content missing locally. Returns `undefined` if the copy is to be merged unchanged.
  */
 export function refittedCopy(
   parts: EntityParts,
@@ -102,8 +104,8 @@ export function refittedCopy(
 }
 
 /**
- * Whether the entity already has a fork commit's edits, because their editor sent them to both
- * sides of the network partition.
+ * Whether the entity already has the document edits of a commit that was made without a majority.
+ * This happens if an editor sent them to both sides of a network partition.
  */
 function hasArrived({ documentsIfAny }: EntityParts, { operations, writer }: StateCommit): boolean {
   const yjs = requireYjs();
@@ -152,8 +154,9 @@ function insertMissing(document: Doc, name: string, theirs: Value): void {
 }
 
 /**
- * The position and text to insert so that `ours` contains `theirs`. The text is all of `theirs`,
- * unless it is already contained or the two differ by a single insertion.
+ * Returns the position and text to insert into `ours` so that it contains `theirs`. Nothing is
+ * inserted if it already does. If the two differ by a single insertion, only what is missing is
+ * inserted. Otherwise all of `theirs` is.
  */
 function missingOf(theirs: string, ours: string): readonly [number, string] {
   if (ours.includes(theirs)) return [0, ""];

@@ -9,9 +9,10 @@ import { restoringIdsEnd } from "../../model/documents.ts";
 import { requireYjs } from "../yjs.ts";
 
 /**
- * Completes an applied update that deletes refused writes to map keys, by also deleting the values
- * that the node restored in their place.
- * @param isOfNodes whether nodes write under this client id
+ * When the node refuses an editor's write to a map key, it restores the old value. If the already
+ * applied `update` deletes such a write, this deletes the restored value too, so that the key is
+ * really gone.
+ * @param isOfNodes whether a Yjs client id belongs to the cluster's nodes
  */
 export function deleteRestored(
   document: Doc,

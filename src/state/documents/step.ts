@@ -35,8 +35,9 @@ export class Step {
   }
 
   /**
-   * Undoes the step: deletes what was inserted, and rewrites what was deleted. (Yjs's `UndoManager`
-   * would keep what it restores from ever being collected.)
+   * Undoes the recorded changes: deletes what was inserted, and reinserts what was deleted. Yjs's
+   * `UndoManager` is not used, because it would keep the restored items from ever being
+   * garbage-collected.
    * @param keyClient returns the client id under which map keys are restored; called only if needed
    */
   undo(client: number, keyClient = (): number => client): void {

@@ -27,7 +27,10 @@ export interface Replacement {
 
 /** The amount of surrounding text stored on each side of an edit, in UTF-16 code units. */
 export const contextLength = 32;
-/** The search for an edit's position shortens its surrounding text to no less than this length. */
+/**
+ * An edit's position is found by searching for ever shorter parts of the text that surrounded it.
+ * This is the shortest length that is tried.
+ */
 const contextLengthMin = 4;
 
 /** Finds where an edit belongs in `text`, and what it removes there. */
@@ -49,7 +52,10 @@ export function placeEdit(text: string, edit: TextEdit): Replacement {
   return removeWhatIsLeft(text, edit, from, to);
 }
 
-/** Places an edit whose context is gone: at its old index, moved to the end of any word there. */
+/**
+ * Guesses the position of an edit whose surrounding text can no longer be found. Returns its old
+ * index or, if that is inside a word, the end of the word.
+ */
 function guess(text: string, index: number): number {
   if (index === 0 || index >= text.length) return Math.min(index, text.length);
   const word = /^[\p{L}\p{M}\p{N}]+/u.exec(text.slice(index - 1, index + contextLength));

@@ -39,8 +39,9 @@ export type Part =
   | { readonly type: "format"; readonly key: string; readonly value: unknown };
 
 /**
- * A Yjs state vector that identifies an earlier state of a document. That state is readable only if
- * all earlier deletions have been garbage-collected, and no later ones (`step.ts`).
+ * A Yjs state vector that identifies an earlier state of a document. A state vector does not record
+ * deletions. So that state is readable only if everything deleted before it has been
+ * garbage-collected, and nothing deleted since (`step.ts`).
  */
 export type Past = ReadonlyMap<number, number>;
 
@@ -159,7 +160,10 @@ export function shellOf({ type, name }: Tree): SharedType {
   ) as SharedType;
 }
 
-/** Writes content into a Yjs document under one client id, without updating cached positions. */
+/**
+ * Writes content into a Yjs document under one client id. It does not update the search markers in
+ * which Yjs caches index positions.
+ */
 export class TreeWriter {
   readonly #transaction: Transaction;
   readonly #client: number;

@@ -18,7 +18,8 @@ interface Copy {
   /** Reads the current value of the field or entry that was copied. */
   readonly read: () => Value | undefined;
   /**
-   * Whether the copy's original is the stored object itself, rather than one built for the read.
+   * Whether this copy was made from an object stored in the state, rather than from a temporary
+   * value built for the read.
    */
   readonly isStored: boolean;
 }
@@ -31,8 +32,8 @@ export interface UnsavedChange {
 
 export class Copies {
   /**
-   * The copies given to the handler. One is tracked per place and key, so loops do not pile them
-   * up.
+   * The copies of state values given to the handler, by field and key. Only one copy is tracked for
+   * each, so that reading in a loop does not accumulate copies.
    */
   readonly #byPlace = new Map<Place, Map<string, Copy>>();
 

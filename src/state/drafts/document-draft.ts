@@ -38,10 +38,14 @@ const changeBytesMax = 13 * 1024 * 1024;
 /** What a turn did to the document. */
 export interface DocumentChange {
   readonly update: Uint8Array;
-  /** Whether the update is a fresh document, which replaces the old one and its history. */
+  /**
+   * Whether the update holds a complete new document, which replaces the old one and discards its
+   * edit history.
+   */
   readonly isFresh: boolean;
   /**
-   * The change as plain edits, in case the receiver has replaced the document. Only forks set it.
+   * The change described by content rather than by Yjs ids, so that it still applies if the
+   * receiver has replaced the document. Set only for changes made without a majority.
    */
   readonly edits?: Edits;
 }
@@ -60,16 +64,21 @@ export class DocumentDraft {
   /** The document that this turn edits. */
   readonly working: WorkingDocument;
   /**
-   * Tracks the edits in progress, so that they can be undone or, in a fork, turned into a patch.
+   * Tracks the edits in progress, so that they can be undone. When writing without a majority, it
+   * is also used to turn them into a patch for the later merge.
    */
   #step: Step | undefined;
-  /** Whether the borrowed document must not be given back: it was already, or is partly updated. */
+  /**
+   * Whether the borrowed Yjs document must not be returned for reuse, either because it has already
+   * been returned or because an update was only partly applied to it.
+   */
   #isSpent = false;
 
   /**
    * Starts a turn's edits of an entity's document.
    * @param section the stored document, whose parsed form this turn borrows
-   * @param writer becomes the Yjs client id. Yjs itself uses 32 bits; 53 work in all of 13.6
+   * @param writer becomes the Yjs client id. Yjs generates 32-bit ids, but all its 13.6 releases
+   *   accept 53-bit ones
    */
   constructor(name: string, section: EditedSection, writer: WriterId) {
     this.#name = name;
@@ -164,10 +173,11 @@ export class DocumentDraft {
   }
 
   /**
-   * The Yjs client id under which refused writes to map keys are undone. It is low, so that the
-   * editor's later writes win. Successive primaries can share these ids, but each starts at a
-   * different one, in case editors have seen a commit that was lost. A fork cannot know which ids
-   * the other side uses, so it uses its writer id.
+   * Returns the Yjs client id under which a map key's old value is restored after an editor's write
+   * is refused. The id is low, because Yjs lets the higher id win and the editor's later writes
+   * must prevail. Successive primaries can share these ids, but each starts at a different one, in
+   * case editors have seen a commit that was lost in the failover. A node without a majority cannot
+   * know which ids the other side of the network partition uses, so it uses its own writer id.
    */
   #restoringId({ nodes }: Author): number {
     if (!isTermWriter(this.#writer)) return this.#writer;
@@ -196,7 +206,8 @@ export class DocumentDraft {
   }
 
   /**
-   * The error to report if `step`, or else the whole turn, has grown the content past its limit.
+   * Returns a `too_large` error if edits have grown the document's content past its size limit.
+   * Checks the edits in `step` if given, and otherwise all edits of the turn.
    */
   #excess(step?: Step): LatticeError | undefined {
     const atMost = this.#updates.reduce((sum, { length }) => sum + length, this.#section.bytes);
@@ -236,8 +247,8 @@ export class DocumentDraft {
 }
 
 /**
- * Whether a step only deletes redundant formatting. Yjs does that by itself, and would repeat it
- * after every refusal.
+ * Whether the changes in `step` only delete redundant formatting. An editor's Yjs makes such
+ * changes automatically, so refusing them would only make it send them again.
  */
 function isTidying(step: Step): boolean {
   const [inserted] = newItemsOf(step);

@@ -53,7 +53,10 @@ export class Place {
     this.#container = container;
   }
 
-  /** The committed node as this turn sees it: nothing once the turn has deleted its container. */
+  /**
+   * Returns the committed state at this location, or `undefined` if there is none or this turn has
+   * deleted the enclosing map or entity.
+   */
   committed(): StateNode | undefined {
     const key = this.path[this.path.length - 1]!;
     if (this.#container === undefined) return this.scope.committed(key);
@@ -72,7 +75,8 @@ export class Place {
   }
 
   /**
-   * Creates the error for a handler's invalid use of this field. `problem` must not quote state.
+   * Creates the error for a handler's invalid use of this field. The message `problem` must not
+   * contain values from the state.
    */
   refusal(problem: string): DataError {
     return new DataError("invalid_argument", this.label, problem);

@@ -145,7 +145,10 @@ export class ElementsDraft implements DraftNode {
     return cell === undefined ? undefined : winner(cell).value;
   }
 
-  /** Counts a write towards the turn's size limit, replacing its earlier write to `key`, if any. */
+  /**
+   * Counts a write's bytes towards the turn's size limit. If the turn has already written to `key`,
+   * the earlier write no longer counts.
+   */
   #count(key: string, bytes: number): void {
     this.place.scope.grow(bytes - (this.#changes?.get(key)?.bytes ?? 0));
   }

@@ -1,6 +1,6 @@
 /**
- * A turn's changes to the entity's outbox, feed and call records, apart from its own result. Few
- * turns have any.
+ * A turn's changes to the entity's outbox, event feed and deduplication records. The record of the
+ * turn's own result is kept elsewhere, so few turns have any such changes.
  */
 import { DataError } from "../../model/data-error.ts";
 import { limits } from "../../model/limits.ts";
@@ -32,7 +32,10 @@ export class EnvelopeDraft {
     return this.#sends > 0 || this.emitted.length > 0;
   }
 
-  /** Lets the dedupe records of a caller's calls numbered under `below` expire by `until`. */
+  /**
+   * Makes a caller's deduplication records expire no later than `ended.until`, for all its calls
+   * with numbers less than `ended.below`.
+   */
   endCalls(ended: Omit<EndOperation, "type">): void {
     this.#add({ type: "end", ...ended });
   }
@@ -80,7 +83,10 @@ export class EnvelopeDraft {
     this.confirm([id]);
   }
 
-  /** Discards a refused send. Returns it, or `undefined` if there is none. */
+  /**
+   * Discards an outgoing call that its target refused. Returns the call, or `undefined` if there is
+   * none with this id.
+   */
   discard(id: SendId): FailedSend | undefined {
     const { failed, failures } = this.#scope.entity.outbox;
     const send = failed.find((kept) => isSameSend(kept, id));
@@ -95,7 +101,10 @@ export class EnvelopeDraft {
     return send;
   }
 
-  /** Adds the call records, sends and feed that the entity had in another cluster. */
+  /**
+   * Imports the deduplication records, outgoing calls and event feed that the entity had in another
+   * cluster.
+   */
   adopt({ records, entries, failed, feed }: WholeEnvelope): void {
     for (const call of records) this.#add({ type: "record", call });
     if (entries.length + failed.length > 0) this.#add({ type: "outbox", entries, failed });

@@ -33,7 +33,8 @@ export function guardHandles(
 }
 
 /**
- * The prototype that makes `ctx.state` and its fields printable, and marks them for `checkValue`.
+ * The prototype that makes `ctx.state` and its fields printable. It also tags them, so that
+ * `checkValue` can tell them from plain values.
  */
 export const printing = {
   [liveState]: true,

@@ -29,7 +29,10 @@ export function removalAt(
   return { type: "remove", path, seen, floors };
 }
 
-/** The latest sequence of each retired writer with entries under `node`. The vector omits them. */
+/**
+ * Finds the writers that still have entries under `node` but have been removed (retired) from the
+ * version vector `context`. Returns the latest sequence number among each one's entries.
+ */
 function seenOfRetired(context: CausalVector, node: StateNode): Seen {
   const latest = new Map<WriterId, number>();
   collectRetired(context, node, latest);

@@ -19,7 +19,8 @@ export class Scope {
   /** The document as this turn sees it; made when a text is first written. */
   document: DocumentDraft | undefined;
   /**
-   * Tracks the copies given to the handler. Created when it first reads an object, array or bytes.
+   * Tracks the copies of state values that were given to the handler. Created when the handler
+   * first reads an object, array or bytes.
    */
   copies: Copies | undefined;
   /** Whether the committed state is hidden, because it has expired or this turn has deleted it. */

@@ -33,7 +33,10 @@ interface Used {
 export class TimersDraft {
   readonly #scope: Scope;
   readonly #elements: ElementsDraft;
-  /** The count and input size of the timers without a lease. Computed when a timer is first set. */
+  /**
+   * The count and total input size of the timers, excluding those that wait for a client to
+   * disconnect. Computed when a timer is first set.
+   */
   #used: Used | undefined = undefined;
 
   constructor(scope: Scope) {

@@ -3,10 +3,10 @@
  *
  *     version u8 · incarnation · hybrid time · count · operations
  *
- * Version 1 is for a commit that follows its writer's previous one, version 2 for one that
- * `begins`. Writer, sequence and entity are sent separately. Reading checks everything that
- * applying relies on, so that a delta is applied completely or not at all. `first-commit.ts` reads
- * these bytes too.
+ * The version is normally 1. Version 2 marks a writer's first commit on an entity when its sequence
+ * is above 1 (`begins`). Writer, sequence and entity are sent separately. Decoding validates
+ * everything in advance, so that a delta is applied completely or not at all. `first-commit.ts`
+ * reads these bytes too.
  */
 import { ByteReader } from "../../codec/byte-reader.ts";
 import { ByteWriter } from "../../codec/byte-writer.ts";

@@ -10,7 +10,7 @@ const low32 = 2 ** 32;
 /**
  * A 53-bit hash of an entity's name, incarnation and version vector.
  * @param pairs flat (writer, sequence) pairs, ascending by writer
- * @param past the digest of the retired writers; 0 for none
+ * @param past the digest of the writers that were pruned from the vector; 0 for none
  */
 export function entityDigest(
   name: string,

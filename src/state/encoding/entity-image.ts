@@ -29,7 +29,8 @@ import { valueBytes } from "../crdt/stored-value.ts";
 const imageVersion = 5;
 const output = new ByteWriter(8 * 1024);
 /**
- * The flag bits of an encoded `PastWriters`: retirement is disabled, and retired writers follow.
+ * The flag bits of an encoded `PastWriters`. `stays` means that no writer may be pruned from the
+ * version vector. `left` means that a list of pruned writers follows.
  */
 const pastBits = { stays: 1, left: 2 } as const;
 

@@ -26,7 +26,8 @@ const noSends: Sends = { entries: [], failed: [] };
 
 /**
  * Encodes an entity's call records, outbox, document and postponed changes.
- * @param hashAt selects the canonical form for hashing, as in `writeImage`
+ * @param hashAt selects the canonical form for hashing, which omits call records that expired
+ *   before this time
  */
 export function writeEnvelope(
   writer: ByteWriter,

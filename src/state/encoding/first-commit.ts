@@ -14,8 +14,9 @@ import { shortBytesMax } from "./short-bytes.ts";
 const deltaBytesMax = 512;
 
 /**
- * The digest of the entity that this first commit creates, if the entity is small and has no
- * pending work. Returns `undefined` in case of doubt: the commit must then be applied.
+ * Computes the digest of the entity that this first commit creates, without building the entity.
+ * Returns `undefined` unless the entity is certainly small and free of pending work; the caller
+ * must then apply the commit.
  * @throws MalformedBytes
  */
 export function packedDigestOf({
@@ -45,8 +46,9 @@ export function packedDigestOf({
 const tendedFields = [timersField, expiryField, feedField, taskRecordsField];
 
 /**
- * Skips an encoded operation. Returns false unless it is a first addition or write to a field that
- * needs no background work, unlike timers, expiry, events and tasks.
+ * Reads past an encoded operation, and returns whether it allows the entity to stay undecoded. Only
+ * an initial counter addition or write does. Changes to timers, expiry, events and tasks never do,
+ * because they need background work.
  */
 function skipsChange(reader: ByteReader, code: number): boolean {
   if (code !== codes.add && code !== codes.write) return false;
@@ -62,8 +64,9 @@ function skipsChange(reader: ByteReader, code: number): boolean {
 }
 
 /**
- * Skips an encoded call record. Returns whether the call succeeded with a short result: any other
- * record has to be expired later.
+ * Reads past an encoded call record, and returns whether the call succeeded with a short result.
+ * Only then can the entity stay undecoded, because any other record must be found and dropped when
+ * it expires.
  */
 function skipsCall(reader: ByteReader): boolean {
   skipBytes(reader); // caller

@@ -1,7 +1,8 @@
 /**
  * The divisor that splits a 53-bit integer (a time, writer id or digest) into high and low halves.
- * V8 stores such an integer as a heap object, costing 24 bytes and an extra memory access, so those
- * that every entity has are kept as two halves small enough to be stored inline.
+ * V8 stores a 53-bit integer as a heap object, which costs 24 bytes and an extra memory access. The
+ * halves are small enough to be stored inline, so they are used for the numbers that every entity
+ * has.
  */
 const lowRange = 2 ** 32;
 

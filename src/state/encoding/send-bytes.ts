@@ -10,7 +10,10 @@ import type { TimedSend } from "../envelope/send.ts";
 import { readRequest, writeRequest } from "./request-bytes.ts";
 import * as scalars from "./scalar-bytes.ts";
 
-/** The pending and refused sends of an outbox, excluding refused sends that were discarded. */
+/**
+ * An outbox's outgoing calls: those awaiting delivery, and those that were permanently refused and
+ * not yet discarded.
+ */
 export interface Sends {
   readonly entries: readonly OutboxEntry[];
   readonly failed: readonly FailedSend[];

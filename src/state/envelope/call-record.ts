@@ -14,7 +14,10 @@ export interface CallName {
 
 /** A caller's acknowledgement of the calls whose answers it has, and which it will not repeat. */
 export interface Settled {
-  /** The caller has the answers to its direct calls to this entity that are numbered below this. */
+  /**
+   * The caller has received the answer to every direct call to this entity whose number is below
+   * this value.
+   */
   readonly received: number;
   /** All of the caller's calls numbered below this have settled, including their nested calls. */
   readonly settled: number;

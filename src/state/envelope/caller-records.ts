@@ -14,7 +14,10 @@ import {
 } from "./call-record.ts";
 import type { CopyOnWriteToken } from "../crdt/copy-on-write.ts";
 
-/** While a caller has at most this many records, settled ones are pruned on every addition. */
+/**
+ * While a caller has at most this many call records, those that it has acknowledged are pruned
+ * whenever a record is added.
+ */
 const fewMax = 8;
 
 export class CallerRecords implements Settled {
@@ -87,7 +90,7 @@ export class CallerRecords implements Settled {
     if (isDue) this.#keep(() => true);
   }
 
-  /** Makes the records of calls numbered under `below` expire no later than `until`. */
+  /** Caps the expiry time at `until` for every record whose call number is less than `below`. */
   endBelow(below: number, until: number): void {
     this.#records = this.#records.map((record) =>
       record.number < below ? { ...record, until: Math.min(record.until, until) } : record,

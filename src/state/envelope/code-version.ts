@@ -1,12 +1,12 @@
 /**
  * Records which version of a function's code last wrote the state, so that newer code knows when to
- * run `migrate`. The version is an ordinary cell in a hidden field. Migrating code raises it, and
- * older code lowers it when it changes the state. State without the field has version 1.
+ * run `migrate`. The version is an ordinary register in a hidden field. Migrating code raises it,
+ * and older code lowers it when it changes the state. State without the field has version 1.
  *
- * A cell alone cannot show that a fork's commits were merged in later. So an entry also stores the
- * number of fork commits at the time of writing, and is valid only while that number is unchanged.
- * A fork that reads the version does not count its own commits, which build on the state that it
- * started from.
+ * Commits made in degraded service (on a *fork*) may be merged in later, and the register alone
+ * would not show this. So it also stores the number of fork commits at the time of writing, and is
+ * valid only while that number is unchanged. A fork that reads the version does not count its own
+ * commits, because they build on the state that it started from.
  */
 import type { WriterId } from "../../model/ids.ts";
 import type { Value } from "../../model/value.ts";
@@ -18,7 +18,8 @@ import type { CellEntry } from "../crdt/cell-entry.ts";
 export interface Code {
   readonly version: number;
   /**
-   * Whether the code migrates older state. Only such code records its version in unversioned state.
+   * Whether the code has a `migrate` function. If the state has no recorded version yet, only such
+   * code records one.
    */
   readonly migrates: boolean;
 }
@@ -57,7 +58,10 @@ function versionOf(stamp: Value, forkCommits: number): number {
   return typeof version === "number" && seen === forkCommits ? version : oldestVersion;
 }
 
-/** Counts the commits of all forks except `own`. Forks are never retired, so it never falls. */
+/**
+ * Counts the commits made in degraded service (on forks) by writers other than `own`. Such writers
+ * are never pruned from the version vector, so the count never falls.
+ */
 function forkCommitsIn({ pairs }: CausalVector, own: WriterId): number {
   let count = 0;
   for (let index = 0; index < pairs.length; index += 2) {

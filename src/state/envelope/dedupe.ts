@@ -38,20 +38,29 @@ export type DedupeLookup =
 const isNew: DedupeLookup = { type: "new" };
 const isForgotten: DedupeLookup = { type: "forgotten" };
 /**
- * The number of callers sampled to schedule the next sweep of call records, which is due when an
- * eighth of the callers have expired.
+ * How many callers are sampled to estimate when the records of an eighth of all callers will have
+ * expired. The next sweep of call records is scheduled for that time.
  */
 const sampleSize = 64;
 
 export class DedupeTable {
   /** The call records by caller, or `undefined` while the table holds at most one record. */
   #callers: LayeredMap<CallerRecords> | undefined = undefined;
-  /** Records with this token may be changed in place; `noToken` while a clone shares the records. */
+  /**
+   * The copy-on-write token: records that carry it belong to this table and may be changed in
+   * place. It is `noToken` while a clone shares the records.
+   */
   #token: CopyOnWriteToken = noToken;
   #bytes = 0;
-  /** The watermark after which the next sweep for expired records is worthwhile. */
+  /**
+   * The next sweep for expired call records is due once the expiry cutoff (the watermark) passes
+   * this time.
+   */
   #expireAt = 0;
-  /** The caller of the table's single inline record, or `undefined` if there is no such record. */
+  /**
+   * The caller of the table's only call record, which is stored directly in the table's fields. It
+   * is `undefined` if the table is empty or uses the `#callers` map.
+   */
   #caller: string | undefined = undefined;
   #path = "";
   #number = 0;
@@ -63,7 +72,10 @@ export class DedupeTable {
   #digestLow = 0;
   #timeHigh = 0;
   #timeLow = 0;
-  /** The length and first bytes of the inline record's result, if it is short enough to pack. */
+  /**
+   * If the table has a single call record with a short result, this integer encodes that result's
+   * length and first bytes.
+   */
   #shortHead = 0;
   #shortTail = 0;
   #outcome: Outcome | undefined = undefined;
@@ -106,9 +118,9 @@ export class DedupeTable {
   }
 
   /**
-   * Records a call's outcome, and drops the earlier records that the call acknowledges. The new
-   * record identifies late duplicates of those calls, so it is kept at least as long as they would
-   * have been.
+   * Records a call's outcome, and drops the records of earlier calls whose answers this call
+   * acknowledges. Late duplicates of those calls are now recognized by the new record, so it is
+   * kept at least as long as the dropped records would have been.
    */
   record(call: EndedCall, hybridTime: HybridTime): void {
     const until = Math.max(call.until, this.#knownUntil(call.caller));
@@ -116,7 +128,10 @@ export class DedupeTable {
     else this.#add(recordOf(call, hybridTime, until));
   }
 
-  /** Makes the records of `caller`'s calls numbered under `below` expire no later than `until`. */
+  /**
+   * Caps the expiry time at `until` for every record of `caller` whose call number is less than
+   * `below`.
+   */
   endBelow(caller: string, below: number, until: number): void {
     if (this.#callers !== undefined) {
       const records = this.#callers.get(caller);
@@ -202,8 +217,8 @@ export class DedupeTable {
   }
 
   /**
-   * Whether `call` can be stored inline: the table is empty, or `call` acknowledges its only
-   * record.
+   * Whether `call` would become the table's only record: either the table is empty, or `call`
+   * acknowledges the one call recorded so far.
    */
   #isReplacedBy(call: EndedCall): boolean {
     if (this.#callers !== undefined) return false;
@@ -231,7 +246,10 @@ export class DedupeTable {
     this.#untilLow = lowHalf(until);
   }
 
-  /** Builds an object from the table's single inline record, which must exist. */
+  /**
+   * Builds a `CallRecord` from the single record that is stored directly in the table's fields.
+   * That record must exist.
+   */
   #lone(): CallRecord {
     const short = (): Uint8Array => bytesOfShort(this.#shortHead, this.#shortTail);
     return {
@@ -247,7 +265,7 @@ export class DedupeTable {
     };
   }
 
-  /** Stores a call as the table's single inline record. */
+  /** Stores a call as the table's only record, directly in the table's fields. */
   #become(call: EndedCall, until: number, hybridTime: HybridTime): void {
     const { digest, outcome } = call;
     // The strings are usually equal, and keeping the old ones creates no garbage.
@@ -279,7 +297,10 @@ export class DedupeTable {
     this.#outcome = undefined;
   }
 
-  /** Adds a record: inline if the table is empty, otherwise to the map of callers. */
+  /**
+   * Adds a record. An empty table stores it directly in its own fields; otherwise it goes into the
+   * map of callers.
+   */
   #add(record: CallRecord): void {
     if (this.#callers === undefined && this.#caller === undefined) {
       this.#become(record, record.until, record.hybridTime);
@@ -295,7 +316,10 @@ export class DedupeTable {
     if (this.#callers?.size === 1 && records.count === 1) this.#shrink();
   }
 
-  /** Returns the map of callers, first creating it from the inline record if necessary. */
+  /**
+   * Returns the map of records by caller. If there is none yet, creates it and moves the table's
+   * single record into it.
+   */
   #spread(): LayeredMap<CallerRecords> {
     if (this.#callers !== undefined) return this.#callers;
     this.#callers = new LayeredMap<CallerRecords>();
@@ -327,7 +351,10 @@ export class DedupeTable {
     return own;
   }
 
-  /** Switches back to inline storage if at most one record is left. */
+  /**
+   * Drops the map of callers if at most one record is left, and stores that record directly in the
+   * table's fields.
+   */
   #shrink(): void {
     if (this.#callers === undefined || this.#callers.size > 1) return;
     const [only] = this.#callers.values();

@@ -1,10 +1,10 @@
 /**
- * The newest 128 permanently refused sends of an outbox. A dropped refusal still occupies its
- * place, without its contents, until newer refusals displace it. So what is displaced does not
- * depend on earlier drops, and copies that merge in any order end up equal.
+ * The newest 128 outgoing calls of an outbox that were permanently refused. Discarding a refusal
+ * leaves a tombstone, which counts towards the 128 until newer refusals evict it. Eviction
+ * therefore does not depend on what was discarded, and copies that merge in any order end up equal.
  *
- * The same call may have been refused on both sides of a network partition. Dropping one refusal
- * drops the call: the other is not shown either, even if it arrives later.
+ * The same call may have been refused on both sides of a network partition. Discarding one of these
+ * refusals also hides the other, even if it arrives later.
  */
 import { compareSends, isSameSend, type SendId, type SendRequest, type TimedSend } from "./send.ts";
 

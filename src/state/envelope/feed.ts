@@ -1,15 +1,16 @@
 /**
- * The feed of an entity: the events that it has emitted, and each follower's progress. It is part
- * of the envelope, so that the last event of a deleted entity still arrives. It is stored as a map
- * of maps of cells, which replicates and merges like other state:
+ * The feed of an entity: the events that it has emitted, and each subscriber's progress. It
+ * survives the entity's deletion, so that the last event still arrives. It is stored as a map of
+ * maps of cells, which replicates and merges like other state:
  *
  *     head        ""       [id, first, next, bytes, stamp before the first, missed, cursors]
  *     <id>        number   [type, data, stamp, principal, trace]
- *     unplaced    dot      an event that a fork emitted
+ *     unplaced    dot      an event emitted in degraded service, not yet numbered
  *     …                    tables of `features/events`
  *
- * Only primaries number events and remove anything, and their commits are applied in the order of
- * the stream. A fork only adds to `unplaced`, and the primary numbers those events after the merge.
+ * Only primaries number events and remove anything, and their commits are applied in log order. A
+ * node in degraded service only adds to `unplaced`, and the primary numbers those events after the
+ * merge.
  */
 import type { WriterId } from "../../model/ids.ts";
 import type { HybridTime } from "../../model/time.ts";
@@ -31,11 +32,13 @@ export interface StoredEvent {
   readonly trace: string;
 }
 
-/** The progress of delivering a feed's events to one follower. */
+/** The progress of delivering an entity's events to one subscriber. */
 export interface FeedCursor {
   /** The number of the first event that has not been delivered to all its recipients. */
   readonly next: number;
-  /** The last recipient that got the partly delivered event, or "" if none has yet. */
+  /**
+   * If an event has reached only some of its recipients, the last one that got it; otherwise "".
+   */
   readonly after: string;
 }
 
@@ -67,7 +70,10 @@ export class Feed {
   #missedCount: number;
   readonly #cursors = new Map<string, FeedCursor>();
   #hasMoved = false;
-  /** Whether a merge of two clusters has left several feeds here that have yet to be combined. */
+  /**
+   * Whether a merge of two clusters has left this entity with several event feeds that have yet to
+   * be combined.
+   */
   #hasRivals: boolean;
   readonly #stored: DictNode | undefined;
   readonly #changes = new Map<string, Map<string, Value | undefined>>();
@@ -147,14 +153,18 @@ export class Feed {
     this.#hasMoved = true;
   }
 
-  /** Stores an event without a number, as a fork must. `index` is its position in its commit. */
+  /**
+   * Stores an event without a sequence number, for degraded service, as only a primary may number
+   * events. `index` is the event's position in its commit.
+   */
   addUnplaced(event: StoredEvent, writer: WriterId, index: number): void {
     const order = [event.stamp, writer, index].map((part) => part.toString(36).padStart(11, "0"));
     this.set(unplacedTable, order.join(""), valueOf(event));
   }
 
   /**
-   * Numbers and appends the events that merges have brought in, oldest first.
+   * Numbers the unnumbered events that were merged in from other copies, and appends them to the
+   * feed, oldest first.
    * @param bytesMax once this many bytes are appended, the rest is left for another commit
    */
   place(stamp: HybridTime, bytesMax: number): void {
@@ -170,7 +180,8 @@ export class Feed {
   }
 
   /**
-   * Removes the losing feed after two clusters have merged, and takes over its undelivered events.
+   * Removes a second event feed that a merge of two clusters left on this entity, and moves its
+   * undelivered events to this feed.
    */
   #absorb([id, , next, , , , cursors]: HeadTuple): void {
     this.#hasMoved = true;

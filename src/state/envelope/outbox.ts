@@ -1,8 +1,8 @@
 /**
- * The outbox of an entity: calls that its turns sent and that are not yet known to have arrived. It
- * is part of the replicated state, so the next primary continues with what is left. An entry's
- * number is derived from the dot of its commit, so the numbers of a writer rise and are unique, and
- * the outbox merges like any dot store.
+ * The outbox of an entity: calls that its handlers sent and that are not yet known to have arrived.
+ * It is part of the replicated state, so the next primary delivers what is left. An entry's number
+ * is derived from its commit's sequence number, so each writer's numbers are unique and increasing.
+ * This lets outboxes merge like observed-remove sets.
  */
 import { traceparentBytes } from "../../codec/traceparent-bytes.ts";
 import { DataError } from "../../model/data-error.ts";
@@ -47,7 +47,10 @@ export class Outbox {
     return this.#failures.shown;
   }
 
-  /** The refused sends, including the markers of discarded ones. */
+  /**
+   * The outgoing calls that were permanently refused, including tombstones for those that were
+   * discarded.
+   */
   get failures(): FailedSends {
     return this.#failures;
   }
@@ -89,7 +92,8 @@ export class Outbox {
   }
 
   /**
-   * Merges in another copy of the outbox. A send that one side has seen but lacks stays removed.
+   * Merges in another copy of the outbox. If one side lacks a call that its version vector covers,
+   * it has removed that call, and the call stays removed.
    */
   merge(vector: CausalVector, other: Outbox, otherVector: CausalVector): void {
     const missing = (entries: readonly OutboxEntry[], id: SendId): boolean =>

@@ -7,9 +7,9 @@ import type { SeenPosition } from "../../model/log-position.ts";
 
 export type Outcome =
   /**
-   * The call succeeded. `value` is its encoded result, empty for `undefined`. `seen` lists the
-   * positions that its nested calls observed: a retry does not repeat them, but its session needs
-   * them.
+   * The call succeeded. `value` is its encoded result, empty for `undefined`. `seen` lists the log
+   * positions that its nested calls observed. They are stored because the caller's session needs
+   * them, and a retry does not run the nested calls again.
    */
   | { readonly type: "ok"; readonly value: Uint8Array; readonly seen?: readonly SeenPosition[] }
   /** The call failed. `data` is the encoded data of `ctx.fail`, empty for none. */
@@ -68,8 +68,8 @@ const operationDigestsMax = 4_096;
 const operationDigests = new Map<string, number>();
 
 /**
- * Distinguishes calls with the same number: a 53-bit hash of handler name, encoded input and
- * principal. A retry with another digest is a mistake of the caller.
+ * A 53-bit hash of a call's handler name, encoded input and principal. A retry must have the same
+ * hash, which exposes a caller that reuses a call number for a different call.
  */
 export function callDigest(operation: string, input: Uint8Array, principal = ""): number {
   const name = operationDigests.get(operation) ?? operationDigest(operation);

@@ -27,7 +27,10 @@ export interface TimerSetting {
   readonly input: Uint8Array;
   /** The principal on whose behalf the timer was set, if any. */
   readonly principal?: string | undefined;
-  /** Holds the timer back while `client` is connected, and for `graceMs` after it disconnects. */
+  /**
+   * Keeps the timer from firing while `client` is connected, and for `graceMs` after it
+   * disconnects.
+   */
   readonly lease?: readonly [client: string, graceMs: number] | undefined;
 }
 

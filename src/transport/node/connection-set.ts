@@ -14,8 +14,8 @@ export interface ConnectionTimes {
 
 const roundMsMax = 1000;
 /**
- * How often connections are checked within the shortest timeout, so that timeouts are accurate to a
- * quarter.
+ * The number of times that connections are checked during the shortest timeout. Four checks make a
+ * timeout accurate to a quarter of its length.
  */
 const roundsPerLimit = 4;
 

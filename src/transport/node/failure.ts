@@ -18,8 +18,8 @@ export function ending(type: CloseReason["type"], message: string, code = abnorm
 const hungUpCodes: ReadonlySet<string> = new Set(["ECONNRESET", "EPIPE", "ECONNABORTED"]);
 
 /**
- * Classifies a failed dial. It is `refused` only if every address refused, because that counts as
- * hard evidence of a crash.
+ * Classifies a failed connection attempt. The result `refused` is taken as hard evidence that the
+ * peer has crashed, so it is returned only if all of the host's IP addresses refused.
  */
 export function dialFailure(address: string, error: Error): Ending {
   const codes = errorCodes(error);

@@ -25,8 +25,8 @@ export const proofHeader = "lattice-proof";
 const channelLabel = "EXPORTER-Channel-Binding";
 const channelBytes = 32;
 /**
- * The maximum number of proofs checked per peer: one for the current secret, and one for the
- * previous.
+ * The maximum number of proofs of the cluster's secret that are checked per peer: one for the
+ * current secret, and one for the previous one.
  */
 const proofsMax = 2;
 
@@ -66,8 +66,9 @@ export class DiallingProof {
   }
 
   /**
-   * Wraps the handlers so that, when the connection opens, this node sends its proof, or closes if
-   * the peer's proof was invalid.
+   * Wraps the handlers to finish mutual authentication when the connection opens. This node then
+   * sends its proof of the cluster's secret, or closes the connection if the peer's proof was
+   * invalid.
    */
   guard(connection: WebSocketConnection, handlers: ConnectionHandlers): ConnectionHandlers {
     return {
@@ -94,7 +95,8 @@ export class DiallingProof {
 /** The accepting node's side of the exchange in which two nodes prove the cluster's secret. */
 export class AcceptingProof {
   /**
-   * The value of the `lattice-proof` response header: this node's nonce, followed by its proofs.
+   * The value of the `lattice-proof` response header: this node's nonce, followed by its proofs
+   * that it knows the cluster's secret.
    */
   readonly header: string;
   readonly #secret: ClusterSecret;

@@ -62,7 +62,10 @@ const noClients: Refusal = {
 };
 const foreignPage: Refusal = { status: "403 Forbidden", text: foreignPageText };
 
-/** The listening host at which a request arrived, and whether the request opens a link. */
+/**
+ * Where a request arrived: the host address of the listener, and whether the request opens a node's
+ * or client's WebSocket.
+ */
 interface Place {
   /** The host address that the port is bound to. */
   readonly host: string;
@@ -122,7 +125,8 @@ function pageRefusal(
 
 /**
  * Whether a request comes from a sender of CloudEvents 1.0 webhooks, which puts its bare domain
- * name in the Origin header. A web page cannot: its origin has a scheme, or is "null".
+ * name in the Origin header. A web page cannot imitate this, because its origin always has a scheme
+ * or is "null".
  */
 function isEventSender(origin: string, url = ""): boolean {
   return url.startsWith("/webhooks/") && origin.includes(".") && !origin.includes(":");

@@ -56,8 +56,8 @@ export interface Port {
   /** Stops accepting connections. WebSockets and responses in progress stay open. */
   readonly close: () => void;
   /**
-   * Ends each remaining connection when it becomes idle, and all within seconds. Call this after
-   * `close`.
+   * Closes each remaining connection when it becomes idle, and forces the rest to close after a few
+   * seconds. Call this after `close`.
    */
   readonly hangUp: (timers: Timers) => void;
 }

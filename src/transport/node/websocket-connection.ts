@@ -37,8 +37,8 @@ const givenBytesMax = highWaterBytes;
 /** An allowance for the pings and pongs that `ws` may add to its buffer after the last frame. */
 const controlBytesMax = 4 * 1024;
 /**
- * A stalled peer gets one extra round of checks per this many pending bytes, because large writes
- * take longer.
+ * A peer that seems to read nothing is disconnected after a number of periodic checks. It gets one
+ * extra check for every this many pending bytes, because large writes take longer.
  */
 const bytesPerRound = 1024 * 1024;
 /**

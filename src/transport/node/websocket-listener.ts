@@ -126,8 +126,8 @@ export const emptyText =
 export const fullText = "Too many connections.\n";
 
 /**
- * Normalizes a request target to its path and query, with exactly one leading slash. A base URL
- * with a trailing slash produces two, and some proxies send the whole URL (RFC 9112, 3.2.2).
+ * Normalizes a request target to its path and query, with exactly one leading slash. Clients whose
+ * base URL ends in a slash send two slashes, and some proxies send the whole URL (RFC 9112, 3.2.2).
  */
 export function plainTarget(target: string): string {
   if (target.startsWith("/") && target[1] !== "/") return target;

@@ -79,7 +79,8 @@ export interface WebSocketTransportOptions {
    */
   readonly stuckMs?: number;
   /**
-   * A peer with more unsent bytes than this is disconnected within seconds if it reads nothing.
+   * The limit on the bytes queued for sending to a peer. Above it, a peer that reads nothing is
+   * disconnected within seconds.
    * @default 128 MiB
    */
   readonly maxBufferedBytes?: number;
@@ -304,8 +305,8 @@ function peerOf({ socket: { remoteAddress = "", remotePort = 0 } }: IncomingMess
 }
 
 /**
- * Changes the close code that `ws` sends for an oversized frame, for which it has no option. Its
- * own close is recognized by the missing reason.
+ * Changes the close code that `ws` sends for an oversized frame. `ws` has no option for that, so
+ * this wraps `socket.close`, and recognizes the library's own call because it passes no reason.
  */
 function replaceTooLargeCode(socket: WebSocket, replacement: number): void {
   const close = socket.close.bind(socket);
@@ -324,8 +325,9 @@ function socketServer(maxFrameBytes: number): WebSocketServer {
 }
 
 /**
- * Returns the `ws` options for all sockets. `maxFragments`, `maxBufferedChunks` and `closeTimeout`
- * are missing from its types, so a spread passes them.
+ * Returns the `ws` options for all sockets. The library's types lack `maxFragments`,
+ * `maxBufferedChunks` and `closeTimeout`, so these are added by an object spread, which the
+ * compiler accepts.
  */
 function socketOptions(maxFrameBytes: number): {
   perMessageDeflate: false;

@@ -1,8 +1,9 @@
 /**
- * `call`, `reply` and `failure`, written by hand: these messages are on the hot path, and a closure
- * or a computed property per field would cost more than the rest of the codec. Fields that most
- * calls lack (age, chain, trace) take one bit of `parts`; the payload comes last without a length,
- * because the message has one.
+ * The codecs of `call`, `reply` and `failure` messages. They are written by hand because they are
+ * on the hot path, where a closure or a computed property per field would cost more than the rest
+ * of the codec. Fields that most calls lack (age, chain, trace) take only a presence bit in the
+ * `parts` byte. The payload comes last and needs no length, because it runs to the end of the
+ * message.
  */
 import { emptyBytes, type ByteReader } from "../../codec/byte-reader.ts";
 import { KeyTable, noSlot } from "../../codec/key-table.ts";
@@ -43,7 +44,10 @@ export const keyBytesMax = 4096;
 /** The wire limit for an entity name, `function/key`. */
 export const entityBytesMax = keyBytesMax + limits.nameLengthMax + 1;
 const ageIdBytesMax = 256;
-/** The wire limit for a nested call's path, such as `2.1`. Calls nested 16 deep stay below it. */
+/**
+ * The wire limit for a nested call's path, such as `2.1` for the first call made by a handler's
+ * second call. The paths of calls nested 16 deep still fit.
+ */
 const pathBytesMax = 256;
 
 const key = text(keyBytesMax);
@@ -53,7 +57,10 @@ const chain: Field<readonly string[]> = list(text(entityBytesMax), limits.callDe
 /** An empty key table, for receivers that do not cache the keys of calls. */
 const noKeys: CallKeys = /* @__PURE__ */ new KeyTable();
 
-/** The codec of a term and a position. The term's process is sent as an interned name. */
+/**
+ * The codec of a log position and its term. The id of the process that leads the term is sent as an
+ * interned string.
+ */
 const logPosition: Field<LogPosition> = {
   bytesMin: 3,
   write(to, { term, position }) {
@@ -199,8 +206,8 @@ export function readCall(from: Incoming): CallMessage {
 type Protection = CallName & Pick<CallMessage, "received" | "settled">;
 
 /**
- * Reads a call's deduplication fields. All cases share one object literal, so that V8 can avoid
- * allocating it.
+ * Reads the fields that protect a call against running twice, or returns defaults if it has none.
+ * The result is built by a single object literal, so that V8 can optimize the allocation away.
  */
 function readProtection({ agreed, bytes, names }: Incoming, isProtected: boolean): Protection {
   const hasEnd = isProtected && agreed.protocol >= 8;
@@ -287,8 +294,8 @@ export function readReply(from: Incoming): ReplyMessage {
 }
 
 /**
- * Reads the rest of the message as an encoded value. Small integers, which are common results,
- * share their bytes.
+ * Reads the rest of the message as an encoded value. Small integers are common results, so they are
+ * returned as shared arrays to avoid an allocation.
  */
 function readPayload(bytes: ByteReader): Uint8Array {
   if (bytes.remaining !== 1) return bytes.raw(bytes.remaining);

@@ -18,7 +18,10 @@ export const clientFrameLimits: FrameLimits = {
   codecs: clientCodecs,
 };
 
-/** Stands in for the codecs that only nodes need. The rules of client links make it unreachable. */
+/**
+ * A placeholder for the codecs that only nodes need. It is never called, because client connections
+ * do not allow those messages.
+ */
 function notOfClients(): never {
   assert(false, "a client used a codec of nodes");
 }

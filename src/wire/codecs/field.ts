@@ -46,8 +46,8 @@ export interface Incoming {
 
 export interface Field<T> {
   /**
-   * The smallest encoded size of a value. For list items it must be at least 1, as it bounds the
-   * count that a list can claim.
+   * The smallest encoded size of a value. The decoder uses it to reject a list whose stated length
+   * cannot fit in the remaining bytes, so it must be at least 1 for list items.
    */
   readonly bytesMin: number;
   write(to: Outgoing, value: T): void;

@@ -1,7 +1,7 @@
 /**
- * Splits and reassembles oversized frames between nodes. A restored or merged key travels as one
- * call or commit, which can far exceed the frame size limit. It is sent as consecutive fragments,
- * each a frame of its own: a tag, then bytes.
+ * Splits and reassembles oversized frames between nodes. When a key is restored or merged, its
+ * whole state travels in one message, which can far exceed the frame size limit. Such a message is
+ * sent as consecutive fragments. Each is a frame of its own, with a tag byte followed by data.
  */
 import { concatBytes } from "../../codec/concat-bytes.ts";
 
@@ -11,7 +11,10 @@ export const fragmentsSince = 10;
 export const fragmentedBytesMax = 1024 ** 3;
 
 const fragmentBytes = 1024 * 1024;
-/** The first byte of a fragment, which stands where other frames have their version. */
+/**
+ * The values of a fragment's first byte, which says whether more fragments follow. Ordinary frames
+ * have their version in that byte.
+ */
 const tags = { more: 0xf0, last: 0xf1 };
 
 /** Cuts a frame into fragments, which must be sent with nothing in between. */

@@ -33,8 +33,9 @@ import { messageCodes } from "../message-codes.ts";
 import type { HelloMessage, Message } from "../messages.ts";
 
 /**
- * First byte of every frame: the layout of frames and of the handshake (hello, welcome, refused),
- * which must be readable before a protocol version is agreed on, and so hardly ever changes.
+ * The first byte of every frame. It is the version of the frame layout and of the handshake
+ * messages (hello, welcome, refused). These must be readable before a protocol version is agreed
+ * on, so it hardly ever changes.
  */
 const frameVersion = 1;
 
@@ -44,7 +45,10 @@ const { call: callCode, hello: helloCode, reply: replyCode } = messageCodes;
 export interface FrameLimits {
   /** The largest frame that the transport should accept, in any phase of the connection. */
   readonly maxFrameBytes: number;
-  /** The link kind that an outgoing connection switches to when it receives `welcome`. */
+  /**
+   * The kind that an outgoing connection takes on once it receives `welcome`. The kind determines
+   * which messages and sizes it accepts.
+   */
   readonly afterWelcome: LinkKind;
   /** The codecs of the messages that this end supports. Clients omit those that only nodes need. */
   readonly codecs: Codecs;
@@ -65,7 +69,7 @@ export function newestProtocol(): Agreed {
 export class LinkEncoder {
   readonly #to: Outgoing;
   readonly #codecs: Codecs;
-  /** The codec of replies, cached because nodes mostly write those. */
+  /** The codec of replies, cached because most messages that a node writes are replies. */
   readonly #reply: MessageCodec;
   #rules: LinkRules = linkRules.greeting;
   readonly #sealed: Uint8Array[] = [];
@@ -203,7 +207,7 @@ export class LinkEncoder {
 export class LinkDecoder {
   readonly #from: Incoming;
   readonly #codecs: Codecs;
-  /** The codec of calls, cached because nodes mostly read those. */
+  /** The codec of calls, cached because most messages that a node reads are calls. */
   readonly #call: MessageCodec;
   readonly #afterWelcome: LinkKind;
   #rules: LinkRules = linkRules.greeting;

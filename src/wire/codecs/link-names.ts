@@ -31,7 +31,8 @@ export class SenderNames {
   readonly #slots = new Map<string, number>();
   readonly #names: string[] = [];
   /**
-   * The slots of the names that the message being written has interned, in case it is discarded.
+   * The table slots of the names first interned by the message being written. If the message is
+   * discarded, these names must be forgotten.
    */
   readonly #fresh: number[] = [];
   #next = 0;

@@ -1,6 +1,6 @@
 /**
- * Merges partial search results: a primary those of its partitions, and the asked node those of all
- * primaries.
+ * Merges partial search results. Each primary merges the results of its partitions, and the node
+ * that received the search then merges the results of all primaries.
  */
 import { LatticeError } from "../../../model/error.ts";
 import { limits } from "../../../model/limits.ts";

@@ -12,7 +12,10 @@ export class ChangeLog {
   /** The log position of the oldest retained row. */
   #start: number;
 
-  /** @param start the first position, which must be far from those of any other log */
+  /**
+   * @param start the log's first position. It must be far from the positions of any other log, so
+   *   that those are not mistaken for positions in this one.
+   */
   constructor(start: number) {
     this.#start = start;
   }

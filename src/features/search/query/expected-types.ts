@@ -27,8 +27,9 @@ export function expectedOfRange(name: string, end: unknown): readonly ExpectedTy
 }
 
 /**
- * Returns the type that an equality condition expects. A string counts only if it spells a number
- * or boolean, as in a URL, because a word like `"none"` may be indexed beside numbers.
+ * Returns the type that an equality condition expects the index to hold. A string yields an
+ * expectation only if it spells a number or boolean, as an unconverted URL parameter would. Other
+ * strings yield none, because a word like `"none"` may be indexed beside numbers.
  */
 export function expectedOfValue(name: string, value: unknown): readonly ExpectedType[] {
   if (value === "true" || value === "false") return [{ name, type: "string", others: ["boolean"] }];

@@ -1,7 +1,7 @@
 /**
- * The index of one function in one partition: its rows sorted by key, and again by each value.
- * Plain arrays suffice for a partition's few thousand keys, and positions in them show which
- * condition is the most selective.
+ * The index of one function in one partition: its rows sorted by key, and again by each indexed
+ * value. Plain arrays suffice for a partition's few thousand keys. Subtracting two array positions
+ * also counts a condition's matches, which shows which condition is the most selective.
  */
 import type { IndexValue } from "../../../definition/search.ts";
 import type { ValueType } from "./expected-types.ts";

@@ -1,4 +1,6 @@
-/** The limits on watches. A watch that would exceed a count is refused with `overloaded`. */
+/**
+ * The limits on watches. A new watch is refused with `overloaded` if there are already too many.
+ */
 
 const maxWatchersPerNode = 100_000;
 const maxWatchersPerEntity = 10_000;

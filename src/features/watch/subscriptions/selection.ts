@@ -35,9 +35,10 @@ export interface Reading {
 }
 
 /**
- * Returns the key that identifies a selection within its entity. It includes the update interval,
- * so that a throttled watcher gets one difference for all skipped changes, and a query runs no more
- * often than needed.
+ * Returns the key that identifies a selection (a watched state, field or query) within its entity.
+ * The key includes the update interval, so only watchers with the same rate share a selection. A
+ * throttled watcher thus gets one diff for all skipped changes, and a query runs no more often than
+ * needed.
  */
 export function selectionKey(target: SelectionTarget): string {
   const { field, query, input, principal, minIntervalMs } = target;
@@ -54,7 +55,7 @@ interface PastVersion {
 
 export class Selection {
   readonly target: SelectionTarget;
-  /** Identifies this selection among those of its entity (see `selectionKey`). */
+  /** Identifies this watched value among those of its entity (see `selectionKey`). */
   readonly key: string;
   readonly watchers = new Set<Watcher>();
   /** The watchers that need an update, now or once the watched value has been recomputed. */
@@ -80,7 +81,10 @@ export class Selection {
   nextUpdateAt = 0;
   /** Whether any watcher is waiting for its first value. */
   hasNewWatcher = false;
-  /** When this selection is dropped for lack of watchers, or 0 while it has some. */
+  /**
+   * The time at which this cached value is dropped because nobody watches it, or 0 while it has
+   * watchers.
+   */
   lingersUntil = 0;
   #version = "";
   #value: Value | undefined;

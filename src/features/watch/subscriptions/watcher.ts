@@ -16,8 +16,9 @@ export interface Watcher {
   /** Whether the watcher is still waiting for its first value. */
   isNew: boolean;
   /**
-   * The number of the first computation whose result this watcher may get. An earlier result could
-   * lack a change that the watcher has seen, such as its own.
+   * Computations of the watched value are numbered, and this is the first whose result may be sent
+   * to this watcher. An earlier result could lack a change that the watcher already knows of, such
+   * as its own write.
    */
   readonly fromRun: number;
 }

@@ -1,8 +1,8 @@
 /**
- * Who watches what, and what each watcher still lacks. Changes only mark selections as stale. Once
- * per tick, `flush` computes each of them once and sends its watchers one message each, however
- * many commits there were. A link above its high-water mark is skipped, and later gets one
- * difference (or snapshot) instead of a backlog.
+ * Tracks who watches what, and which updates each watcher still needs. A change only marks the
+ * affected selections (watched values) as stale. Once per tick, `flush` recomputes each of them and
+ * sends its watchers one message each, however many commits there were. A congested connection is
+ * skipped, and later gets one difference (or snapshot) instead of a backlog.
  *
  * ```
  * subscribe ─▶ selection ◀─ changed(entity)
@@ -21,14 +21,14 @@ import type { LinkId, Watcher } from "./watcher.ts";
 
 export interface WatchersOptions {
   /**
-   * A prefix for versions that is unique to this process, so that versions of different nodes or
-   * boots are never confused.
+   * A prefix for the versions of watched values. It is unique to this process, so that they are
+   * never confused with versions from another node or from before a restart.
    */
   readonly tag: string;
   readonly encode: (value: Value) => Uint8Array;
   /** The committed plain value of an entity, or of one field of it. */
   readonly read: (entity: EntityName, field: string) => Reading;
-  /** Reports the defect that a watched value could not be computed. */
+  /** Reports an unexpected error that was thrown while computing a watched value. */
   readonly failed: (error: unknown) => void;
 }
 
@@ -252,7 +252,10 @@ export class Watchers {
     return [];
   }
 
-  /** Splits a shared query into one selection per watching principal. */
+  /**
+   * Splits a watched query whose result all watchers shared, so that it runs separately for each
+   * watching principal.
+   */
   #divide(selection: Selection, now: number): void {
     const { target } = selection;
     const entity = this.#entities.get(target.entity)!;
@@ -268,7 +271,7 @@ export class Watchers {
   }
 
   /**
-   * Computes each changed selection once, and sends it to the watchers that lack it.
+   * Recomputes each changed watched value once, and sends it to the watchers that lack it.
    * @param most a soft limit on the number of effects; call again for the rest
    */
   flush(now: number, most = Infinity): LiveEffect[] {
@@ -287,8 +290,8 @@ export class Watchers {
   }
 
   /**
-   * Computes a selection and sends it to its watchers. If that throws, the watches end with a final
-   * error, because a retry would fail again.
+   * Computes a watched value and sends it to its watchers. If that throws, the watches end with a
+   * non-retryable error, because a retry would fail again.
    */
   #show(selection: Selection, now: number, effects: LiveEffect[]): void {
     try {
