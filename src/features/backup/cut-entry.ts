@@ -63,7 +63,7 @@ export function isReserved({ contents }: Entity): boolean {
 
 /**
  * Whether a caller id belongs to an entity's outbox. Such ids are used by one-way calls (sends),
- * and by the `ctx.ask` calls made while handling them.
+ * and by the `ctx.get` calls made while handling them.
  */
 export function isSend(caller: string): boolean {
   return outboxSender(caller) !== undefined;
