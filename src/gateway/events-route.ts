@@ -44,7 +44,10 @@ export function isOfEvents(
 
 export class EventsRoute {
   readonly #platform: Pick<Platform, "clock" | "timers">;
-  /** The watches of each key's newest event, shared by all its readers. */
+  /**
+   * One watch per key, which yields a page with the newest event whenever the key emits one. All
+   * HTTP clients that stream that key share it.
+   */
   readonly #watches = new SharedWatches((page) => page as EventPage);
 
   constructor(platform: Pick<Platform, "clock" | "timers">) {

@@ -1,4 +1,7 @@
-/** How a copy follows a primary's stream (rules 1–3), and what a removed owner does (rule 14). */
+/**
+ * How a follower applies its primary's snapshots and deltas, and how a removed owner waits for
+ * permission to drop its copy (rules 1–3 and 14 in `README.md`).
+ */
 import { compareTerms, sameTerm, type Term } from "../model/term.ts";
 import type { ProcessId } from "../model/ids.ts";
 import type { LogPosition } from "../model/log-position.ts";

@@ -6,8 +6,9 @@
  *      ▲                   │ 60 s               ▲                              │  ▲               │
  *      └───────────────────┘                    └── snapshot, delta, promise ──┘  └─ higher term ──┘
  *
- * Degraded service (rule 15) is independent of the role: a candidate or primary without a majority
- * keeps a fork.
+ * The role "removed" means holding a copy without being an owner, so a future owner passes through
+ * it too. A candidate or primary without a majority can still serve calls (rule 15), and keeps those
+ * commits apart until they can be merged.
  */
 import { assert } from "../model/assert.ts";
 import { noEffects } from "../model/effect-list.ts";

@@ -110,7 +110,7 @@ export function bindFileUses(
 }
 
 /**
- * The line of a bundle that declares the source files whose locations the code uses. It follows the
- * prelude, and `bindFileUses` fills in the array.
+ * The bundle's declaration of the source files that refer to their own location, as with
+ * `__dirname`. It follows the prelude, and `bindFileUses` fills in the array.
  */
 export const filesDeclaration = "const latticeworkFiles = [].map(latticeworkFileAt);";

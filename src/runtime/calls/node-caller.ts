@@ -404,8 +404,8 @@ export class NodeCaller implements Calls, NodeCallOwner {
   }
 
   /**
-   * Builds a call's identity from its idempotency key, which is independent of the caller.
-   * @param idempotencyKey "" for none
+   * Builds the identity by which a call is deduplicated from its idempotency key, so that a retry
+   * through any node is recognized. With the key "", the call is not deduplicated.
    */
   #keyed(idempotencyKey: string, timeoutMs: number): CallName {
     const endsAt = idempotencyKey === "" ? 0 : this.endAfter(timeoutMs);

@@ -85,7 +85,10 @@ export function asDict(node: StateNode | undefined): DictNode | undefined {
   return node;
 }
 
-/** Returns the node without the writes that `removal` had seen; `undefined` if nothing is left. */
+/**
+ * Applies a removal to the state node at `path`. It removes the writes that causally precede it, so
+ * concurrent writes survive. Returns `undefined` if nothing is left.
+ */
 export function removeFromNode(
   node: StateNode,
   removal: Removal,

@@ -1,6 +1,7 @@
 /**
- * The binary encoding of plain (non-Yjs) document edits. They are sent as an empty Yjs update
- * followed by data that Yjs ignores, so that owners on older versions apply them as a no-op.
+ * Encodes the description of document edits that accompanies a Yjs update made without a majority.
+ * A primary needs it only to redo the edits on a replaced document. It is appended to an empty Yjs
+ * update, so that older versions skip it instead of failing. `TextEdit` explains the fields:
  *
  *     items (0) · deletes (0) · document · count · for each: field · index · removed · inserted ·
  *       before · after · and patches, if there are any
