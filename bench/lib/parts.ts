@@ -157,10 +157,11 @@ function partOf({ functionName, url, lineNumber, columnNumber }: CallFrame): str
 
 const maps = new Map<string, SourceMap | undefined>();
 
-/** Of a bundle, which has it at its end. */
+/** Returns the source map on a bundle's last line. The bundled code may contain the marker too. */
 function mapOf(file: string): SourceMap | undefined {
   if (!maps.has(file)) {
-    const [, base64] = /sourceMappingURL=data:[^,]+,(\S+)/.exec(readFileSync(file, "utf8")) ?? [];
+    const [, base64] =
+      /^\/\/# sourceMappingURL=data:[^,]+,(\S+)/m.exec(readFileSync(file, "utf8")) ?? [];
     const json = base64 === undefined ? undefined : Buffer.from(base64, "base64").toString();
     maps.set(
       file,
