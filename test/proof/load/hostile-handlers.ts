@@ -149,14 +149,14 @@ function careless(): Plant {
   const file = "src/runtime/turns/turn-runner.ts";
   plant.change(
     file,
-    "    turn.revoke();\n    const error = this.#errorOf(turn, thrown);\n",
+    "    turn.revoke();\n    const error = this.#errorOf(",
     "    const kept = turn.draft?.finish(this.#services.settings);\n" +
-      "    turn.revoke();\n    const error = this.#errorOf(turn, thrown);\n",
+      "    turn.revoke();\n    const error = this.#errorOf(",
   );
   plant.change(
     file,
     "      this.#confirmFailure(turn, error);\n",
-    "      this.#releaseFailure(turn, error, kept);\n",
+    "      this.#failWhenConfirmed(turn, error, kept);\n",
   );
   return plant;
 }

@@ -48,8 +48,8 @@ function faultyPlant(): Plant {
   const plant = Plant.create();
   plant.change(
     "src/ring/candidates.ts",
-    "range(`p:${String(partition)}`, this.#count)",
-    "range(`p:${String(partition)}:${String(this.#ring.servers?.length)}`, this.#count)",
+    "range(`p:${partition}`, this.#count)",
+    "range(`p:${partition}:${String(this.#ring.servers?.length)}`, this.#count)",
   );
   plant.change("src/membership/placement.ts", "reassignDelayMs = 10_000", "reassignDelayMs = 1");
   const ownerChanges = "src/replication/primary/owner-changes.ts";
