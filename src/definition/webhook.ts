@@ -23,18 +23,24 @@ export interface WebhookRequest {
    * CloudEvents, which only `verify` sees.
    */
   readonly method: "GET" | "POST" | "OPTIONS";
+  /** The request headers, with lower-case names. */
+  readonly headers: Readonly<Record<string, string>>;
+  readonly query: URLSearchParams;
+  /** The raw request body, at most 1 MiB. Compute signatures from these bytes. */
+  readonly body: Uint8Array;
+  /** The body, read as UTF-8. */
+  readonly text: string;
+}
+
+/** The request that a node passes to `verify` and `handle`. */
+export interface ReceivedWebhookRequest extends WebhookRequest {
   /**
    * The path and query string as sent, such as `/webhooks/sms?to=a@b.org`. Use it to verify
    * signatures that cover the URL.
    */
   readonly target: string;
-  /** The request headers, with lower-case names. */
-  readonly headers: Readonly<Record<string, string>>;
-  readonly query: URLSearchParams;
-  /** The raw request body, at most 1 MiB. Compute signatures from these bytes. */
+  /** The raw request body as a `Buffer`, which providers' libraries expect. */
   readonly body: NodeBuffer;
-  /** The body, read as UTF-8. */
-  readonly text: string;
 }
 
 /** The `Buffer` of Node.js, or `Uint8Array` in a project without Node's types. */
@@ -78,7 +84,7 @@ type NamesFor<C extends WebhookCalls, F> = C extends unknown
     : never
   : never;
 
-export interface WebhookParts<C extends readonly WebhookCalls[]> extends Pick<
+export interface WebhookParts<C extends readonly WebhookCalls[], R = WebhookRequest> extends Pick<
   FunctionOptions,
   "deadlineMs" | "description"
 > {
@@ -86,13 +92,13 @@ export interface WebhookParts<C extends readonly WebhookCalls[]> extends Pick<
    * Checks the signature. Anybody can send a request, so it is refused with status 403 unless this
    * returns `true`.
    */
-  readonly verify: (request: WebhookRequest) => boolean | Promise<boolean>;
+  readonly verify: (request: R) => boolean | Promise<boolean>;
   /** The functions and handlers that the webhook's `handle` may call. */
   readonly calls: C & { readonly [I in keyof C]: WebhookCalls<C[I]["function"]> };
   /** Handles a request that has passed `verify`. If it returns no `Response`, the status is 200. */
   readonly handle: (
     ctx: WebhookContext<NoInfer<C>[number]>,
-    request: WebhookRequest,
+    request: R,
   ) => Response | void | Promise<Response | void>;
   /**
    * How long the idempotency keys of the webhook's calls are remembered, in milliseconds, up to 30
@@ -110,8 +116,8 @@ type NoOperations = Record<never, never>;
 
 /** The validated parts of a webhook, as a node runs them. */
 export interface Webhook {
-  readonly verify: (request: WebhookRequest) => unknown;
-  readonly handle: (ctx: unknown, request: WebhookRequest) => unknown;
+  readonly verify: (request: ReceivedWebhookRequest) => unknown;
+  readonly handle: (ctx: unknown, request: ReceivedWebhookRequest) => unknown;
   readonly calls: ReadonlyMap<AnyFunction, readonly string[]>;
   readonly idempotencyKeyMs: number;
 }
@@ -139,7 +145,7 @@ const rules = {
  * @throws LatticeError `invalid_argument` that names what cannot be used and why.
  */
 export function defineWebhook<const C extends readonly WebhookCalls[]>(
-  parts: WebhookParts<C>,
+  parts: WebhookParts<C, ReceivedWebhookRequest>,
 ): WebhookDefinition {
   const checked = checkOptions(where, parts, rules, "{ verify, calls, handle }");
   const webhook: Webhook = { ...checked, calls: checkCalls(checked.calls) };

@@ -152,6 +152,7 @@ export type {
 export type { TaskError, TaskView } from "../definition/task-view.ts";
 export type { PresenceOptions, ScheduleOptions, TimerView } from "../definition/timers.ts";
 export type {
+  ReceivedWebhookRequest,
   WebhookCalls,
   WebhookContext,
   WebhookDefinition,

@@ -34,8 +34,8 @@ export interface RedisMessage {
   readonly stream: string;
   /** The stream entry's fields as strings. Accessing one that is not valid UTF-8 throws. */
   readonly fields: Readonly<Record<string, string>>;
-  /** The entry's fields as raw bytes. */
-  readonly bytes: Readonly<Record<string, Uint8Array>>;
+  /** The entry's fields as raw bytes. `redisStream` always provides them. */
+  readonly bytes?: Readonly<Record<string, Uint8Array>>;
 }
 
 type Entry = readonly [id: Buffer, fields: readonly Buffer[]];
@@ -72,7 +72,7 @@ const pageSize = 1_000;
  */
 export function redisStream(
   options: RedisStreamOptions,
-): SourceAdapter<RedisMessage> & SinkAdapter {
+): SourceAdapter<Required<RedisMessage>> & SinkAdapter {
   const { url, stream, maxLength, tls } = checkOptions(where, options, rules, "{ url, stream }");
   const connections = new RedisConnections(url, tls);
   const streamOf = (partition: string): string => {
@@ -103,10 +103,10 @@ async function read(
   client: Client,
   stream: string,
   { after, limit, waitMs }: ReadRequest,
-): Promise<Batch<RedisMessage> | Loss> {
+): Promise<Batch<Required<RedisMessage>> | Loss> {
   const given = after === undefined ? undefined : positionFrom(after);
   const { id } = given ?? beginning;
-  const look = async (): Promise<Batch<RedisMessage> | Loss> =>
+  const look = async (): Promise<Batch<Required<RedisMessage>> | Loss> =>
     batchOf(stream, given, limit, await snapshotOf(client, stream, id, limit));
   const batch = await look();
   if ("lost" in batch || batch.entries.length > 0 || waitMs === 0) return batch;
@@ -119,7 +119,7 @@ function batchOf(
   given: Position | undefined,
   limit: number,
   snapshot: Snapshot,
-): Batch<RedisMessage> | Loss {
+): Batch<Required<RedisMessage>> | Loss {
   const { end, length } = snapshot;
   const from = given ?? { ...beginning, count: end.count - length };
   const lost = lossOf(from, snapshot);
@@ -139,7 +139,7 @@ function batchOf(
   return { entries, position: entries.at(-1)!.position, lag };
 }
 
-function messageOf(stream: string, [id, pairs]: Entry): RedisMessage {
+function messageOf(stream: string, [id, pairs]: Entry): Required<RedisMessage> {
   const bytes = recordOf(pairs);
   const named = Object.entries(bytes);
   const fields = Object.fromEntries(named.map(([name, value]) => [name, value.toString()]));

@@ -68,7 +68,7 @@ export interface UsageData {
   readonly storedBytes: number;
   /**
    * `storedBytes` times the window's length in hours. Windows differ in length, so sum this field
-   * to bill storage.
+   * to bill storage. Events that version 0.2.0 wrote lack it.
    */
-  readonly byteHours: number;
+  readonly byteHours?: number;
 }

@@ -2,7 +2,7 @@
  * Processes one webhook request as a stateless turn: runs `verify`, then `handle`, then builds the
  * response.
  */
-import { webhookOf, type Webhook, type WebhookRequest } from "../../definition/webhook.ts";
+import { webhookOf, type Webhook, type ReceivedWebhookRequest } from "../../definition/webhook.ts";
 import { DataError } from "../../model/data-error.ts";
 import { LatticeError } from "../../model/error.ts";
 import { limits } from "../../model/limits.ts";
@@ -20,7 +20,7 @@ export const webhookOperation = "(webhook)";
 export const senderHeader = "webhook-request-origin";
 
 /** A webhook's HTTP request as plain data, so that it can be passed as the input of a call. */
-export interface Delivery extends Pick<WebhookRequest, "method" | "target"> {
+export interface Delivery extends Pick<ReceivedWebhookRequest, "method" | "target"> {
   /** The headers as pairs rather than an object, because their names are untrusted. */
   readonly headers: readonly (readonly [string, string])[];
   readonly query: string;
@@ -83,7 +83,7 @@ export function webhookTurn(node: LatticeNode): TurnOperation {
   };
 }
 
-function requestOf({ method, target, headers, query, body }: Delivery): WebhookRequest {
+function requestOf({ method, target, headers, query, body }: Delivery): ReceivedWebhookRequest {
   return {
     method,
     target,
@@ -101,7 +101,7 @@ function requestOf({ method, target, headers, query, body }: Delivery): WebhookR
  */
 async function reasonToRefuse(
   { verify }: Webhook,
-  request: WebhookRequest,
+  request: ReceivedWebhookRequest,
 ): Promise<string | undefined> {
   try {
     const verdict = await verify(request);
@@ -117,7 +117,7 @@ async function reasonToRefuse(
  * Builds the handshake response that permits a CloudEvents sender to deliver events ("HTTP 1.1 Web
  * Hooks for Event Delivery", section 4.2).
  */
-function consentTo(request: WebhookRequest): HttpAnswer {
+function consentTo(request: ReceivedWebhookRequest): HttpAnswer {
   const headers = {
     allow: "GET, POST",
     "webhook-allowed-origin": request.headers[senderHeader]!,
