@@ -15,7 +15,7 @@ import {
   internal,
   type Functions,
   type WebhookContext,
-  type WebhookRequest,
+  type ReceivedWebhookRequest,
 } from "../../src/entry/main.ts";
 import { startNode, type Logger } from "../../src/entry/node.ts";
 import { limits } from "../../src/model/limits.ts";
@@ -37,7 +37,7 @@ const order = defineFunction({
 
 const sign = (body: string | Uint8Array, secret = "whsec"): string =>
   createHmac("sha256", secret).update(body).digest("hex");
-const verify = ({ headers, body }: WebhookRequest): boolean =>
+const verify = ({ headers, body }: ReceivedWebhookRequest): boolean =>
   timingSafeEqual(Buffer.from(sign(body)), Buffer.from(headers["x-signature"] ?? ""));
 const calls = [{ function: order, handlers: ["paid", "late"] }] as const;
 
@@ -52,8 +52,10 @@ const payments = defineWebhook({
 
 type Context = WebhookContext<(typeof calls)[number]>;
 /** A webhook that takes every request. */
-const open = (handle: (ctx: Context, request: WebhookRequest) => unknown, deadlineMs?: number) =>
-  defineWebhook({ verify: () => true, calls, handle: handle as () => undefined, deadlineMs });
+const open = (
+  handle: (ctx: Context, request: ReceivedWebhookRequest) => unknown,
+  deadlineMs?: number,
+) => defineWebhook({ verify: () => true, calls, handle: handle as () => undefined, deadlineMs });
 
 async function start(functions: Functions, join: readonly string[] = []) {
   const lines: string[] = [];
