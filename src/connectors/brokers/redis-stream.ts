@@ -64,6 +64,7 @@ const rules = {
 };
 const beginning: Position = { id: "0-0", count: 0 };
 const pageSize = 1_000;
+const visible = { enumerable: true, configurable: true };
 
 /**
  * A Redis stream, as a source's `from` or a sink's `to`. It needs the package `@redis/client`; a
@@ -140,19 +141,35 @@ function batchOf(
 }
 
 function messageOf(stream: string, [id, pairs]: Entry): Required<RedisMessage> {
-  const bytes = recordOf(pairs);
-  const named = Object.entries(bytes);
-  const fields = Object.fromEntries(named.map(([name, value]) => [name, value.toString()]));
-  for (const [name] of named.filter(([, value]) => !isUtf8(value))) {
-    Object.defineProperty(fields, name, {
-      get() {
-        throw new Error(`the field ${name} is not UTF-8: read it from message.bytes`);
-      },
-    });
+  const fields: Record<string, string> = {};
+  const bytes: Record<string, Buffer> = {};
+  for (let at = 0; at < pairs.length; at += 2) {
+    const name = pairs[at]!.toString();
+    const value = pairs[at + 1]!;
+    const text = value.toString();
+    setOwn(bytes, name, value);
+    // Decoding replaces invalid bytes by U+FFFD, so other text needs no check.
+    if (!text.includes("\ufffd") || isUtf8(value)) setOwn(fields, name, text);
+    else setUnreadable(fields, name);
   }
-  // A route that passes on the whole message should not send each field twice.
-  const message = { id: id.toString(), stream, fields, bytes };
-  return Object.defineProperty(message, "bytes", { enumerable: false });
+  // `bytes` is not enumerable, so a route that passes on the whole message sends each field once.
+  const message = { id: id.toString(), stream, fields } as Required<RedisMessage>;
+  return Object.defineProperty(message, "bytes", { value: bytes });
+}
+
+/** Sets a property, also if its name is `__proto__` or the entry has repeated it. */
+function setOwn<V>(record: Record<string, V>, name: string, value: V): void {
+  if (name in record) Object.defineProperty(record, name, { ...visible, value, writable: true });
+  else record[name] = value;
+}
+
+function setUnreadable(fields: Record<string, string>, name: string): void {
+  Object.defineProperty(fields, name, {
+    ...visible,
+    get() {
+      throw new Error(`the field ${name} is not UTF-8: read it from message.bytes`);
+    },
+  });
 }
 
 /**
