@@ -290,7 +290,7 @@ export class Entity implements EntityParts {
     if (this.dead || this.retryBytes > 0 || this.contents.bytes > packedBytesMax) return false;
     if (this.contents.get(timersField) !== undefined || this.feedIfAny !== undefined) return false;
     if (this.hasTasks || (this.expireAt ?? Infinity) !== Infinity) return false;
-    if (this.outbox.entries.length > 0 || this.outbox.failures !== FailedSends.none) return false;
+    if (this.outbox.count > 0 || this.outbox.failures !== FailedSends.none) return false;
     return this.documentsIfAny === undefined && this.postponed === undefined;
   }
 
@@ -301,7 +301,7 @@ export class Entity implements EntityParts {
   mayBeReaped(time: HybridTime): boolean {
     if (!this.dead || this.hybridTime >= time) return false;
     if (this.feedIfAny !== undefined && new Feed(this.feedIfAny).isNeeded) return false;
-    return this.outbox.entries.length === 0 && this.postponed === undefined;
+    return this.outbox.count === 0 && this.postponed === undefined;
   }
 
   /** Whether any call recorded on this entity may still be retried at the time `watermark`. */
@@ -379,7 +379,10 @@ export class Entity implements EntityParts {
   }
 
   /** A read-only view of the entity's outgoing calls, both pending and permanently refused. */
-  get outbox(): Pick<Outbox, "entries" | "failed" | "failures" | "bytes" | "get"> {
+  get outbox(): Pick<
+    Outbox,
+    "entries" | "pending" | "count" | "loadsBy" | "failed" | "failures" | "bytes" | "get"
+  > {
     return this.outboxIfAny ?? noOutbox;
   }
 

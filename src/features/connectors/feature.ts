@@ -52,7 +52,7 @@ function portFor(turn: Turn, runtime: Runtime, board: ConnectorBoard): Connector
   const { registry, values, partitions } = runtime;
   const { address, input } = turn.request;
   const draft = turn.draft!;
-  const count = draft.outbox.entries.length;
+  const { count } = draft.outbox;
   return {
     outbox: { count, room: sendsMax - count },
     inputBytes: input.length,

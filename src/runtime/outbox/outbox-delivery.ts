@@ -13,18 +13,20 @@ import { entityName, type EntityName, type PartitionId } from "../../model/ids.t
 import type { Platform } from "../../platform/platform.ts";
 import { TransientMap } from "../../platform/transient-map.ts";
 import type { OutboxEntry } from "../../state/envelope/outbox.ts";
-import { compareSends } from "../../state/envelope/send.ts";
+import { SendSet } from "../../state/envelope/send-set.ts";
 import { WorkQueue } from "../scheduler/work-queue.ts";
+import {
+  Confirmations,
+  type ConfirmationOptions,
+  type ConfirmationPort,
+  type ConfirmingSender,
+  type RefusedSend,
+  type SendingEntity,
+} from "./confirmations.ts";
 import { isFinal, retryDelayMs } from "./redelivery.ts";
 
-/** An entity with an outbox. */
-export interface SendingEntity {
-  readonly name: EntityName;
-  readonly partition: PartitionId;
-}
-
 /** The actions that outbox delivery needs: making a sent call, and removing it from its outbox. */
-export interface OutboxPort {
+export interface OutboxPort extends ConfirmationPort {
   /**
    * Makes one attempt to deliver an outbox entry, and calls `done` once with the outcome. `attempt`
    * counts from 1.
@@ -35,23 +37,6 @@ export interface OutboxPort {
     attempt: number,
     done: (end: DeliveryEnd) => void,
   ): void;
-  /**
-   * Commits the removal of the finished calls in `over` from the sender's outbox. `refused` lists
-   * those that their targets refused, which are kept for inspection. `done` gets the number of
-   * replicas that hold the commit, or `undefined` if it is not known to have succeeded.
-   */
-  confirm(
-    sender: SendingEntity,
-    over: readonly OutboxEntry[],
-    refused: readonly RefusedSend[],
-    done: (copies: number | undefined) => void,
-  ): void;
-  /**
-   * Called once the finished calls in `over` have been removed from the outbox, unless they may
-   * have been redelivered in the meantime. `copies` is the number of replicas that hold the
-   * removal.
-   */
-  settled(sender: SendingEntity, over: readonly OutboxEntry[], copies: number): void;
   /** Reports that a target has permanently refused a sent call (the event `outbox.failed`). */
   refused(sender: SendingEntity, refused: RefusedSend): void;
 }
@@ -67,15 +52,8 @@ export interface NotMade {
   readonly retryInMs: number;
 }
 
-export interface RefusedSend {
-  readonly entry: OutboxEntry;
-  readonly error: LatticeError;
-}
-
 /** The maximum number of outbox deliveries that a node has in flight. */
 export const deliveriesMax = 256;
-/** The retry delay after a failed attempt to remove delivered calls from an outbox. */
-const unconfirmed = { retryAfterMs: 50 };
 
 export class OutboxDelivery {
   readonly #platform: Pick<Platform, "timers" | "random">;
@@ -87,6 +65,7 @@ export class OutboxDelivery {
   readonly #senders: (Map<EntityName, Sender> | undefined)[] = [];
   /** The lanes (one per sender and target) whose next call is ready for delivery. */
   readonly #ready: WorkQueue<Lane>;
+  readonly #confirming: ConfirmationOptions;
   #depth = 0;
   #deliveredCount = 0;
   #redeliveredCount = 0;
@@ -95,6 +74,7 @@ export class OutboxDelivery {
   constructor(platform: Pick<Platform, "timers" | "random">, port: OutboxPort) {
     this.#platform = platform;
     this.#port = port;
+    this.#confirming = { platform, port, onEmpty: (sender) => this.#forget(sender) };
     this.#ready = new WorkQueue(platform.timers, deliveriesMax, (lane) => this.#deliver(lane));
   }
 
@@ -119,39 +99,29 @@ export class OutboxDelivery {
 
   /**
    * Updates the committed outbox of an entity that this node leads. Call it when the node starts to
-   * lead the entity, and whenever the outbox may have changed. The old and new lists are compared
-   * side by side, because this is called very often for an entity that sends much.
-   *
-   * @param entries in the order of `Outbox.entries`
+   * lead the entity, and whenever the outbox may have changed.
    */
-  update(partition: PartitionId, name: EntityName, entries: readonly OutboxEntry[]): void {
+  update(partition: PartitionId, name: EntityName, pending: SendSet): void {
     const senders = (this.#senders[partition] ??= new Map<EntityName, Sender>());
     let sender = senders.get(name);
     if (sender === undefined) {
-      if (entries.length === 0) return;
-      sender = new Sender(name, partition);
+      if (pending.count === 0) return;
+      sender = new Sender(name, partition, this.#confirming);
       senders.set(name, sender);
     }
-    const { told } = sender;
-    const next: Sent[] = [];
-    let at = 0;
-    for (const entry of entries) {
-      while (at < told.length && compareSends(told[at]!.entry, entry) < 0) this.#end(told[at++]!);
-      const isKnown = at < told.length && compareSends(told[at]!.entry, entry) === 0;
-      next.push(isKnown ? told[at++]! : this.#add(sender, entry));
-    }
-    while (at < told.length) this.#end(told[at++]!);
+    for (const entry of pending.addedSince(sender.pending)) this.#add(sender, entry);
+    this.#depth += pending.count - sender.pending.count;
     // This is set before any delivery, because a call to the sender itself may re-enter this
     // method.
-    sender.told = next;
-    if (next.length === 0 && !sender.isConfirming) this.#forget(sender);
+    sender.pending = pending;
+    if (pending.count === 0 && sender.confirmations.isIdle) this.#forget(sender);
     this.#ready.run();
   }
 
   /** Stops delivering for a partition that this node no longer leads. Its new primary continues. */
   drop(partition: PartitionId): void {
     for (const sender of this.#senders[partition]?.values() ?? []) {
-      this.#depth -= sender.told.length;
+      this.#depth -= sender.pending.count;
       this.#forget(sender);
     }
   }
@@ -160,7 +130,7 @@ export class OutboxDelivery {
    * Stops tracking a sender. The results of its calls in flight are ignored, because this node may
    * soon lead the entity again and start over.
    */
-  #forget(sender: Sender): void {
+  #forget(sender: ConfirmingSender): void {
     this.#senders[sender.partition]?.delete(sender.name);
     sender.isDropped = true;
   }
@@ -170,24 +140,15 @@ export class OutboxDelivery {
     for (const partition of this.#senders.keys()) this.drop(partition);
   }
 
-  #add(sender: Sender, entry: OutboxEntry): Sent {
-    const sent = { entry, isGone: false };
-    this.#depth += 1;
+  #add(sender: Sender, entry: OutboxEntry): void {
     const target = entityName(entry.functionName, entry.key);
     let lane = sender.lanes.get(target);
     if (lane === undefined) {
       lane = { sender, target, waiting: [], attempt: 0 };
       sender.lanes.set(target, lane);
     }
-    lane.waiting.push(sent);
+    lane.waiting.push(entry);
     if (lane.waiting.length === 1) this.#ready.add(lane);
-    return sent;
-  }
-
-  /** Records that a sent call has been removed from its outbox. */
-  #end(sent: Sent): void {
-    sent.isGone = true;
-    this.#depth -= 1;
   }
 
   #makeReadyAfter(lane: Lane, delayMs: number): void {
@@ -200,24 +161,24 @@ export class OutboxDelivery {
 
   #deliver(lane: Lane): void {
     const { sender } = lane;
-    const sent = sender.isDropped ? undefined : nextWaiting(lane);
-    if (sent === undefined) {
+    const entry = sender.isDropped ? undefined : nextWaiting(lane);
+    if (entry === undefined) {
       sender.lanes.delete(lane.target);
       this.#ready.ended();
       return;
     }
     lane.attempt += 1;
     if (lane.attempt > 1) this.#redeliveredCount += 1;
-    this.#port.deliver(sender, sent.entry, lane.attempt, (end) => {
+    this.#port.deliver(sender, entry, lane.attempt, (end) => {
       try {
-        if (!sender.isDropped) this.#delivered(lane, sent, end);
+        if (!sender.isDropped) this.#delivered(lane, entry, end);
       } finally {
         this.#ready.ended();
       }
     });
   }
 
-  #delivered(lane: Lane, sent: Sent, end: DeliveryEnd): void {
+  #delivered(lane: Lane, entry: OutboxEntry, end: DeliveryEnd): void {
     if (end !== undefined && "retryInMs" in end) {
       lane.attempt -= 1;
       this.#makeReadyAfter(lane, end.retryInMs);
@@ -228,90 +189,32 @@ export class OutboxDelivery {
       return;
     }
     if (end === undefined) this.#deliveredCount += 1;
-    else this.#refuse(lane.sender, { entry: sent.entry, error: end });
+    else this.#refuse(lane.sender, { entry, error: end });
     lane.waiting.shift();
     lane.attempt = 0;
     if (lane.waiting.length > 0) this.#ready.add(lane);
     else lane.sender.lanes.delete(lane.target);
-    lane.sender.over.push(sent);
-    this.#confirmSoon(lane.sender);
+    lane.sender.confirmations.add(entry, end);
   }
 
   #refuse(sender: Sender, refused: RefusedSend): void {
     this.#refusedCount += 1;
-    sender.refused.push(refused);
     this.#port.refused(sender, refused);
   }
-
-  /**
-   * Schedules the removal of answered calls from the sender's outbox, in one commit per turn of the
-   * event loop.
-   */
-  #confirmSoon(sender: Sender): void {
-    if (sender.isConfirming) return;
-    sender.isConfirming = true;
-    this.#platform.timers.defer(() => {
-      this.#confirm(sender);
-    });
-  }
-
-  #confirm(sender: Sender): void {
-    if (sender.isDropped) return;
-    const { over, refused } = sender;
-    sender.over = [];
-    sender.refused = [];
-    const entries = over.map(({ entry }) => entry);
-    this.#port.confirm(sender, entries, refused, (copies) => {
-      // If this node leads the sender again, its calls may already be in flight once more.
-      if (sender.isDropped) return;
-      sender.isConfirming = false;
-      if (copies !== undefined) {
-        this.#port.settled(sender, entries, copies);
-        sender.confirmAttempt = 0;
-        if (sender.over.length > 0) this.#confirmSoon(sender);
-        else if (sender.told.length === 0) this.#forget(sender);
-        return;
-      }
-      sender.over = [...over.filter(({ isGone }) => !isGone), ...sender.over];
-      sender.refused = [...refused, ...sender.refused];
-      this.#confirmLater(sender);
-    });
-  }
-
-  #confirmLater(sender: Sender): void {
-    if (sender.over.length === 0) return;
-    sender.isConfirming = true;
-    sender.confirmAttempt += 1;
-    const delayMs = retryDelayMs(sender.confirmAttempt, unconfirmed, this.#platform.random);
-    this.#platform.timers.after(delayMs, () => {
-      this.#confirm(sender);
-    });
-  }
 }
 
-/** One call that is, or was, in the committed outbox. */
-interface Sent {
-  readonly entry: OutboxEntry;
-  /** Whether the call has been removed from the committed outbox. */
-  isGone: boolean;
-}
-
-class Sender implements SendingEntity {
+class Sender implements ConfirmingSender {
   readonly name: EntityName;
   readonly partition: PartitionId;
-  /** The calls in the entity's committed outbox as of the last update, in order. */
-  told: readonly Sent[] = [];
   readonly lanes = new TransientMap<EntityName, Lane>();
-  /** The calls that have been answered but are still in the outbox. */
-  over: Sent[] = [];
-  refused: RefusedSend[] = [];
-  isConfirming = false;
-  confirmAttempt = 0;
+  readonly confirmations: Confirmations;
+  pending = SendSet.empty;
   isDropped = false;
 
-  constructor(name: EntityName, partition: PartitionId) {
+  constructor(name: EntityName, partition: PartitionId, options: ConfirmationOptions) {
     this.name = name;
     this.partition = partition;
+    this.confirmations = new Confirmations(this, options);
   }
 }
 
@@ -319,7 +222,7 @@ class Sender implements SendingEntity {
 interface Lane {
   readonly sender: Sender;
   readonly target: EntityName;
-  readonly waiting: Sent[];
+  readonly waiting: OutboxEntry[];
   /** The number of attempts made to deliver the first call in this queue. */
   attempt: number;
 }
@@ -328,10 +231,10 @@ interface Lane {
  * Returns the next call in a lane (the queue from one sender to one target), skipping calls that
  * have been removed from the outbox.
  */
-function nextWaiting(lane: Lane): Sent | undefined {
+function nextWaiting(lane: Lane): OutboxEntry | undefined {
   for (;;) {
-    const sent = lane.waiting[0];
-    if (sent?.isGone !== true) return sent;
+    const entry = lane.waiting[0];
+    if (entry === undefined || lane.sender.pending.has(entry)) return entry;
     lane.waiting.shift();
     lane.attempt = 0;
   }

@@ -5,13 +5,9 @@
 import type { Hooks } from "../hooks.ts";
 import { isInternalName } from "../registry/internal-name.ts";
 import type { TurnServices } from "../turns/turn-services.ts";
+import type { RefusedSend, SendingEntity } from "./confirmations.ts";
 import { endCalls, endOperation } from "./end-operation.ts";
-import {
-  OutboxDelivery,
-  type DeliveryEnd,
-  type RefusedSend,
-  type SendingEntity,
-} from "./outbox-delivery.ts";
+import { OutboxDelivery, type DeliveryEnd } from "./outbox-delivery.ts";
 import { outboxCaller, sendIdText } from "./outbox-caller.ts";
 import type { Confirmed, Moves } from "../turns/ports.ts";
 import type { Registry } from "../registry/registry.ts";
@@ -27,7 +23,6 @@ import type { Platform, Timers } from "../../platform/platform.ts";
 import type { Replica } from "../../replication/replica.ts";
 import type { Entity } from "../../state/entity.ts";
 import type { OutboxEntry } from "../../state/envelope/outbox.ts";
-import { isSameSend, type SendId } from "../../state/envelope/send.ts";
 import type { Buggify } from "../buggify.ts";
 import type { Defects } from "../diagnostics/defects.ts";
 import type { Announcer } from "../diagnostics/announcer.ts";
@@ -147,9 +142,9 @@ export class OutboxDriver {
   hooks(services: TurnServices): Hooks {
     return {
       operations: { [endOperation]: endCalls(services) },
-      onCommit: (partition, { name, outbox: { entries } }, cause) => {
-        if (cause === "fork" || (entries.length === 0 && this.depth === 0)) return;
-        this.#delivery.update(partition, name, entries);
+      onCommit: (partition, { name, outbox: { pending } }, cause) => {
+        if (cause === "fork" || (pending.count === 0 && this.depth === 0)) return;
+        this.#delivery.update(partition, name, pending);
       },
       onPartition: (partition, leads) => {
         if (!leads) this.#delivery.drop(partition);
@@ -279,9 +274,8 @@ export class OutboxDriver {
       this.#options.addresses.ofName(sender.name),
       (draft) => {
         for (const { entry, error } of refused) draft.failSent(entry, error);
-        const isRefused = (id: SendId): boolean =>
-          refused.some(({ entry }) => isSameSend(entry, id));
-        draft.confirmSent(over.filter((entry) => !isRefused(entry)));
+        const failed = new Set(refused.map(({ entry }) => entry));
+        draft.confirmSent(over.filter((entry) => !failed.has(entry)));
       },
       (outcome) => {
         for (const entry of over) this.#options.moves.ended(sender.partition, entry);
@@ -341,7 +335,7 @@ function safeguardsOf(
  * removed from the committed outbox.
  */
 function settledBelow({ writer, number }: OutboxEntry, committed: Entity | undefined): number {
-  const oldest = committed?.outbox.entries.find((entry) => entry.writer === writer);
+  const oldest = committed?.outbox.pending.firstOf(writer);
   return Math.min(number, oldest?.number ?? 0);
 }
 

@@ -51,16 +51,15 @@ export class EnvelopeDraft {
   }
 
   canSend(request: SendRequest): boolean {
-    const { entries, bytes } = this.#scope.entity.outbox;
+    const { count, bytes } = this.#scope.entity.outbox;
     const fits = bytes + this.#sendBytes + sendBytes(request) <= outboxBytesMax;
-    return fits && entries.length + this.#sends < sendsMax;
+    return fits && count + this.#sends < sendsMax;
   }
 
   send(request: SendRequest): void {
     const { outbox } = this.#scope.entity;
     const bytes = this.#sendBytes + sendBytes(request);
-    const waiting = { count: outbox.entries.length, bytes: outbox.bytes };
-    checkOutboxRoom({ count: this.#sends + 1, bytes }, waiting);
+    checkOutboxRoom({ count: this.#sends + 1, bytes }, outbox);
     this.#add({ type: "send", index: this.#sends, ...request });
     this.#sends += 1;
     this.#sendBytes = bytes;

@@ -9,7 +9,8 @@ import { DataError } from "../../model/data-error.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { CausalVector } from "../crdt/causal-vector.ts";
 import { FailedSends, type FailedSend } from "./failed-sends.ts";
-import { compareSends, isSameSend, type SendId, type SendRequest, type TimedSend } from "./send.ts";
+import { SendSet } from "./send-set.ts";
+import type { SendId, SendRequest, TimedSend } from "./send.ts";
 
 export const sendsMax = 1_024;
 /** An outbox's size limit: half of the largest message between nodes, so that any commit fits. */
@@ -23,23 +24,40 @@ export const sendsPerCommitMax = 1_024;
 /** A send that awaits delivery. Its `hybridTime` is the timestamp of the commit that sent it. */
 export interface OutboxEntry extends TimedSend, SendRequest {}
 
+/** Names the group that a call is counted in, if any. The name must depend only on the call. */
+type GroupOf = (call: SendRequest) => string | undefined;
+
 export class Outbox {
-  /** The pending sends, oldest first. The array is never modified, so that clones can share it. */
-  #entries: readonly OutboxEntry[] = [];
+  #pending = SendSet.empty;
+  /** The totals that `loadsBy` has been asked for. A clone starts without them. */
+  #loads: Map<GroupOf, Map<string, SendLoad>> | undefined = undefined;
   #failures = FailedSends.none;
   #bytes = 0;
 
   /** Builds an outbox from entries in any order and failed sends. */
   static of(entries: OutboxEntry[], failures: FailedSends): Outbox {
     const outbox = new Outbox();
-    outbox.#put(entries);
+    for (const entry of entries) outbox.add(entry);
     outbox.#failures = failures;
     return outbox;
   }
 
-  /** Calls to be delivered, oldest first. Each target receives its calls in this order. */
+  /**
+   * Calls to be delivered, oldest first. Each target receives its calls in this order. Every access
+   * builds the list, so code that runs for each commit uses `count`, `pending` or `loadsBy`.
+   */
   get entries(): readonly OutboxEntry[] {
-    return this.#entries;
+    return this.#pending.addedSince(SendSet.empty);
+  }
+
+  /** A snapshot of the calls to be delivered. */
+  get pending(): SendSet {
+    return this.#pending;
+  }
+
+  /** The number of calls to be delivered. */
+  get count(): number {
+    return this.#pending.count;
   }
 
   /** The permanently refused sends, oldest first. */
@@ -60,26 +78,36 @@ export class Outbox {
     return this.#bytes;
   }
 
+  /**
+   * The number and size of the waiting calls in each group that has any. They are counted once for
+   * each `groupOf` and then kept up to date, so pass the same function every time.
+   */
+  loadsBy(groupOf: GroupOf): ReadonlyMap<string, SendLoad> {
+    let loads = this.#loads?.get(groupOf);
+    if (loads === undefined) {
+      loads = new Map();
+      for (const entry of this.entries) addLoad(loads, groupOf(entry), 1, sendBytes(entry));
+      if (this.count > 0) (this.#loads ??= new Map()).set(groupOf, loads);
+    }
+    return loads;
+  }
+
   get(id: SendId): OutboxEntry | undefined {
-    return this.#entries[this.#indexOf(id)];
+    return this.#pending.get(id);
   }
 
   add(entry: OutboxEntry): void {
-    const last = this.#entries.at(-1);
-    if (last !== undefined && compareSends(last, entry) > 0) {
-      this.#put([...this.#entries, entry]);
-      return;
-    }
-    this.#entries = [...this.#entries, entry];
-    this.#bytes += sendBytes(entry);
+    const before = this.#pending;
+    this.#pending = before.with(entry);
+    if (this.#pending !== before) this.#tally(entry, 1);
   }
 
   remove(id: SendId): void {
-    const index = this.#indexOf(id);
-    const removed = this.#entries[index];
+    const removed = this.get(id);
     if (removed === undefined) return;
-    this.#entries = this.#entries.toSpliced(index, 1);
-    this.#bytes -= sendBytes(removed);
+    this.#pending = this.#pending.without(id);
+    this.#tally(removed, -1);
+    if (this.count === 0) this.#loads = undefined;
   }
 
   fail(failed: FailedSend): void {
@@ -96,38 +124,40 @@ export class Outbox {
    * it has removed that call, and the call stays removed.
    */
   merge(vector: CausalVector, other: Outbox, otherVector: CausalVector): void {
-    const missing = (entries: readonly OutboxEntry[], id: SendId): boolean =>
-      !entries.some((entry) => isSameSend(entry, id));
-    const mine = this.#entries.filter(
-      (entry) => !missing(other.#entries, entry) || !coversSend(otherVector, entry),
-    );
-    const theirs = other.#entries.filter(
-      (entry) => missing(this.#entries, entry) && !coversSend(vector, entry),
-    );
-    this.#put([...mine, ...theirs]);
+    const onlyMine = this.#pending.addedSince(other.#pending);
+    const onlyTheirs = other.#pending.addedSince(this.#pending);
+    for (const entry of onlyMine) if (coversSend(otherVector, entry)) this.remove(entry);
+    for (const entry of onlyTheirs) if (!coversSend(vector, entry)) this.add(entry);
     this.#failures = this.#failures.joined(other.#failures);
   }
 
   clone(): Outbox {
     const copy = new Outbox();
-    copy.#entries = this.#entries;
+    copy.#pending = this.#pending;
     copy.#failures = this.#failures;
     copy.#bytes = this.#bytes;
     return copy;
   }
 
-  /**
-   * The index of an entry, or −1. Searches from the front, because older calls usually arrive
-   * first.
-   */
-  #indexOf(id: SendId): number {
-    return this.#entries.findIndex((entry) => isSameSend(entry, id));
+  /** Updates the totals for an entry that was added (1) or removed (−1). */
+  #tally(entry: OutboxEntry, sign: 1 | -1): void {
+    const bytes = sign * sendBytes(entry);
+    this.#bytes += bytes;
+    if (this.#loads === undefined) return;
+    for (const [groupOf, loads] of this.#loads) addLoad(loads, groupOf(entry), sign, bytes);
   }
+}
 
-  #put(entries: OutboxEntry[]): void {
-    this.#entries = entries.sort(compareSends);
-    this.#bytes = entries.reduce((sum, entry) => sum + sendBytes(entry), 0);
-  }
+function addLoad(
+  loads: Map<string, SendLoad>,
+  group: string | undefined,
+  count: number,
+  bytes: number,
+): void {
+  if (group === undefined) return;
+  const before = loads.get(group) ?? { count: 0, bytes: 0 };
+  if (before.count + count === 0) loads.delete(group);
+  else loads.set(group, { count: before.count + count, bytes: before.bytes + bytes });
 }
 
 /** Whether `vector` includes the commit that made the send `id`. */

@@ -8,9 +8,9 @@ import {
   OutboxDelivery,
   type DeliveryEnd,
   type OutboxPort,
-  type RefusedSend,
-  type SendingEntity,
 } from "../../../src/runtime/outbox/outbox-delivery.ts";
+import type { RefusedSend, SendingEntity } from "../../../src/runtime/outbox/confirmations.ts";
+import { SendSet } from "../../../src/state/envelope/send-set.ts";
 import { LatticeError } from "../../../src/model/error.ts";
 import { VirtualTime } from "../../../src/platform/virtual/virtual-time.ts";
 import type { OutboxEntry } from "../../../src/state/envelope/outbox.ts";
@@ -77,6 +77,11 @@ class Stage implements OutboxPort {
     this.refusals.push(`${sent.number} ${error.code}`);
   }
 
+  update(at: number, name: string, entries: readonly OutboxEntry[]): void {
+    const pending = entries.reduce((set, sent) => set.with(sent), SendSet.empty);
+    this.delivery.update(at, name, pending);
+  }
+
   get open(): string[] {
     return this.attempts.map(({ address }) => address);
   }
@@ -91,7 +96,7 @@ const unavailable = new LatticeError("unavailable", "later");
 
 test("calls to one target go one at a time in order, to several at once", () => {
   const s = new Stage();
-  s.delivery.update(partition, sender, [entry(1), entry(2), entry(3, "other")]);
+  s.update(partition, sender, [entry(1), entry(2), entry(3, "other")]);
   assert.deepEqual(s.open, ["cart/alice main 1", "cart/alice other 3"]);
   s.end();
   assert.deepEqual(s.open, ["cart/alice other 3", "cart/alice main 2"]);
@@ -100,7 +105,7 @@ test("calls to one target go one at a time in order, to several at once", () => 
 
 test("what ends together leaves the outbox in one commit", async () => {
   const s = new Stage();
-  s.delivery.update(partition, sender, [entry(1, "a"), entry(2, "b"), entry(3, "c")]);
+  s.update(partition, sender, [entry(1, "a"), entry(2, "b"), entry(3, "c")]);
   s.end();
   s.end();
   await s.time.run();
@@ -111,11 +116,11 @@ test("what ends together leaves the outbox in one commit", async () => {
   s.end();
   await s.time.run();
   assert.equal(s.confirms.length, 1);
-  s.delivery.update(partition, sender, [entry(3, "c")]);
+  s.update(partition, sender, [entry(3, "c")]);
   s.confirms[0]?.done(2);
   await s.time.run();
   assert.deepEqual(s.confirms[1]?.ids, [3]);
-  s.delivery.update(partition, sender, []);
+  s.update(partition, sender, []);
   s.confirms[1].done(2);
   assert.equal(s.delivery.depth, 0);
   assert.equal(s.delivery.deliveredCount, 3);
@@ -123,7 +128,7 @@ test("what ends together leaves the outbox in one commit", async () => {
 
 test("a call without an answer is made again after a back-off, before what comes after it", async () => {
   const s = new Stage();
-  s.delivery.update(partition, sender, [entry(1), entry(2)]);
+  s.update(partition, sender, [entry(1), entry(2)]);
   s.end(unavailable);
   assert.deepEqual(s.open, []);
   await s.time.run();
@@ -140,7 +145,7 @@ test("a call without an answer is made again after a back-off, before what comes
 
 test("a final refusal is told, kept, and the next call goes on", async () => {
   const s = new Stage();
-  s.delivery.update(partition, sender, [entry(1), entry(2)]);
+  s.update(partition, sender, [entry(1), entry(2)]);
   s.end(new LatticeError("handler_error", "no"));
   assert.deepEqual([s.open, s.refusals], [["cart/alice main 2"], ["1 handler_error"]]);
   await s.time.run();
@@ -150,7 +155,7 @@ test("a final refusal is told, kept, and the next call goes on", async () => {
 
 test("a confirmation that is not known to be committed is made again with what came since", async () => {
   const s = new Stage();
-  s.delivery.update(partition, sender, [entry(1), entry(2)]);
+  s.update(partition, sender, [entry(1), entry(2)]);
   s.end();
   await s.time.run();
   s.end(new LatticeError("not_found", "gone"));
@@ -162,20 +167,20 @@ test("a confirmation that is not known to be committed is made again with what c
 test("telling the same outbox again delivers nothing twice", () => {
   const s = new Stage();
   const entries = [entry(1), entry(2)];
-  s.delivery.update(partition, sender, entries);
-  s.delivery.update(partition, sender, entries);
+  s.update(partition, sender, entries);
+  s.update(partition, sender, entries);
   s.end();
-  s.delivery.update(partition, sender, entries);
+  s.update(partition, sender, entries);
   assert.deepEqual(s.open, ["cart/alice main 2"]);
 });
 
 test("what somebody else took out of the outbox is not delivered", async () => {
   const s = new Stage();
-  s.delivery.update(partition, sender, [entry(1), entry(2), entry(3)]);
-  s.delivery.update(partition, sender, [entry(1), entry(3)]);
+  s.update(partition, sender, [entry(1), entry(2), entry(3)]);
+  s.update(partition, sender, [entry(1), entry(3)]);
   s.end();
   assert.deepEqual(s.open, ["cart/alice main 3"]);
-  s.delivery.update(partition, sender, []);
+  s.update(partition, sender, []);
   s.end();
   await s.time.run();
   assert.equal(s.delivery.depth, 0);
@@ -183,8 +188,8 @@ test("what somebody else took out of the outbox is not delivered", async () => {
 
 test("an entity that is led by another node now is let go of, whatever still comes", async () => {
   const s = new Stage();
-  s.delivery.update(partition, sender, [entry(1), entry(2)]);
-  s.delivery.update(partition + 1, "cart/bob", [entry(1, "bob")]);
+  s.update(partition, sender, [entry(1), entry(2)]);
+  s.update(partition + 1, "cart/bob", [entry(1, "bob")]);
   s.end(unavailable);
   s.delivery.drop(partition);
   assert.equal(s.delivery.depth, 1);
@@ -204,7 +209,7 @@ test("an entity that is led by another node now is let go of, whatever still com
 test("no more than so many calls are under way at once", () => {
   const s = new Stage();
   const entries = Array.from({ length: deliveriesMax + 50 }, (_, i) => entry(i, `k${i}`));
-  s.delivery.update(partition, sender, entries);
+  s.update(partition, sender, entries);
   assert.equal(s.attempts.length, deliveriesMax);
   s.end();
   s.end(unavailable);
@@ -222,7 +227,7 @@ test("whatever fails, every call takes effect in order per target and leaves the
         const s = new Stage(seed);
         let outbox = sent.map((key, number) => entry(number, key));
         const arrived = new Map<string, number>();
-        s.delivery.update(partition, sender, outbox);
+        s.update(partition, sender, outbox);
         for (let step = 0; s.delivery.depth > 0; step++) {
           assert.ok(step < 2_000, "it goes on for ever");
           const [attempt] = s.attempts;
@@ -241,7 +246,7 @@ test("whatever fails, every call takes effect in order per target and leaves the
           const confirm = s.confirms.shift();
           if (confirm === undefined) continue;
           if (chance > 0) outbox = outbox.filter(({ number }) => !confirm.ids.includes(number));
-          s.delivery.update(partition, sender, outbox);
+          s.update(partition, sender, outbox);
           confirm.done(chance > 0 ? 2 : undefined);
           await s.time.run();
         }
@@ -261,10 +266,10 @@ test("the sender of a call stands in its caller", () => {
 
 test("a late end of what somebody else took out does not touch what is sent since", async () => {
   const s = new Stage();
-  s.delivery.update(partition, sender, [entry(1)]);
+  s.update(partition, sender, [entry(1)]);
   const late = s.attempts.shift();
-  s.delivery.update(partition, sender, []);
-  s.delivery.update(partition, sender, [entry(2)]);
+  s.update(partition, sender, []);
+  s.update(partition, sender, [entry(2)]);
   late?.end();
   await s.time.run();
   for (const { done } of s.confirms.splice(0)) done(2);
@@ -274,7 +279,7 @@ test("a late end of what somebody else took out does not touch what is sent sinc
     s.confirms.map(({ ids }) => ids),
     [[2]],
   );
-  s.delivery.update(partition, sender, []);
+  s.update(partition, sender, []);
   s.confirms[0]?.done(2);
   assert.equal(s.delivery.depth, 0);
 });
@@ -288,9 +293,9 @@ test("an outbox told anew while its calls go out sends each of them once, in ord
     // A turn of the sender itself, run here at once, has sent one more.
     if (entries.length === 5) return;
     entries.push(entry(entries.length + 1));
-    s.delivery.update(partition, sender, [...entries]);
+    s.update(partition, sender, [...entries]);
   };
-  s.delivery.update(partition, sender, [...entries]);
+  s.update(partition, sender, [...entries]);
   const order: string[] = [];
   while (s.attempts.length > 0) {
     order.push(s.open[0]!);
@@ -309,12 +314,12 @@ test("an outbox told anew while its calls go out sends each of them once, in ord
 test("an outbox told again is known by its calls, whichever objects they stand in", () => {
   const s = new Stage();
   const entries = Array.from({ length: 1_000 }, (_, index) => entry(index, `k${index % 9}`));
-  s.delivery.update(partition, sender, entries);
+  s.update(partition, sender, entries);
   assert.equal(s.delivery.depth, 1_000);
-  s.delivery.update(partition, sender, entries.slice(3));
+  s.update(partition, sender, entries.slice(3));
   assert.equal(s.delivery.depth, 997);
   // A copy that came in an image holds the same calls in other objects.
-  s.delivery.update(
+  s.update(
     partition,
     sender,
     entries.slice(5).map((sent) => ({ ...sent })),
@@ -325,7 +330,7 @@ test("an outbox told again is known by its calls, whichever objects they stand i
 
 test("what is over is settled once copies hold that, unless it may be on its way once more", async () => {
   const s = new Stage();
-  s.delivery.update(partition, sender, [entry(1), entry(2)]);
+  s.update(partition, sender, [entry(1), entry(2)]);
   s.end();
   await s.time.run();
   s.confirms[0]?.done(2);
@@ -334,7 +339,7 @@ test("what is over is settled once copies hold that, unless it may be on its way
   await s.time.run();
   s.delivery.drop(partition);
   // This node leads it again, and the second call is made anew before it is known to be over.
-  s.delivery.update(partition, sender, [entry(2)]);
+  s.update(partition, sender, [entry(2)]);
   assert.deepEqual(s.open, ["cart/alice main 2"]);
   s.confirms[1]?.done(2);
   assert.equal(s.settledOnes.length, 1);

@@ -1,0 +1,144 @@
+/**
+ * An immutable set of sends. A change returns a new set that shares all but about log n nodes with
+ * the old one, so a copy costs nothing, and comparing two versions skips what they share.
+ *
+ * It is a treap (Seidel and Aragon, 1996): a search tree by writer and number, which stays balanced
+ * because it is also a heap by a hash of the two.
+ */
+import type { WriterId } from "../../model/ids.ts";
+import { compareSends, type SendId, type SendRequest, type TimedSend } from "./send.ts";
+
+type Send = TimedSend & SendRequest;
+
+export class SendSet {
+  static readonly empty = new SendSet(undefined, 0);
+  readonly count: number;
+  readonly #root: Tree;
+
+  private constructor(root: Tree, count: number) {
+    this.#root = root;
+    this.count = count;
+  }
+
+  get(id: SendId): Send | undefined {
+    return find(this.#root, id);
+  }
+
+  has(id: SendId): boolean {
+    return this.get(id) !== undefined;
+  }
+
+  /** The send of `writer` that has the lowest number. */
+  firstOf(writer: WriterId): Send | undefined {
+    let first: Send | undefined;
+    for (let node = this.#root; node !== undefined;) {
+      if (node.send.writer === writer) first = node.send;
+      node = node.send.writer < writer ? node.right : node.left;
+    }
+    return first;
+  }
+
+  /** Returns a set that also has `send`, or this set if it has a send with that id. */
+  with(send: Send): SendSet {
+    if (this.has(send)) return this;
+    return new SendSet(insert(this.#root, send, rankOf(send)), this.count + 1);
+  }
+
+  without(id: SendId): SendSet {
+    if (!this.has(id)) return this;
+    return this.count === 1 ? SendSet.empty : new SendSet(remove(this.#root!, id), this.count - 1);
+  }
+
+  /** The sends that `earlier` lacks, oldest first. */
+  addedSince(earlier: SendSet): Send[] {
+    const added: Send[] = [];
+    collectAdded(this.#root, earlier.#root, added);
+    return added.length > 1 ? added.sort(compareSends) : added;
+  }
+}
+
+type Tree = TreeNode | undefined;
+
+interface TreeNode {
+  readonly send: Send;
+  /** The heap priority. No descendant has a higher one. */
+  readonly rank: number;
+  readonly left: Tree;
+  readonly right: Tree;
+}
+
+function compareIds(a: SendId, b: SendId): number {
+  return a.writer - b.writer || a.number - b.number;
+}
+
+/** Hashes an id to a small integer, with the finalizer of MurmurHash3. */
+function rankOf({ writer, number }: SendId): number {
+  let hash = writer ^ number;
+  hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);
+  hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35);
+  return (hash ^ (hash >>> 16)) >>> 2;
+}
+
+function find(tree: Tree, id: SendId): Send | undefined {
+  for (let node = tree; node !== undefined;) {
+    const order = compareIds(id, node.send);
+    if (order === 0) return node.send;
+    node = order < 0 ? node.left : node.right;
+  }
+  return undefined;
+}
+
+function insert(tree: Tree, send: Send, rank: number): TreeNode {
+  if (tree === undefined || rank > tree.rank)
+    return { send, rank, left: below(tree, send), right: above(tree, send) };
+  return compareIds(send, tree.send) < 0
+    ? withChildren(tree, insert(tree.left, send, rank), tree.right)
+    : withChildren(tree, tree.left, insert(tree.right, send, rank));
+}
+
+/** Removes a send, which must be in the tree. */
+function remove(node: TreeNode, id: SendId): Tree {
+  const order = compareIds(id, node.send);
+  if (order === 0) return join(node.left, node.right);
+  return order < 0
+    ? withChildren(node, remove(node.left!, id), node.right)
+    : withChildren(node, node.left, remove(node.right!, id));
+}
+
+/** Joins two trees. Every id in `low` must be less than every id in `high`. */
+function join(low: Tree, high: Tree): Tree {
+  if (low === undefined || high === undefined) return low ?? high;
+  return low.rank > high.rank
+    ? withChildren(low, low.left, join(low.right, high))
+    : withChildren(high, join(low, high.left), high.right);
+}
+
+/** The part of a tree whose ids are less than `id`. */
+function below(tree: Tree, id: SendId): Tree {
+  if (tree === undefined) return undefined;
+  const order = compareIds(id, tree.send);
+  if (order === 0) return tree.left;
+  return order < 0 ? below(tree.left, id) : withChildren(tree, tree.left, below(tree.right, id));
+}
+
+/** The part of a tree whose ids are greater than `id`. */
+function above(tree: Tree, id: SendId): Tree {
+  if (tree === undefined) return undefined;
+  const order = compareIds(id, tree.send);
+  if (order === 0) return tree.right;
+  return order > 0 ? above(tree.right, id) : withChildren(tree, above(tree.left, id), tree.right);
+}
+
+/** Copies a node only if its children differ, so that unchanged subtrees stay shared. */
+function withChildren(node: TreeNode, left: Tree, right: Tree): TreeNode {
+  if (left === node.left && right === node.right) return node;
+  return { send: node.send, rank: node.rank, left, right };
+}
+
+function collectAdded(tree: Tree, earlier: Tree, added: Send[]): void {
+  if (tree === undefined || tree === earlier) return;
+  const { send } = tree;
+  collectAdded(tree.left, below(earlier, send), added);
+  if (find(earlier, send) === undefined) added.push(send);
+  collectAdded(tree.right, above(earlier, send), added);
+}
