@@ -444,10 +444,10 @@ export const verbs: readonly Verb[] = [
   {
     usage: "discard <sender> [id]",
     group: "Operate",
-    summary: "Drop a refused send permanently",
+    summary: "Drop a refused or pending send permanently",
     options: [anyNode, allRefused, { flags: "--yes", says: "do not ask for confirmation" }],
     examples: [
-      ["discard account/ann 1x9k-sg", "use the id from `latticework refused`"],
+      ["discard account/ann 1x9k-sg", "use the id from `refused` or `inspect`"],
       ["discard account/ann --all --yes", "all refused sends from one key"],
     ],
     load: async () => (await import("./operate/resolve-refused.ts")).verbFor("discard"),
@@ -476,11 +476,13 @@ export const verbs: readonly Verb[] = [
   {
     usage: "cancel <function/key>",
     group: "Operate",
-    summary: "Cancel one of a key's tasks",
-    details: "Its running steps are aborted and its onEnd handler runs. Nothing is undone.",
+    summary: "Cancel one of a key's tasks or timers",
+    details: "A task's running steps are aborted and its onEnd handler runs. Nothing is undone.",
     options: [
       anyNode,
       { flags: "--task <id>", says: "the task to cancel" },
+      { flags: "--force", says: "do not run the task's onEnd handler" },
+      { flags: "--timer <id>", says: "the timer to cancel" },
       { flags: "--yes", says: "do not ask for confirmation" },
     ],
     examples: [["cancel chat/alice --task answer-7", "use the id from `latticework inspect`"]],

@@ -8,6 +8,7 @@ import {
   discardOperation,
   redeliverOperation,
 } from "../features/failed-sends/failed-send-operations.ts";
+import { intervene } from "../runtime/interventions.ts";
 import type { Latency } from "../runtime/metering/latencies.ts";
 import type { Registry, FunctionSummary } from "../runtime/registry/registry.ts";
 import { assert } from "../model/assert.ts";
@@ -313,11 +314,11 @@ export class LatticeNode {
   }
 
   /**
-   * Discards an outbox call that its target refused. This node need not be the primary of the
-   * `sender` entity.
+   * Discards an outbox call that its target refused, or that is still pending. This node need not
+   * be the primary of the `sender` entity.
    */
   async discardFailed(sender: string, id: string): Promise<void> {
-    await this.#parts.caller.change(checkSender(sender), discardOperation, id);
+    await intervene(this.#parts, checkSender(sender), discardOperation, id);
   }
 
   /**

@@ -68,7 +68,7 @@ export function refusedSendRow(send: RefusedSendView, timeText: TimeText): Row {
 }
 
 export function pendingSendRow(send: SendView, timeText: TimeText): Row {
-  return { sent: timeText(send.at), ...callCells(send) };
+  return { sent: timeText(send.at), id: send.id, ...callCells(send) };
 }
 
 export function timerRow(timer: TimerView, timeText: TimeText): Row {
@@ -100,7 +100,8 @@ export function taskRow(task: PendingTaskView, timeText: TimeText): Row {
 }
 
 /** The warning that an operator must confirm before a task is canceled. */
-export function cancelWarning(id: string, key: string): string {
+export function cancelWarning(kind: "task" | "timer", id: string, key: string): string {
+  if (kind === "timer") return printable(`Timer ${id} of ${key} will not fire again.`);
   return printable(`Task ${id} of ${key} will stop. Steps that it has run are not undone.`);
 }
 

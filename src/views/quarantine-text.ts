@@ -46,11 +46,29 @@ function quarantineRemark(call: QuarantinedCallView): Remark {
 function overrunRemark(overrun: OverrunView): Remark {
   const { kind, deadlineMs, missCount } = overrun;
   const missed = `has missed its deadline of ${deadlineMs} ms ${counted(missCount, "time")} in a row`;
+  const [wayOut, command] = wayOutOf(overrun);
   return {
-    what: `the ${kind} ${callText(overrun)} ${missed}, and is retried until it succeeds`,
-    advice: "make the handler faster or raise its deadlineMs; for the latest errors, run",
-    command: ["failures", overrun.function],
+    what: `the ${kind === "task" ? "task's call" : kind} ${callText(overrun)} ${missed}, and is retried until it succeeds`,
+    advice: `make the handler faster or raise its deadlineMs; ${wayOut}, run`,
+    command,
   };
+}
+
+const removals = {
+  send: "drop the send with `discard`",
+  timer: "drop the timer with `cancel --timer`",
+  task: "end the task with `cancel --task` (and --force if its onEnd hangs)",
+};
+
+/** Says how to give up on a call, and returns the command to begin with. */
+function wayOutOf(overrun: OverrunView): readonly [advice: string, command: readonly string[]] {
+  const { kind, key, sender, operation } = overrun;
+  const holder = kind === "send" ? sender : releaseTarget(overrun);
+  if (key === undefined || holder === undefined) {
+    return ["for the latest errors", ["failures", overrun.function]];
+  }
+  if (operation === "(onExpire)") return ["to skip it", ["cancel", holder, "--timer", "onExpire"]];
+  return [`or ${removals[kind]}; for its id`, ["inspect", holder]];
 }
 
 function callText(call: Call): string {

@@ -331,12 +331,14 @@ export interface QuarantinedCallView {
   readonly stack?: readonly string[] | undefined;
 }
 
-/** A sent call or a timer that keeps missing its deadline, and is retried. */
+/** A sent call, a timer or a task's call that keeps missing its deadline, and is retried. */
 export interface OverrunView {
   readonly function: string;
   readonly key?: string | undefined;
   readonly operation: string;
-  readonly kind: "send" | "timer";
+  readonly kind: "send" | "timer" | "task";
+  /** The key whose outbox holds the send, unless it is hidden from the requester. */
+  readonly sender?: string | undefined;
   /** The number of consecutive missed deadlines. */
   readonly missCount: number;
   readonly deadlineMs: number;

@@ -36,11 +36,16 @@ test(
     await until("bob has the money", patienceMs, async () => (await bob.cents()) === 300);
 
     await sendTo("dan").getByRole("link", { name: "Sender" }).click();
-    await page.getByRole("row", { name: /^interest deposit/ }).waitFor();
+    await page.getByRole("row", { name: /interest deposit/ }).waitFor();
     await page.getByRole("row", { name: /vault\/main wait 42$/ }).waitFor();
     page.once("dialog", (dialog) => void dialog.accept());
     await sendTo("dan").getByRole("button", { name: "Discard" }).click();
     await page.getByText("No refused sends").waitFor();
+    page.on("dialog", (dialog) => void dialog.accept());
+    await page.getByRole("button", { name: "Cancel timer interest" }).click();
+    await page.getByRole("button", { name: /^Discard send/ }).click();
+    await page.getByText("No timers").waitFor();
+    await page.getByText("No pending sends").waitFor();
     assert.deepEqual(complaints, []);
   },
 );

@@ -47,6 +47,14 @@ test("a key is inspected", async () => {
   assert.match(stdout, /1 pending send\n.*vault\/main +wait +42\n\n1 refused send\n/s);
 });
 
+test("a timer and a pending send are dropped by the ids that inspect shows", async () => {
+  const name = "account/ann's $(key)";
+  const [, id] = /(\S+) +vault\/main/.exec((await cli("inspect", name)).stdout)!;
+  assert.equal((await cli("discard", name, id!, "--yes")).how, 0);
+  assert.equal((await cli("cancel", name, "--timer", "interest", "--yes")).how, 0);
+  assert.match((await cli("inspect", name)).stdout, /No timers.*No pending sends.*1 refused/s);
+});
+
 test("one send is redelivered by its id, and never all by leaving the id out", async () => {
   const { sender, id } = node.failedSends()[0]!;
   const bob = node.get("account", "bob");
@@ -84,6 +92,8 @@ test("a stuck task is found, and canceled only with --yes", async () => {
   const unknown = await cli("cancel", "payout/ann", "--task", "other", "--yes");
   assert.match(unknown.stderr, /payout\/ann has no task .other./);
   assert.equal((await cli("cancel", "payout/ann", "--task", "-w&1", "--yes")).how, 0);
+  assert.equal((await cli("cancel", "payout/ann", "--task", "a2", "--force", "--yes")).how, 0);
+  assert.match((await cli("inspect", "payout/ann")).stdout, /No tasks/);
   await until("its onEnd has run", patienceMs, async () => (await payout.ends()).length > 0);
   assert.deepEqual(await payout.ends(), ["-w&1 cancelled"]);
 });

@@ -1,6 +1,6 @@
 /**
- * `latticework cancel chat/alice --task ID`: cancels a task. The id is passed as an option because
- * it may begin with a dash.
+ * `latticework cancel chat/alice --task ID`: cancels a task, or with `--timer` a timer. The id is
+ * passed as an option because it may begin with a dash.
  */
 import { cancelWarning } from "../../views/failure-rows.ts";
 import { printable } from "../../views/wording.ts";
@@ -14,14 +14,21 @@ export const run: RunVerb = async (invocation, terminal) => {
   const { functionName, key } = targetOf(invocation.words[0]);
   const name = `${functionName}/${key}`;
   const inspect = ["inspect", name, ...givenNode(invocation)];
-  const { task: id, yes } = invocation.options;
-  if (typeof id !== "string" || id === "") throw new UsageError("name a task with --task", inspect);
+  const { task, timer, force, yes } = invocation.options;
+  const [kind, id, other] =
+    timer === undefined ? (["task", task, timer] as const) : (["timer", timer, task] as const);
+  if (typeof id !== "string" || id === "" || other !== undefined) {
+    throw new UsageError("name either a task with --task or a timer with --timer", inspect);
+  }
   const operator = await Operator.reach(invocation);
-  const warning = cancelWarning(id, name);
+  const warning = cancelWarning(kind, id, name);
   if (yes !== true && !(await terminal.confirm(warning))) {
     throw new UsageError(`${warning} To confirm, add --yes`);
   }
-  await operator.send(`cancel/${encodeURIComponent(name)}?task=${encodeURIComponent(id)}`, "");
-  terminal.result({ key: name, cancelled: id }, () => printable(`canceled task ${id} of ${name}`));
+  const query = `${kind}=${encodeURIComponent(id)}${force === true ? "&force=true" : ""}`;
+  await operator.send(`cancel/${encodeURIComponent(name)}?${query}`, "");
+  terminal.result({ key: name, cancelled: id }, () =>
+    printable(`canceled ${kind} ${id} of ${name}`),
+  );
   terminal.next(inspect);
 };

@@ -1,5 +1,6 @@
 /** The card that shows a key's pending work: its expiry, tasks, timers and outgoing calls. */
 import {
+  cancelWarning,
   expiryText,
   hiddenNotes,
   listTitle,
@@ -10,16 +11,16 @@ import {
   timerRow,
 } from "../../views/failure-rows.ts";
 import type { PendingWork } from "../../views/views.ts";
+import { printable } from "../../views/wording.ts";
 import { pathOf } from "../requests.ts";
 import { timeText } from "../texts.ts";
 import { useView } from "../use-polled.ts";
+import { ActionTable, type Action } from "./action-table.tsx";
 import { Card } from "./card.tsx";
 import { Elsewhere } from "./elsewhere.tsx";
 import { Notes } from "./notes.tsx";
 import { RefusedSends } from "./refused-sends.tsx";
 import { Shown } from "./shown.tsx";
-import { Table } from "./table.tsx";
-import { Tasks } from "./tasks.tsx";
 
 interface PendingWorkProps {
   readonly target: { readonly function: string; readonly key: string };
@@ -64,14 +65,51 @@ function Lists({ name, work, mayOperate }: ListsProps) {
     <>
       <p>{expiryText(work, timeText)}</p>
       <h3 class="subtitle">{listTitle("task", tasks.length, tasks.length)}</h3>
-      <Tasks name={name} tasks={views} rows={tasks} mayOperate={mayOperate} />
+      <ActionTable
+        label="Tasks"
+        rows={tasks}
+        by="id"
+        verb="Cancel"
+        actions={views.map(({ id }) => cancel("task", id, name))}
+        mayOperate={mayOperate}
+      />
       <h3 class="subtitle">{listTitle("timer", work.timerCount, timers.length)}</h3>
-      <Table label="Timers" rows={timers} />
+      <ActionTable
+        label="Timers"
+        rows={timers}
+        by="timer"
+        verb="Cancel"
+        actions={work.timers.map(({ id }) => cancel("timer", id, name))}
+        mayOperate={mayOperate}
+      />
       <h3 class="subtitle">{listTitle("pending send", work.sendCount, sends.length)}</h3>
-      <Table label="Pending sends" rows={sends} />
+      <ActionTable
+        label="Pending sends"
+        rows={sends}
+        by="id"
+        verb="Discard"
+        actions={work.sends.map(({ id }) => discard(id, name))}
+        mayOperate={mayOperate}
+      />
       <h3 class="subtitle">{listTitle("refused send", refused.length, refused.length)}</h3>
       <RefusedSends sends={work.refused} mayOperate={mayOperate} />
       <Notes notes={hiddenNotes([...tasks, ...timers, ...sends, ...refused])} />
     </>
   );
+}
+
+function cancel(kind: "task" | "timer", id: string, name: string): Action {
+  return {
+    subject: `${kind} ${printable(id)}`,
+    warning: cancelWarning(kind, id, name),
+    path: `${pathOf("admin", "cancel", name)}?${kind}=${encodeURIComponent(id)}`,
+  };
+}
+
+function discard(id: string, name: string): Action {
+  return {
+    subject: `send ${id}`,
+    warning: printable(`Send ${id} of ${name} will not be tried again.`),
+    path: `${pathOf("admin", "discard", name)}?id=${id}`,
+  };
 }

@@ -14,19 +14,31 @@ import { turnError } from "../../runtime/turns/turn-failures.ts";
 
 /** The operation that moves a refused send back into the outbox, in one commit. */
 export const redeliverOperation = "(redeliver)";
-/** The operation that deletes a refused send. */
+/** The operation that deletes a refused or pending send. */
 export const discardOperation = "(discard)";
 
-/** Creates an operation that applies `change` to the refused send whose id is its input. */
+/** Moves a refused send back into the outbox. */
+export function redeliver(draft: Draft, turn: Turn, id: unknown): void {
+  draft.resendFailed(failedSend(draft, turn, id));
+}
+
+/** Deletes a refused or pending send. An attempt that is under way may still take effect. */
+export function discard(draft: Draft, turn: Turn, id: unknown): void {
+  const pending = draft.outbox.entries.find((send) => sendIdText(send) === id);
+  if (pending === undefined) draft.discardFailed(failedSend(draft, turn, id));
+  else draft.confirmSent([pending]);
+}
+
+/** Creates an operation that applies `change` to the send whose id is its input. */
 export function failedSendOperation(
   { registry, values }: TurnServices,
-  change: (draft: Draft, id: SendId) => void,
+  change: (draft: Draft, turn: Turn, id: unknown) => void,
 ): TurnOperation {
   return draftOperation(registry, (draft, turn) => {
     // As with a handler, a refusal depends on the state that the turn has read.
     turn.hasRun = true;
     try {
-      change(draft, failedSend(draft, turn, values.decode(turn.request.input)));
+      change(draft, turn, values.decode(turn.request.input));
     } catch (error) {
       throw error instanceof LatticeError ? turn.refuse(error) : error;
     }

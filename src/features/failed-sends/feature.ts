@@ -1,10 +1,13 @@
 /** Counts, lists, redelivers and discards permanently refused sends. */
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Hooks } from "../../runtime/hooks.ts";
+import { intervention } from "../../runtime/interventions.ts";
 import { FailedSendIndex } from "./failed-send-index.ts";
 import {
+  discard,
   discardOperation,
   failedSendOperation,
+  redeliver,
   redeliverOperation,
 } from "./failed-send-operations.ts";
 
@@ -19,8 +22,8 @@ export const failedSendsFeature = (runtime: Runtime) => {
   return {
     index,
     operations: {
-      [redeliverOperation]: failedSendOperation(runtime, (draft, id) => draft.resendFailed(id)),
-      [discardOperation]: failedSendOperation(runtime, (draft, id) => draft.discardFailed(id)),
+      [redeliverOperation]: failedSendOperation(runtime, redeliver),
+      [discardOperation]: intervention(failedSendOperation(runtime, discard)),
     },
     onCommit: (partition, entity, cause) => {
       if (cause !== "fork") index.entityChanged(partition, entity);

@@ -1,8 +1,9 @@
 /**
- * Tracks sends and timers whose handler keeps missing its deadline. They are retried forever and
- * have no caller to notice, so they are reported to operators.
+ * Tracks sends, timers and tasks whose handler keeps missing its deadline. They are retried forever
+ * and have no caller to notice, so they are reported to operators.
  */
 import type { Clock } from "../../platform/platform.ts";
+import { outboxSender } from "../../runtime/outbox/outbox-caller.ts";
 import type { TurnOutcome } from "../../runtime/turns/ports.ts";
 import { isUnattended } from "../../runtime/turns/turn-request.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
@@ -18,7 +19,9 @@ const overrunsMax = 256;
 const silenceMs = 30_000;
 
 export interface Overrun extends CallName {
-  readonly kind: "send" | "timer";
+  readonly kind: "send" | "timer" | "task";
+  /** The key whose outbox holds the send. */
+  readonly sender?: string | undefined;
   readonly missCount: number;
   readonly deadlineMs: number;
 }
@@ -52,16 +55,28 @@ export class Overruns {
     const { functionName, key } = request.address;
     const { deadlineMs } = operation.function.settings;
     const before = this.#known.get(label);
+    if (before === undefined && !this.#makeRoom(now)) return;
+    const triggerKind = request.trigger?.identity[0] === "task" ? "task" : "timer";
     const overrun: Overrun = {
       functionName,
       key,
       operation: operation.name,
       deadlineMs,
-      kind: request.metadata.outbox ? "send" : "timer",
+      kind: request.metadata.outbox ? "send" : triggerKind,
+      sender: outboxSender(request.metadata.caller),
       missCount: before !== undefined && before.staleAt > now ? before.overrun.missCount + 1 : 1,
     };
     this.#known.delete(label);
     this.#known.set(label, { overrun, staleAt: now + 2 * deadlineMs + silenceMs });
-    if (this.#known.size > overrunsMax) this.#known.delete(this.#known.keys().next().value!);
+  }
+
+  /**
+   * Returns whether another call can be tracked. Only a stale call gives way, because among
+   * thousands of stuck calls none would otherwise stay long enough to be reported.
+   */
+  #makeRoom(now: number): boolean {
+    if (this.#known.size < overrunsMax) return true;
+    const [label, { staleAt }] = this.#known.entries().next().value!;
+    return staleAt <= now && this.#known.delete(label);
   }
 }

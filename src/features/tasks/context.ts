@@ -54,15 +54,24 @@ export function taskMembers(runtime: Runtime): Record<string, ContextMember> {
   };
 }
 
+/** The operation that cancels a task without running its `onEnd` handler, which may hang. */
+export const removeTaskOperation = "(remove-task)";
+
 /**
  * Creates the operation that cancels a task. Unlike `ctx.cancelTask`, it also cancels a task that
  * has finished but is stuck because its `onEnd` handler is missing.
  */
-export function cancellation({ registry, clusterNow }: Runtime): TurnOperation {
+export function cancellation(
+  { registry, clusterNow }: Runtime,
+  { skipsOnEnd }: { readonly skipsOnEnd: boolean },
+): TurnOperation {
   return draftOperation(registry, ({ entity, taskRecords }, { request }) => {
     const id = decoded(request.input);
     const tasks = entity.hasExpired(clusterNow()) ? [] : StoredTask.all(taskRecords);
-    return cancel(tasks.filter(({ start }) => start.id === id));
+    const named = tasks.filter(({ start }) => start.id === id);
+    if (!skipsOnEnd) return cancel(named);
+    for (const task of named) task.remove();
+    return named.length > 0;
   });
 }
 

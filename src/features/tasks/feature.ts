@@ -5,10 +5,11 @@
 import { hybridTicksPerMs } from "../../model/time.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Goal, Hooks } from "../../runtime/hooks.ts";
+import { intervention } from "../../runtime/interventions.ts";
 import { answering } from "../../runtime/operations.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import { eventsFeature } from "../events/feature.ts";
-import { cancellation, cancelTaskOperation, taskMembers } from "./context.ts";
+import { cancellation, cancelTaskOperation, removeTaskOperation, taskMembers } from "./context.ts";
 import { callOperation, heartbeatOperation, nudgeOperation, reportOperation } from "./messages.ts";
 import { Runs } from "./runs.ts";
 import { StoredTask } from "./stored-task.ts";
@@ -29,7 +30,8 @@ export const tasksFeature = (runtime: Runtime) => {
   return {
     context: taskMembers(runtime),
     operations: {
-      [cancelTaskOperation]: cancellation(runtime),
+      [cancelTaskOperation]: intervention(cancellation(runtime, { skipsOnEnd: false })),
+      [removeTaskOperation]: intervention(cancellation(runtime, { skipsOnEnd: true })),
       [taskRecordsOperation]: taskRecordsTurn(runtime),
       ...answering(reportOperation, ({ input }) => turns.report(input)),
       ...answering(callOperation, ({ input }) => turns.call(input)),

@@ -4,7 +4,9 @@
  */
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Goal, Hooks } from "../../runtime/hooks.ts";
+import { intervention } from "../../runtime/interventions.ts";
 import { answering } from "../../runtime/operations.ts";
+import { cancelTimerOperation, timerCancellation } from "./cancel-timer.ts";
 import { presentClients, presentOperation } from "./leases.ts";
 import { timerMembers } from "./schedule.ts";
 import { TimerDriver } from "./timer-driver.ts";
@@ -16,7 +18,10 @@ export const timersFeature = (runtime: Runtime) => {
   return {
     driver,
     context: timerMembers(runtime),
-    operations: answering(presentOperation, presentClients(runtime)),
+    operations: {
+      [cancelTimerOperation]: intervention(timerCancellation(runtime)),
+      ...answering(presentOperation, presentClients(runtime)),
+    },
     beforeHandler: (turn) => takeTimer(turn, runtime),
     onCommit: (partition, entity, cause) => {
       if (cause !== "fork") driver.entityChanged(partition, entity);

@@ -9,9 +9,10 @@
  *   GET  /admin/overview, ring, …     views of the whole cluster (`views/views.ts`)
  *   GET  /admin/refused?after=&limit= one page of the refused sends; also `/cart`, `/cart/alice`
  *   POST /admin/redeliver/cart/alice?id=ID   sends one of them again
- *   POST /admin/discard/cart/alice?id=ID     drops it
+ *   POST /admin/discard/cart/alice?id=ID     drops it, or a pending send
  *   POST /admin/release/cart/alice    ends the quarantine of a key; also `/cart`
- *   POST /admin/cancel/chat/alice?task=ID    cancels a task
+ *   POST /admin/cancel/chat/alice?task=ID    cancels a task; with `&force=true`, without `onEnd`
+ *   POST /admin/cancel/chat/alice?timer=ID   cancels a timer
  *   POST /admin/drain                 begins to hand over, then stops
  *   POST /admin/drain/NODE            tells another node to drain
  *   POST /admin/forget/NODE           the process known as this node will not return
@@ -23,13 +24,15 @@
  */
 import { quote } from "../../definition/checks/known-names.ts";
 import { quarantineFeature } from "../../features/quarantine/feature.ts";
-import { cancelTaskOperation } from "../../features/tasks/context.ts";
+import { cancelTaskOperation, removeTaskOperation } from "../../features/tasks/context.ts";
+import { cancelTimerOperation } from "../../features/timers/cancel-timer.ts";
 import { LatticeError } from "../../model/error.ts";
 import { isGranted, type Permission } from "../../model/principal.ts";
 import type { LatticeNode } from "../../node/lattice-node.ts";
 import { reportOf } from "../../node/reports/reports.ts";
 import type { NodeStats } from "../../node/stats.ts";
 import { finishUpgrade } from "../../runtime/cluster/finish-upgrade.ts";
+import { intervene } from "../../runtime/interventions.ts";
 import type { HttpAnswer } from "../../transport/http.ts";
 import type { AdmittedRequest } from "../authorization.ts";
 import { checkMethod } from "../router.ts";
@@ -113,7 +116,7 @@ const orders: Readonly<Record<string, Page>> = {
       released: (await parts.feature(quarantineFeature)?.quarantine.release(target.join("/"))) ?? 0,
     }),
   cancel: async (node, { query }, name) =>
-    json({ cancelled: await cancelTask(node, name.join("/"), query) }),
+    json({ cancelled: await cancel(node, name.join("/"), query) }),
   import: async (node, request) => json(await importLines(node, request)),
   generation: ({ parts }) => {
     parts.fence.begin();
@@ -174,16 +177,21 @@ function json(data: unknown, status = 200): HttpAnswer {
 }
 
 /**
- * Cancels the task named by `?task=`, and returns its id.
+ * Cancels the task or timer named by `?task=` or `?timer=`, and returns its id.
  * @param name `function/key`
- * @throws LatticeError `invalid_argument`; `not_found` if the key has no such task
+ * @throws LatticeError `invalid_argument`; `not_found` if the key has no such task or timer
  */
-async function cancelTask({ parts }: LatticeNode, name: string, query: string): Promise<string> {
-  const id = new URLSearchParams(query).get("task") ?? "";
+async function cancel({ parts }: LatticeNode, name: string, query: string): Promise<string> {
+  const parameters = new URLSearchParams(query);
+  const kind = parameters.has("timer") ? "timer" : "task";
+  const id = parameters.get(kind) ?? "";
   if (id === "" || !name.includes("/")) {
-    const usage = "post to /admin/cancel/FUNCTION/KEY?task=ID, with an id from /admin/inspect";
+    const usage =
+      "post to /admin/cancel/FUNCTION/KEY?task=ID or ?timer=ID, with an id from /admin/inspect";
     throw new LatticeError("invalid_argument", usage);
   }
-  if ((await parts.caller.change(name, cancelTaskOperation, id)) === true) return id;
-  throw new LatticeError("not_found", `${name} has no task ${quote(id)}: it may have ended`);
+  const forTask = parameters.get("force") === "true" ? removeTaskOperation : cancelTaskOperation;
+  const operation = kind === "timer" ? cancelTimerOperation : forTask;
+  if ((await intervene(parts, name, operation, id)) === true) return id;
+  throw new LatticeError("not_found", `${name} has no ${kind} ${quote(id)}: it may have ended`);
 }

@@ -40,8 +40,9 @@ export async function quarantineOf(
     overruns: reports
       .flatMap((report) => report.overruns)
       .map((overrun) => {
-        const { kind, missCount, deadlineMs } = overrun;
-        return { ...named(overrun), kind, missCount, deadlineMs };
+        const { kind, sender, missCount, deadlineMs } = overrun;
+        const seesSender = sender !== undefined && visibility.seesName(sender);
+        return { ...named(overrun), kind, ...(seesSender && { sender }), missCount, deadlineMs };
       }),
   };
 }

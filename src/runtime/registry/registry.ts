@@ -346,6 +346,8 @@ export interface RegisteredOperation {
   readonly permission?: Permission;
   /** Whether the operation may write to a key that has no state yet. */
   readonly mayCreate: boolean;
+  /** Whether the operation goes ahead of the calls that are queued for its key. */
+  readonly isUrgent?: boolean;
   readonly run: (ctx: unknown, input: unknown) => unknown;
   readonly schema: StandardSchema | undefined;
   /**

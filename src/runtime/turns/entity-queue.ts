@@ -30,7 +30,8 @@ export class EntityQueue {
 
   push(turn: Turn): void {
     turn.isQueued = true;
-    this.#all.push(turn);
+    if (turn.operation.isUrgent === true) this.#all.pushFirst(turn);
+    else this.#all.push(turn);
     if (turn.isNested) this.#nested.push(turn);
   }
 
