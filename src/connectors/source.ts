@@ -145,6 +145,9 @@ const whileFull = { baseMs: 4, maxMs: 1_000 };
 const waitingMax = 64;
 let waitingCount = 0;
 
+const tooManyFailed =
+  "too many of its calls have failed, so it has stopped reading: fix the handler, then run `latticework redeliver --all`";
+
 const where = "defineSource";
 const required = { default: null, got: hidden };
 const rules = {
@@ -307,7 +310,7 @@ async function readBatch(
   parts: Parts,
   isStart: boolean,
 ): Promise<Progress | undefined> {
-  if (portOf(ctx).outbox.room < ctx.state.batchSize.value) return stall(ctx, whileFull);
+  if (!hasRoom(ctx)) return stall(ctx, whileFull);
   const beganAt = ctx.now();
   let batch: Batch<unknown> | Loss;
   try {
@@ -329,6 +332,15 @@ async function readBatch(
   ctx.state.stalls.set(0);
   const nextInMs = takenCount > 0 ? 0 : Math.max(0, beganAt + pollMs - ctx.now());
   return { nextInMs, passedCount: takenCount - rejections.length, rejections };
+}
+
+/** Whether another batch can be sent, and kept if it fails. Otherwise it stays at the broker. */
+function hasRoom(ctx: Context): boolean {
+  const { outbox, isFullOfFailures } = portOf(ctx);
+  if (isFullOfFailures)
+    noteProblem(ctx, "a source waits: too many calls have failed", tooManyFailed);
+  else if (ctx.state.problem.value === tooManyFailed) ctx.state.problem.set("");
+  return !isFullOfFailures && outbox.room >= ctx.state.batchSize.value;
 }
 
 function stop(ctx: Context, { lost, lastId, resumeAfter = "oldest" }: Loss): void {

@@ -30,6 +30,8 @@ export interface ConnectorPort {
    * fit.
    */
   readonly outbox: { readonly count: number; readonly room: number };
+  /** Whether the key keeps so many failed calls that sending more could push some of them out. */
+  readonly isFullOfFailures: boolean;
   /** The size of the running handler's encoded input, in bytes. */
   readonly inputBytes: number;
   /**

@@ -42,6 +42,7 @@ import { removalAt } from "./drafts/removal-draft.ts";
 import { retireAtDefault, retirementBy } from "./crdt/retirement.ts";
 import { scalarBytesMax, Scope, tooLarge } from "./drafts/scope.ts";
 import { seenInCell } from "./crdt/cell-entry.ts";
+import type { Losses } from "./envelope/parked-sends.ts";
 import { requestOf, type SendId, type SendRequest } from "./envelope/send.ts";
 import { asCell, type StateNode } from "./crdt/dict-node.ts";
 import { openDocument } from "./drafts/shared-draft.ts";
@@ -384,6 +385,19 @@ export class Draft<S extends Shape = Shape> {
   /** Removes a permanently refused call from the outbox and keeps it for inspection. */
   failSent(id: SendId, error: { readonly code: string; readonly message: string }): void {
     this.#openEnvelope().fail(id, error);
+  }
+
+  /** Keeps a call that failed by accident until an operator acts. Requires cluster format 10. */
+  parkSent(
+    id: SendId,
+    { code, message }: { readonly code: string; readonly message: string },
+  ): void {
+    this.#openEnvelope().park(id, { failedAt: this.#hybridTime, code, message });
+  }
+
+  /** Raises the counts of failed calls that were dropped. Requires cluster format 10. */
+  noteLosses(losses: Losses): void {
+    this.#openEnvelope().noteLosses(losses);
   }
 
   /** The entity's pending and rejected outgoing calls, as of the start of the turn. */

@@ -263,7 +263,11 @@ export class Entity implements EntityParts {
   /** The estimated encoded size of the whole entity. */
   get byteSize(): number {
     const envelope =
-      envelopeBytes + this.dedupe.bytes + this.outbox.bytes + (this.feedIfAny?.bytes ?? 0);
+      envelopeBytes +
+      this.dedupe.bytes +
+      this.outbox.bytes +
+      this.outbox.parked.bytes +
+      (this.feedIfAny?.bytes ?? 0);
     return envelope + this.contents.bytes + (this.documentsIfAny?.bytes ?? 0);
   }
 
@@ -290,7 +294,7 @@ export class Entity implements EntityParts {
     if (this.dead || this.retryBytes > 0 || this.contents.bytes > packedBytesMax) return false;
     if (this.contents.get(timersField) !== undefined || this.feedIfAny !== undefined) return false;
     if (this.hasTasks || (this.expireAt ?? Infinity) !== Infinity) return false;
-    if (this.outbox.count > 0 || this.outbox.failures !== FailedSends.none) return false;
+    if (hasSends(this.outbox) || this.outbox.failures !== FailedSends.none) return false;
     return this.documentsIfAny === undefined && this.postponed === undefined;
   }
 
@@ -301,7 +305,7 @@ export class Entity implements EntityParts {
   mayBeReaped(time: HybridTime): boolean {
     if (!this.dead || this.hybridTime >= time) return false;
     if (this.feedIfAny !== undefined && new Feed(this.feedIfAny).isNeeded) return false;
-    return this.outbox.count === 0 && this.postponed === undefined;
+    return !hasSends(this.outbox) && this.postponed === undefined;
   }
 
   /** Whether any call recorded on this entity may still be retried at the time `watermark`. */
@@ -381,7 +385,16 @@ export class Entity implements EntityParts {
   /** A read-only view of the entity's outgoing calls, both pending and permanently refused. */
   get outbox(): Pick<
     Outbox,
-    "entries" | "pending" | "count" | "loadsBy" | "failed" | "failures" | "bytes" | "get"
+    | "entries"
+    | "pending"
+    | "count"
+    | "loadsBy"
+    | "failed"
+    | "failures"
+    | "parked"
+    | "getFailed"
+    | "bytes"
+    | "get"
   > {
     return this.outboxIfAny ?? noOutbox;
   }
@@ -399,4 +412,9 @@ export class Entity implements EntityParts {
 function hold(parts: EntityParts, commit: StateCommit): boolean {
   parts.postponed ??= new Postponed();
   return parts.postponed.hold(commit);
+}
+
+/** Whether an outbox has sends that wait for delivery or for an operator. */
+function hasSends({ count, parked }: Entity["outbox"]): boolean {
+  return count > 0 || parked.needsOperator;
 }

@@ -143,6 +143,7 @@ function performOnEnvelope(
     case "end":
       parts.dedupeIfAny?.endBelow(operation.caller, operation.below, operation.until);
       return;
+    case "park":
     case "confirm":
       if (!removeSeen(parts, commit, operation)) deferUnseen(parts, commit, index, operation);
       return;
@@ -160,19 +161,19 @@ function performOnEnvelope(
         principal,
         hybridTime,
       };
-      parts.outboxIfAny ??= new Outbox();
-      parts.outboxIfAny.add(entry);
+      outboxOf(parts).add(entry);
       return;
     }
     case "fail": {
       const { type: _type, ...failed } = operation;
-      parts.outboxIfAny ??= new Outbox();
-      parts.outboxIfAny.fail({ ...failed, hybridTime });
+      outboxOf(parts).fail({ ...failed, hybridTime });
       return;
     }
     case "discard":
-      parts.outboxIfAny ??= new Outbox();
-      parts.outboxIfAny.discard(operation.refusals);
+      outboxOf(parts).discard(operation.refusals);
+      return;
+    case "losses":
+      outboxOf(parts).noteLosses(operation);
       return;
     case "outbox":
       adoptSends(parts, operation);
@@ -186,8 +187,12 @@ function performOnEnvelope(
   }
 }
 
+function outboxOf(parts: EntityParts): Outbox {
+  return (parts.outboxIfAny ??= new Outbox());
+}
+
 function adoptSends(parts: EntityParts, { entries, failed }: OutboxOperation): void {
-  const outbox = (parts.outboxIfAny ??= new Outbox());
+  const outbox = outboxOf(parts);
   for (const entry of entries) {
     // Confirmations and merges treat an entry as unknown unless the vector covers its commit.
     parts.context.advance(entry.writer, sequenceOfSend(entry));
@@ -212,6 +217,9 @@ function removeSeen(
     }
     case "confirm":
       return confirm(parts, operation.ids);
+    case "park":
+      parts.outboxIfAny?.park(operation, operation);
+      return parts.context.includes(operation.writer, sequenceOfSend(operation));
     default:
       return unreachable(operation);
   }
@@ -233,7 +241,7 @@ function deferUnseen(
   index: number,
   operation: DeferrableOperation,
 ): void {
-  if (operation.type !== "confirm" && isAllHere(parts, operation.seen)) return;
+  if (operation.type === "remove" && isAllHere(parts, operation.seen)) return;
   parts.postponed ??= new Postponed();
   const { writer, sequence } = commit;
   parts.postponed.defer({ writer, sequence, index, operation });

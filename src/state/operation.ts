@@ -10,6 +10,7 @@ import type { Value } from "../model/value.ts";
 import type { EndedCall } from "./envelope/call-record.ts";
 import type { FailedSend } from "./envelope/failed-sends.ts";
 import type { OutboxEntry } from "./envelope/outbox.ts";
+import type { Losses, SendFailure } from "./envelope/parked-sends.ts";
 import type { TextEdit } from "./documents/text-edit.ts";
 import type { Seen } from "./crdt/seen.ts";
 import type { SendId, SendRequest, TimedSend } from "./envelope/send.ts";
@@ -28,6 +29,8 @@ export type Operation =
   | ConfirmOperation
   | FailOperation
   | DiscardOperation
+  | ParkOperation
+  | LossesOperation
   | OutboxOperation
   | RetireOperation;
 
@@ -119,7 +122,7 @@ export interface SendOperation extends SendRequest {
   readonly index: number;
 }
 
-/** Removes calls from the outbox: flat (writer, number) pairs. */
+/** Removes pending or parked calls from the outbox: flat (writer, number) pairs. */
 export interface ConfirmOperation {
   readonly type: "confirm";
   readonly ids: readonly number[];
@@ -132,6 +135,16 @@ export interface FailOperation extends SendId, SendRequest {
   readonly type: "fail";
   readonly code: string;
   readonly message: string;
+}
+
+/** Parks a pending send that failed by accident. Requires cluster format 10. */
+export interface ParkOperation extends SendId, SendFailure {
+  readonly type: "park";
+}
+
+/** Raises the counts of dropped sends. Requires cluster format 10. */
+export interface LossesOperation extends Losses {
+  readonly type: "losses";
 }
 
 /** Discards refused sends, even if their refusals have not reached this copy yet. */

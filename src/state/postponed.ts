@@ -10,9 +10,9 @@ import { LatticeError } from "../model/error.ts";
 import type { WriterId } from "../model/ids.ts";
 import type { CausalVector } from "./crdt/causal-vector.ts";
 import type { StateCommit } from "./commit.ts";
-import type { ConfirmOperation, RemoveOperation } from "./operation.ts";
+import type { ConfirmOperation, ParkOperation, RemoveOperation } from "./operation.ts";
 
-export type DeferrableOperation = RemoveOperation | ConfirmOperation;
+export type DeferrableOperation = RemoveOperation | ConfirmOperation | ParkOperation;
 
 export interface DeferredOperation {
   readonly writer: WriterId;

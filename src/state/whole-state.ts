@@ -21,6 +21,7 @@ import type { AnyKind } from "./drafts/draft-node.ts";
 import type { Entity } from "./entity.ts";
 import type { EndedCall } from "./envelope/call-record.ts";
 import type { Sends } from "./encoding/send-bytes.ts";
+import type { ParkedSends } from "./envelope/parked-sends.ts";
 import { storedExpiryIn } from "./envelope/expiry.ts";
 import {
   documentField,
@@ -71,6 +72,7 @@ export interface WholeState {
  */
 export interface WholeEnvelope extends Sends {
   readonly records: readonly EndedCall[];
+  readonly parked: ParkedSends;
   /** The entity's event feed as a single field, or an empty object if it has none. */
   readonly feed: Fields;
 }
@@ -93,7 +95,8 @@ export function wholeStateOf(entity: Entity, known: readonly FieldShape[]): Whol
 
 export function wholeEnvelopeOf({ dedupe, outbox, feedIfAny, context }: Entity): WholeEnvelope {
   const feed = feedIfAny === undefined ? {} : fieldsOf({ contents: feedIfAny, context }, []);
-  return { records: dedupe.records(), entries: outbox.entries, failed: outbox.failed, feed };
+  const { entries, failures, parked } = outbox;
+  return { records: dedupe.records(), entries, failed: failures.shown, parked, feed };
 }
 
 /**

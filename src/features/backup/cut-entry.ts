@@ -46,6 +46,7 @@ function hasIdempotencyKey({ number }: CallName): boolean {
 
 /** Whether the entity holds anything besides deduplication records. */
 function holdsSomething({ stateBytes, outbox, feedIfAny }: Entity): boolean {
+  if (outbox.parked.needsOperator) return true;
   return stateBytes + outbox.entries.length + outbox.failed.length > 0 || feedIfAny !== undefined;
 }
 

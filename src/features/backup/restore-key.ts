@@ -90,7 +90,16 @@ export function restorationOperation(runtime: Runtime): TurnOperation {
     const { step, backup, image, receipts } = input;
     try {
       if (image.length > format9ImageBytesMax) runtime.format.require(10, "so large a key");
-      return restoreInto(draft, { step, backup, image, receipts, fields, now: clusterNow() });
+      const saved = Entity.decode(draft.entity.name, image);
+      if (saved.outbox.parked.needsOperator) runtime.format.require(10, "a key with failed sends");
+      return restoreInto(draft, saved, {
+        step,
+        backup,
+        image,
+        receipts,
+        fields,
+        now: clusterNow(),
+      });
     } catch (error) {
       throw error instanceof LatticeError ? turn.refuse(error) : error;
     }
@@ -108,15 +117,13 @@ interface Restoring extends RestoreInput {
 
 /**
  * Applies one restore step to the draft.
- * @throws LatticeError `unavailable` while the partition has no majority, `incompatible` if the
- *   encoded key is damaged
+ * @throws LatticeError `unavailable` while the partition has no majority
  */
-function restoreInto(draft: Draft, restoring: Restoring): Restoration {
+function restoreInto(draft: Draft, saved: Entity, restoring: Restoring): Restoration {
   const { entity, isFork } = draft;
   if (isFork) {
     throw new LatticeError("unavailable", `${entity.name} has no majority of its owners`);
   }
-  const saved = Entity.decode(entity.name, restoring.image);
   switch (restoring.step) {
     case "reserve":
       return isActive(saved) ? reserve(draft, saved) : write(draft, saved, restoring);

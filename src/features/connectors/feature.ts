@@ -10,6 +10,7 @@ import type { FeatureMetric, Hooks } from "../../runtime/hooks.ts";
 import { turnError } from "../../runtime/turns/turn-failures.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import { sendsMax } from "../../state/envelope/outbox.ts";
+import { parkedBytesMax } from "../../state/envelope/parked-sends.ts";
 import { eventsFeature } from "../events/feature.ts";
 import { onPrefix } from "../events/messages.ts";
 import { ConnectorBoard, type ConnectorFigures } from "./connector-board.ts";
@@ -55,6 +56,8 @@ function portFor(turn: Turn, runtime: Runtime, board: ConnectorBoard): Connector
   const { count } = draft.outbox;
   return {
     outbox: { count, room: sendsMax - count },
+    // The other half is for the calls that are under way, and may yet fail.
+    isFullOfFailures: draft.outbox.parked.bytes >= parkedBytesMax / 2,
     inputBytes: input.length,
     send(target, key, handler, given) {
       checkKey(key);

@@ -5,48 +5,48 @@
  */
 import type { EntityName, PartitionId } from "../../model/ids.ts";
 import type { Entity } from "../../state/entity.ts";
-import type { FailedSend, FailedSends } from "../../state/envelope/failed-sends.ts";
 
-/** An entity that has permanently refused `ctx.send` calls on record. */
-export interface RefusedSender {
+/** A snapshot of the failed sends of an entity that keeps some, or has dropped some. */
+interface Entry extends Pick<Entity["outbox"], "failures" | "parked"> {
   readonly name: EntityName;
-  /** The entity's refused sends, oldest first. Never empty. */
-  readonly sends: readonly FailedSend[];
-}
-
-interface Entry extends RefusedSender {
-  /**
-   * The stored failures that `sends` was computed from, kept to avoid recomputing it on every
-   * commit.
-   */
-  readonly failures: FailedSends;
+  /** The number of sends that are kept. */
+  readonly count: number;
 }
 
 export class FailedSendIndex {
   readonly #partitions = new Map<PartitionId, Map<EntityName, Entry>>();
   #count = 0;
+  #lostCount = 0;
 
   /** The total number of refused sends. */
   get count(): number {
     return this.#count;
   }
 
-  *senders(): Iterable<RefusedSender> {
+  /** The number of sends that were dropped for lack of room, and are not acknowledged. */
+  get lostCount(): number {
+    return this.#lostCount;
+  }
+
+  *senders(): Iterable<Entry> {
     for (const entries of this.#partitions.values()) yield* entries.values();
   }
 
   /** Updates the index after a commit to an entity that this node leads. */
-  entityChanged(partition: PartitionId, { name, outbox: { failures } }: Entity): void {
+  entityChanged(partition: PartitionId, { name, outbox: { failures, parked } }: Entity): void {
     // Fast path: most clusters have none.
-    if (this.#count === 0 && failures.kept.length === 0) return;
+    if (this.#count + this.#lostCount + failures.kept.length === 0 && !parked.needsOperator) return;
     const entries = this.#partitions.get(partition);
     const known = entries?.get(name);
-    if (known?.failures === failures) return;
-    const sends = failures.shown;
-    this.#count += sends.length - (known?.sends.length ?? 0);
-    if (sends.length === 0) entries?.delete(name);
+    if (known !== undefined) {
+      if (known.failures === failures && known.parked === parked) return;
+      this.#tally(known, -1);
+    }
+    const count = failures.shown.length + parked.sends.count;
+    if (count + parked.lostCount === 0) entries?.delete(name);
     else {
-      const entry = { name, sends, failures };
+      const entry = { name, count, failures, parked };
+      this.#tally(entry, 1);
       this.#partitions.set(partition, (entries ?? new Map<EntityName, Entry>()).set(name, entry));
     }
   }
@@ -54,7 +54,12 @@ export class FailedSendIndex {
   /** Forgets the refused sends of a partition that this node no longer leads. */
   partitionEnded(partition: PartitionId): void {
     const entries = this.#partitions.get(partition);
-    for (const { sends } of entries?.values() ?? []) this.#count -= sends.length;
+    for (const entry of entries?.values() ?? []) this.#tally(entry, -1);
     this.#partitions.delete(partition);
+  }
+
+  #tally({ count, parked }: Entry, sign: 1 | -1): void {
+    this.#count += sign * count;
+    this.#lostCount += sign * parked.lostCount;
   }
 }

@@ -8,6 +8,7 @@ import { hybridTimeToMs } from "../../model/time.ts";
 import { sendIdText } from "../../runtime/outbox/outbox-caller.ts";
 import type { Entity } from "../../state/entity.ts";
 import type { FailedSend as KeptSend } from "../../state/envelope/failed-sends.ts";
+import { eachFailed } from "../../state/envelope/outbox.ts";
 import type { FailedSend, FailedSendFilter } from "./failed-send.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 
@@ -30,7 +31,7 @@ export function failedSendsOf(
   const { limit } = checkOptions("failedSends", filter, rules, '{ function: "cart" }');
   const found: FailedSend[] = [];
   for (const entity of ledEntities(partitions, filter)) {
-    for (const send of entity.outbox.failed) {
+    for (const send of eachFailed(entity.outbox)) {
       if (found.length === limit) return found;
       found.push(listed(entity.name, send));
     }
@@ -68,7 +69,7 @@ function listed(sender: EntityName, send: KeptSend): FailedSend {
     // A later version may know more codes.
     code: errorCodes.find((known) => known === code) ?? "internal",
     message,
-    at: hybridTimeToMs(hybridTime),
+    at: hybridTimeToMs(send.failedAt ?? hybridTime),
   };
 }
 

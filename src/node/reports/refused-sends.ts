@@ -5,6 +5,7 @@ import { failedSendsFeature } from "../../features/failed-sends/feature.ts";
 import type { EntityName } from "../../model/ids.ts";
 import type { Principal } from "../../model/principal.ts";
 import type { FailedSend } from "../../state/envelope/failed-sends.ts";
+import { eachFailed } from "../../state/envelope/outbox.ts";
 import { compareSends, type TimedSend } from "../../state/envelope/send.ts";
 import type { RefusedSendView } from "../../views/views.ts";
 import type { NodeParts } from "../node-parts.ts";
@@ -61,14 +62,15 @@ export function refusedSendsOf(
   let count = 0;
   let hiddenCount = 0;
   const isWanted = filterOf(wanted);
-  for (const { name: sender, sends } of parts.feature(failedSendsFeature)?.index.senders() ?? []) {
+  for (const kept of parts.feature(failedSendsFeature)?.index.senders() ?? []) {
+    const sender = kept.name;
     if (!isWanted(sender)) continue;
-    count += sends.length;
+    count += kept.count;
     if (!visibility.seesName(sender)) {
-      hiddenCount += sends.length;
+      hiddenCount += kept.count;
       continue;
     }
-    for (const send of sends) {
+    for (const send of eachFailed(kept)) {
       const { hybridTime, writer, number } = send;
       const place = { hybridTime, writer, number, sender };
       if (after !== undefined && comparePlaces(place, after) <= 0) continue;

@@ -46,7 +46,8 @@ export function refusedSendOf(
   send: FailedSend,
   withInput: boolean,
 ): RefusedSendView {
-  return { sender, ...sendOf(send, withInput), code: send.code, message: send.message };
+  const at = hybridTimeToMs(send.failedAt ?? send.hybridTime);
+  return { sender, ...sendOf(send, withInput), at, code: send.code, message: send.message };
 }
 
 /**

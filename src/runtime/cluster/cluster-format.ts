@@ -32,6 +32,7 @@ export const unlockedBy = {
   10: [
     "very large keys and partitions",
     "keeping the rejected messages of sinks",
+    "keeping more than 128 failed sends",
     "shutting out old nodes after a restore",
   ],
 } as const;

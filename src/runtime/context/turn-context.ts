@@ -32,6 +32,7 @@ import {
 import { sendRequestOf } from "./send-request.ts";
 import { sleep } from "./sleep.ts";
 import type { Turn } from "../turns/turn.ts";
+import { deliberate } from "../turns/deliberate-refusal.ts";
 import { turnLogger } from "../turns/turn-log.ts";
 import type { TurnServices } from "../turns/turn-services.ts";
 
@@ -182,12 +183,14 @@ export class TurnContext implements Partial<HandlerContext<Shape>> {
       const turn = active(this.#turn);
       checkRefusalCode("ctx.fail", code);
       throw turn.refuse(
-        new LatticeError(code, message.slice(0, messageLengthMax), {
-          function: turn.request.address.functionName,
-          key: turn.request.address.key,
-          call: turn.callId,
-          data: checkOptionalValue(data, "data"),
-        }),
+        deliberate(
+          new LatticeError(code, message.slice(0, messageLengthMax), {
+            function: turn.request.address.functionName,
+            key: turn.request.address.key,
+            call: turn.callId,
+            data: checkOptionalValue(data, "data"),
+          }),
+        ),
       );
     };
   }

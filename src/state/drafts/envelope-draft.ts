@@ -9,9 +9,10 @@ import type { EndOperation, Operation } from "../operation.ts";
 import type { OperationList } from "./operation-list.ts";
 import type { FailedSend } from "../envelope/failed-sends.ts";
 import { checkOutboxRoom, outboxBytesMax, sendBytes, sendsMax } from "../envelope/outbox.ts";
+import type { Losses, SendFailure } from "../envelope/parked-sends.ts";
 import { collectFields, type WholeEnvelope } from "../whole-state.ts";
 import type { Scope } from "./scope.ts";
-import { isSameSend, requestOf, type SendId, type SendRequest } from "../envelope/send.ts";
+import { requestOf, type SendId, type SendRequest } from "../envelope/send.ts";
 
 export class EnvelopeDraft {
   readonly emitted: StoredEvent[] = [];
@@ -82,15 +83,27 @@ export class EnvelopeDraft {
     this.confirm([id]);
   }
 
+  park({ writer, number }: SendId, { failedAt, code, message }: SendFailure): void {
+    this.#add({ type: "park", writer, number, failedAt, code, message });
+  }
+
+  noteLosses(losses: Losses): void {
+    this.#add({ type: "losses", ...losses });
+  }
+
   /**
    * Discards an outgoing call that its target refused. Returns the call, or `undefined` if there is
    * none with this id.
    */
   discard(id: SendId): FailedSend | undefined {
-    const { failed, failures } = this.#scope.entity.outbox;
-    const send = failed.find((kept) => isSameSend(kept, id));
+    const { outbox } = this.#scope.entity;
+    const send = outbox.getFailed(id);
     if (send === undefined) return undefined;
-    const refusals = failures.refusalsOf(send);
+    if (outbox.parked.sends.has(id)) {
+      this.confirm([id]);
+      return send;
+    }
+    const refusals = outbox.failures.refusalsOf(send);
     const named = refusals.map(({ writer, number, hybridTime }) => ({
       writer,
       number,
@@ -104,9 +117,12 @@ export class EnvelopeDraft {
    * Imports the deduplication records, outgoing calls and event feed that the entity had in another
    * cluster.
    */
-  adopt({ records, entries, failed, feed }: WholeEnvelope): void {
+  adopt({ records, entries: pending, failed, parked, feed }: WholeEnvelope): void {
+    const entries = [...pending, ...parked.sends];
     for (const call of records) this.#add({ type: "record", call });
     if (entries.length + failed.length > 0) this.#add({ type: "outbox", entries, failed });
+    for (const send of parked.sends) this.park(send, send);
+    if (parked.lostCount > 0) this.noteLosses(parked.losses);
     this.#adoptedFeed = feed;
   }
 

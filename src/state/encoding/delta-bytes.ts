@@ -29,7 +29,16 @@ import type {
 import { sendsPerCommitMax, sequenceOfSend } from "../envelope/outbox.ts";
 import * as scalars from "./scalar-bytes.ts";
 import { readRequest, writeRequest } from "./request-bytes.ts";
-import { readSends, readTimedSend, writeSends, writeTimedSend } from "./send-bytes.ts";
+import {
+  readFailure,
+  readLosses,
+  readSends,
+  readTimedSend,
+  writeFailure,
+  writeLosses,
+  writeSends,
+  writeTimedSend,
+} from "./send-bytes.ts";
 import type { TimedSend } from "../envelope/send.ts";
 
 export const followingVersion = 1;
@@ -48,6 +57,8 @@ export const codes = {
   retire: 10,
   discard: 11,
   outbox: 12,
+  park: 20,
+  losses: 21,
 } as const;
 
 /**
@@ -148,6 +159,14 @@ export function writeOperation(writer: ByteWriter, operation: Operation, sequenc
       writer.varint(operation.refusals.length);
       for (const refusal of operation.refusals) writeTimedSend(writer, refusal);
       return;
+    case "park":
+      writer.varint(operation.writer);
+      writer.varint(operation.number);
+      writeFailure(writer, operation);
+      return;
+    case "losses":
+      writeLosses(writer, operation);
+      return;
     case "outbox":
       writeSends(writer, operation);
       return;
@@ -205,6 +224,12 @@ export function readOperation(reader: ByteReader, sequence: number): Operation {
       for (let index = 0; index < count; index += 1) refusals.push(readTimedSend(reader));
       return { type: "discard", refusals };
     }
+    case codes.park: {
+      const id = { writer: scalars.readPositive(reader), number: scalars.readPositive(reader) };
+      return { type: "park", ...id, ...readFailure(reader) };
+    }
+    case codes.losses:
+      return { type: "losses", ...readLosses(reader) };
     case codes.outbox:
       return readOutbox(reader);
     default:

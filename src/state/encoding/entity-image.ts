@@ -2,7 +2,7 @@
  * A whole entity as bytes:
  *
  *     version u8 · incarnation · hybrid time · vector · past · fields ·
- *       dedupe · outbox · failed · dropped · updates · postponed
+ *       dedupe · outbox · failed · dropped · updates · postponed · parked (if any)
  *
  * Nodes carry no type: the field's tag determines what is at each depth. Writers are indexes into
  * the vector. The canonical form, for hashes only, is sorted, and omits the document and everything

@@ -13,9 +13,19 @@ import { DocumentSection } from "../documents/document-section.ts";
 import type { StoredParts } from "../entity-parts.ts";
 import { FailedSends, failedSendsMax } from "../envelope/failed-sends.ts";
 import { Outbox } from "../envelope/outbox.ts";
+import { ParkedSends } from "../envelope/parked-sends.ts";
+import type { TimedSend } from "../envelope/send.ts";
 import { Postponed, type DeferredOperation } from "../postponed.ts";
 import * as scalars from "./scalar-bytes.ts";
-import { readSends, readTimedSend, writeSends, writeTimedSend, type Sends } from "./send-bytes.ts";
+import {
+  readParked,
+  readSends,
+  readTimedSend,
+  writeParked,
+  writeSends,
+  writeTimedSend,
+  type Sends,
+} from "./send-bytes.ts";
 
 type EnvelopeParts = Pick<
   StoredParts,
@@ -52,18 +62,20 @@ export function writeEnvelope(
     to.u8(codeOf(deferred.operation));
     writeOperation(to, deferred.operation, deferred.sequence);
   });
+  if (outbox !== undefined) writeParked(writer, outbox.parked);
 }
 
 export function readEnvelope(reader: ByteReader, name: string): EnvelopeParts {
   const dedupeIfAny = readDedupe(reader);
-  const outboxIfAny = readOutbox(reader);
+  const sends = readSends(reader);
+  const dropped = readList(reader, failedSendsMax, () => readTimedSend(reader));
   const updates = readList(reader, scalars.lengthMax, () => scalars.readBytes(reader));
   const held = readList(reader, scalars.lengthMax, () => readHeld(reader, name));
   const deferred = readList(reader, scalars.lengthMax, () => readDeferred(reader));
   const isComplete = held.length + deferred.length === 0;
   return {
     dedupeIfAny,
-    outboxIfAny,
+    outboxIfAny: outboxOf(sends, dropped, readParked(reader)),
     documentsIfAny: updates.length === 0 ? undefined : DocumentSection.of(name, updates),
     postponed: isComplete ? undefined : Postponed.of(held, deferred),
   };
@@ -76,11 +88,14 @@ function readDedupe(reader: ByteReader): DedupeTable | undefined {
   return records.length === 0 ? undefined : DedupeTable.of(records);
 }
 
-function readOutbox(reader: ByteReader): Outbox | undefined {
-  const { entries, failed } = readSends(reader);
-  const dropped = readList(reader, failedSendsMax, () => readTimedSend(reader));
-  if (entries.length + failed.length + dropped.length === 0) return undefined;
-  return Outbox.of(entries, FailedSends.of(failed, dropped));
+function outboxOf(
+  { entries, failed }: Sends,
+  dropped: readonly TimedSend[],
+  parked: ParkedSends,
+): Outbox | undefined {
+  const count = entries.length + failed.length + dropped.length;
+  if (count === 0 && parked === ParkedSends.none) return undefined;
+  return Outbox.of([...entries], FailedSends.of(failed, dropped), parked);
 }
 
 function writeHeld(writer: ByteWriter, commit: StateCommit): void {
@@ -103,6 +118,7 @@ function readDeferred(reader: ByteReader): DeferredOperation {
   switch (operation.type) {
     case "remove":
     case "confirm":
+    case "park":
       return { writer, sequence, index, operation };
     default:
       return malformed("has deferred an operation that cannot be deferred");

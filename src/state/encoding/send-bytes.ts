@@ -6,6 +6,7 @@ import type { ByteReader } from "../../codec/byte-reader.ts";
 import type { ByteWriter } from "../../codec/byte-writer.ts";
 import { failedSendsMax, type FailedSend } from "../envelope/failed-sends.ts";
 import type { OutboxEntry } from "../envelope/outbox.ts";
+import { ParkedSends, type Losses, type SendFailure } from "../envelope/parked-sends.ts";
 import type { TimedSend } from "../envelope/send.ts";
 import { readRequest, writeRequest } from "./request-bytes.ts";
 import * as scalars from "./scalar-bytes.ts";
@@ -41,6 +42,50 @@ export function readSends(reader: ByteReader): { entries: OutboxEntry[]; failed:
     failed.push({ ...send, code: scalars.readString(reader), message: scalars.readString(reader) });
   }
   return { entries, failed };
+}
+
+/**
+ * Writes the last section of an entity. An empty section takes no bytes, so that such an entity is
+ * encoded as in cluster format 9.
+ */
+export function writeParked(writer: ByteWriter, { sends, losses }: ParkedSends): void {
+  if (sends.count === 0 && losses.total === 0) return;
+  writeLosses(writer, losses);
+  writer.varint(sends.count);
+  for (const send of sends) {
+    writeSend(writer, send);
+    writeFailure(writer, send);
+  }
+}
+
+export function readParked(reader: ByteReader): ParkedSends {
+  if (reader.remaining === 0) return ParkedSends.none;
+  let parked = ParkedSends.none.withLosses(readLosses(reader));
+  for (let left = reader.count(scalars.lengthMax, 1); left > 0; left--) {
+    parked = parked.with({ ...readSend(reader), ...readFailure(reader) });
+  }
+  return parked;
+}
+
+export function writeFailure(writer: ByteWriter, { failedAt, code, message }: SendFailure): void {
+  writer.varint(failedAt);
+  writer.string(code);
+  writer.string(message);
+}
+
+export function readFailure(reader: ByteReader): SendFailure {
+  const failedAt = reader.varint();
+  return { failedAt, code: scalars.readString(reader), message: scalars.readString(reader) };
+}
+
+export function writeLosses(writer: ByteWriter, { total, acknowledged }: Losses): void {
+  writer.varint(acknowledged);
+  writer.varint(total - acknowledged);
+}
+
+export function readLosses(reader: ByteReader): Losses {
+  const acknowledged = reader.varint();
+  return { total: acknowledged + reader.varint(), acknowledged };
 }
 
 export function writeTimedSend(writer: ByteWriter, send: TimedSend): void {

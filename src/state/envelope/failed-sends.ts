@@ -5,7 +5,10 @@
  *
  * The same call may have been refused on both sides of a network partition. Discarding one of these
  * refusals also hides the other, even if it arrives later.
+ *
+ * From cluster format 10, only deliberate refusals are kept here (see `parked-sends.ts`).
  */
+import type { HybridTime } from "../../model/time.ts";
 import { compareSends, isSameSend, type SendId, type SendRequest, type TimedSend } from "./send.ts";
 
 /** The most refused sends that an entity keeps, counting discarded ones. The oldest are evicted. */
@@ -13,6 +16,8 @@ export const failedSendsMax = 128;
 
 /** A send that was permanently refused. Its `hybridTime` is when the refusal was recorded. */
 export interface FailedSend extends TimedSend, SendRequest {
+  /** When a parked send failed. The `hybridTime` of such a send is when it was sent. */
+  readonly failedAt?: HybridTime;
   readonly code: string;
   readonly message: string;
 }
@@ -56,6 +61,15 @@ export class FailedSends {
   /** All stored refusals of one send. Each side of a network partition may have recorded one. */
   refusalsOf(id: SendId): readonly TimedSend[] {
     return this.kept.filter((send) => isSameSend(send, id));
+  }
+
+  /** The number of refused sends that are lost if `count` newer ones are added. */
+  evictedCount(count: number): number {
+    const { kept, dropped } = this;
+    const excess = kept.length + dropped.length + count - failedSendsMax;
+    if (excess <= 0) return 0;
+    const oldest = [...kept, ...dropped].sort(compareSends).slice(0, excess);
+    return excess - oldest.filter((refusal) => dropped.includes(refusal)).length;
   }
 
   with(failed: FailedSend): FailedSends {

@@ -9,8 +9,9 @@ import { DataError } from "../../model/data-error.ts";
 import { LatticeError } from "../../model/error.ts";
 import type { CausalVector } from "../crdt/causal-vector.ts";
 import { FailedSends, type FailedSend } from "./failed-sends.ts";
+import { ParkedSends, type Losses, type SendFailure } from "./parked-sends.ts";
 import { SendSet } from "./send-set.ts";
-import type { SendId, SendRequest, TimedSend } from "./send.ts";
+import { compareSends, isSameSend, type SendId, type SendRequest, type TimedSend } from "./send.ts";
 
 export const sendsMax = 1_024;
 /** An outbox's size limit: half of the largest message between nodes, so that any commit fits. */
@@ -32,13 +33,15 @@ export class Outbox {
   /** The totals that `loadsBy` has been asked for. A clone starts without them. */
   #loads: Map<GroupOf, Map<string, SendLoad>> | undefined = undefined;
   #failures = FailedSends.none;
+  #parked = ParkedSends.none;
   #bytes = 0;
 
   /** Builds an outbox from entries in any order and failed sends. */
-  static of(entries: OutboxEntry[], failures: FailedSends): Outbox {
+  static of(entries: OutboxEntry[], failures: FailedSends, parked = ParkedSends.none): Outbox {
     const outbox = new Outbox();
     for (const entry of entries) outbox.add(entry);
     outbox.#failures = failures;
+    outbox.#parked = parked;
     return outbox;
   }
 
@@ -60,9 +63,13 @@ export class Outbox {
     return this.#pending.count;
   }
 
-  /** The permanently refused sends, oldest first. */
+  /** The refused and parked sends, oldest first. Every access builds the list. */
   get failed(): readonly FailedSend[] {
-    return this.#failures.shown;
+    return [...eachFailed(this)];
+  }
+
+  get parked(): ParkedSends {
+    return this.#parked;
   }
 
   /**
@@ -96,13 +103,37 @@ export class Outbox {
     return this.#pending.get(id);
   }
 
+  getFailed(id: SendId): FailedSend | undefined {
+    return this.#parked.sends.get(id) ?? this.#failures.shown.find((send) => isSameSend(send, id));
+  }
+
   add(entry: OutboxEntry): void {
     const before = this.#pending;
     this.#pending = before.with(entry);
     if (this.#pending !== before) this.#tally(entry, 1);
   }
 
+  /** Removes a pending or parked send. */
   remove(id: SendId): void {
+    this.#parked = this.#parked.without(id);
+    this.#removePending(id);
+  }
+
+  /** Stops delivering a send and keeps it for an operator, unless it has been removed. */
+  park(id: SendId, { failedAt, code, message }: SendFailure): void {
+    const entry = this.get(id) ?? this.#parked.sends.get(id);
+    if (entry === undefined) return;
+    this.#removePending(id);
+    // The input may be a view, which would keep a much larger buffer alive.
+    const input = new Uint8Array(entry.input);
+    this.#parked = this.#parked.with({ ...entry, input, failedAt, code, message });
+  }
+
+  noteLosses(losses: Losses): void {
+    this.#parked = this.#parked.withLosses(losses);
+  }
+
+  #removePending(id: SendId): void {
     const removed = this.get(id);
     if (removed === undefined) return;
     this.#pending = this.#pending.without(id);
@@ -124,10 +155,14 @@ export class Outbox {
    * it has removed that call, and the call stays removed.
    */
   merge(vector: CausalVector, other: Outbox, otherVector: CausalVector): void {
-    const onlyMine = this.#pending.addedSince(other.#pending);
-    const onlyTheirs = other.#pending.addedSince(this.#pending);
+    const onlyMine = this.#missingFrom(other);
+    const onlyTheirs = other.#missingFrom(this);
     for (const entry of onlyMine) if (coversSend(otherVector, entry)) this.remove(entry);
     for (const entry of onlyTheirs) if (!coversSend(vector, entry)) this.add(entry);
+    if (other.#parked !== this.#parked) {
+      for (const send of other.#parked.sends) this.park(send, send);
+      this.noteLosses(other.#parked.losses);
+    }
     this.#failures = this.#failures.joined(other.#failures);
   }
 
@@ -135,8 +170,17 @@ export class Outbox {
     const copy = new Outbox();
     copy.#pending = this.#pending;
     copy.#failures = this.#failures;
+    copy.#parked = this.#parked;
     copy.#bytes = this.#bytes;
     return copy;
+  }
+
+  /** The pending and parked sends that `other` has in neither stage. */
+  #missingFrom({ pending, parked }: Outbox): OutboxEntry[] {
+    return [
+      ...this.#pending.addedSince(pending).filter((send) => !parked.sends.has(send)),
+      ...this.#parked.sends.addedSince(parked.sends).filter((send) => !pending.has(send)),
+    ];
   }
 
   /** Updates the totals for an entry that was added (1) or removed (−1). */
@@ -146,6 +190,19 @@ export class Outbox {
     if (this.#loads === undefined) return;
     for (const [groupOf, loads] of this.#loads) addLoad(loads, groupOf(entry), sign, bytes);
   }
+}
+
+/** Yields the refused and the parked sends of an outbox, interleaved by `compare`. */
+export function* eachFailed(
+  { failures, parked }: Pick<Outbox, "failures" | "parked">,
+  compare = compareSends,
+): Generator<FailedSend> {
+  const refused = [...failures.shown];
+  for (const send of parked.sends) {
+    while (refused.length > 0 && compare(refused[0]!, send) < 0) yield refused.shift()!;
+    yield send;
+  }
+  yield* refused;
 }
 
 function addLoad(

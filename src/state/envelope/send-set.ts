@@ -10,7 +10,7 @@ import { compareSends, type SendId, type SendRequest, type TimedSend } from "./s
 
 type Send = TimedSend & SendRequest;
 
-export class SendSet {
+export class SendSet<S extends Send = Send> {
   static readonly empty = new SendSet(undefined, 0);
   readonly count: number;
   readonly #root: Tree;
@@ -20,8 +20,8 @@ export class SendSet {
     this.count = count;
   }
 
-  get(id: SendId): Send | undefined {
-    return find(this.#root, id);
+  get(id: SendId): S | undefined {
+    return find(this.#root, id) as S | undefined;
   }
 
   has(id: SendId): boolean {
@@ -39,14 +39,33 @@ export class SendSet {
   }
 
   /** Returns a set that also has `send`, or this set if it has a send with that id. */
-  with(send: Send): SendSet {
+  with(send: S): SendSet<S> {
     if (this.has(send)) return this;
     return new SendSet(insert(this.#root, send, rankOf(send)), this.count + 1);
   }
 
-  without(id: SendId): SendSet {
+  without(id: SendId): SendSet<S> {
     if (!this.has(id)) return this;
-    return this.count === 1 ? SendSet.empty : new SendSet(remove(this.#root!, id), this.count - 1);
+    return this.count === 1
+      ? (SendSet.empty as SendSet<S>)
+      : new SendSet(remove(this.#root!, id), this.count - 1);
+  }
+
+  /** Yields the sends oldest first, at a cost that depends on how many are taken. */
+  *[Symbol.iterator](): Generator<S, undefined> {
+    // Each writer's sends are already in order, so only the next one of each has to be compared.
+    const heads: Send[] = [];
+    for (let head = successor(this.#root, { writer: 0, number: 0 }); head !== undefined;) {
+      heads.push(head);
+      head = successor(this.#root, { writer: head.writer, number: Infinity });
+    }
+    while (heads.length > 0) {
+      const oldest = heads.sort(compareSends)[0]!;
+      yield oldest as S;
+      const next = successor(this.#root, oldest);
+      if (next?.writer === oldest.writer) heads[0] = next;
+      else heads.shift();
+    }
   }
 
   /** The sends that `earlier` lacks, oldest first. */
@@ -86,6 +105,13 @@ function find(tree: Tree, id: SendId): Send | undefined {
     node = order < 0 ? node.left : node.right;
   }
   return undefined;
+}
+
+/** The send with the lowest id above `id`. */
+function successor(tree: Tree, id: SendId): Send | undefined {
+  if (tree === undefined) return undefined;
+  if (compareIds(id, tree.send) >= 0) return successor(tree.right, id);
+  return successor(tree.left, id) ?? tree.send;
 }
 
 function insert(tree: Tree, send: Send, rank: number): TreeNode {
