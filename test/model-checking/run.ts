@@ -1,8 +1,9 @@
 /** `npm run model`: explores one of the models of the protocols. */
 import { diskModel } from "./disks/model.ts";
 import { runCommand } from "./exploration/command.ts";
+import { laneModel } from "./lanes/model.ts";
 import { replicationModel } from "./replication/model.ts";
 
-const models = { replication: replicationModel, disks: diskModel };
+const models = { replication: replicationModel, disks: diskModel, lanes: laneModel };
 
 process.exitCode = runCommand(models, process.argv.slice(2));

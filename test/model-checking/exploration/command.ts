@@ -109,7 +109,7 @@ function readOptions(
   });
   const [unknown] = positionals;
   if (unknown !== undefined) {
-    throw new Error(`the models are ${Object.keys(models).join(" and ")}, not ${unknown}`);
+    throw new Error(`the models are ${Object.keys(models).join(", ")}, not ${unknown}`);
   }
   if (values.help) return "help";
   if (values.list) return "list";
