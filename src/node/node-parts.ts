@@ -541,6 +541,8 @@ export class NodeParts {
       clusterNow,
       timers: this.scheduler,
       moves: this.running,
+      mayBatch: () => this.format.current >= 10,
+      countServed: (count) => (this.calls.servedCount += count),
       buggify: this.settings.buggify,
     });
   }

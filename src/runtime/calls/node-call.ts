@@ -384,6 +384,12 @@ export class NodeCall implements Call<NodeCall, NodeId>, Attempt, WheelEntry, Tu
       this.#settle({ type: "failed", error: withDetails(this.#givenUp, { indeterminate }) });
       return;
     }
+    if (this.#request.isTriedOnce === true) {
+      this.#settle({ type: "failed", error: this.#finalError(end, error) });
+    } else this.#retryOrFail(end, error);
+  }
+
+  #retryOrFail(end: AttemptFailure, error: LatticeError | undefined): void {
     const decision = this.#owner.engine.failed(this, this.#target, end, this.#owner.now());
     switch (decision.type) {
       case "settle":

@@ -3,18 +3,18 @@
  * leads, retries each call until it is answered, and then removes it:
  *
  *     update ─▶ lane (sender, target) ─▶ deliver ─▶ answered ─▶ confirm: a commit on the sender
- *                  one at a time, in order     └▶ not answered: again, after a back-off
+ *                  in batches, in order        └▶ not answered: again, after a back-off
  *
  * After a crash anywhere calls are delivered again, which the target's dedupe table absorbs. So
  * nothing here has to survive, and a new primary starts from what the outboxes hold.
  */
-import type { LatticeError } from "../../model/error.ts";
 import { entityName, type EntityName, type PartitionId } from "../../model/ids.ts";
 import type { Platform } from "../../platform/platform.ts";
 import { TransientMap } from "../../platform/transient-map.ts";
 import type { OutboxEntry } from "../../state/envelope/outbox.ts";
 import { SendSet } from "../../state/envelope/send-set.ts";
 import { WorkQueue } from "../scheduler/work-queue.ts";
+import type { BatchAnswer } from "./batch-messages.ts";
 import {
   Confirmations,
   type ConfirmationOptions,
@@ -23,26 +23,21 @@ import {
   type RefusedSend,
   type SendingEntity,
 } from "./confirmations.ts";
+import { Lane, type Delivery } from "./lane.ts";
 import { isFinal, retryDelayMs } from "./redelivery.ts";
 
 /** The actions that outbox delivery needs: making a sent call, and removing it from its outbox. */
 export interface OutboxPort extends ConfirmationPort {
-  /**
-   * Makes one attempt to deliver an outbox entry, and calls `done` once with the outcome. `attempt`
-   * counts from 1.
-   */
-  deliver(
-    sender: SendingEntity,
-    entry: OutboxEntry,
-    attempt: number,
-    done: (end: DeliveryEnd) => void,
-  ): void;
+  /** Whether the nodes of the cluster take several calls in one delivery. */
+  mayBatch(): boolean;
+  /** Makes one attempt to deliver calls, and calls `done` once with the outcome. */
+  deliver(sender: SendingEntity, delivery: Delivery, done: (end: DeliveryEnd) => void): void;
   /** Reports that a target has permanently refused a sent call (the event `outbox.failed`). */
   refused(sender: SendingEntity, refused: RefusedSend): void;
 }
 
-/** The outcome of one delivery attempt. `undefined` means that the call has taken effect. */
-export type DeliveryEnd = LatticeError | NotMade | undefined;
+/** The outcome of one delivery attempt. */
+export type DeliveryEnd = BatchAnswer | NotMade;
 
 /**
  * The delivery outcome of a call that could not be sent yet. It does not imply a problem with the
@@ -64,7 +59,7 @@ export class OutboxDelivery {
    */
   readonly #senders: (Map<EntityName, Sender> | undefined)[] = [];
   /** The lanes (one per sender and target) whose next call is ready for delivery. */
-  readonly #ready: WorkQueue<Lane>;
+  readonly #ready: WorkQueue<Lane<Sender>>;
   readonly #confirming: ConfirmationOptions;
   #depth = 0;
   #deliveredCount = 0;
@@ -114,6 +109,7 @@ export class OutboxDelivery {
     // This is set before any delivery, because a call to the sender itself may re-enter this
     // method.
     sender.pending = pending;
+    this.#resume(sender);
     if (pending.count === 0 && sender.confirmations.isIdle) this.#forget(sender);
     this.#ready.run();
   }
@@ -144,14 +140,29 @@ export class OutboxDelivery {
     const target = entityName(entry.functionName, entry.key);
     let lane = sender.lanes.get(target);
     if (lane === undefined) {
-      lane = { sender, target, waiting: [], attempt: 0 };
+      lane = new Lane(sender, target);
       sender.lanes.set(target, lane);
+      this.#ready.add(lane);
     }
-    lane.waiting.push(entry);
-    if (lane.waiting.length === 1) this.#ready.add(lane);
+    lane.add(entry);
   }
 
-  #makeReadyAfter(lane: Lane, delayMs: number): void {
+  #resume({ paused, pending }: Sender): void {
+    if (paused === undefined) return;
+    for (const [lane, refused] of paused) {
+      // Calls are removed in the order of their answers, so the later lanes have to wait too.
+      if (pending.has(refused)) return;
+      paused.delete(lane);
+      this.#goOn(lane);
+    }
+  }
+
+  #goOn(lane: Lane<Sender>): void {
+    if (lane.isEmpty) lane.sender.lanes.delete(lane.target);
+    else this.#ready.add(lane);
+  }
+
+  #makeReadyAfter(lane: Lane<Sender>, delayMs: number): void {
     this.#platform.timers.after(delayMs, () => {
       if (lane.sender.isDropped) return;
       this.#ready.add(lane);
@@ -159,42 +170,59 @@ export class OutboxDelivery {
     });
   }
 
-  #deliver(lane: Lane): void {
+  #deliver(lane: Lane<Sender>): void {
     const { sender } = lane;
-    const entry = sender.isDropped ? undefined : nextWaiting(lane);
-    if (entry === undefined) {
+    const delivery = sender.isDropped ? undefined : lane.next(this.#port.mayBatch());
+    if (delivery === undefined) {
       sender.lanes.delete(lane.target);
       this.#ready.ended();
       return;
     }
-    lane.attempt += 1;
     if (lane.attempt > 1) this.#redeliveredCount += 1;
-    this.#port.deliver(sender, entry, lane.attempt, (end) => {
+    this.#port.deliver(sender, delivery, (end) => {
       try {
-        if (!sender.isDropped) this.#delivered(lane, entry, end);
+        if (!sender.isDropped) this.#delivered(lane, delivery, end);
       } finally {
         this.#ready.ended();
       }
     });
   }
 
-  #delivered(lane: Lane, entry: OutboxEntry, end: DeliveryEnd): void {
-    if (end !== undefined && "retryInMs" in end) {
+  #delivered(lane: Lane<Sender>, delivery: Delivery, end: DeliveryEnd): void {
+    if ("retryInMs" in end) {
       lane.attempt -= 1;
       this.#makeReadyAfter(lane, end.retryInMs);
       return;
     }
-    if (end !== undefined && !isFinal(end)) {
-      this.#makeReadyAfter(lane, retryDelayMs(lane.attempt, end, this.#platform.random));
-      return;
+    const { sender } = lane;
+    const last = end.ends.at(-1);
+    const mustRetry = last !== undefined && !isFinal(last);
+    const ends = mustRetry ? end.ends.slice(0, -1) : end.ends;
+    lane.advance(delivery, ends.length, end.runCount);
+    if (mustRetry) lane.attempt ||= 1;
+    const refused = this.#confirm(sender, delivery, ends);
+    if (refused !== undefined && this.#port.mayBatch()) {
+      (sender.paused ??= new Map()).set(lane, refused);
+    } else if (mustRetry) {
+      this.#makeReadyAfter(lane, retryDelayMs(lane.attempt, last, this.#platform.random));
+    } else this.#goOn(lane);
+  }
+
+  /** Has the ended calls removed from the outbox. Returns the last refused one that is still there. */
+  #confirm(
+    sender: Sender,
+    { entries }: Delivery,
+    ends: BatchAnswer["ends"],
+  ): OutboxEntry | undefined {
+    for (const [index, error] of ends.entries()) {
+      const entry = entries[index]!;
+      if (error === undefined) this.#deliveredCount += 1;
+      else this.#refuse(sender, { entry, error });
+      sender.confirmations.add(entry, error);
     }
-    if (end === undefined) this.#deliveredCount += 1;
-    else this.#refuse(lane.sender, { entry, error: end });
-    lane.waiting.shift();
-    lane.attempt = 0;
-    if (lane.waiting.length > 0) this.#ready.add(lane);
-    else lane.sender.lanes.delete(lane.target);
-    lane.sender.confirmations.add(entry, end);
+    return entries.findLast(
+      (entry, index) => ends[index] !== undefined && sender.pending.has(entry),
+    );
   }
 
   #refuse(sender: Sender, refused: RefusedSend): void {
@@ -206,7 +234,9 @@ export class OutboxDelivery {
 class Sender implements ConfirmingSender {
   readonly name: EntityName;
   readonly partition: PartitionId;
-  readonly lanes = new TransientMap<EntityName, Lane>();
+  readonly lanes = new TransientMap<EntityName, Lane<Sender>>();
+  /** The lanes that go on once their last refused call has left the outbox (rule B6). */
+  paused: Map<Lane<Sender>, OutboxEntry> | undefined = undefined;
   readonly confirmations: Confirmations;
   pending = SendSet.empty;
   isDropped = false;
@@ -215,27 +245,5 @@ class Sender implements ConfirmingSender {
     this.name = name;
     this.partition = partition;
     this.confirmations = new Confirmations(this, options);
-  }
-}
-
-/** The calls from one entity to another, in order; the first is in flight, ready or backing off. */
-interface Lane {
-  readonly sender: Sender;
-  readonly target: EntityName;
-  readonly waiting: OutboxEntry[];
-  /** The number of attempts made to deliver the first call in this queue. */
-  attempt: number;
-}
-
-/**
- * Returns the next call in a lane (the queue from one sender to one target), skipping calls that
- * have been removed from the outbox.
- */
-function nextWaiting(lane: Lane): OutboxEntry | undefined {
-  for (;;) {
-    const entry = lane.waiting[0];
-    if (entry === undefined || lane.sender.pending.has(entry)) return entry;
-    lane.waiting.shift();
-    lane.attempt = 0;
   }
 }

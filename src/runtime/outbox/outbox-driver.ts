@@ -5,12 +5,14 @@
 import type { Hooks } from "../hooks.ts";
 import { isInternalName } from "../registry/internal-name.ts";
 import type { TurnServices } from "../turns/turn-services.ts";
+import { batchOperation, type BatchAnswer } from "./batch-messages.ts";
+import { sendBatch, serveBatches, type BatchOptions } from "./batches.ts";
 import type { RefusedSend, SendingEntity } from "./confirmations.ts";
 import { endCalls, endOperation } from "./end-operation.ts";
+import type { Delivery } from "./lane.ts";
 import { OutboxDelivery, type DeliveryEnd } from "./outbox-delivery.ts";
 import { outboxCaller, sendIdText } from "./outbox-caller.ts";
 import type { Confirmed, Moves } from "../turns/ports.ts";
-import type { Registry } from "../registry/registry.ts";
 import type { Turns } from "../turns/turns.ts";
 import { majority } from "../../model/acks.ts";
 import { metadataOfSend, type CallMetadata } from "../../model/call-metadata.ts";
@@ -27,8 +29,7 @@ import type { Buggify } from "../buggify.ts";
 import type { Defects } from "../diagnostics/defects.ts";
 import type { Announcer } from "../diagnostics/announcer.ts";
 import type { Partitions } from "../partitions/partitions.ts";
-import type { Addresses } from "../calls/addresses.ts";
-import type { NodeCaller } from "../calls/node-caller.ts";
+import type { NodeCallRequest } from "../calls/node-call-request.ts";
 import { SettledSends } from "./settled-sends.ts";
 
 /**
@@ -48,16 +49,15 @@ const deliveryWindowMs = 60_000;
  */
 const extensionCommitMs = 50;
 
-export interface OutboxDriverOptions {
+export interface OutboxDriverOptions extends BatchOptions {
   readonly platform: Platform;
   /** Timers that are cancelled when the node stops. */
   readonly timers: Timers;
   readonly defects: Defects;
-  readonly registry: Registry;
   readonly turns: Turns;
   readonly moves: Moves;
-  readonly addresses: Addresses;
-  readonly caller: NodeCaller;
+  /** Whether all nodes of the cluster take batches. */
+  readonly mayBatch: () => boolean;
   readonly partitions: Partitions;
   /** The cluster's time, in milliseconds since the epoch. */
   readonly clusterNow: () => number;
@@ -90,11 +90,12 @@ export class OutboxDriver {
     this.#delivery = new OutboxDelivery(
       { timers, random },
       {
-        deliver: (sender, entry, attempt, done) => {
+        mayBatch: options.mayBatch,
+        deliver: (sender, delivery, done) => {
           const hasBegun = options.defects.run(() => {
-            this.#deliver(sender, entry, attempt, done);
+            this.#deliver(sender, delivery, done);
           });
-          if (!hasBegun) done(new LatticeError("unavailable", "it could not be sent"));
+          if (!hasBegun) done(endOfFirst(new LatticeError("unavailable", "it could not be sent")));
         },
         confirm: (sender, over, refused, done) => {
           this.#confirm(sender, over, refused, done);
@@ -141,7 +142,10 @@ export class OutboxDriver {
    */
   hooks(services: TurnServices): Hooks {
     return {
-      operations: { [endOperation]: endCalls(services) },
+      operations: {
+        [endOperation]: endCalls(services),
+        [batchOperation]: serveBatches(this.#options),
+      },
       onCommit: (partition, { name, outbox: { pending } }, cause) => {
         if (cause === "fork" || (pending.count === 0 && this.depth === 0)) return;
         this.#delivery.update(partition, name, pending);
@@ -156,27 +160,26 @@ export class OutboxDriver {
     this.#delivery.stop();
   }
 
-  #deliver(sender: SendingEntity, entry: OutboxEntry, attempt: number, done: Done): void {
+  #deliver(sender: SendingEntity, delivery: Delivery, done: Done): void {
     const replica = this.#options.partitions.replica(sender.partition);
-    const obstacle = obstacleTo(sender.name, entry, replica);
+    const obstacle = obstacleTo(sender.name, delivery.entries[0]!, replica);
     if (obstacle !== undefined) {
-      done(new LatticeError("unavailable", obstacle));
+      done(endOfFirst(new LatticeError("unavailable", obstacle)));
     } else if (replica?.diskState === "works" && !replica.isDurable(sender.name)) {
       this.#whenDurable(replica, sender, (problem) => {
-        if (problem === undefined) this.#call(sender, entry, attempt, done);
-        else done(problem);
+        if (problem === undefined) this.#call(sender, delivery, done);
+        else done(endOfFirst(problem));
       });
-    } else this.#call(sender, entry, attempt, done);
+    } else this.#call(sender, delivery, done);
   }
 
-  #call(sender: SendingEntity, entry: OutboxEntry, attempt: number, done: Done): void {
-    const { caller, partitions } = this.#options;
-    const replica = partitions.replica(sender.partition);
-    const isInherited = entry.writer !== replica?.writer;
-    if (isInherited && attempt === 1) this.#inheritedCount += 1;
+  #call(sender: SendingEntity, delivery: Delivery, done: Done): void {
+    const replica = this.#options.partitions.replica(sender.partition);
+    // The first call is the oldest, so its delivery deadline is valid for the others too.
+    const entry = delivery.entries[0]!;
     const deliveryDeadline = this.#deliveryDeadlineOf(entry, replica?.committedDeliveryDeadline);
     const now = this.#options.clusterNow();
-    const timeoutMs = this.#timeoutOf(entry);
+    const timeoutMs = this.#timeoutOf(delivery);
     if (deliveryDeadline < now + timeoutMs) {
       // Do not extend again while an extension is being committed, because each new one would delay
       // the last.
@@ -189,36 +192,70 @@ export class OutboxDriver {
       done({ retryInMs: extensionCommitMs });
       return;
     }
-    const retryInMs = this.#holdSender(sender, entry);
+    const retryInMs = this.#holdSender(sender, delivery);
     if (retryInMs > 0) {
       done({ retryInMs });
       return;
     }
-    const from = outboxCaller(sender.name, entry.writer);
-    const name = { caller: from, number: entry.number, path: "", endsAt: deliveryDeadline };
-    caller.call(
-      {
-        functionName: entry.functionName,
-        key: entry.key,
-        operation: entry.operation,
-        isQuery: false,
-        input: entry.input,
-        metadata: metadataOfSend(name, entry, safeguardsOf(entry, replica)),
-        timeoutMs,
-        numbers: { settled: settledBelow(entry, replica?.committedEntity(sender.name)) },
-        isRetry: attempt > 1 || isInherited,
-        session: undefined,
-      },
-      (end) => {
-        if (end.type === "failed" && end.lateAt !== undefined)
-          this.#extendDeliveryDeadline(sender, end.lateAt);
-        if (end.type === "failed") this.#options.moves.ended(sender.partition, entry);
-        done(end.type === "ok" ? undefined : end.error);
-      },
-    );
+    this.#send(sender, delivery, this.#requestOf(sender, delivery, deliveryDeadline), (answer) => {
+      this.#noteAnswer(sender, delivery, answer);
+      done(answer);
+    });
   }
 
-  #timeoutOf({ functionName, operation }: OutboxEntry): number {
+  /** Builds the request for the first call of a delivery. */
+  #requestOf(sender: SendingEntity, delivery: Delivery, endsAt: number): NodeCallRequest {
+    const replica = this.#options.partitions.replica(sender.partition);
+    const entry = delivery.entries[0]!;
+    const caller = outboxCaller(sender.name, entry.writer);
+    const name = { caller, number: entry.number, path: "", endsAt };
+    return {
+      functionName: entry.functionName,
+      key: entry.key,
+      operation: entry.operation,
+      isQuery: false,
+      input: entry.input,
+      metadata: metadataOfSend(name, entry, safeguardsOf(delivery, replica)),
+      timeoutMs: this.#timeoutOf(delivery),
+      numbers: { settled: settledBelow(entry, replica?.committedEntity(sender.name)) },
+      isRetry: delivery.attempt > 1 || delivery.isInDoubt || entry.writer !== replica?.writer,
+      session: undefined,
+    };
+  }
+
+  #send(
+    sender: SendingEntity,
+    { entries }: Delivery,
+    first: NodeCallRequest,
+    done: (answer: BatchAnswer) => void,
+  ): void {
+    if (entries.length > 1) {
+      sendBatch(this.#options, first, entries, done);
+      return;
+    }
+    this.#options.caller.call(first, (end) => {
+      if (end.type === "failed" && end.lateAt !== undefined)
+        this.#extendDeliveryDeadline(sender, end.lateAt);
+      done(endOfFirst(end.type === "ok" ? undefined : end.error));
+    });
+  }
+
+  /** Counts inherited calls, and ends the hold of `#holdSender` for those that took no effect. */
+  #noteAnswer(
+    { partition }: SendingEntity,
+    { entries, attempt }: Delivery,
+    { ends }: BatchAnswer,
+  ): void {
+    const { partitions, moves } = this.#options;
+    const isInherited = entries[0]!.writer !== partitions.replica(partition)?.writer;
+    if (isInherited && attempt === 1) this.#inheritedCount += ends.length;
+    for (const [index, entry] of entries.entries()) {
+      if (index >= ends.length || ends[index] !== undefined) moves.ended(partition, entry);
+    }
+  }
+
+  #timeoutOf({ entries }: Delivery): number {
+    const { functionName, operation } = entries[0]!;
     // A handler that only other nodes have may take as long as any; a relay of events runs none.
     const unknownMs = isInternalName(operation) ? 0 : limits.deadlineMsMax;
     const deadlineMs = this.#options.registry.deadlineMsOf(functionName) ?? unknownMs;
@@ -230,12 +267,13 @@ export class OutboxDriver {
    * keeps no record of the call, so the sender's next primary would run it again.
    * @returns the milliseconds until a retry if the partition is about to move, otherwise 0
    */
-  #holdSender({ partition }: SendingEntity, entry: OutboxEntry): number {
+  #holdSender({ partition }: SendingEntity, { entries }: Delivery): number {
+    const { functionName } = entries[0]!;
     const { registry, moves } = this.#options;
-    const target = registry.has(entry.functionName) ? registry.find(entry.functionName) : undefined;
+    const target = registry.has(functionName) ? registry.find(functionName) : undefined;
     if (target?.isStateless !== true) return 0;
     const retryInMs = moves.retryAfterMs(partition, target, Infinity);
-    if (retryInMs === 0) moves.began(partition, entry, target);
+    if (retryInMs === 0) for (const entry of entries) moves.began(partition, entry, target);
     return retryInMs;
   }
 
@@ -318,15 +356,21 @@ export class OutboxDriver {
   }
 }
 
+/** The answer for a delivery that sent no batch: only its first call has an end. */
+function endOfFirst(end: LatticeError | undefined): BatchAnswer {
+  return { ends: [end], runCount: 0 };
+}
+
 function safeguardsOf(
-  { operation }: OutboxEntry,
+  { entries, isInDoubt }: Delivery,
   replica: Replica<Entity> | undefined,
 ): Pick<CallMetadata, "acks" | "whenSplit"> {
   return {
     // The sender forgets the call when its target has it on disk, wherever there are disks.
     acks: replica?.diskState === "works" ? "durable" : undefined,
-    // An event that a fork has taken might take effect on the other side too.
-    whenSplit: isInternalName(operation) ? "refuse" : undefined,
+    // An event that a fork has taken might take effect on the other side too, and so might all the
+    // calls of an unanswered batch.
+    whenSplit: isInDoubt || isInternalName(entries[0]!.operation) ? "refuse" : undefined,
   };
 }
 

@@ -15,7 +15,11 @@ import type { Turn } from "./turn.ts";
  * can answer.
  */
 export function openFor(turn: Turn, { store }: TurnServices): OpenEntity | undefined {
-  const { address, seen } = turn.request;
+  const { address, seen, batch } = turn.request;
+  if (batch !== undefined) {
+    const open = store.open(address);
+    return open !== undefined && batch.mayBegin(open.leadership) ? open : undefined;
+  }
   const { readFrom } = turn.request.metadata;
   const isAnywhere = readFrom === "any" || readFrom === 1;
   if (!isAnywhere || !turn.operation.isQuery) return store.open(address);

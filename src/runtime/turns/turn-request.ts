@@ -1,6 +1,7 @@
 /** The request to run a call on this node, and the handle with which its sender can cancel it. */
 import type { Caller } from "../../definition/contexts.ts";
 import { plainMetadata, type CallMetadata } from "../../model/call-metadata.ts";
+import type { LatticeError } from "../../model/error.ts";
 import type { LogPosition } from "../../model/log-position.ts";
 import type { EntityAddress } from "./entity-address.ts";
 import type { TurnOutcome } from "./ports.ts";
@@ -44,6 +45,19 @@ export interface TurnRequest {
   readonly deadlineAt: number;
   /** Receives the call's outcome. Called exactly once, possibly before `submit` returns. */
   settle(outcome: TurnOutcome): void;
+  /** The batch of sends that the call belongs to, if any. */
+  readonly batch?: TurnBatch;
+}
+
+/** Calls that run one after another, each without waiting for the copies of the one before. */
+export interface TurnBatch {
+  /**
+   * Whether the next call may begin in the term that `leadership` identifies. In another term, the
+   * commits of the earlier calls may have been lost.
+   */
+  mayBegin(leadership: object): boolean;
+  /** Reports that a call has run, or been refused with `error`, and only its commit remains. */
+  ran(error: LatticeError | undefined): void;
 }
 
 /**

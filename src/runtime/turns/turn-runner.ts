@@ -22,6 +22,7 @@ import type { Draft } from "../../state/draft.ts";
 import type { Entity } from "../../state/entity.ts";
 import { callDigest, okOutcome, type Outcome } from "../../state/envelope/outcome.ts";
 import type { HookLists, Prelude } from "../hooks.ts";
+import { isFinal } from "../outbox/redelivery.ts";
 import type { OpenEntity } from "./entity-address.ts";
 import type { Confirmation, TurnOutcome } from "./ports.ts";
 import { comesUntil, failsUntil } from "./retention.ts";
@@ -141,7 +142,8 @@ export class TurnRunner {
     if (turn.phase !== "running") return;
     turn.revoke();
     const error = this.#errorOf(turn, turn.rollback?.isRetried ? turn.rollback.error : thrown);
-    if (error.retryable || error.indeterminate || !turn.hasRun) {
+    const needsCopies = turn.hasRun || isRefusedInBatch(turn, error);
+    if (error.retryable || error.indeterminate || !needsCopies) {
       this.#ends.settle(turn, failed(error));
       return;
     }
@@ -336,7 +338,8 @@ export class TurnRunner {
       this.#ends.settle(turn, failed(failures.leadershipEnded(turn)));
       return;
     }
-    if (open !== undefined && turn.isProtected && turn.request.retry && !turn.operation.isQuery) {
+    const isRecorded = turn.request.retry || isRefusedInBatch(turn, error);
+    if (open !== undefined && turn.isProtected && isRecorded) {
       const now = store.hybridTime(platform.clock.now());
       const draft = draftOf(turn, open, now);
       const { code, message } = error;
@@ -353,6 +356,7 @@ export class TurnRunner {
     const { store } = this.#services;
     const { address } = turn.request;
     turn.phase = "confirming";
+    turn.request.batch?.ran(turn.answer!.error);
     try {
       if (commit !== undefined) this.#commit(turn, commit);
       else if (turn.heldBy > 0)
@@ -472,6 +476,11 @@ const unconfirmed =
 function runOperation({ operation, span }: Turn, context: TurnContext, input: unknown): unknown {
   if (span === undefined) return operation.run(context, input);
   return span.run(() => operation.run(context, input));
+}
+
+/** Whether a failure must be recorded, because later calls of its batch will run after it. */
+function isRefusedInBatch({ request, draft }: Turn, error: LatticeError): boolean {
+  return request.batch !== undefined && draft !== undefined && isFinal(error);
 }
 
 function indeterminate(turn: Turn, message: string): TurnOutcome {

@@ -137,9 +137,8 @@ export class Turns implements TurnWatcher, TurnEnds {
       operation = this.#operationOf(request);
     } catch (error) {
       if (!(error instanceof LatticeError)) throw error;
-      const { caller, number, path } = request.metadata;
-      request.settle(failed(caller === "" ? error : ofCall(error, callId(caller, number, path))));
-      return alreadyOver;
+      if (request.batch === undefined) return refuse(request, error);
+      operation = this.#refusing(request, error);
     }
     const turn = this.#turnOf(request, operation);
     const refusal = this.#admission(turn);
@@ -299,6 +298,17 @@ export class Turns implements TurnWatcher, TurnEnds {
     const internal = isInternalName(operation) ? this.#hooks.operations.get(operation) : undefined;
     if (internal?.runsOn === "turn") return internal.resolve(request);
     return this.#services.registry.operation(address.functionName, operation);
+  }
+
+  /**
+   * Stands in for the missing code of a call in a batch. As a turn, the call is recognized if it ran
+   * while the code was there, and otherwise leaves the record that lets its batch go on.
+   */
+  #refusing({ address, operation }: TurnRequest, error: LatticeError): RegisteredOperation {
+    const fail = (): never => {
+      throw error;
+    };
+    return internalOperation(this.#services.registry, address.functionName, fail, operation);
   }
 
   #admission(turn: Turn): LatticeError | undefined {
@@ -533,6 +543,12 @@ function deadlineOf(request: TurnRequest, deadlineMs: number): number {
   const lastStartAt = deadlineAt - deadlineMs;
   if (isUnattended(request) && lastStartAt > arrivedAt) return lastStartAt;
   return Math.min(deadlineAt, arrivedAt + deadlineMs);
+}
+
+function refuse(request: TurnRequest, error: LatticeError): SubmittedTurn {
+  const { caller, number, path } = request.metadata;
+  request.settle(failed(caller === "" ? error : ofCall(error, callId(caller, number, path))));
+  return alreadyOver;
 }
 
 const alreadyOver: SubmittedTurn = Object.freeze({

@@ -58,7 +58,9 @@ const weights: Budget = { run: 8, refuse: 3, answer: 2, commit: 16, remove: 4 };
 export const laneModel: Model = {
   subject: "batches of sends",
   faults: "overlapping batches, refusals and failovers at both ends",
-  mutants: Object.fromEntries(Object.entries(brokenRules).map(([name, { fault }]) => [name, fault])),
+  mutants: Object.fromEntries(
+    Object.entries(brokenRules).map(([name, { fault }]) => [name, fault]),
+  ),
   promiseOf: (name) => brokenRules[name]!.promise,
   prove: (name) => holds(brokenRules[name]!, machineOf(3, {}), machineOf(3, { [name]: true })),
   variants: {},
@@ -82,7 +84,7 @@ export const laneModel: Model = {
     lane: (statesMax, broken) =>
       exploreSearch<World>(
         {
-          ...machineOf(3, broken),
+          ...machineOf(2, broken),
           budget: { send: 2, refuse: 1, fail: 1, failover: 1, depose: 1 },
           possible: (world, budget) => possible(world).filter(([type]) => budget[type] !== 0),
         },

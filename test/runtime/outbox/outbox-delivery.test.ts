@@ -7,8 +7,10 @@ import {
   deliveriesMax,
   OutboxDelivery,
   type DeliveryEnd,
+  type NotMade,
   type OutboxPort,
 } from "../../../src/runtime/outbox/outbox-delivery.ts";
+import type { Delivery } from "../../../src/runtime/outbox/lane.ts";
 import type { RefusedSend, SendingEntity } from "../../../src/runtime/outbox/confirmations.ts";
 import { SendSet } from "../../../src/state/envelope/send-set.ts";
 import { LatticeError } from "../../../src/model/error.ts";
@@ -24,10 +26,12 @@ function entry(number: number, key = "main"): OutboxEntry {
   return { writer: 7, number, functionName: "shop", key, operation: "sell", input, hybridTime: 1 };
 }
 
+type End = LatticeError | NotMade;
+
 interface Attempt {
   readonly address: string;
   readonly attempt: number;
-  end(end?: DeliveryEnd): void;
+  end(end?: End): void;
 }
 
 /** A port that keeps what it is asked to do until the test does it. */
@@ -48,14 +52,19 @@ class Stage implements OutboxPort {
     this.delivery = new OutboxDelivery(this.time.node("a"), this);
   }
 
+  mayBatch(): boolean {
+    return false;
+  }
+
   deliver(
     { name: from }: SendingEntity,
-    sent: OutboxEntry,
-    attempt: number,
+    { entries, attempt }: Delivery,
     done: (end: DeliveryEnd) => void,
   ): void {
-    const address = `${from} ${sent.key} ${sent.number}`;
-    this.attempts.push({ address, attempt, end: done });
+    const address = `${from} ${entries[0]!.key} ${entries[0]!.number}`;
+    const end = (how?: End): void =>
+      done(how !== undefined && "retryInMs" in how ? how : { ends: [how], runCount: 0 });
+    this.attempts.push({ address, attempt, end });
   }
 
   confirm(
@@ -87,7 +96,7 @@ class Stage implements OutboxPort {
   }
 
   /** Ends the oldest attempt that is under way. */
-  end(end?: DeliveryEnd): void {
+  end(end?: End): void {
     this.attempts.shift()?.end(end);
   }
 }

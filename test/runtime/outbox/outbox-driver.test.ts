@@ -84,6 +84,7 @@ function stage(entity: Entity) {
     },
     registry: new Registry({ shop }, true),
     moves: { ended: () => undefined },
+    mayBatch: () => false,
     addresses: new Addresses(64),
     caller: {
       call: (request: NodeCallRequest, done: (end: NodeCallEnd) => void) =>
