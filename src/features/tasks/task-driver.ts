@@ -86,8 +86,8 @@ export class TaskDriver {
     this.#runtime = runtime;
     this.#turns = turns;
     this.#runs = runs;
-    this.#actions = new WorkQueue(runtime.scheduler, actionsMax, (action) => {
-      void action().then(() => this.#actions.ended());
+    this.#actions = new WorkQueue(runtime.scheduler, actionsMax, (action, ended) => {
+      void action().then(ended);
     });
   }
 
@@ -239,7 +239,7 @@ export class TaskDriver {
       this.#lookSoon(this.#led.get(led.name));
     };
     this.#busy.add(busy);
-    this.#actions.add(async () => {
+    const attempt = async (): Promise<void> => {
       try {
         await action();
         led.failureCount = 0;
@@ -251,7 +251,8 @@ export class TaskDriver {
           free,
         );
       }
-    });
+    };
+    this.#actions.add(attempt, led.name, led.failureCount > 0);
   }
 
   /**

@@ -42,7 +42,7 @@ export interface TimerDeliveryOptions {
   refused(task: TimerTask, error: LatticeError): void;
 }
 
-/** How many timers a node may be firing concurrently. */
+/** How many timers a node may be firing concurrently, not counting those that have stalled. */
 export const firingsMax = 256;
 
 export class TimerDelivery {
@@ -57,7 +57,9 @@ export class TimerDelivery {
 
   constructor(options: TimerDeliveryOptions) {
     this.#options = options;
-    this.#firing = new WorkQueue(options.scheduler, firingsMax, (pending) => this.#fire(pending));
+    this.#firing = new WorkQueue(options.scheduler, firingsMax, (pending, ended) =>
+      this.#fire(pending, ended),
+    );
   }
 
   /** The number of committed timers that are scheduled on this node. */
@@ -150,18 +152,20 @@ export class TimerDelivery {
       return;
     }
     all.isBusy = true;
-    this.#firing.add(pending);
+    this.#firing.add(pending, all.name, pending.attempts > 0);
     this.#firing.run();
   };
 
-  #fire(pending: Pending): void {
+  #fire(pending: Pending, ended: () => void): void {
     if (pending.isGone) {
       this.#free(pending.all);
+      ended();
       return;
     }
     this.#options.perform(pending, (error) => {
       this.#ended(pending, error);
       this.#free(pending.all);
+      ended();
     });
   }
 
@@ -188,8 +192,7 @@ export class TimerDelivery {
   #free(all: EntityTimers): void {
     const next = all.held.shift();
     if (next === undefined) all.isBusy = false;
-    else this.#firing.add(next);
-    this.#firing.ended();
+    else this.#firing.add(next, all.name, next.attempts > 0);
   }
 }
 

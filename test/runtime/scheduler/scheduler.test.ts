@@ -69,11 +69,11 @@ test("a closed scheduler runs nothing, and leaves no timer behind", async () => 
 test("work that ends as it starts keeps its order, and lets the event loop go on", async () => {
   const { time, scheduler } = stage();
   const started: number[] = [];
-  const queue = new WorkQueue<number>(scheduler, 1, (item) => {
+  const queue = new WorkQueue<number>(scheduler, 1, (item, ended) => {
     started.push(item);
-    queue.ended();
+    ended();
   });
-  for (let item = 0; item < 5_000; item += 1) queue.add(item);
+  for (let item = 0; item < 5_000; item += 1) queue.add(item, "f/k");
   queue.run();
   assert.ok(started.length < 5_000);
   await time.run();
