@@ -541,7 +541,7 @@ export class NodeParts {
       clusterNow,
       timers: this.scheduler,
       moves: this.running,
-      mayBatch: () => this.format.current >= 10,
+      format: this.format,
       countServed: (count) => (this.calls.servedCount += count),
       buggify: this.settings.buggify,
     });

@@ -47,7 +47,7 @@ export interface NotMade {
   readonly retryInMs: number;
 }
 
-/** The maximum number of outbox deliveries that a node has in flight. */
+/** How many outbox deliveries a node has in flight, not counting those that have stalled. */
 export const deliveriesMax = 256;
 
 export class OutboxDelivery {
@@ -70,7 +70,9 @@ export class OutboxDelivery {
     this.#platform = platform;
     this.#port = port;
     this.#confirming = { platform, port, onEmpty: (sender) => this.#forget(sender) };
-    this.#ready = new WorkQueue(platform.timers, deliveriesMax, (lane) => this.#deliver(lane));
+    this.#ready = new WorkQueue(platform.timers, deliveriesMax, (lane, ended) =>
+      this.#deliver(lane, ended),
+    );
   }
 
   /** The number of sent calls that are still in the outboxes of this node's entities. */
@@ -142,7 +144,7 @@ export class OutboxDelivery {
     if (lane === undefined) {
       lane = new Lane(sender, target);
       sender.lanes.set(target, lane);
-      this.#ready.add(lane);
+      this.#ready.add(lane, lane.target);
     }
     lane.add(entry);
   }
@@ -159,23 +161,23 @@ export class OutboxDelivery {
 
   #goOn(lane: Lane<Sender>): void {
     if (lane.isEmpty) lane.sender.lanes.delete(lane.target);
-    else this.#ready.add(lane);
+    else this.#ready.add(lane, lane.target);
   }
 
   #makeReadyAfter(lane: Lane<Sender>, delayMs: number): void {
     this.#platform.timers.after(delayMs, () => {
       if (lane.sender.isDropped) return;
-      this.#ready.add(lane);
+      this.#ready.add(lane, lane.target, lane.attempt > 0);
       this.#ready.run();
     });
   }
 
-  #deliver(lane: Lane<Sender>): void {
+  #deliver(lane: Lane<Sender>, ended: () => void): void {
     const { sender } = lane;
     const delivery = sender.isDropped ? undefined : lane.next(this.#port.mayBatch());
     if (delivery === undefined) {
       sender.lanes.delete(lane.target);
-      this.#ready.ended();
+      ended();
       return;
     }
     if (lane.attempt > 1) this.#redeliveredCount += 1;
@@ -183,7 +185,7 @@ export class OutboxDelivery {
       try {
         if (!sender.isDropped) this.#delivered(lane, delivery, end);
       } finally {
-        this.#ready.ended();
+        ended();
       }
     });
   }

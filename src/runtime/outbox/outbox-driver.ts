@@ -30,6 +30,8 @@ import type { Defects } from "../diagnostics/defects.ts";
 import type { Announcer } from "../diagnostics/announcer.ts";
 import type { Partitions } from "../partitions/partitions.ts";
 import type { NodeCallRequest } from "../calls/node-call-request.ts";
+import type { ClusterFormat } from "../cluster/cluster-format.ts";
+import { recordFailures } from "./record-failures.ts";
 import { SettledSends } from "./settled-sends.ts";
 
 /**
@@ -56,8 +58,7 @@ export interface OutboxDriverOptions extends BatchOptions {
   readonly defects: Defects;
   readonly turns: Turns;
   readonly moves: Moves;
-  /** Whether all nodes of the cluster take batches. */
-  readonly mayBatch: () => boolean;
+  readonly format: ClusterFormat;
   readonly partitions: Partitions;
   /** The cluster's time, in milliseconds since the epoch. */
   readonly clusterNow: () => number;
@@ -90,7 +91,7 @@ export class OutboxDriver {
     this.#delivery = new OutboxDelivery(
       { timers, random },
       {
-        mayBatch: options.mayBatch,
+        mayBatch: () => options.format.current >= 10,
         deliver: (sender, delivery, done) => {
           const hasBegun = options.defects.run(() => {
             this.#deliver(sender, delivery, done);
@@ -311,7 +312,7 @@ export class OutboxDriver {
     this.#options.turns.runInternal(
       this.#options.addresses.ofName(sender.name),
       (draft) => {
-        for (const { entry, error } of refused) draft.failSent(entry, error);
+        recordFailures(draft, refused, this.#options.format);
         const failed = new Set(refused.map(({ entry }) => entry));
         draft.confirmSent(over.filter((entry) => !failed.has(entry)));
       },

@@ -20,7 +20,7 @@ import type { NodeCaller } from "../calls/node-caller.ts";
 const settledMin = 256;
 /** An incomplete batch of notices is sent after one to two times this delay. */
 const patienceMs = 10_000;
-/** The maximum number of targets that are being notified at the same time. */
+/** How many targets are notified at the same time, not counting those that have stalled. */
 const underWayMax = 16;
 
 export interface SettledSendsOptions {
@@ -58,7 +58,9 @@ export class SettledSends {
   constructor(options: SettledSendsOptions) {
     this.#options = options;
     this.#atOnce = options.atOnce ?? settledMin;
-    this.#telling = new WorkQueue(options.timers, underWayMax, (target) => void this.#end(target));
+    this.#telling = new WorkQueue(options.timers, underWayMax, (target, ended) => {
+      void this.#end(target).then(ended);
+    });
   }
 
   /** The number of notices that have not been sent yet, one per sender and target. */
@@ -107,7 +109,7 @@ export class SettledSends {
       this.#waiting.delete(target);
       this.#patient.delete(target);
       if (senders === undefined) continue;
-      if (!this.#due.has(target)) this.#telling.add(target);
+      if (!this.#due.has(target)) this.#telling.add(target, target);
       this.#due.set(target, new Map([...(this.#due.get(target) ?? []), ...senders]));
     }
     this.#telling.run();
@@ -121,8 +123,6 @@ export class SettledSends {
       await calls.change(target, endOperation, endInput(ended), { isProtected: false });
     } catch (error) {
       logger.debug("could not tell a target which sends are over", { target, error });
-    } finally {
-      this.#telling.ended();
     }
   }
 }

@@ -23,6 +23,7 @@ import type { Entity } from "../../state/entity.ts";
 import { callDigest, okOutcome, type Outcome } from "../../state/envelope/outcome.ts";
 import type { HookLists, Prelude } from "../hooks.ts";
 import { isFinal } from "../outbox/redelivery.ts";
+import { markIfDeliberate } from "./deliberate-refusal.ts";
 import type { OpenEntity } from "./entity-address.ts";
 import type { Confirmation, TurnOutcome } from "./ports.ts";
 import { comesUntil, failsUntil } from "./retention.ts";
@@ -445,7 +446,7 @@ export class TurnRunner {
 
   /** Converts an exception thrown during a turn into the error for its caller. */
   #errorOf(turn: Turn, thrown: unknown): LatticeError {
-    if (turn.isRefusal(thrown)) return thrown;
+    if (turn.isRefusal(thrown)) return markIfDeliberate(turn, thrown);
     if (!turn.hasRun && thrown instanceof LatticeError) return thrown;
     if (turn.isPassable(thrown)) {
       const code = thrown.code === "not_owner" ? "unavailable" : thrown.code;

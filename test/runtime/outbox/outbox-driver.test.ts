@@ -84,7 +84,7 @@ function stage(entity: Entity) {
     },
     registry: new Registry({ shop }, true),
     moves: { ended: () => undefined },
-    mayBatch: () => false,
+    format: { current: 9 },
     addresses: new Addresses(64),
     caller: {
       call: (request: NodeCallRequest, done: (end: NodeCallEnd) => void) =>
