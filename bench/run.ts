@@ -1,13 +1,13 @@
 /**
  * `npm run bench`: measures, prints tables with ratios, and on demand writes JSON and a page with
- * charts. Ends with exit code 1 when a run was invalid: its ratios would mean nothing. What measures
+ * charts. Ends with exit code 1 when a subject failed or the ratios mean nothing. What measures
  * is loaded when it is wanted: `--help` needs none of it.
  */
 import { writeFileSync } from "node:fs";
 import { benchesAgainst, clusterBenches, profiledWorks, w1 } from "./cluster/benches.ts";
 import { copiesBench } from "./cluster/copies-bench.ts";
 import { parseBenchArguments, usage, type BenchArguments } from "./lib/arguments.ts";
-import type { ClusterBench } from "./lib/cluster-bench.ts";
+import { everyPlace, type ClusterBench, type Place } from "./lib/cluster-bench.ts";
 import { loadName, smallLoad } from "./lib/load.ts";
 import { describeMachine } from "./lib/machine.ts";
 import { markdown } from "./lib/markdown.ts";
@@ -17,7 +17,9 @@ import type { PartTime } from "./lib/parts.ts";
 import { printReport } from "./lib/print.ts";
 import { clusterReport, type ClusterReport, type Report } from "./lib/report.ts";
 import { installedNeeds } from "./peers/installed.ts";
+import { rerunOnLoopback } from "./peers/loopback-only.ts";
 import { needsOf, withoutMissing, type LeftOut } from "./peers/needs.ts";
+import { publishedBenches } from "./publish/benches.ts";
 import { Progress } from "../scripts/cluster/progress.ts";
 
 const microBenches: Readonly<Record<string, () => Promise<MicroBench>>> = {
@@ -56,12 +58,14 @@ try {
 async function runAll(options: BenchArguments): Promise<number> {
   const machine = describeMachine();
   // The smoke size without names stays small on every machine.
-  const isSmallest = options.smoke && options.names.length === 0;
+  const isSmallest = options.smoke && options.names.length === 0 && !options.publish;
   const installed = isSmallest ? new Map<never, string>() : installedNeeds();
   const choices = (await wantedBenches(options)).map((bench) =>
     withoutMissing(bench, (need) => installed.has(need)),
   );
   const used = new Set(choices.flatMap(({ bench }) => bench.subjects.flatMap(needsOf)));
+  const exitCode = used.has("@restatedev/restate-server") ? rerunOnLoopback() : undefined;
+  if (exitCode !== undefined) return exitCode;
   const clusters: ClusterReport[] = [];
   for (const { bench } of choices) clusters.push(await runCluster(bench, options));
   const report: Report = {
@@ -74,6 +78,7 @@ async function runAll(options: BenchArguments): Promise<number> {
     micro: await runMicroBenches(options),
     parts: await runParts(options),
   };
+  if (options.publish) await (await import("./publish/write.ts")).publish(report, options);
   if (options.markdown) console.log(markdown(report, ["npm run bench --", ...args].join(" ")));
   else printReport(report);
   if (!isSmallest) tellLeftOut(choices.flatMap(({ leftOut }) => leftOut));
@@ -86,6 +91,7 @@ async function runAll(options: BenchArguments): Promise<number> {
 
 async function wantedBenches(options: BenchArguments): Promise<readonly ClusterBench[]> {
   const { functionsFile, against } = options;
+  if (options.publish) return publishedBenches;
   if (against !== undefined) {
     await (await import("./cluster/baseline.ts")).buildBaseline(against);
     return options.names.length > 0 ? [copiesBench(against)] : benchesAgainst(against);
@@ -98,8 +104,8 @@ async function wantedBenches(options: BenchArguments): Promise<readonly ClusterB
   return [{ name: "functions", subjects: ["own-functions"], references: [], ...own }];
 }
 
-function isWanted(name: string, { names, smoke, against }: BenchArguments): boolean {
-  if (against !== undefined) return false;
+function isWanted(name: string, { names, smoke, against, publish }: BenchArguments): boolean {
+  if (against !== undefined || publish) return false;
   if (names.length > 0) return names.includes(name);
   return !smoke || name === w1.name;
 }
@@ -136,15 +142,14 @@ async function runParts(options: BenchArguments): Promise<PartTime[]> {
 
 async function runCluster(bench: ClusterBench, options: BenchArguments): Promise<ClusterReport> {
   const { measure } = await import("./lib/measure.ts");
-  const { repetitions, smoke } = options;
-  const loads = smoke ? (bench.smokeLoads ?? bench.loads.map(smallLoad)) : bench.loads;
-  const total = loads.length * bench.subjects.length * repetitions;
+  const places = placesOf(bench, options);
+  const total = places.length * options.repetitions;
   if (options.markdown) console.error(bench.title);
   const progress = options.markdown ? undefined : new Progress(bench.name, total);
   let done = 0;
-  const cells = await measure(bench, {
+  const { cells, failures } = await measure(bench, {
     ...options,
-    loads,
+    places,
     progress: (subject, load) => {
       progress?.update(done, `${subject} ${loadName(load)}`);
       done += 1;
@@ -152,5 +157,16 @@ async function runCluster(bench: ClusterBench, options: BenchArguments): Promise
   });
   progress?.update(total);
   progress?.end();
-  return clusterReport(bench, cells);
+  const report = clusterReport(bench, cells);
+  if (failures.length === 0) return report;
+  console.error(failures.join("\n"));
+  return { ...report, invalid: failures.concat(report.invalid ?? []).join("; ") };
+}
+
+function placesOf(bench: ClusterBench, { smoke }: BenchArguments): readonly Place[] {
+  const { subjects, loads, smokeLoads, places = everyPlace(subjects, loads) } = bench;
+  if (smoke && smokeLoads !== undefined) return everyPlace(subjects, smokeLoads);
+  return places
+    .filter(([subject]) => subjects.includes(subject))
+    .map(([subject, load]) => [subject, smoke ? smallLoad(load) : load]);
 }

@@ -6,6 +6,8 @@ import type { ClusterBench } from "../lib/cluster-bench.ts";
 import { closed, open } from "../lib/load.ts";
 import { roundSize } from "../lib/transfers.ts";
 import { copiesBench } from "./copies-bench.ts";
+import { flowBench } from "./flow-bench.ts";
+import { durableSteps, inMemory, onDisk } from "./peer-benches.ts";
 import type { Work } from "../lib/parts.ts";
 
 const one = closed(1);
@@ -179,6 +181,10 @@ export const clusterBenches: readonly ClusterBench[] = [
       },
     ],
   },
+  inMemory,
+  onDisk,
+  durableSteps,
+  flowBench,
   copiesBench(),
   {
     name: "disks",
@@ -211,7 +217,7 @@ export const clusterBenches: readonly ClusterBench[] = [
       },
       {
         name: "durable",
-        says: "the same beside INCR and WAIT 1 of Redis that syncs every change on both servers",
+        says: "the same beside INCR and WAIT 1 of Redis that syncs every change on all three servers",
         measured: "callsPerS",
         of: ["latticework-durable", saturating],
         to: ["redis-durable", saturating],
@@ -450,8 +456,7 @@ export const clusterBenches: readonly ClusterBench[] = [
   },
   {
     name: "transfers",
-    title:
-      "Transfers among 100,000 accounts, 3 nodes; the processor time includes checking the balances",
+    title: "Transfers among 100,000 accounts, 3 nodes",
     subjects: ["latticework-bank-by-transact", "latticework-bank-by-send", "redis-bank"],
     references: ["redis-bank"],
     loads: ["uniform", "zipf"].map((operation) => closed(256, { operation, callCount: roundSize })),

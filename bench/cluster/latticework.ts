@@ -8,6 +8,7 @@ import { startNode, type Authenticate, type Node } from "../../src/entry/node.ts
 import { defaultPartitionCount, partitionOf } from "../../src/ring/partition.ts";
 import { keyCount, keyOf } from "../lib/load.ts";
 import type { Caller, Subject } from "../lib/subject.ts";
+import { httpCounter } from "../peers/http-client.ts";
 import { httpCaller } from "../reference/bare-http.ts";
 import { ownFolder } from "../lib/own-folder.ts";
 import { loadVersion, type Product, type Version } from "./baseline.ts";
@@ -62,6 +63,7 @@ export const replicated = subject(threeNodes, increment);
 export const replicated128 = subject({ ...threeNodes, partitions: 128 }, increment);
 export const logged = subject(threeDisks, increment);
 export const durable = subject({ ...threeDisks, acks: "durable" }, increment);
+export const oneDurable = subject({ ...oneNode, hasDisks: true, acks: "durable" }, increment);
 export const replicatedComposing = subject(threeNodes, compose);
 
 /** `latticework` or `replicated`, of one side of a comparison with a commit. */
@@ -93,6 +95,14 @@ export const byHttp: Subject = {
     return Promise.resolve(httpCaller((key) => `${origin}/fn/counter/${key}/increment`));
   },
 };
+
+/** These two are called by the same HTTP client as the other systems. */
+export const byUndici: Subject = { ...latticework, connect: connectByUndici };
+export const oneDurableByUndici: Subject = { ...oneDurable, connect: connectByUndici };
+
+async function connectByUndici([address = ""]: readonly string[]): Promise<Caller> {
+  return httpCounter(address.replace("ws:", "http:"), (key) => `/fn/counter/${key}/increment`);
+}
 
 /** Before every measurement all its keys compose and send. */
 export const afterComposing: Subject = {

@@ -4,6 +4,7 @@ import { connect } from "../../src/entry/client.ts";
 import { defineSource, redisStream } from "../../src/entry/connectors.ts";
 import { crdt, defineFunction } from "../../src/entry/main.ts";
 import { startNode } from "../../src/entry/node.ts";
+import { awaitArrivals, sumOverKeys } from "../lib/arrivals.ts";
 import { keyCount, keyOf } from "../lib/load.ts";
 import type { Subject } from "../lib/subject.ts";
 import { openRedis } from "../peers/redis-client.ts";
@@ -17,6 +18,7 @@ const lookMs = 5;
 const counter = defineFunction({
   state: { count: crdt.counter() },
   handlers: { add: (ctx) => ctx.state.count.add(1) },
+  queries: { count: (ctx) => ctx.state.count.value },
 });
 
 function functionsOf(redis: string) {
@@ -66,6 +68,11 @@ export function streaming(nodeCount: number): Subject {
               throw new Error(JSON.stringify(status));
             await pause(lookMs);
           }
+        },
+        async check() {
+          if (writtenCount === 0) return;
+          const countOf = (key: string) => client.get("counter", key).count();
+          await awaitArrivals(writtenCount, () => sumOverKeys(keyCount, countOf));
         },
         close: () => client.close(),
       };

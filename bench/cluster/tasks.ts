@@ -2,12 +2,11 @@
 import { connect, type Client } from "../../src/entry/client.ts";
 import { crdt, defineFunction, internal, type TaskEnd } from "../../src/entry/main.ts";
 import { startNode } from "../../src/entry/node.ts";
-import { keyOf } from "../lib/load.ts";
+import { keyOf, stepCount } from "../lib/load.ts";
+import { ownFolder } from "../lib/own-folder.ts";
 import type { Subject } from "../lib/subject.ts";
 import { settled } from "./latticework.ts";
 
-/** Of one task. Its start, its `onEnd` and the watch that sees it are charged to them. */
-const stepCount = 20;
 const dayMs = 86_400_000;
 
 const worker = defineFunction({
@@ -52,6 +51,11 @@ export const stepping: Subject = {
   },
 };
 
+export const steppingOnDisk: Subject = {
+  ...stepping,
+  serve: (earlier) => serve(earlier, 1, { dataDir: ownFolder(), acks: "durable" }),
+};
+
 /** A call leaves a task that sleeps for a day. */
 export const sleeping: Subject = {
   serve: (earlier) => serve(earlier, 1),
@@ -61,8 +65,18 @@ export const sleeping: Subject = {
   },
 };
 
-async function serve(join: readonly string[], nodeCount: number): Promise<string> {
-  const node = await startNode({ functions, listen: { port: 0 }, join, logger: "silent" });
+async function serve(
+  join: readonly string[],
+  nodeCount: number,
+  storage?: { dataDir: string; acks: "durable" },
+): Promise<string> {
+  const node = await startNode({
+    functions,
+    listen: { port: 0 },
+    join,
+    logger: "silent",
+    ...storage,
+  });
   if (nodeCount > 1 && join.length === nodeCount - 1) await settled(node, nodeCount);
   return node.address;
 }

@@ -17,6 +17,8 @@ export interface BenchArguments {
   readonly markdown: boolean;
   /** Installs what the comparisons need, and measures nothing. */
   readonly install: boolean;
+  /** Measures the published benches, and writes their figures into the docs. */
+  readonly publish: boolean;
   /** A file of functions to be measured instead of the benches. */
   readonly functionsFile: string | undefined;
   /** A commit to compare this tree with, instead of the benches. */
@@ -26,6 +28,7 @@ export interface BenchArguments {
 const repetitionsDefault = 5;
 const repetitionsMax = 100;
 const measureMsDefault = 500;
+const publishedMeasureMs = 1_000;
 const smokeRepetitions = 9;
 const smokeMeasureMs = 250;
 
@@ -41,6 +44,8 @@ Measures the product beside reference programs in one interleaved run. Without a
   --markdown         prints the figures as Markdown
   --install          installs the other systems that Latticework is compared with; what is missing is
                      left out
+  --publish          measures for up to ten minutes, and rewrites the figures of README.md and
+                     docs/performance.md; with --smoke, writes copies to .cache/smoke instead
   --functions FILE   measures your own functions instead: every handler and query of the file that can
                      be called without an input, on 10,000 keys at random, with 1 and 64 calls at once
   --against COMMIT   measures W1 on one and on three nodes, and the start of a node, beside that commit;
@@ -67,6 +72,7 @@ export function parseBenchArguments(
       profile: { type: "string" },
       markdown: { type: "boolean", default: false },
       install: { type: "boolean", default: false },
+      publish: { type: "boolean", default: false },
       functions: { type: "string" },
       against: { type: "string" },
     },
@@ -75,7 +81,11 @@ export function parseBenchArguments(
   if (unknown.length > 0) {
     throw new Error(`no bench is called ${unknown.join(", ")}; there are ${known.join(", ")}`);
   }
-  const { smoke, functions } = values;
+  const { smoke, functions, publish } = values;
+  if (publish && (positionals[0] ?? functions ?? values.against) !== undefined) {
+    throw new Error("--publish chooses its own benches, so that all figures come from one run");
+  }
+  const measureMs = publish ? publishedMeasureMs : measureMsDefault;
   if (functions !== undefined && positionals.length > 0) {
     throw new Error("--functions measures your own functions, without any bench beside them");
   }
@@ -95,12 +105,13 @@ export function parseBenchArguments(
       smoke ? smokeRepetitions : repetitionsDefault,
       repetitionsMax,
     ),
-    measureMs: count("--ms", values.ms, smoke ? smokeMeasureMs : measureMsDefault, 60_000),
+    measureMs: count("--ms", values.ms, smoke ? smokeMeasureMs : measureMs, 60_000),
     jsonFile: values.json,
     htmlFile: values.html,
     profileFolder: values.profile,
     markdown: values.markdown,
     install: values.install,
+    publish,
     functionsFile: functions,
     against: values.against,
   };

@@ -11,6 +11,7 @@ export async function closedLoop(
   latencies: Latencies,
 ): Promise<LoadResult> {
   const keys = drawFrom(load.keys);
+  const { countsEveryCall = false } = load;
   latencies.clear();
   const begunAt = performance.now();
   const recordFrom = begunAt + warmUpMs;
@@ -23,12 +24,13 @@ export async function closedLoop(
       await caller.call(keys.next());
       const now = performance.now();
       callsInAll++;
-      if (now >= recordFrom && now < endAt) latencies.record(now - startedAt);
+      if (countsEveryCall || (now >= recordFrom && now < endAt)) latencies.record(now - startedAt);
       startedAt = now;
     }
   };
   await Promise.all(Array.from({ length: load.concurrency }, work));
-  const callsPerS = (latencies.count / measureMs) * 1_000;
+  const tookMs = countsEveryCall ? performance.now() - begunAt : measureMs;
+  const callsPerS = (latencies.count / tookMs) * 1_000;
   return { callsPerS, callsInAll, ...latencies.summary() };
 }
 
@@ -55,6 +57,5 @@ export async function countedLoop(
   };
   await Promise.all(Array.from({ length: load.concurrency }, work));
   const callsPerS = (callsInAll / (performance.now() - begunAt)) * 1_000;
-  await caller.check?.();
   return { callsPerS, callsInAll, ...latencies.summary() };
 }

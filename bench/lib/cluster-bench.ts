@@ -1,5 +1,5 @@
 /** A bench of whole processes: what is measured beside what, under which loads. */
-import type { Load } from "./load.ts";
+import { loadName, type Load } from "./load.ts";
 import type { Measurement } from "./measurement.ts";
 import type { SubjectName } from "./subjects.ts";
 
@@ -13,6 +13,14 @@ export interface ClusterBench {
   readonly loads: readonly Load[];
   /** Those of the smoke size. @default all, made small */
   readonly smokeLoads?: readonly Load[];
+  /** What is measured, in this order. @default every subject under every load */
+  readonly places?: readonly Place[];
+  /** The load under which each subject first warms up. @default 64 callers of the usual keys */
+  readonly warmUpLoad?: Load;
+  /** Lets a single server use all cores, which is fair to servers with many threads. */
+  readonly sharesCores?: boolean;
+  /** Repetitions are left out that would end more than so many seconds after the command began. */
+  readonly deadlineS?: number;
   readonly targets?: readonly Target[];
   /** What makes a run meaningless, if anything does. */
   check?(ratio: RatioOf): string | undefined;
@@ -36,6 +44,20 @@ export type Target = {
 export type Limit = { readonly atLeast: number } | { readonly atMost: number };
 
 export type Place = readonly [subject: SubjectName, load: Load];
+
+export function everyPlace(subjects: readonly SubjectName[], loads: readonly Load[]): Place[] {
+  return loads.flatMap((load) => subjects.map((subject): Place => [subject, load]));
+}
+
+/** Returns the fields of a bench that measures only these places, each of them once. */
+export function atPlaces(places: readonly Place[]) {
+  const byName = new Map(places.map((place) => [`${place[0]} ${loadName(place[1])}`, place]));
+  return {
+    places: [...byName.values()],
+    subjects: [...new Set(places.map(([subject]) => subject))],
+    loads: [...new Set(places.map(([, load]) => load))],
+  };
+}
 
 /** What can be judged of a measurement. */
 export type Measured = keyof Pick<

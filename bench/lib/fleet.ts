@@ -12,6 +12,10 @@ export interface FleetOptions {
   /** Where its processes write profiles, if anywhere. */
   readonly profileFolder: string | undefined;
   readonly functionsFile: string | undefined;
+  /** Keeps a single server and its client from being pinned to a core each. */
+  readonly sharesCores?: boolean;
+  /** How long a run may take beyond its timing. @default a minute, or five for counted calls */
+  readonly timeoutMs?: number;
 }
 
 const answerTimeoutMs = 10_000;
@@ -61,7 +65,11 @@ export class Fleet {
   }
 
   async prepare(load: Load): Promise<void> {
-    await this.#caller.ask({ type: "prepare", load }, "done", prepareTimeoutMs);
+    await this.#caller.ask(
+      { type: "prepare", load },
+      "done",
+      this.#options.timeoutMs ?? prepareTimeoutMs,
+    );
   }
 
   async run(load: Load, timing: Timing): Promise<Measurement> {
@@ -97,13 +105,13 @@ export class Fleet {
     const serverBefore = await timeUs(servers);
     const clientBefore = await timeUs([this.#caller]);
     const isCounted = load.type === "closed" && load.callCount !== undefined;
-    const timeoutMs = isCounted
-      ? countedTimeoutMs
-      : timing.warmUpMs + timing.measureMs + runSlackMs;
+    const slackMs = this.#options.timeoutMs ?? (isCounted ? countedTimeoutMs : runSlackMs);
+    const timeoutMs = timing.warmUpMs + timing.measureMs + slackMs;
     const { result } = await this.#caller.ask({ type: "run", load, timing }, "result", timeoutMs);
-    for (const server of servers) await server.ask({ type: "finish" }, "done", runSlackMs);
+    for (const server of servers) await server.ask({ type: "finish" }, "done", slackMs);
     const clientUs = (await timeUs([this.#caller])) - clientBefore;
     const serverUs = (await timeUs(servers)) - serverBefore;
+    await this.#caller.ask({ type: "check" }, "done", slackMs);
     const calls = Math.max(1, result.callsInAll);
     return {
       ...result,
@@ -143,7 +151,8 @@ export class Fleet {
 
   #startProcess(role: HostArguments["role"], addresses: readonly string[]): Promise<HostProcess> {
     // One server and one client: a core for each, or the scheduler puts both on one every other time.
-    const isPinned = serverCountOf(this.#subject) === 1 && canPin();
+    const isPinned =
+      serverCountOf(this.#subject) === 1 && this.#options.sharesCores !== true && canPin();
     const core = role === "server" ? 0 : 1;
     return HostProcess.start({
       role,

@@ -23,6 +23,8 @@ export type HostRequest =
   | { readonly type: "prepare"; readonly load: Load }
   | { readonly type: "run"; readonly load: Load; readonly timing: Timing }
   | { readonly type: "finish" }
+  /** Asks a client to verify what its last run has left. */
+  | { readonly type: "check" }
   | { readonly type: "end" };
 
 export type HostReport =

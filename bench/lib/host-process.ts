@@ -46,7 +46,7 @@ export class HostProcess {
       this.#child.once("exit", (code, signal) => {
         resolve(`${this.#name} ended with ${signal ?? `code ${String(code)}`}`);
       });
-      this.#child.once("error", (error) => {
+      this.#child.on("error", (error) => {
         resolve(`${this.#name} did not start: ${error.message}`);
       });
     });
@@ -56,8 +56,12 @@ export class HostProcess {
   static async start(options: HostProcessOptions): Promise<HostProcess> {
     const [script = ""] = await bundle(["bench/lib/host.ts"]);
     const host = new HostProcess(script, options);
-    const { address } = await host.#next("ready", startTimeoutMs);
-    host.#address = address;
+    try {
+      host.#address = (await host.#next("ready", startTimeoutMs)).address;
+    } catch (error) {
+      await host.end();
+      throw error;
+    }
     return host;
   }
 

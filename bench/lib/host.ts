@@ -4,9 +4,10 @@
  */
 import { setTimeout as pause } from "node:timers/promises";
 import { liveBytes } from "../../scripts/cluster/reports/live-bytes.ts";
+import { arrivalsPerS } from "./arrivals.ts";
 import { closedLoop, countedLoop } from "./closed-loop.ts";
 import type { HostArguments, HostReport, HostRequest } from "./host-messages.ts";
-import { keyCount, keyOf, type Load, type LoadResult } from "./load.ts";
+import { keyOf, type Load, type LoadResult } from "./load.ts";
 import { Latencies } from "./latencies.ts";
 import { openLoop } from "./open-loop.ts";
 import type { Caller } from "./subject.ts";
@@ -20,6 +21,8 @@ const {
 } = JSON.parse(process.argv[2] ?? "") as HostArguments;
 const subject = await loadSubject(name, functionsFile);
 let caller: Caller | undefined;
+/** The caller of the last run's operation. */
+let lastUsed: Caller | undefined;
 /** Keys from the first on that have been called: to call a new one costs more. */
 let touchedCount = 0;
 /** Kept: to make room for samples anew would set off a collection in what is measured. */
@@ -57,6 +60,9 @@ async function answer(request: HostRequest): Promise<HostReport> {
     case "finish":
       await subject.finish?.();
       return { type: "done" };
+    case "check":
+      await lastUsed?.check?.();
+      return { type: "done" };
     case "memory":
       // Finalizers run after a collection, and free more for the next.
       liveBytes();
@@ -88,7 +94,7 @@ function connected(): Caller {
 async function prepare(client: Caller, load: Load): Promise<void> {
   await client.prepare?.();
   // The usual number is called often enough while everything warms up.
-  if (load.type !== "closed" || typeof load.keys !== "number" || load.keys <= keyCount) return;
+  if (load.type !== "closed" || typeof load.keys !== "number") return;
   const { keys } = load;
   const touch = async (): Promise<void> => {
     while (touchedCount < keys) await client.call(keyOf(touchedCount++));
@@ -104,7 +110,15 @@ async function run(
   if (load.type === "open") return openLoop(client, load, timing, latencies);
   const { operation, keys, callCount } = load;
   const used = operation === undefined ? client : client.of!(operation);
+  lastUsed = used;
   if (callCount !== undefined) return countedLoop(used, load, callCount, latencies);
+  if (used.arrived !== undefined) {
+    const [callsPerS, result] = await Promise.all([
+      arrivalsPerS(used.arrived, timing),
+      closedLoop(used, load, timing, latencies),
+    ]);
+    return { ...result, callsPerS };
+  }
   if (keys !== 1 || used.count === undefined) return closedLoop(used, load, timing, latencies);
   const before = await used.count(keyOf(0));
   const result = await closedLoop(used, load, timing, latencies);

@@ -26,6 +26,11 @@ export interface ClosedLoad {
   readonly kills?: true;
   /** So many calls are made and measured, however long they take; on new servers if they are weighed. */
   readonly callCount?: number;
+  /**
+   * Measures from the first call to the last answer, without a warm-up. A fixed window would
+   * understate a system whose calls take a good part of that window.
+   */
+  readonly countsEveryCall?: true;
   /** Also measures what the servers keep of every call in memory, so long after the last. */
   readonly weighedAfterMs?: number;
 }
@@ -65,6 +70,9 @@ export interface LoadResult extends LatencySummary {
 
 /** The keys of a workload that does not say how many: uniform over so many. */
 export const keyCount = 10_000;
+
+/** The steps of one task. The start and the end of the task are charged to them. */
+export const stepCount = 20;
 
 /** Where the keys begin that nobody has called: far above all others. */
 export const newKeysFrom = 10_000_000;

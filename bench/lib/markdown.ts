@@ -31,7 +31,7 @@ function clusterLines(cluster: ClusterReport): string[] {
 
 const dashesMin = 3;
 
-function table({ head, rows }: Table): string {
+export function table({ head, rows }: Table): string {
   const widths = head.map((name, column) =>
     Math.max(dashesMin, name.length, ...rows.map((row) => row[column]!.length)),
   );

@@ -3,9 +3,9 @@
  * every repetition. So whatever else the machine does hits all of them, and a ratio within one
  * repetition means something where a rate alone does not.
  */
-import type { ClusterBench } from "./cluster-bench.ts";
+import type { ClusterBench, Place } from "./cluster-bench.ts";
 import { Fleet, type FleetOptions } from "./fleet.ts";
-import type { Load, Timing } from "./load.ts";
+import { loadName, type Load, type Timing } from "./load.ts";
 import type { Measurement } from "./measurement.ts";
 import type { SubjectName } from "./subjects.ts";
 
@@ -16,8 +16,12 @@ export interface Cell {
   readonly measurements: readonly Measurement[];
 }
 
+interface OpenCell extends Cell {
+  readonly measurements: Measurement[];
+}
+
 export interface MeasureOptions extends FleetOptions {
-  readonly loads: readonly Load[];
+  readonly places: readonly Place[];
   readonly repetitions: number;
   /** Of each measurement, without its warm-up. */
   readonly measureMs: number;
@@ -43,44 +47,86 @@ const agedMeasureMs = 1_000;
 /** Long enough for the first success after a kill, and for calls to be usual before it. */
 const killTiming: Timing = { warmUpMs: 3_000, measureMs: 3_000 };
 
-export async function measure(bench: ClusterBench, options: MeasureOptions): Promise<Cell[]> {
-  const { loads, repetitions, measureMs, progress } = options;
+/** Under a deadline, a subject that hangs must leave time for the others. */
+const hurriedTimeoutMs = 30_000;
+
+export interface Outcome {
+  /** The cells that were measured in every repetition. */
+  readonly cells: readonly Cell[];
+  /** Why the other cells are missing. */
+  readonly failures: readonly string[];
+}
+
+/**
+ * A cell that fails is left out. Its subject may be in any state then, so it is started anew for
+ * its other cells. A subject that fails to start or to warm up is left out altogether.
+ */
+export async function measure(bench: ClusterBench, options: MeasureOptions): Promise<Outcome> {
+  const { places, repetitions, measureMs, progress } = options;
+  const { sharesCores = false, deadlineS = Infinity } = bench;
+  const timeout = deadlineS < Infinity && { timeoutMs: hurriedTimeoutMs };
+  const timing = { warmUpMs: measureMs * warmUpShare, measureMs };
   const fleets = new Map<SubjectName, Fleet>();
+  const failures: string[] = [];
+  const cells = new Set(
+    places.map(([subject, load]) => ({ subject, load, measurements: [] as Measurement[] })),
+  );
+  const cellsOf = (name: SubjectName) => [...cells].filter(({ subject }) => subject === name);
+
+  const start = async (subject: SubjectName): Promise<void> => {
+    try {
+      const fleet = await Fleet.start(subject, { ...options, sharesCores, ...timeout });
+      fleets.set(subject, fleet);
+      await warmUp(fleet, measureMs, bench.warmUpLoad);
+    } catch (error) {
+      failures.push(`${subject} did not start (${String(error)})`);
+      for (const cell of cellsOf(subject)) cells.delete(cell);
+      await fleets.get(subject)?.end();
+    }
+  };
+  const eachCell = async (run: (fleet: Fleet, cell: OpenCell) => Promise<void>): Promise<void> => {
+    for (const cell of cells) {
+      const { subject, load } = cell;
+      try {
+        await run(fleets.get(subject)!, cell);
+      } catch (error) {
+        failures.push(`${subject} failed at ${loadName(load)} (${String(error)})`);
+        cells.delete(cell);
+        await fleets.get(subject)!.end();
+        if (cellsOf(subject).length > 0) await start(subject);
+      }
+    }
+  };
+
   try {
-    for (const subject of bench.subjects) {
-      fleets.set(subject, await Fleet.start(subject, options));
-    }
-    for (const fleet of fleets.values()) {
-      await warmUp(fleet, measureMs);
-      // Each operation runs code of its own.
-      for (const load of loads) {
-        const hasOperation = load.type === "closed" && load.operation !== undefined;
-        if (hasOperation) await fleet.run(load, { warmUpMs: 0, measureMs: 4 * measureMs });
-      }
-    }
-    const timing = { warmUpMs: measureMs * warmUpShare, measureMs };
-    const cells = loads.flatMap((load) =>
-      bench.subjects.map((subject) => ({ subject, load, measurements: [] as Measurement[] })),
-    );
+    for (const subject of bench.subjects) await start(subject);
+    // Each operation runs code of its own.
+    await eachCell(async (fleet, { load }) => {
+      const hasOperation = load.type === "closed" && load.operation !== undefined;
+      if (hasOperation) await fleet.run(load, { warmUpMs: 0, measureMs: 4 * measureMs });
+    });
     for (let repetition = 0; repetition < repetitions; repetition++) {
-      for (const { subject, load, measurements } of cells) {
+      const begunS = process.uptime();
+      await eachCell(async (fleet, { subject, load, measurements }) => {
         progress(subject, load);
-        measurements.push(await measureOnce(fleets.get(subject)!, load, timing));
-      }
+        measurements.push(await measureOnce(fleet, load, timing));
+      });
+      const tookS = process.uptime() - begunS;
+      if (process.uptime() + tookS > deadlineS) break;
     }
-    return cells;
+    return { cells: [...cells], failures };
   } finally {
     for (const fleet of fleets.values()) await fleet.end();
   }
 }
 
 /** @param measureMs of each measurement that follows */
-export async function warmUp(fleet: Fleet, measureMs: number): Promise<void> {
+export async function warmUp(fleet: Fleet, measureMs: number, load = warmUpLoad): Promise<void> {
   const isShort = measureMs < shortMs;
   const timing = { warmUpMs: 0, measureMs: isShort ? measureMs : firstWarmUpMs };
   let calls = 0;
   for (let round = 0; round < (isShort ? 1 : firstRoundsMax) && calls < firstCalls; round++) {
-    calls += (await fleet.run(warmUpLoad, timing)).callsInAll;
+    calls += (await fleet.run(load, timing)).callsInAll;
   }
 }
 

@@ -7,7 +7,7 @@ import path from "node:path";
 export function ownFolder(): string {
   const folder = mkdtempSync(path.join(tmpdir(), "latticework-bench-"));
   process.once("exit", () => {
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(folder, { recursive: true, force: true, maxRetries: 3 });
   });
   return folder;
 }

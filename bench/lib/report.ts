@@ -25,7 +25,7 @@ export interface ClusterReport {
   readonly name: string;
   readonly title: string;
   readonly rows: readonly ClusterRow[];
-  /** Why the ratios mean nothing; absent when they do. */
+  /** What failed, or why the ratios mean nothing; absent when all is well. */
   readonly invalid: string | undefined;
   /** In the order of the bench. */
   readonly targets: readonly JudgedTarget[];

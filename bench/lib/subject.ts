@@ -28,8 +28,10 @@ export interface Caller {
   readonly weight?: number;
   /** Called before every measurement, which does not count it. */
   prepare?(): Promise<void>;
-  /** Called after a load with a `callCount`, outside its time. Rejects if the calls have left a wrong state. */
+  /** Called after a closed load, outside its time. Rejects if the calls have left a wrong state. */
   check?(): Promise<void>;
+  /** Counts the messages that have reached their receiver. If given, its growth is the rate. */
+  readonly arrived?: () => Promise<number>;
   /** What the calls on a key have counted up to; where it exists, lost calls are counted. */
   count?(key: string): Promise<number>;
   /** A caller that makes calls of another kind; of subjects that offer several. */

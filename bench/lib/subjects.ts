@@ -7,6 +7,8 @@ const tasks = () => import("../cluster/tasks.ts");
 const copies = async (options: Copies) => (await import("../cluster/copies.ts")).copies(options);
 const stream = () => import("../cluster/stream.ts");
 const transfers = () => import("../cluster/transfers.ts");
+const flow = () => import("../cluster/flow.ts");
+const restate = () => import("../peers/restate.ts");
 const redis = () => import("../peers/redis.ts");
 
 /** How many server processes each has: none where all runs inside the load generator. */
@@ -33,6 +35,12 @@ const subjects = {
   "latticework-bank-by-transact": [3, async () => (await transfers()).bank("transact")],
   "latticework-bank-by-send": [3, async () => (await transfers()).bank("send")],
   "latticework-in-process": [0, async () => (await product()).inOneProcess],
+  "latticework-by-undici": [1, async () => (await product()).byUndici],
+  "one-durable": [1, async () => (await product()).oneDurable],
+  "one-durable-by-undici": [1, async () => (await product()).oneDurableByUndici],
+  "one-durable-stepping": [1, async () => (await tasks()).steppingOnDisk],
+  flow: [3, async () => (await flow()).flowing({ hasDisks: false })],
+  "flow-logged": [3, async () => (await flow()).flowing({ hasDisks: true })],
   "one-node": [1, () => copies({ nodeCount: 1 })],
   "three-nodes": [3, () => copies({ nodeCount: 3 })],
   "three-nodes-128": [3, () => copies({ nodeCount: 3, partitions: 128 })],
@@ -57,11 +65,16 @@ const subjects = {
   "in-process": [0, async () => (await import("../reference/in-process.ts")).inProcess],
   redis: [1, async () => (await redis()).redis],
   "redis-replicated": [3, async () => (await redis()).redisReplicated],
-  "redis-durable": [2, async () => (await redis()).redisDurable],
+  "redis-durable": [3, async () => (await redis()).redisDurable],
   "redis-bank": [3, async () => (await redis()).redisBank],
   "redis-read": [1, async () => (await redis()).redisRead],
   "redis-get-set": [1, async () => (await redis()).redisGetSet],
   "redis-compare-and-set": [1, async () => (await redis()).redisCompareAndSet],
+  "redis-function": [1, async () => (await redis()).redisFunction({ isDurable: false })],
+  "redis-function-durable": [1, async () => (await redis()).redisFunction({ isDurable: true })],
+  restate: [1, async () => (await restate()).restate],
+  "restate-stepping": [1, async () => (await restate()).restateStepping],
+  "durable-objects": [1, async () => (await import("../peers/durable-objects.ts")).durableObjects],
   moleculer: [1, async () => (await import("../peers/moleculer.ts")).moleculer],
 } as const satisfies Readonly<
   Record<string, readonly [serverCount: number, load: (file: string) => Promise<Subject>]>

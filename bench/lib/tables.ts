@@ -73,7 +73,8 @@ export function summaryTable({ rows }: ClusterReport): Table {
     head: ["", ...loads],
     rows: subjects.map((subject) => {
       const own = rows.filter((row) => row.subject === subject);
-      return [subject, ...own.map(cell)];
+      const byLoad = new Map(own.map((row) => [loadName(row.load), cell(row)]));
+      return [subject, ...loads.map((load) => byLoad.get(load) ?? "")];
     }),
   };
 }
@@ -120,7 +121,7 @@ function rate({ callsPerS }: ClusterRow): string {
   return Math.round(callsPerS).toLocaleString("en-US");
 }
 
-function time(us: number): string {
+export function time(us: number): string {
   return us < 1_000 ? `${number(us)} µs` : `${number(us / 1_000)} ms`;
 }
 

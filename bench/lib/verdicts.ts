@@ -46,18 +46,22 @@ export function judge(target: Target, cells: readonly Cell[], cores: number): Ju
   return { name, says, limit, wanted, value, spread, verdict: isMet ? "met" : "missed" };
 }
 
-/** One of each repetition. */
-function valuesAt(
-  [subject, load]: Place,
-  measured: Measured,
-  cells: readonly Cell[],
-): readonly number[] | undefined {
-  const cell = cells.find(
+/** Finds what was measured at a place, in the full or the smoke size. */
+export function cellAt<C extends Cell>([subject, load]: Place, cells: readonly C[]): C | undefined {
+  return cells.find(
     (one) =>
       one.subject === subject &&
       (isSameLoad(one.load, load) || isSameLoad(one.load, smallLoad(load))),
   );
-  const values = cell?.measurements.map((measurement) => measurement[measured]);
+}
+
+/** One of each repetition. */
+function valuesAt(
+  place: Place,
+  measured: Measured,
+  cells: readonly Cell[],
+): readonly number[] | undefined {
+  const values = cellAt(place, cells)?.measurements.map((measurement) => measurement[measured]);
   return values?.every((value) => value !== undefined) === true ? values : undefined;
 }
 

@@ -2,20 +2,15 @@
 import { spawnSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import path from "node:path";
-import {
-  allNeeds,
-  clientLibraries,
-  installedNeeds,
-  peersFolder,
-  redisFolder,
-} from "./installed.ts";
+import { allNeeds, npmPackages, installedNeeds, peersFolder, redisFolder } from "./installed.ts";
 
 /** @throws Error that says what could not be installed */
 export function installPeers(): void {
   mkdirSync(peersFolder, { recursive: true });
   // Without it npm would take the nearest folder above that has one: this repository.
   writeFileSync(path.join(peersFolder, "package.json"), '{ "private": true }\n');
-  const packages = Object.entries(clientLibraries).map(([name, version]) => `${name}@${version}`);
+  const packages = Object.entries(npmPackages).map(([name, version]) => `${name}@${version}`);
+  // Install scripts stay off: none is needed, and one of Restate's would report the installation.
   // Moleculer names every transporter that it can use as a peer dependency.
   const quiet = ["--ignore-scripts", "--legacy-peer-deps", "--no-audit", "--no-fund"];
   run("npm", ["install", "--save-exact", ...quiet, ...packages]);

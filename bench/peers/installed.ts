@@ -16,27 +16,37 @@ export const redisFolder = path.join(peersFolder, "redis");
  * With their versions, so that figures of different days mean the same. Later versions of Moleculer
  * need a newer Node.js than Latticework.
  */
-export const clientLibraries = { ioredis: "6.2.0", moleculer: "0.14.36" } as const;
+export const npmPackages = {
+  ioredis: "6.2.0",
+  moleculer: "0.14.36",
+  undici: "6.21.3",
+  "@restatedev/restate-server": "1.8.1",
+  "@restatedev/restate-sdk": "1.17.2",
+  workerd: "1.20261211.1",
+} as const;
 
-export type ClientLibrary = keyof typeof clientLibraries;
-export type Need = ClientLibrary | "redis-server";
+export type NpmPackage = keyof typeof npmPackages;
+export type Need = NpmPackage | "redis-server";
 
-export const allNeeds: readonly Need[] = ["redis-server", "ioredis", "moleculer"];
+export const allNeeds: readonly Need[] = [
+  "redis-server",
+  ...(Object.keys(npmPackages) as NpmPackage[]),
+];
 
 /** The version of each that is on this machine. */
 export function installedNeeds(): ReadonlyMap<Need, string> {
   const installed = new Map<Need, string>();
   const redis = findRedisServer();
   if (redis !== undefined) installed.set("redis-server", redis.version);
-  for (const [name, version] of Object.entries(clientLibraries)) {
+  for (const [name, version] of Object.entries(npmPackages)) {
     const folder = path.join(peersFolder, "node_modules", name);
-    if (existsSync(folder)) installed.set(name as ClientLibrary, version);
+    if (existsSync(folder)) installed.set(name as NpmPackage, version);
   }
   return installed;
 }
 
 /** The module as it exports itself; its caller says which part of it is used. */
-export function requireLibrary(name: ClientLibrary): unknown {
+export function requireLibrary(name: NpmPackage): unknown {
   return createRequire(path.join(peersFolder, "package.json"))(name);
 }
 

@@ -4,6 +4,11 @@ import type { SubjectName } from "../lib/subjects.ts";
 import type { Need } from "./installed.ts";
 
 const redis: readonly Need[] = ["redis-server", "ioredis"];
+const restate: readonly Need[] = [
+  "@restatedev/restate-server",
+  "@restatedev/restate-sdk",
+  "undici",
+];
 const needs: Partial<Record<SubjectName, readonly Need[]>> = {
   redis,
   "redis-replicated": redis,
@@ -14,6 +19,13 @@ const needs: Partial<Record<SubjectName, readonly Need[]>> = {
   "redis-compare-and-set": redis,
   "latticework-stream": redis,
   "latticework-replicated-stream": redis,
+  "latticework-by-undici": ["undici"],
+  "one-durable-by-undici": ["undici"],
+  "redis-function": [...redis, "undici"],
+  "redis-function-durable": [...redis, "undici"],
+  restate,
+  "restate-stepping": restate,
+  "durable-objects": ["workerd", "undici"],
   moleculer: ["moleculer"],
 };
 

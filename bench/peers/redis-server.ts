@@ -1,10 +1,9 @@
 /** Redis servers of a bench: started by one of its processes, and ended with it. */
 import { spawn } from "node:child_process";
-import { createServer, type AddressInfo } from "node:net";
 import { ownFolder } from "../lib/own-folder.ts";
 import { findRedisServer } from "./installed.ts";
+import { freePort, host } from "./program.ts";
 
-const host = "127.0.0.1";
 /** Replicas take the first copy from memory to memory too, and at once. */
 const firstCopy = ["--repl-diskless-load", "on-empty-db", "--repl-diskless-sync-delay", "0"];
 
@@ -53,12 +52,4 @@ export async function startRedis({ primary, isDurable = false }: RedisOptions): 
     });
   });
   return `${host}:${port}`;
-}
-
-async function freePort(): Promise<number> {
-  const server = createServer();
-  await new Promise<void>((resolve) => server.listen(0, host, resolve));
-  const { port } = server.address() as AddressInfo;
-  await new Promise((resolve) => server.close(resolve));
-  return port;
 }

@@ -1,12 +1,15 @@
 /**
  * Redis in the ways in which functions keep their state in it: each as its documentation recommends,
- * in memory only but for one.
+ * in memory unless it is called durable.
  */
+import { createServer } from "node:http";
 import { profile, type Profile } from "../cluster/functions.ts";
 import { keyCount, keyOf } from "../lib/load.ts";
 import type { Caller, Subject } from "../lib/subject.ts";
 import { openingBalance, transferring } from "../lib/transfers.ts";
 import { bestOf } from "./best-of.ts";
+import { httpCounter } from "./http-client.ts";
+import { host, listen } from "./program.ts";
 import { openRedis, type Redis } from "./redis-client.ts";
 import { startRedis, type RedisOptions } from "./redis-server.ts";
 
@@ -15,6 +18,25 @@ export const redis = redisSubject(([address = ""]) => {
   const client = openRedis(address);
   return { call: (key) => client.incr(key) };
 });
+
+/** A stateless function behind `node:http`, in its best case: one `INCR` is all that it needs. */
+export function redisFunction(options: RedisOptions): Subject {
+  return {
+    async serve() {
+      const client = openRedis(await serveRedis(options));
+      // Connections stay open while the other systems take their turns.
+      const server = createServer({ keepAliveTimeout: 60_000 }, ({ url = "" }, response) => {
+        client.incr(url).then(
+          (count) => response.end(String(count)),
+          (error: unknown) => response.writeHead(500).end(String(error)),
+        );
+      });
+      return `http://${host}:${await listen(server)}`;
+    },
+    connect: async ([origin = ""]) => httpCounter(origin, (key) => `/${key}`),
+    programTimeUs,
+  };
+}
 
 export const redisRead: Subject = redisSubject(async ([address = ""]) => {
   const client = openRedis(address);
@@ -63,7 +85,7 @@ export const redisReplicated: Subject = {
   serve: ([primary]) => serveRedis({ primary }),
 };
 
-/** The same with one replica, and both have every change on their disks before they answer. */
+/** The same, and every server syncs each change to its disk. */
 export const redisDurable: Subject = {
   ...redisReplicated,
   serve: ([primary]) => serveRedis({ primary, isDurable: true }),

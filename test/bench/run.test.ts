@@ -1,7 +1,7 @@
 /** Benches run, in a size that only shows that they can. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { test } from "node:test";
@@ -76,6 +76,27 @@ test("--functions measures what can be called without an input, and names the re
   }
 });
 
+test("a measurement that fails is named, and the others are still made", () => {
+  const folder = mkdtempSync(path.join(repositoryRoot, ".cache", "failing-"));
+  try {
+    const file = path.join(folder, "functions.ts");
+    writeFileSync(
+      file,
+      `import { defineFunction } from "latticework";
+      export const door = defineFunction({
+        handlers: { open: () => 1, jam() { throw new Error("jammed"); }, shut: () => 0 },
+      });`,
+    );
+    const { status, stdout } = bench("--functions", file, ...smallest, "--ms", "20");
+    assert.equal(status, 1);
+    assert.match(stdout, /INVALID: own-functions failed at door.jam, c = 1 /);
+    assert.match(stdout, /own-functions +door.shut, c = 64/);
+    assert.doesNotMatch(stdout, /own-functions +door.jam/);
+  } finally {
+    rmSync(folder, { recursive: true, force: true });
+  }
+});
+
 test("a wrong argument ends with one line that says what is right", () => {
   const unknown = bench("w9");
   assert.equal(unknown.status, 1);
@@ -86,6 +107,7 @@ test("a wrong argument ends with one line that says what is right", () => {
   assert.throws(() => parse("--repetitions", "0"), /--repetitions takes a whole number, 1 … 100/);
   assert.throws(() => parse("w1", "--functions", "cart.ts"), /without any bench beside them/);
   assert.throws(() => parse("w1", "--against", "HEAD"), /and no other/);
+  assert.throws(() => parse("w1", "--publish"), /come from one run/);
 });
 
 test("--help tells options and benches", () => {

@@ -1,0 +1,160 @@
+/** The tables of the README and of the page on performance, made from the report of one run. */
+import { flowTargets } from "../cluster/flow-bench.ts";
+import type { Place } from "../lib/cluster-bench.ts";
+import { table } from "../lib/markdown.ts";
+import type { ClusterRow, Report } from "../lib/report.ts";
+import type { SubjectName } from "../lib/subjects.ts";
+import { origin, time } from "../lib/tables.ts";
+import { cellAt, judge, number } from "../lib/verdicts.ts";
+import { median } from "../lib/statistics.ts";
+
+type Rows = readonly ClusterRow[];
+
+const missing = "not measured";
+const [one, many] = [1, 256];
+
+/** The rows of each table that lists systems. */
+const systems: Record<string, Partial<Record<SubjectName, string>>> = {
+  "in-memory": {
+    latticework: "Latticework",
+    redis: "Redis, `INCR`",
+    moleculer: "Moleculer",
+    "latticework-by-undici": "Latticework over HTTP",
+    "redis-function": "a function in front of Redis, over HTTP",
+  },
+  "on-disk": {
+    "one-durable": "Latticework",
+    "one-durable-by-undici": "Latticework over HTTP",
+    restate: "Restate, over HTTP",
+    "durable-objects": "Durable Objects on `workerd`, over HTTP",
+    "redis-function-durable": "a function in front of Redis, over HTTP",
+  },
+  steps: {
+    "one-durable-stepping": "Latticework, `task.step`",
+    "restate-stepping": "Restate, `ctx.run`",
+  },
+  "three-copies": {
+    "latticework-replicated": "Latticework, in memory",
+    "redis-replicated": "Redis, in memory",
+    "latticework-durable": 'Latticework, `acks: "durable"`',
+    "redis-durable": "Redis, `appendfsync always`",
+  },
+};
+
+const comparisons: readonly (readonly [peer: string, setup: string, SubjectName, SubjectName])[] = [
+  ["Redis", "one server, in memory", "latticework", "redis"],
+  ["Redis", "three copies, in memory", "latticework-replicated", "redis-replicated"],
+  ["Redis", "three copies, on disk", "latticework-durable", "redis-durable"],
+  ["Moleculer", "one server, in memory", "latticework", "moleculer"],
+  ["Node.js and Redis", "one server, in memory, HTTP", "latticework-by-undici", "redis-function"],
+  [
+    "Node.js and Redis",
+    "one server, on disk, HTTP",
+    "one-durable-by-undici",
+    "redis-function-durable",
+  ],
+  [
+    "Durable Objects (`workerd`)",
+    "one server, on disk, HTTP",
+    "one-durable-by-undici",
+    "durable-objects",
+  ],
+  ["Restate", "one server, on disk, HTTP", "one-durable-by-undici", "restate"],
+  ["Restate", "one server, on disk, task steps", "one-durable-stepping", "restate-stepping"],
+];
+
+/** Replaces what stands between each `<!-- figures: NAME -->` and the next `<!-- end -->`. */
+export function withFigures(page: string, report: Report): string {
+  return page.replace(
+    /(<!-- figures: (\S+) -->).*?(<!-- end -->)/gs,
+    (_, start: string, name: string, end: string) =>
+      [start, figures(name, report), end].join("\n\n"),
+  );
+}
+
+function figures(name: string, report: Report): string {
+  // A subject that stalled for a whole measurement has no meaningful ratios. The run names it.
+  const rows = report.clusters
+    .flatMap((cluster) => cluster.rows)
+    .filter(({ measurements }) => measurements.every(({ callsPerS }) => callsPerS > 0));
+  if (name === "headline") return ratioTable(rows, (ratios) => `${twoDigits(median(ratios))} ×`);
+  if (name === "ratios") return ratioTable(rows, (ratios) => withRange(median(ratios), ratios));
+  if (name === "flow") return flowTable(rows);
+  if (name === "run") return describeRun(report);
+  const labels = systems[name];
+  if (labels === undefined) throw new Error(`there are no figures called ${name}`);
+  return table({
+    head: ["", "one caller", "median latency", `${many} callers`, "median latency", "p99"],
+    rows: Object.entries(labels).map(([subject, label]) => {
+      const [alone, busy] = [rowOf(rows, subject, one), rowOf(rows, subject, many)];
+      return [
+        label,
+        ...(alone ? [rate(alone), time(alone.p50Us)] : [missing, ""]),
+        ...(busy ? [rate(busy), time(busy.p50Us), time(busy.p99Us)] : [missing, "", ""]),
+      ];
+    }),
+  });
+}
+
+function ratioTable(rows: Rows, show: (ratios: number[]) => string): string {
+  return table({
+    head: ["compared with", "both with", "one caller", `${many} callers`],
+    rows: comparisons.map(([peer, setup, ...subjects]) => {
+      const cells = [one, many].map((callers) => {
+        const [ours, theirs] = subjects.map((name) => rowOf(rows, name, callers)?.measurements);
+        if (ours === undefined || theirs === undefined) return missing;
+        return show(ours.map(({ callsPerS }, index) => callsPerS / theirs[index]!.callsPerS));
+      });
+      return [peer, setup, ...cells];
+    }),
+  });
+}
+
+function flowTable(rows: Rows): string {
+  return table({
+    head: ["", "measured", "plain calls", "ratio", "our aim"],
+    rows: flowTargets.map((target) => {
+      const figure = (place: Place): string => {
+        const row = cellAt(place, rows);
+        if (row === undefined) return missing;
+        return target.measured === "callsPerS" ? rate(row) : time(row.serverUsPerCall);
+      };
+      const { says, value, spread = [], wanted, verdict } = judge(target, rows, Infinity);
+      const ratio = value === undefined ? "" : withRange(value, spread);
+      return [says, figure(target.of), figure(target.to), ratio, `${wanted}, ${verdict}`];
+    }),
+  });
+}
+
+function describeRun(report: Report): string {
+  const remarks = report.clusters.flatMap(({ title, rows, invalid }) => {
+    const count = rows[0]?.measurements.length ?? report.repetitions;
+    return [
+      ...(count < report.repetitions ? [`${title}: there was time for only ${count}.`] : []),
+      ...(invalid === undefined ? [] : [`Left out: ${invalid}.`]),
+    ];
+  });
+  return [`Measured on ${origin(report)}.`, ...remarks].join("\n\n");
+}
+
+function rowOf(rows: Rows, name: string, callers: number): ClusterRow | undefined {
+  return rows.find(
+    ({ subject, load }) =>
+      subject === name && load.type === "closed" && load.concurrency === callers,
+  );
+}
+
+function rate({ callsPerS }: ClusterRow): string {
+  return `${number(callsPerS)}/s`;
+}
+
+function withRange(ratio: number, all: readonly number[]): string {
+  return `${twoDigits(ratio)} × (${twoDigits(Math.min(...all))} to ${twoDigits(Math.max(...all))})`;
+}
+
+function twoDigits(value: number): string {
+  return value.toLocaleString("en-US", {
+    minimumSignificantDigits: 2,
+    maximumSignificantDigits: 2,
+  });
+}

@@ -1,0 +1,58 @@
+/** The published figures: where they come from, and what keeps wrong ones out. */
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import path from "node:path";
+import { test } from "node:test";
+import { awaitArrivals, sumOverKeys } from "../../bench/lib/arrivals.ts";
+import { everyPlace, type ClusterBench } from "../../bench/lib/cluster-bench.ts";
+import { loadName } from "../../bench/lib/load.ts";
+import { describeMachine } from "../../bench/lib/machine.ts";
+import { clusterReport, type Report } from "../../bench/lib/report.ts";
+import type { SubjectName } from "../../bench/lib/subjects.ts";
+import { publishedBenches } from "../../bench/publish/benches.ts";
+import { withFigures } from "../../bench/publish/figures.ts";
+import { pages } from "../../bench/publish/write.ts";
+import { repositoryRoot } from "../../scripts/checks/source-files.ts";
+
+const text = pages.map((page) => readFileSync(path.join(repositoryRoot, page), "utf8")).join("");
+const placesOf = (bench: ClusterBench) => bench.places ?? everyPlace(bench.subjects, bench.loads);
+
+/** Makes the report of a run in which all other subjects answered 100 calls per second. */
+function reportWith(rates: Partial<Record<SubjectName, number>>): Report {
+  const latencies = { p50Us: 1, p90Us: 1, p99Us: 1, p999Us: 1, maxUs: 1 };
+  const rest = { ...latencies, callsInAll: 1, clientUsPerCall: 1, serverUsPerCall: 1 };
+  const clusters = publishedBenches.map((bench) => {
+    const cells = placesOf(bench).map(([subject, load]) => {
+      return { subject, load, measurements: [{ ...rest, callsPerS: rates[subject] ?? 100 }] };
+    });
+    return clusterReport(bench, cells);
+  });
+  return { machine: describeMachine(), repetitions: 1, peers: [], clusters, micro: [], parts: [] };
+}
+
+test("the published run measures no work twice", () => {
+  const names = publishedBenches.flatMap(placesOf).map(([name, load]) => name + loadName(load));
+  assert.equal(new Set(names).size, names.length);
+});
+
+test("one run fills every table, also where Latticework loses", () => {
+  const filled = withFigures(text, reportWith({ moleculer: 400 }));
+  assert.doesNotMatch(filled, /not measured|not judged|\bNaN\b/i);
+  assert.match(filled, /^\| Moleculer .*\| 0\.25 × +\| 0\.25 × +\|$/m);
+});
+
+test("a subject without figures is named, and keeps none from an earlier run", () => {
+  const earlier = withFigures(text, reportWith({ restate: 777 }));
+  assert.match(earlier, /777\/s/);
+  const later = withFigures(earlier, reportWith({ restate: 0 }));
+  assert.doesNotMatch(later, /777\/s/);
+  assert.match(later, /Restate, over HTTP +\| not measured.*Left out: restate/s);
+});
+
+test("messages may arrive late, but a lost or repeated one fails the measurement", async () => {
+  let count = 0;
+  await awaitArrivals(3, async () => ++count, Infinity);
+  const arrived = () => sumOverKeys(500, async () => 2);
+  await assert.rejects(awaitArrivals(1_001, arrived, 1), /1000 of 1001 messages arrived/);
+  await assert.rejects(awaitArrivals(999, arrived), /1000 of 999 messages arrived/);
+});
