@@ -12,6 +12,7 @@ import { event, type EventType, type Subscription } from "../definition/events.t
 import type { FunctionDefinition } from "../definition/function-definition.ts";
 import { forOperators, internal, type Internal } from "../definition/internal.ts";
 import { crdt, type Shape } from "../definition/kinds.ts";
+import { taskPortOf } from "../definition/task-port.ts";
 import type { StartOptions, TaskEnd } from "../definition/tasks.ts";
 import { fullJitterMs } from "../model/back-off.ts";
 import { limits } from "../model/limits.ts";
@@ -19,7 +20,6 @@ import { checkValue } from "../model/value-check.ts";
 import { maxValueDepth, type Value } from "../model/value.ts";
 import type { SinkAdapter } from "./adapter.ts";
 import { problemOf, within } from "./attempt.ts";
-import { Places } from "./places.ts";
 
 export interface SinkParts<D> {
   readonly to: SinkAdapter;
@@ -31,7 +31,10 @@ export interface SinkParts<D> {
    * @default a unique id, which is also used if this function returns none
    */
   readonly id?: ((data: D) => string) | undefined;
-  /** How many keys may publish at the same time, on each node. @default 64 */
+  /**
+   * How many keys may publish at the same time, on each node. By default that is 64, and up to
+   * 4,096 while the receiver is slow to answer, so that keys that hang do not delay the others.
+   */
   readonly concurrency?: number | undefined;
   /** One or two sentences that describe the sink in tools. */
   readonly description?: string | undefined;
@@ -135,6 +138,7 @@ const dataBounds = { depthMax: maxValueDepth - 3, nodesMax: limits.valueNodesMax
  */
 const reportedIdLengthMax = 16 * 1024;
 const batchSizeMax = 256;
+const defaultPlaces = { windowSize: 64, placesMax: 4_096 };
 const patienceMs = 30_000;
 /** Publishing a batch stops after this time, so that few messages are repeated after a crash. */
 const batchMs = 2_000;
@@ -161,7 +165,7 @@ const rules = {
     wanted: "a function: (data) => id",
     accepts: (value: unknown) => typeof value === "function",
   },
-  concurrency: { ...integer(1), default: 64 },
+  concurrency: integer(1),
   description: undefined,
 };
 
@@ -185,7 +189,11 @@ const rules = {
  * ```
  */
 export function defineSink<D = Value>(parts: SinkParts<D>): SinkDefinition<D> {
-  const places = new Places(checkOptions("defineSink", parts, rules, "{ to }").concurrency);
+  const { concurrency } = checkOptions("defineSink", parts, rules, "{ to }");
+  const places = {
+    windowSize: concurrency ?? defaultPlaces.windowSize,
+    placesMax: concurrency ?? defaultPlaces.placesMax,
+  };
   const put = (ctx: Context, data: Value = null): void =>
     enqueue(ctx, idOf(ctx, parts, data as D), data);
   const definition = defineFunction({
@@ -198,9 +206,10 @@ export function defineSink<D = Value>(parts: SinkParts<D>): SinkDefinition<D> {
     tasks: {
       async publish(task, [delayMs, messages]: Job): Promise<Outcome> {
         if (delayMs > 0) await task.sleep("back off", delayMs);
-        return task.step("publish", ({ signal }) =>
-          places.use(() => publish(parts.to, task.key, messages, signal)),
-        );
+        return task.step("publish", async ({ signal }) => {
+          const release = await taskPortOf(task).takePlace(places, delayMs > 0);
+          return publish(parts.to, task.key, messages, signal).finally(release);
+        });
       },
     },
     handlers: {

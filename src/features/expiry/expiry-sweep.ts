@@ -123,7 +123,8 @@ export class ExpirySweep {
       const next = entities.next();
       if (next.done === true) break;
       const at = this.#nextStepAt(partition, next.value);
-      if (at <= now) due.push(next.value);
+      // A busy entity is left for the next pass, because its handler would hold up the batch.
+      if (at <= now && this.#runtime.turns.queuedCount(next.value.name) === 0) due.push(next.value);
       else this.#lookAt(partition, at);
     }
     return due;

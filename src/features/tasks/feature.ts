@@ -34,7 +34,7 @@ export const tasksFeature = (runtime: Runtime) => {
       [removeTaskOperation]: intervention(cancellation(runtime, { skipsOnEnd: true })),
       [taskRecordsOperation]: taskRecordsTurn(runtime),
       ...answering(reportOperation, ({ input }) => turns.report(input)),
-      ...answering(callOperation, ({ input }) => turns.call(input)),
+      ...answering(callOperation, ({ input }) => driver.call(input)),
       ...answering(heartbeatOperation, ({ input }) => driver.heard(input)),
       ...answering(nudgeOperation, ({ input }) => {
         runs.nudge(input);

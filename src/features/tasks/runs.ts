@@ -2,6 +2,7 @@
  * Manages the tasks running on this node, and sends their heartbeats. This includes tasks whose key
  * now has another node as its primary.
  */
+import type { TaskPort } from "../../definition/task-port.ts";
 import { LatticeError } from "../../model/error.ts";
 import { splitEntityName, type NodeId } from "../../model/ids.ts";
 import type { Runtime } from "../../runtime/feature.ts";
@@ -15,6 +16,7 @@ import {
   type RunName,
 } from "./messages.ts";
 import { Run } from "./run.ts";
+import { StepPlaces } from "./step-places.ts";
 import { execute } from "./steps.ts";
 import type { StoredTask } from "./stored-task.ts";
 
@@ -30,11 +32,13 @@ export class Runs {
   readonly #runtime: Runtime;
   /** The task runs on this node, by claim id. */
   readonly #runs = new Map<string, Run>();
+  readonly #places: StepPlaces;
   #isLeaving = false;
   #isBeating = false;
 
   constructor(runtime: Runtime) {
     this.#runtime = runtime;
+    this.#places = new StepPlaces(runtime.scheduler);
   }
 
   get count(): number {
@@ -64,13 +68,16 @@ export class Runs {
     const code = codeOf(registered, start.name);
     if (code === undefined) throw new LatticeError("unavailable", "the code has been replaced");
     const [records, notes] = [task.list("step"), task.list("note")];
+    const port: TaskPort = {
+      takePlace: (limits, isRetry) => this.#places.take(limits, name.entity, isRetry),
+    };
     return () => {
       const run = new Run(this.#runtime, name, notes, () => this.#runs.delete(name.claim));
       this.#runs.set(name.claim, run);
       this.#beatLater();
       if (this.#isLeaving) run.leave();
       registered.userCode.watch({ ...taskSite(name.entity, start.name), lifetime: run }, () =>
-        execute(this.#runtime, run, { registered, code, start, records }),
+        execute(this.#runtime, run, { registered, code, start, records }, port),
       );
     };
   }

@@ -5,6 +5,8 @@
 import { checkOptions, integer, milliseconds } from "../../definition/checks/options.ts";
 import type { Fail } from "../../definition/contexts.ts";
 import type { TaskError } from "../../definition/task-view.ts";
+import { portMember } from "../../definition/connector.ts";
+import type { TaskPort } from "../../definition/task-port.ts";
 import type { Step, Task, Tasks } from "../../definition/tasks.ts";
 import { timerDelayMsMax } from "../../definition/timers.ts";
 import { equalJitterMs } from "../../model/back-off.ts";
@@ -56,14 +58,15 @@ const doublingsMax = 5;
 type Body = (step: Step) => unknown;
 type Attempted = { readonly result: unknown } | { readonly thrown: unknown };
 
-export function execute(runtime: Runtime, run: Run, replay: Replay): void {
-  void new Execution(runtime, run, replay).toEnd();
+export function execute(runtime: Runtime, run: Run, replay: Replay, port: TaskPort): void {
+  void new Execution(runtime, run, replay, port).toEnd();
 }
 
 class Execution {
   readonly #runtime: Runtime;
   readonly #run: Run;
   readonly #replay: Replay;
+  readonly #port: TaskPort;
   readonly #meter: TaskMeter;
   readonly #names = new Set<string>();
   /** The errors thrown by `task.fail`, which are neither retried nor logged as bugs. */
@@ -74,10 +77,11 @@ class Execution {
    */
   #inside: string | undefined;
 
-  constructor(runtime: Runtime, run: Run, replay: Replay) {
+  constructor(runtime: Runtime, run: Run, replay: Replay, port: TaskPort) {
     this.#runtime = runtime;
     this.#run = run;
     this.#replay = replay;
+    this.#port = port;
     this.#meter = new TaskMeter(runtime, run.name.entity, replay.start.principal);
   }
 
@@ -96,6 +100,7 @@ class Execution {
   #task(): Task {
     const log = (): Logger => this.#log;
     const members = {
+      [portMember]: this.#port,
       step: (name: string, body: Body, options: unknown = {}) =>
         this.#once(name, (record) => this.#step(name, body, options, record)),
       sleep: (name: string, ms: number) =>

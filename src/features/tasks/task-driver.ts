@@ -16,9 +16,15 @@ import type { Entity } from "../../state/entity.ts";
 import type { TaskRecords } from "../../state/envelope/task-records.ts";
 import { LedEntities } from "../timers/led-entities.ts";
 import { codeOf } from "./context.ts";
-import { heartbeatMs, nudgeOperation, requestTimeoutMs, type Heartbeat } from "./messages.ts";
+import {
+  heartbeatMs,
+  nudgeOperation,
+  requestTimeoutMs,
+  type HandlerCall,
+  type Heartbeat,
+} from "./messages.ts";
 import { taskSite, type Runs } from "./runs.ts";
-import { taskRecordsOf, StoredTask, type Claim } from "./stored-task.ts";
+import { taskRecordsOf, StoredTask, type Claim, type Outcome } from "./stored-task.ts";
 import type { TaskTurns } from "./task-turns.ts";
 
 const silentRoundsMax = 5;
@@ -32,7 +38,7 @@ const lostClaimsMax = 10;
  * run has this long to contact the primary before a new run replaces it.
  */
 const comebackMs = 3_000;
-/** How many tasks a node may be claiming or ending concurrently. */
+/** How many claims, calls and ends of tasks a node has under way, not counting stalled ones. */
 const actionsMax = 256;
 
 /** An entity with tasks. It doubles as its scheduler job, to save memory when many tasks sleep. */
@@ -42,7 +48,7 @@ class EntityWithTasks implements Job {
   dueAt = Infinity;
   wakeAt = Infinity;
   queueIndex: number = notQueued;
-  /** The number of consecutive failed attempts to claim or end a task, which sets the backoff. */
+  /** The number of consecutive failed claims, calls and ends of tasks, which sets the backoff. */
   failureCount = 0;
   hasWarned = false;
 
@@ -80,6 +86,8 @@ export class TaskDriver {
    */
   readonly #busy = new Set<string>();
   readonly #actions: WorkQueue<() => Promise<void>>;
+  /** The `task.call`s that are queued or running, by claim id and step name. */
+  readonly #calls = new Map<string, Promise<Outcome | null>>();
   #isCounting = false;
 
   constructor(runtime: Runtime, turns: TaskTurns, runs: Runs) {
@@ -139,6 +147,32 @@ export class TaskDriver {
       const task = StoredTask.find(this.#taskRecordsOf(heartbeat.entity), heartbeat.token);
       return task?.isClaimedBy(heartbeat.claim) !== true || task.hasNote(heartbeat.awaited);
     });
+  }
+
+  /**
+   * Queues the handler of a `task.call`, so that calls that hang cannot fill the node. A repeated
+   * request joins the one that is under way.
+   */
+  call(call: HandlerCall): Promise<Outcome | null> {
+    const id = `${call.claim} ${call.name}`;
+    const known = this.#calls.get(id);
+    if (known !== undefined) return known;
+    const led = this.#led.get(call.entity) ?? { failureCount: 0 };
+    const outcome = new Promise<Outcome | null>((resolve) => {
+      const attempt = async (): Promise<void> => {
+        const made = this.#turns.call(call);
+        resolve(made);
+        led.failureCount = await made.then(
+          () => 0,
+          () => led.failureCount + 1,
+        );
+        this.#calls.delete(id);
+      };
+      this.#actions.add(attempt, call.entity, led.failureCount > 0);
+    });
+    this.#calls.set(id, outcome);
+    this.#actions.run();
+    return outcome;
   }
 
   #taskRecordsOf(name: EntityName): TaskRecords {

@@ -16,7 +16,7 @@ import { DueQueue, notQueued, type QueueItem } from "./due-queue.ts";
 
 /** An item counts as stalled when it has been under way for a whole round of this length. */
 const roundMs = 50;
-/** The capacity of a queue, as a multiple of its window. */
+/** The default capacity of a queue, as a multiple of its window. */
 export const capacityInWindows = 32;
 /** How much of the free capacity a function may fill before its healthy or its stuck keys wait. */
 export const shares = { healthy: 3 / 4, stuck: 1 / 2 } as const;
@@ -29,6 +29,7 @@ const startsAtOnce = 1_024;
 export class WorkQueue<T> {
   readonly #timers: Pick<Timers, "after">;
   readonly #windowSize: number;
+  readonly #capacity: number;
   readonly #start: (item: T, ended: () => void) => void;
   readonly #functions = new Map<string, FunctionWork<T>>();
   readonly #keys = new TransientMap<EntityName, KeyWork<T>>();
@@ -47,14 +48,17 @@ export class WorkQueue<T> {
    *   one key, stalled or not
    * @param start begins an item's work, which must call `ended` exactly once, possibly
    *   synchronously
+   * @param capacity how many items may be under way, stalled or not
    */
   constructor(
     timers: Pick<Timers, "after">,
     windowSize: number,
     start: (item: T, ended: () => void) => void,
+    capacity = windowSize * capacityInWindows,
   ) {
     this.#timers = timers;
     this.#windowSize = windowSize;
+    this.#capacity = capacity;
     this.#start = start;
   }
 
@@ -66,7 +70,14 @@ export class WorkQueue<T> {
    */
   add(item: T, target: EntityName, isRetry = false): void {
     const key = this.#keys.get(target) ?? this.#newKey(target);
-    const entry: Entry<T> = { item, key, isRetry, wakeAt: 0, queueIndex: notQueued, next: undefined };
+    const entry: Entry<T> = {
+      item,
+      key,
+      isRetry,
+      wakeAt: 0,
+      queueIndex: notQueued,
+      next: undefined,
+    };
     if (key.last === undefined) key.first = entry;
     else key.last.next = entry;
     key.last = entry;
@@ -116,7 +127,7 @@ export class WorkQueue<T> {
 
   /** Returns the first key of the next line that is within its share, and drops empty lines. */
   #nextKey(): KeyWork<T> | undefined {
-    const freeCount = this.#windowSize * capacityInWindows - this.#underWayCount;
+    const freeCount = this.#capacity - this.#underWayCount;
     for (let left = this.#lines.length; left > 0; left -= 1) {
       const line = this.#lines.shift()!;
       const key = line.keys.first;

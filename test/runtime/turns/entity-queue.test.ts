@@ -6,7 +6,7 @@ import { EntityQueue } from "../../../src/runtime/turns/entity-queue.ts";
 import type { Turn } from "../../../src/runtime/turns/turn.ts";
 
 function turnOf(ageTime: number, isNested: boolean): Turn {
-  return { ageTime, ageId: "", isNested, isQueued: false } as unknown as Turn;
+  return { ageTime, ageId: "", isNested, isQueued: false, operation: {} } as unknown as Turn;
 }
 
 const step = fc.oneof(
