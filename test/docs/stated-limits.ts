@@ -9,6 +9,7 @@ import { timerDelayMsMax, timerIdLengthMax } from "../../src/definition/timers.t
 import { meteredKeysMax, topKeysMax } from "../../src/runtime/metering/metering.ts";
 import { idempotencyKeyMs } from "../../src/runtime/turns/retention.ts";
 import { firingsMax } from "../../src/features/timers/timer-delivery.ts";
+import { capacityInWindows, shares } from "../../src/runtime/scheduler/work-queue.ts";
 import { afterCommitMax } from "../../src/runtime/turns/turn.ts";
 import { limits } from "../../src/model/limits.ts";
 import { maxValueDepth } from "../../src/model/value.ts";
@@ -97,7 +98,13 @@ export const statedLimits: Readonly<Record<string, string>> = {
   "memory in use when a key is created": `${count(fullShare * 100)} %`,
   "changes to a partition without a majority": count(partitionLimits.forkCommits),
   "total size of those changes": bytes(partitionLimits.forkBytes),
-  "timers firing at the same time": count(firingsMax),
+  "background calls that began recently": count(firingsMax),
+  "background calls to one key": count(firingsMax),
+  "background calls to one function, for stuck keys": count(
+    firingsMax * capacityInWindows * shares.stuck,
+  ),
+  "background calls to one function": count(firingsMax * capacityInWindows * shares.healthy),
+  "background calls to all functions": count(firingsMax * capacityInWindows),
   "watches, per client": count(maxWatches),
   "data buffered for a connection that is not reading": bytes(limits.unreadBytesMax),
   "computations waiting for a thread": count(computeQueueMax),
