@@ -23,7 +23,7 @@ const join: VerbOption = {
 };
 const allRefused: VerbOption = {
   flags: "--all",
-  says: "all refused sends from SENDER, which can be a key or a function",
+  says: "all refused sends, or those from SENDER (a key or a function)",
 };
 const logLevel: VerbOption = {
   flags: "--log <level>",
@@ -430,7 +430,7 @@ export const verbs: readonly Verb[] = [
     load: () => import("./operate/refused.ts"),
   },
   {
-    usage: "redeliver <sender> [id]",
+    usage: "redeliver [sender] [id]",
     group: "Operate",
     summary: "Retry a refused send",
     details: "If the send is refused again, it returns to the list with a new id.",
@@ -438,11 +438,12 @@ export const verbs: readonly Verb[] = [
     examples: [
       ["redeliver account/ann 1x9k-sg", "use the id from `latticework refused`"],
       ["redeliver account --all", "all refused sends from one function"],
+      ["redeliver --all", "all refused sends in the cluster"],
     ],
     load: async () => (await import("./operate/resolve-refused.ts")).verbFor("redeliver"),
   },
   {
-    usage: "discard <sender> [id]",
+    usage: "discard [sender] [id]",
     group: "Operate",
     summary: "Drop a refused or pending send permanently",
     options: [anyNode, allRefused, { flags: "--yes", says: "do not ask for confirmation" }],

@@ -73,7 +73,11 @@ export async function request(
  * which cannot send a bearer token.
  */
 export async function* follow(path: string, signal: AbortSignal): AsyncGenerator {
-  const { body } = await request(path, { signal }, "text/event-stream");
+  yield* eventsOf(await request(path, { signal }, "text/event-stream"));
+}
+
+/** Yields the values of the server-sent events in a response. */
+export async function* eventsOf({ body }: Response): AsyncGenerator {
   const reader = body!.pipeThrough(new TextDecoderStream()).getReader();
   let rest = "";
   for (let read = await reader.read(); !read.done; read = await reader.read()) {

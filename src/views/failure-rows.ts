@@ -9,6 +9,7 @@ import type {
   PendingWork,
   RefusedSendView,
   RefusedView,
+  ResolveProgress,
   SendView,
   TimerView,
 } from "./views.ts";
@@ -126,6 +127,11 @@ export function refusedNotes(view: RefusedView): readonly string[] {
     ...(hiddenCount > 0 ? [grants] : []),
     ...(isLeaderless ? [leaderless] : notReportedNotes(notReported)),
   ];
+}
+
+/** Describes the progress of redelivering or discarding, as in "redelivered 5 of 9 sends". */
+export function progressText(verb: string, { count, total }: ResolveProgress): string {
+  return `${verb} ${count.toLocaleString("en-US")} of ${counted(total, "send")}`;
 }
 
 /** A footnote that names the nodes that did not report. Empty if there are none. */

@@ -364,6 +364,17 @@ export interface RefusedView {
   readonly notReported: readonly string[];
 }
 
+/** One step of redelivering or discarding all refused sends. */
+export interface ResolveProgress {
+  /** The number of sends handled so far. */
+  readonly count: number;
+  readonly total: number;
+  /** The sends that this step has handled. */
+  readonly sends: readonly { readonly sender: string; readonly ids: readonly string[] }[];
+  /** The first reasons why sends may be left. Only the last step has this list. */
+  readonly problems?: readonly string[];
+}
+
 /** A call made with `ctx.send`. Its input is absent if the requester may not see it. */
 export interface SendView {
   /** The send's id, which is unique among the sends of its sender. */
@@ -403,6 +414,8 @@ export interface PendingWork {
   /** The key's oldest unanswered sends, at most 100. */
   readonly sends: readonly SendView[];
   readonly refused: readonly RefusedSendView[];
+  /** The number of refused sends, of which `refused` lists the oldest. Older nodes list them all. */
+  readonly refusedCount?: number;
   /** The key's unfinished tasks, oldest first. Older nodes do not report them. */
   readonly tasks?: readonly PendingTaskView[];
 }

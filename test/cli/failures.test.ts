@@ -71,6 +71,10 @@ test("more than a page is listed and discarded, but only with --yes", async () =
   await refusedCountIs(count);
   const listed = await cli("refused", "--limit", "9999", "--json");
   assert.equal((JSON.parse(listed.stdout) as RefusedView).sends.length, count);
+  const again = await cli("redeliver", "--all", "--json");
+  assert.deepEqual([again.how, again.stdout.match(/"redelivered"/g)?.length], [0, count]);
+  await refusedCountIs(count);
+  assert.equal((await cli("discard", "", "--all", "--yes")).how, 2);
   assert.equal((await cli("discard", "account", "--all")).how, 2);
   assert.equal(node.failedSends().length, count);
   assert.equal((await cli("discard", "account", "--all", "--yes")).how, 0);

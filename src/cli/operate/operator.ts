@@ -101,6 +101,15 @@ export class Operator {
     }
   }
 
+  /** Posts a request, and yields the events in which the node reports its progress. */
+  async *perform<T>(page: string): AsyncIterable<T> {
+    try {
+      yield* this.#objectsOf<T>(await this.#fetch("POST", page));
+    } catch (error) {
+      throw error instanceof LatticeError ? error : this.#unreachable(error);
+    }
+  }
+
   async *#objectsOf<T>({ body }: Response): AsyncIterable<T> {
     if (body === null) return;
     let rest = "";

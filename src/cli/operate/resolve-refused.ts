@@ -3,7 +3,8 @@
  * targets refused.
  */
 import { LatticeError } from "latticework";
-import { refusedNotes } from "../../views/failure-rows.ts";
+import { progressText, refusedNotes } from "../../views/failure-rows.ts";
+import type { ResolveProgress } from "../../views/views.ts";
 import { counted, printable } from "../../views/wording.ts";
 import { givenNode } from "../given-node.ts";
 import { targetOf } from "../target.ts";
@@ -32,10 +33,11 @@ const done = { redeliver: "redelivered", discard: "discarded" } as const;
 export function verbFor(order: Order): { readonly run: RunVerb } {
   const run: RunVerb = async (invocation, terminal) => {
     const [sender = "", id] = invocation.words;
-    const list = ["refused", sender, ...givenNode(invocation)];
+    const list = ["refused", ...invocation.words.slice(0, 1), ...givenNode(invocation)];
     const isAll = invocation.options["all"] === true;
-    if (sender === "" || isAll === (id !== undefined)) {
-      throw new UsageError("name a sender, and either the id of one refused send or --all", list);
+    // An empty word, such as an unset shell variable, must not mean every sender.
+    if (invocation.words[0] === "" || isAll === (id !== undefined)) {
+      throw new UsageError("name a sender and the id of one refused send, or use --all", list);
     }
     const task = {
       order,
@@ -55,6 +57,34 @@ export function verbFor(order: Order): { readonly run: RunVerb } {
 }
 
 async function resolveAll(task: Task, from: string): Promise<void> {
+  const { order, operator, terminal } = task;
+  const { format = 0 }: { readonly format?: number } = await operator.status();
+  if (format < 10) return resolveOneByOne(task, from);
+  const { count } = await readRefused(operator, from, 1);
+  if (count > 0) await confirmLoss(task, count, from);
+  let last: ResolveProgress | undefined;
+  for await (last of operator.perform<ResolveProgress>(
+    `${order}/${encodeURIComponent(from)}?all=true`,
+  )) {
+    // Scripts get a line for each send. On a terminal, these would hide the progress.
+    if (terminal.isInteractive) terminal.progress(progressText(done[order], last));
+    else
+      for (const { sender, ids } of last.sends) for (const id of ids) printDone(task, sender, id);
+  }
+  conclude(task, last);
+}
+
+function conclude({ order, terminal }: Task, last: ResolveProgress | undefined): void {
+  if (last !== undefined) {
+    terminal.comment(last.total === 0 ? "No refused sends" : progressText(done[order], last));
+  }
+  const problems = last?.problems ?? ["The node stopped answering."];
+  if (problems.length === 0) return;
+  throw new LatticeError("unavailable", `some may be left. ${printable(problems.join(" "))}`);
+}
+
+/** Handles the sends singly, as a cluster requires until its upgrade to format 10 is finished. */
+async function resolveOneByOne(task: Task, from: string): Promise<void> {
   const view = await readRefused(task.operator, from);
   if (view.sends.length === 0) task.terminal.comment("No refused sends");
   else await confirmLoss(task, view.sends.length, from);
@@ -73,9 +103,13 @@ async function resolveAll(task: Task, from: string): Promise<void> {
 }
 
 async function resolveOne(task: Task, sender: string, id: string): Promise<void> {
-  const { order, operator, terminal } = task;
+  const { order, operator } = task;
   const path = `${order}/${encodeURIComponent(sender)}?id=${encodeURIComponent(id)}`;
   await unlessOlder(operator, operator.send(path, ""));
+  printDone(task, sender, id);
+}
+
+function printDone({ order, terminal }: Task, sender: string, id: string): void {
   const text = `${done[order]} ${id} of ${printable(sender)}`;
   terminal.result({ sender, [done[order]]: id }, () => text);
 }
@@ -86,7 +120,7 @@ async function resolveOne(task: Task, sender: string, id: string): Promise<void>
  */
 async function confirmLoss(task: Task, count: number, sender: string): Promise<void> {
   if (task.order !== "discard" || task.invocation.options["yes"] === true) return;
-  const question = `${counted(count, "send")} of ${printable(sender)} will never be delivered.`;
+  const question = `${counted(count, "send")} of ${printable(sender || "the cluster")} will never be delivered.`;
   if (await task.terminal.confirm(question)) return;
   throw new UsageError(`${question} To confirm, add --yes`);
 }

@@ -10,6 +10,7 @@ import { Elsewhere } from "../parts/elsewhere.tsx";
 import { HandlerFailures } from "../parts/handler-failures.tsx";
 import { Notes } from "../parts/notes.tsx";
 import { QuarantinedCalls } from "../parts/quarantined-calls.tsx";
+import { RedeliverAll } from "../parts/redeliver-all.tsx";
 import { RefusedSends } from "../parts/refused-sends.tsx";
 import { Shown } from "../parts/shown.tsx";
 import { linkTo } from "../place.ts";
@@ -39,6 +40,7 @@ export function FailuresPage({ choices, visitor }: PageProps) {
                 {view.next !== undefined && <a href={pageAfter(view.next)}>Next page</a>}
               </p>
               <RefusedSends sends={view.sends} mayOperate={visitor.mayOperate} />
+              {visitor.mayOperate && <RedeliverAll sender={name} count={view.count} />}
               <Notes
                 notes={[
                   ...hiddenNotes(view.sends.map((send) => refusedSendRow(send, timeText))),

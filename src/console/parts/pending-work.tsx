@@ -91,7 +91,9 @@ function Lists({ name, work, mayOperate }: ListsProps) {
         actions={work.sends.map(({ id }) => discard(id, name))}
         mayOperate={mayOperate}
       />
-      <h3 class="subtitle">{listTitle("refused send", refused.length, refused.length)}</h3>
+      <h3 class="subtitle">
+        {listTitle("refused send", work.refusedCount ?? refused.length, refused.length)}
+      </h3>
       <RefusedSends sends={work.refused} mayOperate={mayOperate} />
       <Notes notes={hiddenNotes([...tasks, ...timers, ...sends, ...refused])} />
     </>

@@ -5,7 +5,7 @@
 import { quote } from "../../definition/checks/known-names.ts";
 import { LatticeError } from "../../model/error.ts";
 import { draftOperation, type TurnOperation } from "../../runtime/operations.ts";
-import { sendIdText } from "../../runtime/outbox/outbox-caller.ts";
+import { sendIdOf } from "../../runtime/outbox/outbox-caller.ts";
 import type { TurnServices } from "../../runtime/turns/turn-services.ts";
 import type { Draft } from "../../state/draft.ts";
 import type { SendId } from "../../state/envelope/send.ts";
@@ -24,7 +24,8 @@ export function redeliver(draft: Draft, turn: Turn, id: unknown): void {
 
 /** Deletes a refused or pending send. An attempt that is under way may still take effect. */
 export function discard(draft: Draft, turn: Turn, id: unknown): void {
-  const pending = draft.outbox.entries.find((send) => sendIdText(send) === id);
+  const parsed = sendIdOf(id);
+  const pending = parsed && draft.outbox.get(parsed);
   if (pending === undefined) draft.discardFailed(failedSend(draft, turn, id));
   else draft.confirmSent([pending]);
 }
@@ -46,10 +47,10 @@ export function failedSendOperation(
 }
 
 function failedSend({ outbox }: Draft, turn: Turn, id: unknown): SendId {
-  const failed = outbox.failed.find((send) => sendIdText(send) === id);
-  if (failed !== undefined) return failed;
+  const parsed = sendIdOf(id);
+  if (parsed !== undefined && outbox.getFailed(parsed) !== undefined) return parsed;
   const name = quote(String(id));
-  if (outbox.entries.some((send) => sendIdText(send) === id)) {
+  if (parsed !== undefined && outbox.pending.has(parsed)) {
     // The event `outbox.failed` comes before the failure is committed here.
     throw turnError(
       turn,

@@ -10,10 +10,12 @@ import {
   redeliver,
   redeliverOperation,
 } from "./failed-send-operations.ts";
+import { resolveBatch, resolveBatchOperation } from "./resolve-batch.ts";
 
 declare module "../../runtime/hooks.ts" {
   interface FeatureReports {
     refusedCount(): number;
+    lostSendCount(): number;
   }
 }
 
@@ -22,6 +24,7 @@ export const failedSendsFeature = (runtime: Runtime) => {
   return {
     index,
     operations: {
+      [resolveBatchOperation]: intervention(resolveBatch(runtime)),
       [redeliverOperation]: failedSendOperation(runtime, redeliver),
       [discardOperation]: intervention(failedSendOperation(runtime, discard)),
     },
@@ -31,6 +34,18 @@ export const failedSendsFeature = (runtime: Runtime) => {
     onPartition: (partition, leads) => {
       if (!leads) index.partitionEnded(partition);
     },
-    reports: { refusedCount: () => index.count },
+    reports: { refusedCount: () => index.count, lostSendCount: () => index.lostCount },
+    metrics: () => [
+      {
+        name: "refused_sends",
+        help: "Failed sends that are kept for redelivery.",
+        value: index.count,
+      },
+      {
+        name: "refused_sends_dropped",
+        help: "Failed sends that were dropped for lack of room, until an operator acknowledges them.",
+        value: index.lostCount,
+      },
+    ],
   } satisfies Hooks & { index: FailedSendIndex };
 };

@@ -10,6 +10,7 @@
  *   GET  /admin/refused?after=&limit= one page of the refused sends; also `/cart`, `/cart/alice`
  *   POST /admin/redeliver/cart/alice?id=ID   sends one of them again
  *   POST /admin/discard/cart/alice?id=ID     drops it, or a pending send
+ *   POST /admin/redeliver?all=true    all of them, with progress; also `/cart`, and `discard`
  *   POST /admin/release/cart/alice    ends the quarantine of a key; also `/cart`
  *   POST /admin/cancel/chat/alice?task=ID    cancels a task; with `&force=true`, without `onEnd`
  *   POST /admin/cancel/chat/alice?timer=ID   cancels a timer
@@ -35,6 +36,7 @@ import { finishUpgrade } from "../../runtime/cluster/finish-upgrade.ts";
 import { intervene } from "../../runtime/interventions.ts";
 import type { HttpAnswer } from "../../transport/http.ts";
 import type { AdmittedRequest } from "../authorization.ts";
+import { streamHeaders } from "../event-stream.ts";
 import { checkMethod } from "../router.ts";
 import { copiesOf } from "../views/copies.ts";
 import { doctorOf } from "../views/doctor.ts";
@@ -52,6 +54,7 @@ import { usageOf } from "../views/usage.ts";
 import { answerCut, restoreLines } from "./backup-route.ts";
 import { deploy, rollBack } from "./deploy-route.ts";
 import { eventLines } from "./event-lines.ts";
+import { resolveAll } from "./resolve-all.ts";
 import { exportPartition, importLines } from "./transfer-route.ts";
 
 type Answer = HttpAnswer | Promise<HttpAnswer>;
@@ -102,11 +105,13 @@ const orders: Readonly<Record<string, Page>> = {
     throw new LatticeError("not_found", "to finish an upgrade, post to /admin/upgrade/finish");
   },
   redeliver: async (node, request, sender) => {
+    if (isForAll(request)) return answerAll(node, request, "redeliver");
     const id = sendIdIn(request);
     await node.redeliver(sender.join("/"), id);
     return json({ redelivered: id });
   },
   discard: async (node, request, sender) => {
+    if (isForAll(request)) return answerAll(node, request, "discard");
     const id = sendIdIn(request);
     await node.discardFailed(sender.join("/"), id);
     return json({ discarded: id });
@@ -152,6 +157,24 @@ export function answerAdmin(node: LatticeNode, request: AdmittedRequest): Answer
   }
   checkMethod(request, question === undefined ? "POST" : "GET");
   return found(node, request, words);
+}
+
+function isForAll({ query }: AdmittedRequest): boolean {
+  const parameters = new URLSearchParams(query);
+  return parameters.get("all") === "true" && !parameters.has("id");
+}
+
+/** Redelivers or discards all refused sends, and streams the progress as server-sent events. */
+async function answerAll(
+  node: LatticeNode,
+  { principal, path }: AdmittedRequest,
+  action: "redeliver" | "discard",
+): Promise<HttpAnswer> {
+  const steps = await resolveAll(node, principal, { action, sender: path.slice(1).join("/") });
+  async function* events(): AsyncGenerator<string> {
+    for await (const step of steps) yield `event: progress\ndata: ${JSON.stringify(step)}\n\n`;
+  }
+  return { status: 200, headers: streamHeaders, body: events() };
 }
 
 function sendIdIn({ query }: AdmittedRequest): string {

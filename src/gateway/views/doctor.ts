@@ -9,7 +9,7 @@ import type { DoctorView, Finding, RefusedView } from "../../views/views.ts";
 import { counted } from "../../views/wording.ts";
 import { connectorsOf } from "./connectors.ts";
 import { quarantineOf } from "./quarantine.ts";
-import { refusedOf } from "./refused.ts";
+import { lostSendsOf, refusedOf } from "./refused.ts";
 import { membersOf, survey, type Survey } from "./survey.ts";
 import { troublesOf } from "./troubles.ts";
 import { upgradeFindingOf } from "./upgrade.ts";
@@ -19,10 +19,11 @@ const nodesForSafety = 3;
 
 export async function doctorOf(node: LatticeNode, principal: Principal): Promise<DoctorView> {
   const members = membersOf(node);
-  const [health, setup, refused, quarantine, connectors] = await Promise.all([
+  const [health, setup, refused, lost, quarantine, connectors] = await Promise.all([
     survey(node, "health"),
     survey(node, "setup"),
     refusedOf(node, principal, { sender: "", limit: "1" }),
+    lostSendsOf(node),
     quarantineOf(node, principal),
     connectorsOf(node, principal),
   ]);
@@ -35,6 +36,7 @@ export async function doctorOf(node: LatticeNode, principal: Principal): Promise
     ...setupFindingsOf(setup),
     upgradeFindingOf(node.parts.format.stages, health),
     refusedSends(refused),
+    ...lost.map((remark) => ({ isGood: false, ...remark })),
   ];
   return {
     healthy: findings.every(({ isGood }) => isGood),

@@ -9,17 +9,19 @@ import { connectorsOf } from "./connectors.ts";
 import { nodeViewOf } from "./nodes.ts";
 import { percentilesOf } from "./percentiles.ts";
 import { quarantineOf } from "./quarantine.ts";
+import { lostSendsOf } from "./refused.ts";
 import { membersOf, survey, type Survey } from "./survey.ts";
 import { troublesOf } from "./troubles.ts";
 import { upgradeFindingOf } from "./upgrade.ts";
 
 export async function overviewOf(node: LatticeNode, principal: Principal): Promise<Overview> {
   const members = membersOf(node);
-  const [health, load, refused, quarantine, { connectors, troubles: ofConnectors }] =
+  const [health, load, refused, lost, quarantine, { connectors, troubles: ofConnectors }] =
     await Promise.all([
       survey(node, "health"),
       survey(node, "load"),
       survey(node, "refusedCount"),
+      lostSendsOf(node),
       quarantineOf(node, principal),
       connectorsOf(node, principal),
     ]);
@@ -27,6 +29,7 @@ export async function overviewOf(node: LatticeNode, principal: Principal): Promi
     ...quarantineRemarks(quarantine),
     ...troublesOf(members, health),
     ...ofConnectors,
+    ...lost,
   ];
   const functions = [...load.values()].flatMap((report) => report.functions);
   const { format } = node.parts;

@@ -13,7 +13,8 @@ import {
 } from "../../node/reports/refused-sends.ts";
 import { Visibility } from "../../node/reports/visibility.ts";
 import { sum } from "../../views/sum.ts";
-import { refusedPageMax, type RefusedView } from "../../views/views.ts";
+import { refusedPageMax, type RefusedView, type Remark } from "../../views/views.ts";
+import { counted } from "../../views/wording.ts";
 import { notReported, survey } from "./survey.ts";
 
 const pageDefault = 50;
@@ -70,6 +71,20 @@ export async function refusedOf(
     missingPartitions: Math.max(0, node.parts.settings.partitionCount - covered),
     notReported: notReported(node, answers),
   };
+}
+
+/** Reports the refused sends that were dropped, until an operator acknowledges the loss. */
+export async function lostSendsOf(node: LatticeNode): Promise<readonly Remark[]> {
+  const count = sum([...(await survey(node, "lostSendCount")).values()], (each) => each);
+  if (count === 0) return [];
+  return [
+    {
+      what: `${counted(count, "refused send")} dropped for lack of room`,
+      advice:
+        "redeliver the remaining ones that you need; then, to discard the rest and acknowledge the loss",
+      command: ["discard", "--all"],
+    },
+  ];
 }
 
 function limitOf(text: string | undefined): number {

@@ -8,7 +8,9 @@ import { LatticeError } from "../../model/error.ts";
 import type { EntityName } from "../../model/ids.ts";
 import { readableText } from "../../platform/readable-fields.ts";
 import { Entity } from "../../state/entity.ts";
-import type { PendingTaskView, PendingWork } from "../../views/views.ts";
+import { failedSendsMax } from "../../state/envelope/failed-sends.ts";
+import { eachFailed } from "../../state/envelope/outbox.ts";
+import type { PendingTaskView, PendingWork, RefusedSendView } from "../../views/views.ts";
 import type { NodeParts } from "../node-parts.ts";
 import { inputText, refusedSendOf, sendOf, showsState } from "./sends.ts";
 
@@ -32,6 +34,10 @@ export function pendingWorkOf(parts: NodeParts, name: EntityName): PendingWork {
   const hasExpired = entity.hasExpired(parts.clusterNow());
   const timers = hasExpired ? [] : entity.timers;
   const withInput = showsState(registry, name);
+  const refused: RefusedSendView[] = [];
+  for (const send of eachFailed(outbox)) {
+    if (refused.push(refusedSendOf(name, send, withInput)) === failedSendsMax) break;
+  }
   return {
     expireAt: hasExpired || expireAt === Infinity ? undefined : expireAt,
     timerCount: timers.length,
@@ -45,7 +51,8 @@ export function pendingWorkOf(parts: NodeParts, name: EntityName): PendingWork {
     })),
     sendCount: outbox.entries.length,
     sends: outbox.entries.slice(0, listedMax).map((send) => sendOf(send, withInput)),
-    refused: outbox.failed.map((send) => refusedSendOf(name, send, withInput)),
+    refusedCount: outbox.failures.shown.length + outbox.parked.sends.count,
+    refused,
     tasks: tasksOf(entity, parts.clusterNow()).map(reportedTask),
   };
 }

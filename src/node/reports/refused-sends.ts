@@ -85,6 +85,17 @@ export function refusedSendsOf(
   return { count, hiddenCount, page, partitionCount: led.length };
 }
 
+export const sendersPageMax = 5_000;
+
+/** Returns one page of the keys that keep or have dropped failed sends, sorted by name. */
+export function failedSendersOf(parts: NodeParts, wanted: string, after: string): EntityName[] {
+  const isWanted = filterOf(wanted);
+  return Array.from(parts.feature(failedSendsFeature)?.index.senders() ?? [], ({ name }) => name)
+    .filter((name) => name > after && isWanted(name))
+    .sort()
+    .slice(0, sendersPageMax);
+}
+
 function filterOf(wanted: string): (sender: EntityName) => boolean {
   if (wanted.includes("/")) return (sender) => sender === wanted;
   const beginning = wanted === "" ? "" : `${wanted}/`;

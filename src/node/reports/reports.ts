@@ -18,7 +18,7 @@ import { underReplicated } from "../under-replicated.ts";
 import { DemandGauge } from "./demand-gauge.ts";
 import { LoadGauge } from "./load-gauge.ts";
 import { pendingWorkOf } from "./pending-work.ts";
-import { refusedSendsOf, type RefusedQuery } from "./refused-sends.ts";
+import { failedSendersOf, refusedSendsOf, type RefusedQuery } from "./refused-sends.ts";
 
 /** The methods of the node that reports need in addition to its parts. */
 interface Life {
@@ -126,6 +126,8 @@ function reportersOf(parts: NodeParts, life: Life) {
       failingHandlersOf(parts, functionName, Number(latestCount)),
     refusedSends: ([query = ""]: readonly string[]) =>
       refusedSendsOf(parts, JSON.parse(query) as RefusedQuery),
+    failedSenders: ([wanted = "", after = ""]: readonly string[]) =>
+      failedSendersOf(parts, wanted, after),
     pendingWork: ([name = ""]: readonly string[]) => pendingWorkOf(parts, name),
     demand: async () => ({
       demand: demand.report(),

@@ -39,3 +39,10 @@ export function outboxSender(caller: string): EntityName | undefined {
 export function sendIdText({ writer, number }: SendId): string {
   return `${writer.toString(36)}-${number.toString(36)}`;
 }
+
+/** Parses the result of `sendIdText`. Returns `undefined` for anything else. */
+export function sendIdOf(text: unknown): SendId | undefined {
+  const parts = /^([\da-z]{1,11})-([\da-z]{1,11})$/.exec(String(text));
+  if (parts === null) return undefined;
+  return { writer: parseInt(parts[1]!, 36), number: parseInt(parts[2]!, 36) };
+}

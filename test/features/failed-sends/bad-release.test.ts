@@ -1,0 +1,148 @@
+/** Calls that wrong code has failed are kept, and are sent again all at once. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { defineSource } from "../../../src/connectors/source.ts";
+import { defineFunction } from "../../../src/definition/define-function.ts";
+import { crdt } from "../../../src/definition/kinds.ts";
+import { resolveAll } from "../../../src/gateway/admin/resolve-all.ts";
+import { doctorOf } from "../../../src/gateway/views/doctor.ts";
+import { overviewOf } from "../../../src/gateway/views/overview.ts";
+import { anybody } from "../../../src/runtime/clients/access.ts";
+import type { ResolveProgress } from "../../../src/views/views.ts";
+import { VirtualCluster } from "../../node/support/virtual-cluster.ts";
+
+const upTo = (length: number): number[] => Array.from({ length }, (_, at) => at);
+/** 63 calls with this input fill the room for parked sends. */
+const large = "x".repeat(512 * 1024);
+
+async function open(nodes: string[], buggify: { format?: 9 } = {}) {
+  const code = { mode: "throw", taken: [] as number[] };
+  const shop = defineFunction({
+    state: { sold: crdt.counter() },
+    handlers: {
+      async sell(ctx, [item]: [number, string]) {
+        if (code.mode === "throw") throw new TypeError("a bug");
+        if (code.mode === "refuse") ctx.fail("invalid_argument", "sold out");
+        if (code.mode === "hang") await ctx.sleep(3_600_000);
+        ctx.state.sold.add(code.mode === "invalid" ? NaN : 1);
+        code.taken.push(item);
+      },
+    },
+  });
+  const cart = defineFunction({
+    state: { count: crdt.counter() },
+    handlers: {
+      order(ctx, [count, note]: [number, string]) {
+        for (const at of upTo(count))
+          ctx.send(shop, "main").sell([ctx.state.count.value + at, note]);
+        ctx.state.count.add(count);
+      },
+      lapse: (ctx) => ctx.expireIn(1_000),
+    },
+  });
+  const orders = defineSource({
+    from: {
+      read({ after = "-1", limit }) {
+        const items = upTo(80)
+          .slice(Number(after) + 1)
+          .slice(0, limit);
+        const entries = items.map((at) => ({ id: `${at}`, position: `${at}`, message: at }));
+        return Promise.resolve({ entries, position: entries.at(-1)?.position ?? after, lag: 0 });
+      },
+      locate: (id) => Promise.resolve(id),
+    },
+    to: shop,
+    handler: "sell",
+    route: (item: number) => ({ key: "main", input: [item, large] as [number, string] }),
+  });
+  const cluster = new VirtualCluster();
+  await cluster.form(nodes, { functions: { shop, cart, orders }, partitionCount: 16, buggify });
+  const node = cluster.node("a");
+  const ann = node.get<typeof cart>("cart", "ann");
+  const lastStep = async (action: "redeliver" | "discard") => {
+    let last: ResolveProgress | undefined;
+    for await (const step of await resolveAll(node, anybody, { action, sender: "" })) last = step;
+    return last!;
+  };
+  return {
+    cluster,
+    code,
+    ann,
+    source: node.get<typeof orders>("orders", "0"),
+    overview: () => cluster.settled(overviewOf(node, anybody)),
+    order: async (mode: string, count: number, note = "") => {
+      code.mode = mode;
+      await cluster.settled(ann.order([count, note]));
+      await cluster.sleep(10_000);
+    },
+    all: async (action: "redeliver" | "discard", mode = "work") => {
+      code.mode = mode;
+      const { count, problems } = await cluster.settled(lastStep(action));
+      await cluster.sleep(10_000);
+      return [count, ...problems!];
+    },
+  };
+}
+
+test("more calls than an outbox holds are redelivered in order, also after failing again", async () => {
+  const { code, order, all, overview } = await open(["a", "b", "c"]);
+  await order("throw", 600);
+  await order("refuse", 10);
+  await order("invalid", 590);
+  assert.deepEqual(await all("redeliver", "throw"), [1_200]);
+  assert.deepEqual(await all("redeliver"), [1_200]);
+  assert.deepEqual(code.taken, upTo(1_200));
+  assert.equal((await overview()).refusedSendCount, 0);
+});
+
+test("refusals push out only refusals, which is a problem until it is acknowledged", async () => {
+  const { cluster, code, order, all, overview } = await open(["a", "b", "c"]);
+  await order("throw", 5);
+  await order("refuse", 130);
+  assert.deepEqual(await all("redeliver"), [133]);
+  assert.deepEqual(code.taken.slice(0, 6), [0, 1, 2, 3, 4, 7]);
+  const { what } = (await overview()).troubles[0]!;
+  assert.match(what, /^2 refused sends dropped/);
+  const { findings } = await cluster.settled(doctorOf(cluster.node("a"), anybody));
+  assert.equal(findings.find((finding) => finding.what === what)?.isGood, false);
+  await all("discard");
+  assert.deepEqual((await overview()).troubles, []);
+});
+
+test("a full sender drops its oldest calls, and keeps the rest beyond its own expiry", async () => {
+  const { cluster, code, ann, order, all, overview } = await open(["a"]);
+  for (let round = 0; round < 7; round += 1) await order("throw", 10, large);
+  await cluster.settled(ann.lapse());
+  await cluster.sleep(600_000);
+  assert.match((await overview()).troubles[0]!.what, /^7 refused sends dropped/);
+  await all("redeliver");
+  assert.deepEqual(code.taken, upTo(70).slice(7));
+});
+
+test("a source waits rather than drop, says so, and goes on when there is room", async () => {
+  const { cluster, code, source, all, overview } = await open(["a"]);
+  await cluster.settled(source.start());
+  await cluster.sleep(10_000);
+  await all("redeliver", "throw");
+  assert.match((await overview()).troubles[0]!.what, /stopped reading/);
+  await all("redeliver");
+  assert.deepEqual(
+    code.taken.toSorted((a, b) => a - b),
+    upTo(80),
+  );
+  assert.deepEqual((await overview()).troubles, []);
+});
+
+test("redelivery gives up on a key whose outbox stays full, and the rest are kept", async () => {
+  const { order, all, overview } = await open(["a"]);
+  await order("throw", 800);
+  assert.deepEqual(await all("redeliver", "hang"), [768, "cart/ann: its outbox stays full."]);
+  assert.equal((await overview()).refusedSendCount, 32);
+});
+
+test("until the upgrade is finished, a sender keeps 128 calls", async () => {
+  const { order, all, overview } = await open(["a"], { format: 9 });
+  await order("throw", 200);
+  assert.equal((await overview()).refusedSendCount, 128);
+  await assert.rejects(all("redeliver"), { code: "failed_precondition" });
+});
