@@ -56,6 +56,8 @@ export interface NodeStatus {
   readonly code?: CodeStatus;
   /** The state of the delivery of usage events. It is absent unless the node reports usage. */
   readonly usage?: UsageStatus;
+  /** Present for an hour after this node has dropped events that a follower had not received. */
+  readonly followers?: { readonly problem: string };
   /** The number of commits that were made without a majority and wait to be merged. */
   readonly forkedCommits: number;
   /** The number of calls waiting in the outboxes of the entities whose primary is this node. */

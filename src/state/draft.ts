@@ -372,9 +372,9 @@ export class Draft<S extends Shape = Shape> {
     this.#openEnvelope().send(request);
   }
 
-  /** Whether the outbox has room for `request`. */
-  canSend(request: SendRequest): boolean {
-    return this.#openEnvelope().canSend(request);
+  /** Whether the outbox has room for all of `requests`. */
+  canSend(...requests: readonly SendRequest[]): boolean {
+    return this.#openEnvelope().canSend(requests);
   }
 
   /** Removes delivered calls from the outbox. */

@@ -26,10 +26,10 @@ export function eventStatsOf(
       const { functionName, key } = splitEntityName(name);
       const stats = all.get(functionName === relayFunction ? followerOfRelay(key) : functionName);
       if (stats === undefined) continue;
-      const { first, next, firstAwaited, missedCount } = new Feed(feedIfAny);
-      stats.kept += next - first;
+      const { first, next, firstAwaited, missedCount, count, pinnedCount } = new Feed(feedIfAny);
+      stats.kept += count;
       stats.bytes += feedIfAny.bytes;
-      stats.waiting += next - Math.max(first, firstAwaited);
+      stats.waiting += pinnedCount + next - Math.max(first, firstAwaited);
       stats.missed += missedCount;
     }
   }

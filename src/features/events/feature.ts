@@ -5,41 +5,45 @@ import type { Turn } from "../../runtime/turns/turn.ts";
 import { eventMembers } from "./context.ts";
 import { eventStatsOf } from "./count-events.ts";
 import { FeedDriver } from "./feed-driver.ts";
+import { MissedEvents } from "./missed-events.ts";
 import { eventOperations, unwrapEvent } from "./operations.ts";
-import { pump, type EventServices } from "./pump.ts";
+import { pump } from "./pump.ts";
+import type { EventServices, KeepRule } from "./services.ts";
 
-/** How many event deliveries an entity may have in its outbox for each following function. */
-const eventWindowDefault = 128;
-
-interface EventHooks extends Hooks, Pick<EventServices, "missedBy"> {
-  /**
-   * Adds an event retention rule. Given a turn, the rule returns a hybrid logical clock time, and
-   * the entity keeps its events from that time on.
-   */
-  readonly addKeepRule: (rule: (turn: Turn) => number) => void;
+interface EventHooks extends Hooks {
+  /** How many events each following function has missed since the node started. */
+  readonly missedBy: ReadonlyMap<string, number>;
+  readonly addKeepRule: (rule: KeepRule) => void;
   /** Returns the `ctx.emit` function of a turn. */
   readonly emitOf: (turn: Turn) => unknown;
 }
 
 export const eventsFeature = (runtime: Runtime) => {
-  const eventWindow = runtime.buggify.eventWindow ?? eventWindowDefault;
-  const services: EventServices = { ...runtime, eventWindow, keepRules: [], missedBy: new Map() };
+  const missed = new MissedEvents(runtime.platform);
+  const services: EventServices = { ...runtime, keepRules: [], missed };
   const driver = new FeedDriver(runtime, services);
   const context = eventMembers(services);
   return {
     addKeepRule: (rule) => void services.keepRules.push(rule),
     emitOf: context.emit,
-    missedBy: services.missedBy,
+    missedBy: missed.byFollower,
     context,
     operations: eventOperations(services),
     beforeHandler: (turn) => {
       if (turn.request.metadata.outbox) unwrapEvent(turn, services);
     },
     beforeCommit: (turn) => {
-      if (turn.draft!.usesFeed) pump(turn, services);
+      if (turn.draft!.usesFeed) pump(turn, services, driver.owns(turn.draft!));
     },
     onCommit: (_, { name, feedIfAny }, cause) => {
       if (feedIfAny !== undefined && cause !== "fork") driver.changed(name);
+    },
+    onPartition: (partition, leads) => {
+      if (!leads) driver.partitionEnded(partition);
+    },
+    status: () => {
+      const { problem } = missed;
+      return problem === undefined ? {} : { followers: { problem } };
     },
     pendingWork: (goal) =>
       goal !== "leave" && driver.busyCount > 0 ? "passes events on" : undefined,

@@ -1,15 +1,35 @@
 /**
  * Forwards the events that could not be forwarded by the turns that emitted them. It runs when the
- * outbox has room again, after a merge, and after a takeover.
+ * outbox has room again, after a merge, and after a takeover. It also drops the events of idle
+ * keys when their time is over.
  */
-import type { EntityName } from "../../model/ids.ts";
+import type { EntityName, PartitionId } from "../../model/ids.ts";
+import { hybridTicksPerMs } from "../../model/time.ts";
 import type { Runtime } from "../../runtime/feature.ts";
+import { newJob, type Job } from "../../runtime/scheduler/scheduler.ts";
+import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
 import type { Draft } from "../../state/draft.ts";
-import { needsPump, type EventServices } from "./pump.ts";
-import { routesOf } from "./routes.ts";
+import type { Entity } from "../../state/entity.ts";
+import { Feed } from "../../state/envelope/feed.ts";
+import { TaskRecords } from "../../state/envelope/task-records.ts";
+import { needsPump } from "./pump.ts";
+import { Queues } from "./queues.ts";
+import { keptUntil, nextTrimAt } from "./retention.ts";
+import { routesOf, type Route } from "./routes.ts";
+import type { EventServices } from "./services.ts";
 
 /** The delay before retrying a failed commit. */
 const retryMs = 100;
+/**
+ * How long events may outstay their time. One commit then drops many, and a key that keeps emitting
+ * needs no extra commit.
+ */
+const trimDelayMs = 5_000;
+/**
+ * A check visits every key that is behind, so the next check waits a millisecond for this many of
+ * them. That bounds the share of the processor that stuck keys cost.
+ */
+const queuesPerMs = 100;
 
 export class FeedDriver {
   readonly #runtime: Runtime;
@@ -23,6 +43,9 @@ export class FeedDriver {
    * recipients is quarantined.
    */
   readonly #held = new Set<EntityName>();
+  /** The jobs that drop old events, by partition and entity. */
+  readonly #trims: (Map<EntityName, Job> | undefined)[] = [];
+  readonly #drafts = new WeakSet<Draft>();
 
   constructor(runtime: Runtime, services: EventServices) {
     this.#runtime = runtime;
@@ -43,28 +66,84 @@ export class FeedDriver {
     this.#busy.set(name, true);
   }
 
+  /** Whether a draft belongs to one of this driver's turns. */
+  owns(draft: Draft): boolean {
+    return this.#drafts.has(draft);
+  }
+
+  partitionEnded(partition: PartitionId): void {
+    for (const job of this.#trims[partition]?.values() ?? []) this.#runtime.scheduler.cancel(job);
+    this.#trims[partition] = undefined;
+  }
+
   #look(name: EntityName): void {
-    const { scheduler, turns, addresses, partitions } = this.#runtime;
+    const { scheduler, addresses, partitions, clusterNow } = this.#runtime;
     const address = addresses.ofName(name);
     const { partition } = address;
     const isNews = this.#busy.get(name) === true && partitions.isPrimary(partition);
     const entity = isNews ? partitions.replica(partition)?.tip(name, false) : undefined;
     this.#busy.delete(name);
     if (entity === undefined) return;
-    if (routesOf(address, this.#services).some((route) => route.isQuarantined))
-      this.#held.add(name);
-    if (!needsPump(entity, address, this.#services)) return;
+    const feed = new Feed(entity.feedIfAny);
+    const routes = routesOf(address, this.#services);
+    if (routes.some((route) => route.isQuarantined)) this.#held.add(name);
+    const trimAt = this.#trimTimeOf(address, entity, feed, routes);
+    const isDue = trimAt <= clusterNow();
+    if (!isDue) this.#scheduleTrim(address, trimAt);
+    const queueCount = routes.reduce(
+      (sum, route) => sum + new Queues(feed, route.follower).size,
+      0,
+    );
+    const pauseMs = Math.floor(queueCount / queuesPerMs);
+    if (isDue || needsPump(entity, feed, routes, this.#services)) this.#pump(address, pauseMs);
+    else if (pauseMs > 0) {
+      this.#busy.set(name, false);
+      scheduler.after(pauseMs, () => this.#look(name));
+    }
+  }
+
+  #pump(address: EntityAddress, pauseMs: number): void {
+    const { scheduler, turns } = this.#runtime;
+    const { name } = address;
     this.#busy.set(name, false);
-    turns.runInternal(address, useFeed, ({ type }) => {
+    turns.runInternal(address, this.#useFeed, ({ type }) => {
       if (type !== "ok") this.#busy.set(name, true);
       // A timer lets other work run. A single node commits immediately, so a long feed would block
       // it.
-      scheduler.after(type === "ok" ? 0 : retryMs, () => this.#look(name));
+      scheduler.after(type === "ok" ? pauseMs : retryMs, () => this.#look(name));
     });
   }
-}
 
-/** Touches the event feed, which makes the turn forward pending events before it commits. */
-function useFeed(draft: Draft): unknown {
-  return draft.feed;
+  /** Touches the event feed, which makes the turn pump it before it commits. */
+  readonly #useFeed = (draft: Draft): unknown => {
+    this.#drafts.add(draft);
+    return draft.feed;
+  };
+
+  /** The cluster time at which an entity needs a commit to drop old events, or `Infinity`. */
+  #trimTimeOf(
+    { functionName }: EntityAddress,
+    { contents }: Entity,
+    feed: Feed,
+    routes: readonly Route[],
+  ): number {
+    const { registry } = this.#runtime;
+    // Without the definition, this node cannot tell how long the events are kept.
+    if (!registry.has(functionName)) return Infinity;
+    const tasks = (): TaskRecords => TaskRecords.of(contents);
+    const until = keptUntil(feed, registry.find(functionName), tasks, this.#services);
+    return nextTrimAt(feed, routes, until) / hybridTicksPerMs + trimDelayMs;
+  }
+
+  #scheduleTrim({ name, partition }: EntityAddress, at: number): void {
+    if (at === Infinity) return;
+    const jobs = (this.#trims[partition] ??= new Map<EntityName, Job>());
+    const run = (): void => {
+      jobs.delete(name);
+      this.changed(name);
+    };
+    const job = jobs.get(name) ?? { ...newJob(run), isUpkeep: true };
+    jobs.set(name, job);
+    this.#runtime.scheduler.at(Math.ceil(at), job);
+  }
 }

@@ -1,5 +1,6 @@
 /** The calls by which events get from their source to its followers. Only nodes make them. */
 import { splitEntityName, type EntityName } from "../../model/ids.ts";
+import type { Value } from "../../model/value.ts";
 import type { SendRequest } from "../../state/envelope/send.ts";
 import type { EntityAddress } from "../../runtime/turns/entity-address.ts";
 import type { ValueCodec } from "../../runtime/turns/turn-services.ts";
@@ -50,6 +51,22 @@ export type Relayed = readonly [
 export const heardPrefix = "(heard)";
 export type Heard = readonly [source: EntityName, token: string, data: Uint8Array];
 
+/** The call by which a relay tells its source that a follower has missed events (format 10). */
+export const missedOperation = "(missed)";
+export type Missed = readonly [relayKey: string, follower: EntityName];
+
+/**
+ * A source's answer to `Missed`. It names the follower's handlers of the gap event, if any, and has
+ * that event's data as of all events below the number `next`.
+ */
+export const gapOperation = "(gap)";
+export type Gap = readonly [
+  follower: EntityName,
+  handlers: readonly string[],
+  next: number,
+  data: Value,
+];
+
 /** The names of the tables that an event feed stores. */
 export const tables = {
   /**
@@ -69,6 +86,11 @@ export const tables = {
   gaps: "gaps",
   /** A relay's table that maps each subscription to the number of its first event. */
   members: "members",
+  /** A relay's table with the name of its source, once it has set events aside. */
+  source: "source",
+  /** The tables of `Queues`. */
+  queues: (follower: string) => `queues ${follower}`,
+  pages: (follower: string) => `pages ${follower}`,
   /**
    * The table in which a key restored from a backup lists the event sources that it has yet to
    * subscribe to again, each with the subscription's token.

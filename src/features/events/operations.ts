@@ -1,6 +1,7 @@
 /** Serves the internal calls of `messages.ts`, and the calls that read events. */
+import { gapEvent } from "../../definition/events.ts";
 import { LatticeError } from "../../model/error.ts";
-import { splitEntityName } from "../../model/ids.ts";
+import { entityName, splitEntityName, type EntityName } from "../../model/ids.ts";
 import { limits } from "../../model/limits.ts";
 import { denial, isGranted, type Principal } from "../../model/principal.ts";
 import { eventsOperation } from "../../model/readings.ts";
@@ -17,11 +18,22 @@ import type { Draft } from "../../state/draft.ts";
 import type { Turn } from "../../runtime/turns/turn.ts";
 import type { TurnServices } from "../../runtime/turns/turn-services.ts";
 import { leave } from "./context.ts";
+import { followersOf } from "./declared.ts";
 import * as messages from "./messages.ts";
-import { tables, type Enrol, type Follow, type Heard, type Vacant } from "./messages.ts";
-import { readEvents } from "./read.ts";
+import {
+  tables,
+  type Enrol,
+  type Follow,
+  type Gap,
+  type Heard,
+  type Missed,
+  type Relayed,
+  type Vacant,
+} from "./messages.ts";
+import { Queues } from "./queues.ts";
+import { gapOf, readEvents } from "./read.ts";
 
-/** A relay refuses further events while it holds more than this many bytes. */
+/** A relay refuses further events while more than this many bytes wait at its cursor. */
 const relayBytesMax = limits.feedBytesMax / 32;
 
 type Step = (draft: Draft, turn: Turn, services: TurnServices) => unknown;
@@ -44,6 +56,8 @@ export function eventOperations(services: TurnServices): Record<string, Internal
     [messages.enrolOperation]: step(enrol),
     [messages.vacantOperation]: step(vacant),
     [messages.relayOperation]: step(relay),
+    [messages.missedOperation]: step(answerMissed),
+    [messages.gapOperation]: step(passGap),
     [eventsOperation]: {
       ...draftOperation(registry, read, { isQuery: true }),
       authorize: (call, principal) => checkReader(registry, call, principal),
@@ -99,11 +113,23 @@ function enrol(draft: Draft, turn: Turn, services: TurnServices): void {
   const { feed } = draft;
   // The relay is marked as deleted, so that it is removed once its feed is no longer needed.
   draft.delete();
-  if (from === 0) feed.remove(tables.members, member);
+  if (from === 0) removeMember(draft, turn, member);
   else if (feed.get(tables.members, member) === undefined) feed.set(tables.members, member, from);
   if (!feed.isEmpty(tables.members)) return;
+  feed.remove(tables.source, "");
   const input = services.values.encode([turn.request.address.key, id] satisfies Vacant);
   draft.send({ ...splitEntityName(source), operation: messages.vacantOperation, input });
+}
+
+/** Removes a subscription from a relay, with the events that were set aside for it. */
+function removeMember({ feed }: Draft, turn: Turn, member: string): void {
+  const follower = messages.followerOfRelay(turn.request.address.key);
+  const { token, key } = messages.splitMember(member);
+  const [queues, target] = [new Queues(feed, follower), entityName(follower, key)];
+  feed.remove(tables.members, member);
+  for (let run = queues.peek(target); run?.[0] === token; run = queues.peek(target)) {
+    queues.shift(target, run[2]);
+  }
 }
 
 function vacant({ feed }: Draft, turn: Turn, services: TurnServices): void {
@@ -112,12 +138,63 @@ function vacant({ feed }: Draft, turn: Turn, services: TurnServices): void {
   if (feed.get(table, relayKey) === id) feed.remove(table, relayKey);
 }
 
-function relay(draft: Draft, { name, request: { input, metadata } }: Turn): void {
-  if (draft.feed.bytes > relayBytesMax) {
-    throw new LatticeError("overloaded", `${name}: its followers are behind`);
+function relay(draft: Draft, turn: Turn, services: TurnServices): void {
+  const { feed } = draft;
+  const { input, metadata } = turn.request;
+  if (feed.bytes > relayBytesMax) {
+    throw new LatticeError("overloaded", `${turn.name}: its followers are behind`);
+  }
+  if (feed.asideBytes > 0 && feed.isEmpty(tables.source) && !feed.isEmpty(tables.members)) {
+    feed.set(tables.source, "", (inputOf(turn, services) as Relayed)[0]);
   }
   const { principal, trace } = metadata;
   draft.emit({ type: "", data: Uint8Array.from(input), stamp: draft.hybridTime, principal, trace });
+}
+
+/** Sends a source's state to a relay, for a follower that has missed events there. */
+function answerMissed(draft: Draft, turn: Turn, services: TurnServices): void {
+  const { registry, values } = services;
+  const { next, hasUnplaced } = draft.feed;
+  if (hasUnplaced) throw new LatticeError("unavailable", "events are being merged: try again");
+  const [key, follower] = inputOf(turn, services) as Missed;
+  const followers = followersOf(registry, turn.request.address.functionName);
+  const handlers = (followers.get(messages.followerOfRelay(key)) ?? [])
+    .filter(({ event, recipients }) => event.name === gapEvent && recipients === undefined)
+    .map(({ handler }) => handler);
+  const data = handlers.length === 0 ? null : gapOf(turn, null, values);
+  const input = values.encode([follower, handlers, next, data] satisfies Gap);
+  draft.send({
+    functionName: messages.relayFunction,
+    key,
+    operation: messages.gapOperation,
+    input,
+  });
+}
+
+/**
+ * Gives a follower a gap event in place of its queue at a relay. The source's calls arrive in order,
+ * so the relay has no event yet that is newer than the state.
+ */
+function passGap(draft: Draft, turn: Turn, services: TurnServices): void {
+  const { values } = services;
+  const { feed } = draft;
+  const [follower, handlers, next, gap] = inputOf(turn, services) as Gap;
+  const { functionName, key } = splitEntityName(follower);
+  const queues = new Queues(feed, functionName);
+  const source = feed.get(tables.source, "") as EntityName | undefined;
+  if (queues.missedBy(follower) === 0) return;
+  if (handlers.length === 0 || source === undefined) return queues.setMissed(follower, 0);
+  const data = values.encode({ ...(gap as object), missed: queues.lagOf(follower) });
+  queues.remove(follower);
+  for (const member of feed.keys(tables.members)) {
+    const { token, key: memberKey } = messages.splitMember(member);
+    if (memberKey !== key) continue;
+    feed.set(tables.members, member, next);
+    const input = values.encode([source, token, data] satisfies Heard);
+    for (const handler of handlers) {
+      draft.send({ functionName, key, operation: messages.heardPrefix + handler, input });
+    }
+  }
 }
 
 function inputOf({ request: { input } }: Turn, { values }: TurnServices): Value | undefined {

@@ -96,7 +96,7 @@ function pageOf(feed: Feed, first: number, values: ValueCodec): EventPage {
 
 /**
  * Returns the number of the first event whose timestamp is at least `stamp`. Reads start there to
- * skip older events, which stay in the feed until the next commit drops them.
+ * skip older events, which stay in the feed for a while, or for as long as a follower needs them.
  */
 function firstSince(feed: Feed, stamp: number): number {
   let { first } = feed;

@@ -1,5 +1,6 @@
 /** Turns an entity's events into calls to each function that follows it. */
 import { gapEvent, type Subscription } from "../../definition/events.ts";
+import { entityName, splitEntityName, type EntityName } from "../../model/ids.ts";
 import { checkKey } from "../../model/names.ts";
 import type { Feed, StoredEvent } from "../../state/envelope/feed.ts";
 import type { SendRequest } from "../../state/envelope/send.ts";
@@ -19,29 +20,25 @@ export interface Route {
   /** Whether the code that chooses the recipients is quarantined, so the events must wait. */
   readonly isQuarantined: boolean;
   /**
-   * Returns the calls that deliver an event, keyed by recipient name. The names must be stable,
-   * because a delivery that takes several commits resumes after the last name that it sent to.
+   * Returns the recipients of an event by name. The names must be stable, because a delivery that
+   * takes several commits resumes after the last name that it sent to.
    */
-  calls(feed: Feed, event: StoredEvent, number: number): ReadonlyMap<string, () => SendRequest>;
+  recipients(feed: Feed, event: StoredEvent, number: number): ReadonlyMap<string, Recipient>;
+  /** Builds the call that delivers an event. It runs no code of the user. */
+  call(recipient: Recipient, event: StoredEvent, number: number): SendRequest;
+}
+
+export interface Recipient {
+  /** The following key, or a relay. */
+  readonly target: EntityName;
+  /** Identifies the subscription: by its handler at a source, and by its token at a relay. */
+  readonly via: string;
 }
 
 export function routesOf(address: EntityAddress, services: RouteServices): readonly Route[] {
   if (address.functionName === relayFunction) return [relayRoute(address, services)];
   const followers = followersOf(services.registry, address.functionName);
   return [...followers].map((follower) => sourceRoute(address, follower, services));
-}
-
-/**
- * Returns the name of the outbox quota (flow-control window) that a call counts toward. That is the
- * receiving function's name for an event, `followOperation` for a subscription, and `undefined` for
- * any other call.
- */
-export function windowOf({ functionName, key, operation }: SendRequest): string | undefined {
-  if (functionName === relayFunction) return messages.followerOfRelay(key);
-  if (operation === messages.followOperation) return operation;
-  const isEvent =
-    operation.startsWith(messages.onPrefix) || operation.startsWith(messages.heardPrefix);
-  return isEvent ? functionName : undefined;
 }
 
 function sourceRoute(
@@ -55,34 +52,48 @@ function sourceRoute(
     follower,
     isQuarantined: userCode.refusal(site) !== undefined,
     hearsGaps: subscriptions.some(({ event }) => event.name === gapEvent),
-    calls(feed, { type, data }, number) {
-      const calls = new Map<string, () => SendRequest>();
+    recipients(feed, { type, data }) {
+      const all = new Map<string, Recipient>();
       for (const subscription of subscriptions.filter(({ event }) => event.name === type)) {
-        const { handler, recipients } = subscription;
-        const toKey = {
-          functionName: follower,
-          operation: messages.onPrefix + handler,
-          input: data,
-        };
-        for (const key of userCode.watch(site, () =>
-          keysOf(subscription, data, source, services),
-        )) {
-          calls.set(`${handler} ${key}`, () => ({ ...toKey, key }));
-        }
+        const { handler: via, recipients } = subscription;
+        const keys = userCode.watch(site, () => keysOf(subscription, data, source, services));
+        for (const key of keys)
+          all.set(`${via} ${key}`, { target: entityName(follower, key), via });
         if (recipients !== undefined) continue;
-        const input = services.values.encode([
-          source.name,
-          handler,
-          number,
-          data,
-        ] satisfies Relayed);
-        const toRelay = { functionName: relayFunction, operation: messages.relayOperation, input };
         for (const key of feed.keys(tables.relays(follower))) {
-          calls.set(`${handler}/${key}`, () => ({ ...toRelay, key }));
+          all.set(`${via}/${key}`, { target: entityName(relayFunction, key), via });
         }
       }
-      return calls;
+      return all;
     },
+    call({ target, via }, event, number) {
+      const direct = callOf(target, messages.onPrefix + via, event.data, event);
+      if (direct.functionName !== relayFunction) return direct;
+      const input = services.values.encode([
+        source.name,
+        via,
+        number,
+        event.data,
+      ] satisfies Relayed);
+      return { ...direct, operation: messages.relayOperation, input };
+    },
+  };
+}
+
+function callOf(
+  target: EntityName,
+  operation: string,
+  input: Uint8Array,
+  { principal, trace }: StoredEvent,
+): SendRequest {
+  const { functionName, key } = splitEntityName(target);
+  return {
+    functionName,
+    key,
+    operation,
+    input,
+    ...(principal && { principal }),
+    ...(trace && { trace }),
   };
 }
 
@@ -115,19 +126,20 @@ function relayRoute(relay: EntityAddress, { values }: RouteServices): Route {
     follower,
     hearsGaps: false,
     isQuarantined: false,
-    calls(feed, event) {
-      const [source, handler, number, data] = values.decode(event.data) as Relayed;
-      const operation = messages.heardPrefix + handler;
-      const calls = new Map<string, () => SendRequest>();
+    recipients(feed, event) {
+      const [, , number] = values.decode(event.data) as Relayed;
+      const all = new Map<string, Recipient>();
       for (const member of feed.keys(tables.members)) {
         if ((feed.get(tables.members, member) as number) > number) continue;
-        calls.set(member, () => {
-          const { token, key } = messages.splitMember(member);
-          const input = values.encode([source, token, data] satisfies Heard);
-          return { functionName: follower, key, operation, input };
-        });
+        const { token, key } = messages.splitMember(member);
+        all.set(member, { target: entityName(follower, key), via: token });
       }
-      return calls;
+      return all;
+    },
+    call({ target, via }, event) {
+      const [source, handler, , data] = values.decode(event.data) as Relayed;
+      const input = values.encode([source, via, data] satisfies Heard);
+      return callOf(target, messages.heardPrefix + handler, input, event);
     },
   };
 }

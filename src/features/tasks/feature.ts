@@ -2,13 +2,14 @@
  * The feature for durable background tasks. It implements a function's `tasks`, as well as
  * `ctx.start`, `ctx.notify`, `ctx.cancelTask` and `ctx.tasks`.
  */
-import { hybridTicksPerMs } from "../../model/time.ts";
 import type { Runtime } from "../../runtime/feature.ts";
 import type { Goal, Hooks } from "../../runtime/hooks.ts";
 import { intervention } from "../../runtime/interventions.ts";
 import { answering } from "../../runtime/operations.ts";
-import type { Turn } from "../../runtime/turns/turn.ts";
+import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
+import type { TaskRecords } from "../../state/envelope/task-records.ts";
 import { eventsFeature } from "../events/feature.ts";
+import type { Keeping } from "../events/services.ts";
 import { cancellation, cancelTaskOperation, removeTaskOperation, taskMembers } from "./context.ts";
 import { callOperation, heartbeatOperation, nudgeOperation, reportOperation } from "./messages.ts";
 import { Runs } from "./runs.ts";
@@ -26,7 +27,7 @@ export const tasksFeature = (runtime: Runtime) => {
   const turns = new TaskTurns(runtime);
   const runs = new Runs(runtime);
   const driver = new TaskDriver(runtime, turns, runs);
-  runtime.use(eventsFeature).addKeepRule(outputKeptSince);
+  runtime.use(eventsFeature).addKeepRule(keepOutput);
   return {
     context: taskMembers(runtime),
     operations: {
@@ -70,8 +71,11 @@ function pendingTasks(goal: Goal, driver: TaskDriver, runs: Runs): string | unde
   }
 }
 
-function outputKeptSince({ draft, operation }: Turn): number {
-  if (Object.keys(operation.function.definition.tasks ?? {}).length === 0) return Infinity;
-  const stamps = StoredTask.all(draft!.taskRecords).map((task) => task.get("output") ?? Infinity);
-  return Math.min(draft!.hybridTime - outputKeptMs * hybridTicksPerMs, ...stamps);
+function keepOutput(
+  { definition }: RegisteredFunction,
+  tasks: () => TaskRecords,
+): Keeping | undefined {
+  if (Object.keys(definition.tasks ?? {}).length === 0) return undefined;
+  const stamps = StoredTask.all(tasks()).map((task) => task.get("output") ?? Infinity);
+  return { forMs: outputKeptMs, since: Math.min(...stamps) };
 }

@@ -4,7 +4,13 @@
  */
 import { DataError } from "../../model/data-error.ts";
 import { limits } from "../../model/limits.ts";
-import { eventBytes, type Feed, type StoredEvent } from "../envelope/feed.ts";
+import {
+  carriesEvent,
+  eventBytes,
+  eventCallsMax,
+  type Feed,
+  type StoredEvent,
+} from "../envelope/feed.ts";
 import type { EndOperation, Operation } from "../operation.ts";
 import type { OperationList } from "./operation-list.ts";
 import type { FailedSend } from "../envelope/failed-sends.ts";
@@ -51,16 +57,20 @@ export class EnvelopeDraft {
     this.emitted.push(event);
   }
 
-  canSend(request: SendRequest): boolean {
-    const { count, bytes } = this.#scope.entity.outbox;
-    const fits = bytes + this.#sendBytes + sendBytes(request) <= outboxBytesMax;
-    return fits && count + this.#sends < sendsMax;
+  canSend(requests: readonly SendRequest[]): boolean {
+    let count = this.#sends;
+    let bytes = this.#scope.entity.outbox.bytes + this.#sendBytes;
+    return requests.every((request) => {
+      count += 1;
+      bytes += sendBytes(request);
+      return bytes <= outboxBytesMax && count + this.#placesTaken(request) <= sendsMax;
+    });
   }
 
   send(request: SendRequest): void {
-    const { outbox } = this.#scope.entity;
     const bytes = this.#sendBytes + sendBytes(request);
-    checkOutboxRoom({ count: this.#sends + 1, bytes }, outbox);
+    const waiting = { count: this.#placesTaken(request), bytes: this.#scope.entity.outbox.bytes };
+    checkOutboxRoom({ count: this.#sends + 1, bytes }, waiting);
     this.#add({ type: "send", index: this.#sends, ...request });
     this.#sends += 1;
     this.#sendBytes = bytes;
@@ -133,7 +143,23 @@ export class EnvelopeDraft {
     this.feed?.collect(operations, this.#scope.writer);
   }
 
+  /**
+   * How many of the `sendsMax` places that a turn could fill with calls like `request` are taken.
+   * Events and other calls are counted separately, so that neither kind can block the other.
+   */
+  #placesTaken(request: SendRequest): number {
+    const { outbox, feedIfAny } = this.#scope.entity;
+    if (feedIfAny === undefined) return outbox.count;
+    const events = outbox.loadsBy(kindOf).get("event")?.count ?? 0;
+    if (!carriesEvent(request)) return outbox.count - events;
+    return Math.max(0, sendsMax - (eventCallsMax - events));
+  }
+
   #add(operation: Operation): void {
     this.#operations.push(operation);
   }
+}
+
+function kindOf(call: SendRequest): "event" | undefined {
+  return carriesEvent(call) ? "event" : undefined;
 }

@@ -3,10 +3,13 @@
  * survives the entity's deletion, so that the last event still arrives. It is stored as a map of
  * maps of cells, which replicates and merges like other state:
  *
- *     head        ""       [id, first, next, bytes, stamp before the first, missed, cursors]
+ *     head        ""       [id, first, next, bytes, stamp before the first, missed, cursors, aside?]
  *     <id>        number   [type, data, stamp, principal, trace]
+ *     <id> pins   number   how many deliveries of that event were set aside (format 10)
  *     unplaced    dot      an event emitted in degraded service, not yet numbered
  *     …                    tables of `features/events`
+ *
+ * Readers see the events from `first` to `next`. A pinned event stays when `first` passes it.
  *
  * Only primaries number events and remove anything, and their commits are applied in log order. A
  * node in degraded service only adds to `unplaced`, and the primary numbers those events after the
@@ -20,6 +23,10 @@ import type { Contents } from "../crdt/contents.ts";
 import { asCell, asDict, type DictNode } from "../crdt/dict-node.ts";
 import { feedField } from "../crdt/field-tag.ts";
 import type { OperationList } from "../drafts/operation-list.ts";
+import type { SendRequest } from "./send.ts";
+
+/** The most calls with events in an outbox. They do not count toward the limit on other calls. */
+export const eventCallsMax = 16_384;
 
 export interface StoredEvent {
   readonly type: string;
@@ -51,9 +58,11 @@ type HeadTuple = readonly [
   stampBefore: HybridTime,
   missedCount: number,
   cursors: readonly (readonly [follower: string, next: number, after: string])[],
+  asideBytes?: number,
 ];
 
 const headTable = "head";
+const pinsTable = "pins";
 const unplacedTable = "unplaced";
 /** The estimated size of a stored event, excluding its payload. */
 const eventOverheadBytes = 128;
@@ -66,6 +75,7 @@ export class Feed {
   #first: number;
   #next: number;
   #bytes: number;
+  #asideBytes: number;
   #stampBefore: HybridTime;
   #missedCount: number;
   readonly #cursors = new Map<string, FeedCursor>();
@@ -84,6 +94,7 @@ export class Feed {
     this.#hasRivals = this.#cell(headTable, "")?.next !== undefined;
     const head = (this.get(headTable, "") as HeadTuple | undefined) ?? firstHead(stamp, writer);
     [this.id, this.#first, this.#next, this.#bytes, this.#stampBefore, this.#missedCount] = head;
+    this.#asideBytes = head[7] ?? 0;
     for (const [follower, next, after] of head[6]) this.#cursors.set(follower, { next, after });
   }
 
@@ -99,9 +110,28 @@ export class Feed {
     return this.#next;
   }
 
-  /** The estimated size of the retained events. */
+  /** The estimated size of the events from `first` on. */
   get bytes(): number {
     return this.#bytes;
+  }
+
+  /** The estimated size of the pinned events before `first`, and of the queues that pin events. */
+  get asideBytes(): number {
+    return this.#asideBytes;
+  }
+
+  get totalBytes(): number {
+    return this.#bytes + this.#asideBytes;
+  }
+
+  /** The number of stored events, before this turn's changes. */
+  get count(): number {
+    return this.sizeOf(this.id);
+  }
+
+  /** The number of pinned events, before this turn's changes. */
+  get pinnedCount(): number {
+    return this.sizeOf(this.ownTable(pinsTable));
   }
 
   /** The number of events that were dropped before every follower had received them. */
@@ -144,6 +174,7 @@ export class Feed {
    * The timestamp of event `number`, if it is retained or directly precedes the retained events.
    */
   stampOf(number: number): HybridTime | undefined {
+    if (number < this.#first - 1) return undefined;
     return number === this.#first - 1 ? this.#stampBefore : this.event(number)?.stamp;
   }
 
@@ -188,15 +219,62 @@ export class Feed {
     if (id === this.id) return;
     const awaited = Math.min(next, ...cursors.map(([, own]) => own));
     for (const key of this.keys(id)) {
-      if (Number(key) >= awaited) this.addUnplaced(eventOf(this.get(id, key)!), 0, Number(key));
+      if (Number(key) >= awaited || this.get(`${id} ${pinsTable}`, key) !== undefined)
+        this.addUnplaced(eventOf(this.get(id, key)!), 0, Number(key));
       this.remove(id, key);
+    }
+    for (const table of this.#stored!.children.keys()) {
+      if (table.startsWith(`${id} `)) for (const key of this.keys(table)) this.remove(table, key);
     }
   }
 
+  /** Names a table that refers to this feed's event numbers, and so must not mix with a rival's. */
+  ownTable(name: string): string {
+    return `${this.id} ${name}`;
+  }
+
+  /** Keeps an event until `unpin` has been called as often as this, or the feed is full. */
+  pin(number: number): void {
+    this.set(this.ownTable(pinsTable), String(number), this.#pinsOf(number) + 1);
+  }
+
+  unpin(number: number): void {
+    const pins = this.#pinsOf(number);
+    if (pins > 1) this.set(this.ownTable(pinsTable), String(number), pins - 1);
+    else if (pins === 1) this.#release(number);
+  }
+
+  /** Adds to `asideBytes`, or subtracts from it. */
+  charge(bytes: number): void {
+    this.#asideBytes += bytes;
+    this.#hasMoved = true;
+  }
+
+  /**
+   * Drops the oldest events, even those that followers wait for, until `totalBytes` is at most
+   * `bytesMax`. Returns the number after the last pinned event that it dropped, or 0.
+   */
+  shrinkTo(bytesMax: number): number {
+    let end = 0;
+    const pinned = this.keys(this.ownTable(pinsTable)).map(Number);
+    for (const number of pinned.sort((a, b) => a - b)) {
+      while (this.totalBytes > bytesMax && this.#first <= number) this.dropFirst();
+      if (this.totalBytes <= bytesMax) break;
+      if (number < this.firstAwaited) this.#missedCount += 1;
+      this.#release(number);
+      end = number + 1;
+    }
+    while (this.totalBytes > bytesMax && this.#first < this.#next) this.dropFirst();
+    return end;
+  }
+
+  /** Moves `first` past an event, and removes that event unless it is pinned. */
   dropFirst(): void {
-    const event = this.event(this.#first)!;
-    if (this.#first >= this.firstAwaited) this.#missedCount += 1;
-    this.remove(this.id, String(this.#first++));
+    const number = this.#first++;
+    const event = this.event(number)!;
+    if (number >= this.firstAwaited) this.#missedCount += 1;
+    if (this.#pinsOf(number) > 0) this.charge(eventBytes(event));
+    else this.remove(this.id, String(number));
     this.#bytes -= eventBytes(event);
     this.#stampBefore = event.stamp;
     this.#hasMoved = true;
@@ -261,12 +339,26 @@ export class Feed {
     }
   }
 
-  #head(): HeadTuple {
+  #pinsOf(number: number): number {
+    return (this.get(this.ownTable(pinsTable), String(number)) as number | undefined) ?? 0;
+  }
+
+  /** Removes all pins of an event, and the event too if only they have kept it. */
+  #release(number: number): void {
+    this.remove(this.ownTable(pinsTable), String(number));
+    const event = number < this.#first ? this.event(number) : undefined;
+    if (event === undefined) return;
+    this.charge(-eventBytes(event));
+    this.remove(this.id, String(number));
+  }
+
+  #head(): Value {
     const cursors = [...this.#cursors].map(
       ([name, { next, after }]) => [name, next, after] as const,
     );
     const kept = [this.#first, this.#next, this.#bytes, this.#stampBefore] as const;
-    return [this.id, ...kept, this.#missedCount, cursors];
+    const head = [this.id, ...kept, this.#missedCount, cursors] satisfies HeadTuple;
+    return this.#asideBytes === 0 ? head : [...head, this.#asideBytes];
   }
 
   #table(table: string): DictNode["children"] | undefined {
@@ -276,6 +368,11 @@ export class Feed {
   #cell(table: string, key: string): CellEntry | undefined {
     return asCell(this.#table(table)?.get(key));
   }
+}
+
+/** Whether a call delivers an event to a follower or a relay (`features/events/messages.ts`). */
+export function carriesEvent({ operation }: SendRequest): boolean {
+  return operation.startsWith("(on)") || operation.startsWith("(heard)") || operation === "(relay)";
 }
 
 export function eventBytes({ data }: StoredEvent): number {

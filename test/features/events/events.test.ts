@@ -260,13 +260,13 @@ describe("on", () => {
         cluster.client.get("room", "r").say([{ text, to: ["slow"], padding }]),
       ),
     );
-    assert.deepEqual({ ...stats(), bytes: 0 }, { kept: 41, waiting: 41, missed: 18, bytes: 0 });
+    assert.deepEqual({ ...stats(), bytes: 0 }, { kept: 40, waiting: 40, missed: 38, bytes: 0 });
     assert.ok(stats().bytes < 8 * 1024 * 1024);
     await napping;
     await cluster.settled();
     await say(cluster, ["next"], "slow");
-    const gap = JSON.stringify({ missed: 59, state: { count: 80 } });
-    assert.deepEqual(await heard(cluster, "slow"), [...numbers(21), gap, "next"]);
+    const gap = JSON.stringify({ missed: 78, state: { count: 80 } });
+    assert.deepEqual(await heard(cluster, "slow"), [...numbers(2), gap, "next"]);
     assert.equal(stats().kept, 5);
   });
 

@@ -1,0 +1,25 @@
+/** What the parts of the events feature share. */
+import type { HybridTime } from "../../model/time.ts";
+import type { Runtime } from "../../runtime/feature.ts";
+import type { RegisteredFunction } from "../../runtime/registry/registry.ts";
+import type { TurnServices } from "../../runtime/turns/turn-services.ts";
+import type { TaskRecords } from "../../state/envelope/task-records.ts";
+import type { MissedEvents } from "./missed-events.ts";
+
+export interface EventServices extends TurnServices, Pick<Runtime, "format" | "buggify"> {
+  readonly keepRules: KeepRule[];
+  readonly missed: MissedEvents;
+}
+
+/** A rule by which another feature keeps a key's events, regardless of `eventsKept`. */
+export type KeepRule = (
+  registered: RegisteredFunction,
+  tasks: () => TaskRecords,
+) => Keeping | undefined;
+
+export interface Keeping {
+  /** How long every event is kept. */
+  readonly forMs: number;
+  /** Events from this time on are kept for as long as the rule says so. */
+  readonly since: HybridTime;
+}
