@@ -157,8 +157,8 @@ test("what was dropped ends without a trace, and is begun anew with the entity",
 test("a node has so many under way at once, and goes on with the others as they end", async () => {
   const { d, after } = stage();
   for (let n = 0; n < firingsMax + 2; n += 1) d.update(`f/${n}`, [timer("x", 1)]);
-  const begun = await after(100);
+  const begun = await after(10);
   assert.equal(begun.length, firingsMax);
   begun[0]!.end();
-  assert.equal((await after(100)).length, 1);
+  assert.equal((await after(10)).length, 1);
 });
