@@ -33,7 +33,7 @@ export interface SinkParts<D> {
   readonly id?: ((data: D) => string) | undefined;
   /**
    * How many keys may publish at the same time, on each node. By default that is 64, and up to
-   * 4,096 while the receiver is slow to answer, so that keys that hang do not delay the others.
+   * 4,096 while keys take over a second each, so that keys that hang do not delay the others.
    */
   readonly concurrency?: number | undefined;
   /** One or two sentences that describe the sink in tools. */

@@ -4,6 +4,9 @@ import type { EntityName } from "../../model/ids.ts";
 import type { Timers } from "../../platform/platform.ts";
 import { shares, WorkQueue } from "../../runtime/scheduler/work-queue.ts";
 
+/** A step counts as stalled after one or two such rounds, which an ordinary request never takes. */
+const roundMs = 1_000;
+
 /** Hands a waiting step the function that frees its place. */
 type Admit = (release: () => void) => void;
 
@@ -28,7 +31,7 @@ export class StepPlaces {
     // The queue serves a single function, whose share must come to `placesMax`.
     const capacity = Math.floor(limits.placesMax / shares.healthy);
     const start = (admit: Admit, ended: () => void): void => admit(ended);
-    const queue = new WorkQueue(this.#timers, limits.windowSize, start, capacity);
+    const queue = new WorkQueue(this.#timers, limits.windowSize, start, { roundMs, capacity });
     this.#queues.set(limits, queue);
     return queue;
   }

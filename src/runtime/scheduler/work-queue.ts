@@ -14,8 +14,7 @@ import type { Timers } from "../../platform/platform.ts";
 import { TransientMap } from "../../platform/transient-map.ts";
 import { DueQueue, notQueued, type QueueItem } from "./due-queue.ts";
 
-/** An item counts as stalled when it has been under way for a whole round of this length. */
-const roundMs = 50;
+const roundMsDefault = 50;
 /** The default capacity of a queue, as a multiple of its window. */
 export const capacityInWindows = 32;
 /** How much of the free capacity a function may fill before its healthy or its stuck keys wait. */
@@ -26,9 +25,17 @@ export const shares = { healthy: 3 / 4, stuck: 1 / 2 } as const;
  */
 const startsAtOnce = 1_024;
 
+interface StallLimits {
+  /** An item counts as stalled when it has been under way for a whole round of this length. */
+  readonly roundMs?: number;
+  /** How many items may be under way, stalled or not. */
+  readonly capacity?: number;
+}
+
 export class WorkQueue<T> {
   readonly #timers: Pick<Timers, "after">;
   readonly #windowSize: number;
+  readonly #roundMs: number;
   readonly #capacity: number;
   readonly #start: (item: T, ended: () => void) => void;
   readonly #functions = new Map<string, FunctionWork<T>>();
@@ -48,16 +55,16 @@ export class WorkQueue<T> {
    *   one key, stalled or not
    * @param start begins an item's work, which must call `ended` exactly once, possibly
    *   synchronously
-   * @param capacity how many items may be under way, stalled or not
    */
   constructor(
     timers: Pick<Timers, "after">,
     windowSize: number,
     start: (item: T, ended: () => void) => void,
-    capacity = windowSize * capacityInWindows,
+    { roundMs = roundMsDefault, capacity = windowSize * capacityInWindows }: StallLimits = {},
   ) {
     this.#timers = timers;
     this.#windowSize = windowSize;
+    this.#roundMs = roundMs;
     this.#capacity = capacity;
     this.#start = start;
   }
@@ -173,7 +180,7 @@ export class WorkQueue<T> {
   #beginRound(): void {
     const lastTicket = this.#lastTicket;
     this.#isInRound = true;
-    this.#timers.after(roundMs, () => {
+    this.#timers.after(this.#roundMs, () => {
       this.#isInRound = false;
       for (const entry of this.#window.items.filter(({ wakeAt }) => wakeAt <= lastTicket)) {
         this.#window.remove(entry);

@@ -108,6 +108,8 @@ test("a timer is cancelled ahead of the hanging calls that are queued for its ke
 test("a receiver that hangs for many keys of a sink delays no other key", async () => {
   const { cluster, runs, begin } = await stage();
   await begin("user", "publish", crowd);
+  assert.ok(runs.length <= 3 * 64, "the receiver is not flooded");
+  await cluster.sleep(10_000);
   await begin("user", "publish", ["healthy"]);
   assert.ok(runs.includes("healthy"));
   await cluster.end();
