@@ -44,7 +44,7 @@ export interface Overview extends Percentiles {
   readonly upgrade?: Remark;
   /**
    * The number of permanently refused `ctx.send` calls that nodes report. Such calls do not make
-   * the cluster unhealthy.
+   * the cluster unhealthy unless some are dropped.
    */
   readonly refusedSendCount: number;
   readonly callsPerS: number;

@@ -50,6 +50,25 @@ test(
   },
 );
 
+test("all refused transfers are redelivered with one button", requires("chromium"), async (t) => {
+  const node = await startNode({ functions: bank, logger: "silent", listen: { port: 0 } });
+  t.after(() => node.leave());
+  for (const key of ["ann", "eve"])
+    await node.get("account", key).transfer({ to: "bob", cents: 5 });
+  await until("both are refused", patienceMs, () => node.failedSends().length === 2);
+  const bob = node.get("account", "bob");
+  await bob.reopen();
+
+  await using browser = await visitPage(`${node.address.replace("ws:", "http:")}/console#failures`);
+  const { page, complaints } = browser;
+  page.setDefaultTimeout(patienceMs);
+  page.once("dialog", (dialog) => void dialog.accept());
+  await page.getByRole("button", { name: "Redeliver all" }).click();
+  await page.getByText("Redelivered 2 of 2 sends").waitFor();
+  await until("bob has the money", patienceMs, async () => (await bob.cents()) === 10);
+  assert.deepEqual(complaints, []);
+});
+
 test("a stuck task is found and canceled in the console", requires("chromium"), async (t) => {
   const node = await startNode({ functions: bank, logger: "silent", listen: { port: 0 } });
   t.after(() => node.leave());

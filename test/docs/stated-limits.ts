@@ -19,6 +19,7 @@ import { limits as partitionLimits } from "../../src/replication/timing.ts";
 import { maxTableMembers } from "../../src/routing/routing-table.ts";
 import { documentBytesMax } from "../../src/state/documents/document-section.ts";
 import { failedSendsMax } from "../../src/state/envelope/failed-sends.ts";
+import { parkedBytesMax } from "../../src/state/envelope/parked-sends.ts";
 import { outboxBytesMax, sendsMax } from "../../src/state/envelope/outbox.ts";
 import { scalarBytesMax } from "../../src/state/drafts/scope.ts";
 import { leasesMax, timerInputBytesMax, timersMax } from "../../src/state/envelope/timers.ts";
@@ -59,6 +60,7 @@ export const statedLimits: Readonly<Record<string, string>> = {
   "total size of timer inputs": bytes(timerInputBytesMax),
   "[tasks](tasks.md) that have not ended": count(limits.tasksMax),
   "total size of their inputs and records": bytes(limits.taskRecordsBytesMax),
+  "sends kept after an error (512 bytes each, plus data)": bytes(parkedBytesMax),
   "refused sends kept": count(failedSendsMax),
   "`afterCommit` callbacks per handler run": count(afterCommitMax),
   "values in an index": count(limits.indexValuesMax),

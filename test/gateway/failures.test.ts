@@ -113,7 +113,15 @@ test("a key shows its expiry, timers and sends", async () => {
     [...work.sends, ...work.refused].map(({ target, input }) => `${target} ${input}`),
     ["vault/main 42", "account/bob 300"],
   );
-  const nothing = { timerCount: 0, timers: [], sendCount: 0, sends: [], refused: [], tasks: [] };
+  const nothing = {
+    timerCount: 0,
+    timers: [],
+    sendCount: 0,
+    sends: [],
+    refusedCount: 0,
+    refused: [],
+    tasks: [],
+  };
   assert.deepEqual((await view("inspect", "/account/nobody")).work, nothing);
 });
 

@@ -23,7 +23,7 @@ async function open(nodes: string[], buggify: { format?: 9 } = {}) {
       async sell(ctx, [item]: [number, string]) {
         if (code.mode === "throw") throw new TypeError("a bug");
         if (code.mode === "refuse") ctx.fail("invalid_argument", "sold out");
-        if (code.mode === "hang") await ctx.sleep(3_600_000);
+        if (code.mode === "hang") await new Promise(() => undefined);
         ctx.state.sold.add(code.mode === "invalid" ? NaN : 1);
         code.taken.push(item);
       },
